@@ -113,7 +113,7 @@ The presets *vm* and *bft* are experimental.
 	How long clients keep their caches without hearing from the primary. It is fixed when the volume is created.
 
 *replace* = a time, as 10m, never
-	How long a replica may be away before a spare node replaces it.
+	How long a replica may be down before a spare node replaces it.
 
 *versions* = none, write(7d), close(30d)
 	Whether, and how long, overwritten and deleted data is kept.
@@ -122,7 +122,7 @@ The presets *vm* and *bft* are experimental.
 	How many scheduled snapshots are kept.
 
 *size* = an amount, as 100G, unlimited
-	The most that the volume takes of each disk.
+	The maximum space that the volume takes on each disk.
 
 *data* = log, chunks
 	Whether large files stay in the replicas' logs, or go to chunks on all nodes.
@@ -140,7 +140,7 @@ The presets *vm* and *bft* are experimental.
 	Whether replicas keep state about their clients. It is fixed when the volume is created.
 
 *mount* = explicit, auto, boot
-	Whether machines mount the volume by themselves.
+	Whether clients mount the volume automatically.
 
 *isolate* = optimistic, 2pl, timestamp
 	The concurrency control of transactions.

@@ -53,7 +53,7 @@ class Lease(Mounting):
     def test_strong(self):
         self.begin('strong')
         self.wait_for('a name outlasts a pause', self.is_kept_through_a_pause)
-        self.bad(self.nodes[0], 'volume-set', volume='v', contract='preset = strong\nfailover = 1s\n', says=["'lease' cannot be changed"])
+        self.bad(self.nodes[0], 'volume-set', volume='v', contract='preset = strong\nfailover = 1s\n', says=["'lease' can only be set at creation"])
         self.fail_over()
 
     @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')

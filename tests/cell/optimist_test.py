@@ -60,7 +60,7 @@ class Optimist(Mounting):
 
     def keeps_its_scheme(self):
         """Whoever wants another one, or a primary, hears what is in the way."""
-        for words, why in ((('set', 'v', 'replicate=primary'), "'replicate' cannot be changed while the volume lives"),
+        for words, why in ((('set', 'v', 'replicate=primary'), "'replicate' can only be set at creation"),
                            (('move', 'v', 'b'), 'choose one that orders the changes')):
             done = subprocess.run([PACTFS, 'volume', *words, '--home', self.nodes[0].home], stderr=subprocess.PIPE, text=True, timeout=60, check=False)
             self.assertEqual((done.returncode, why in done.stderr), (1, True), done.stderr)

@@ -106,7 +106,7 @@ class Dashboard(cell.Case):
         page.wait('document.querySelectorAll(".volume").length === 2 && document.querySelectorAll(".node").length === 3')
         page.wait('document.getElementById("headline").textContent === "Everything is all right"')
         text = page.run('document.body.innerText')
-        for words in ('ledger', 'photos', 'While all 3 replicas are there, any 2 may be lost', 'keeps the registry'):
+        for words in ('ledger', 'photos', 'While all 3 replicas are up, any 2 may be lost', 'keeps the registry'):
             self.assertIn(words, text)
         self.assertIn('b primary', page.run('document.querySelector(".volume").innerText.replace(/\\s+/g, " ")'))
         self.assertEqual(page.run('document.cookie'), '')

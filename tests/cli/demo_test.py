@@ -243,7 +243,7 @@ class Contracts(Shown):
     def presets(self):
         """All that there are, as the refusal of one that does not exist names them."""
         text = self.bad('demo', '--contract', 'preset=elephant', '--dir', self.dir, says=['nearest legal line'])
-        names = re.findall(r'[\w-]+', re.search('legal: (.*) are what is built', text)[1].replace(' and ', ' '))
+        names = re.findall(r'[\w-]+', re.search('legal: the presets are (.*?);', text)[1].replace(' and ', ' '))
         self.assertIn('strong', names)
         return names
 

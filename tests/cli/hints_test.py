@@ -151,7 +151,7 @@ class Hints(volume.Case):
         self.assertIn('1 of 2 replicas', self.said('volume', 'create', 'two', '--contract', contract, '--home', self.home))
         self.assertEqual(self.completed('volume', 'show', 't'), ['two'])
         self.assertEqual(self.completed('volume', '--home', self.home, 'set', 'two', 'repl'), ['replicate=', 'replicas=', 'replace='])
-        self.assertIn("'replicate' cannot be changed", self.said('volume', 'set', 'two', 'replicate=quorum', '--home', self.home,
+        self.assertIn("'replicate' can only be set at creation", self.said('volume', 'set', 'two', 'replicate=quorum', '--home', self.home,
                                                                  code=1))
         self.assertIn('work', self.completed('mount', 'w'))
         self.follow(self.said('volume', 'delete', 'work', '--yes', '--home', self.home), 'restore')

@@ -12,13 +12,13 @@ static const char *obstacle(const struct contract *c)
     if (c->read != READ_PRIMARY)
         return "with read = one, a replica that lags would read chunks that are deleted";
     if (c->server == SERVER_STATELESS)
-        return "it is not built for server = stateless";
+        return "chunks do not support server = stateless";
     if (c->durable == DURABLE_SYNCED)
-        return "it is built for durable = on-ack, not for durable = on-fsync";
+        return "chunks need durable = on-ack, not durable = on-fsync";
     if (c->apart)
-        return "an offline client (offline = yes) copies the log, and would lack the chunks";
+        return "an offline client (offline = yes) hoards the log, and would lack the chunks";
     if (c->access == ACCESS_WHOLE_FILE)
-        return "it is not built for access = whole-file";
+        return "chunks do not support access = whole-file";
     if (c->share == SHARE_SESSION || c->share == SHARE_TRANSACTION)
         return "with share = session or transaction, a migration would look like a conflicting "
                "write";
@@ -66,7 +66,7 @@ const char *chunks_change_obstacle(const struct contract *before, const struct c
 {
     if (before->data != DATA_CHUNKS || !obstacle(after))
         return NULL;
-    return "that is not legal beside 'data = chunks', which applies while a chunk remains; set "
+    return "this change conflicts with 'data = chunks', which applies while a chunk remains; set "
            "data=log alone first, and wait until pactfs volume show no longer mentions chunks";
 }
 
@@ -82,9 +82,9 @@ static void explain_cold(struct speaker *s, const struct cold_policy *cold)
             after, cold->data, cold->parity, cold->data + cold->parity, cold->data);
     if (cold->kind == COLD_S3)
         say(s,
-            "At the age of %s a chunk moves to the S3 store '%s', and its copies on the nodes are "
-            "deleted. It is then as durable as that store, and a read of it fails with EIO when "
-            "the store stays unreachable.",
+            "At the age of %s a chunk moves to the S3 store '%s', and its replicas on the nodes "
+            "are deleted. It is then as durable as that store, and a read of it fails with EIO "
+            "when the store stays unreachable.",
             after, cold->store);
 }
 
@@ -93,15 +93,15 @@ void chunks_explain(struct speaker *s, const struct contract *c)
     if (c->data != DATA_CHUNKS)
         return;
     say(s,
-        "The data of files above 128 KiB migrates from the replicas' logs into chunks, each with "
-        "%u copies on any nodes of the cell (data = chunks). A read fails when no "
-        "copy of its chunk answers, even if the volume has a primary. Lost and damaged "
-        "copies are replaced from the others; data is lost when all %u are lost before that.",
+        "The data of files above 128 KiB migrates from the volume's logs into chunks, each with %u "
+        "replicas on any nodes of the cell (data = chunks). A read fails when no replica of its "
+        "chunk answers, even if the volume has a primary. Lost and damaged replicas are repaired "
+        "from the others; data is lost when all %u are lost before that.",
         c->replicas, c->replicas);
     if (c->least < c->replicas)
         say(s,
-            "While fewer than %u nodes answer, a new chunk gets a copy on each, and at least %u "
-            "(min-replicas). It has only those until repair adds the others.",
+            "While fewer than %u nodes answer, a new chunk gets a replica on each, and at least %u "
+            "(min-replicas). Repair adds the others later.",
             c->replicas, c->least);
     explain_cold(s, &c->cold);
 }

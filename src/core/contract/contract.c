@@ -417,53 +417,41 @@ enum err contract_change_legal(const struct contract *before, const struct contr
 {
     if (before->replicate != after->replicate && before->preset != after->preset)
         return refuse(fault,
-                      "'preset' cannot be changed while the volume lives, because its files are "
-                      "kept in another way; make a volume with preset = %s and copy the files",
+                      "'preset' can only be set at creation; create a volume with preset = %s and "
+                      "copy the files",
                       contract_preset_name(after->preset));
     if (before->replicate != after->replicate)
         return refuse(fault,
-                      "'replicate' cannot be changed while the volume lives: its replicas would "
-                      "agree in two ways at once; make a volume with replicate = %s and copy the "
-                      "files",
+                      "'replicate' can only be set at creation; create a volume with replicate = "
+                      "%s and copy the files",
                       rules[KEY_REPLICATE].values[after->replicate]);
     if (before->failover_ns != after->failover_ns && before->replicate == REPLICATE_QUORUM)
-        return refuse(fault,
-                      "'failover' cannot be changed while the volume lives: how long a machine has "
-                      "its locks derives from it, and while it knew the old one and the replicas "
-                      "the new, others could get them too soon; make a new volume and copy the "
-                      "files");
+        return refuse(fault, "'failover' can only be set at creation, because the lifetime of "
+                             "locks derives from it; create a new volume and copy the files");
     if (before->failover_ns != after->failover_ns)
-        return refuse(fault,
-                      "'failover' cannot be changed while the volume lives: the leases of its "
-                      "replicas derive from it, and while some knew the old one and some the new, "
-                      "two could take themselves for the primary; make a new volume and copy the "
-                      "files");
+        return refuse(fault, "'failover' can only be set at creation, because the replicas' leases "
+                             "derive from it; create a new volume and copy the files");
     if (before->lease_ns != after->lease_ns)
         return refuse(fault, LEASE_IS_FIXED);
     if (before->durable != after->durable)
-        return refuse(fault,
-                      "'durable' cannot be changed while the volume lives: a replica that starts "
-                      "anew has to know what the others took its word for before; make a new "
-                      "volume and copy the files");
+        return refuse(fault, "'durable' can only be set at creation, because crash recovery "
+                             "depends on it; create a new volume and copy the files");
     bool follows = before->order != after->order || before->sync != after->sync ||
                    contract_has_total_tokens(before) != contract_has_total_tokens(after);
     if (before->server != after->server && !follows)
-        return refuse(
-            fault,
-            "'server' cannot be changed while the volume lives: what the replicas remember "
-            "of the machines that use it now would be lost; make a volume with server = %s "
-            "and copy the files",
-            after->server == SERVER_STATELESS ? "stateless" : "stateful");
+        return refuse(fault,
+                      "'server' can only be set at creation, because the clients' sessions depend "
+                      "on it; create a volume with server = %s and copy the files",
+                      after->server == SERVER_STATELESS ? "stateless" : "stateful");
     if (chunks_change_obstacle(before, after))
         return refuse(fault, "%s", chunks_change_obstacle(before, after));
     if (before->apart && !after->apart)
-        return refuse(fault,
-                      "'offline = yes' cannot be taken back while the volume lives: a machine "
-                      "may be away, and come back with changes");
+        return refuse(fault, "'offline = yes' cannot be turned off: an offline client may still "
+                             "have changes to reintegrate");
     if (before->share != after->share)
         return refuse(fault,
-                      "'share' cannot be changed while the volume lives: programs that have files "
-                      "open rely on it; make a volume with share = %s and copy the files",
+                      "'share' can only be set at creation, because open files depend on it; "
+                      "create a volume with share = %s and copy the files",
                       contract_share_name(after->share));
     for (unsigned key = 0; key < KEY_BUILT; key++) {
         char old[VALUE_MAX], new[VALUE_MAX];
@@ -472,12 +460,10 @@ enum err contract_change_legal(const struct contract *before, const struct contr
         if ((scheme_of(after)->agreed >> key & 1) &&
             strcmp(value_of(before, (enum rule_key)key, old),
                    value_of(after, (enum rule_key)key, new)) != 0)
-            return refuse(
-                fault,
-                "'%s' cannot be changed while the volume lives: some replicas would go by "
-                "the old and some by the new, and not agree on what has been written; "
-                "make a new volume and copy the files",
-                rules[key].key);
+            return refuse(fault,
+                          "'%s' can only be set at creation, because all replicas must always "
+                          "agree on it; create a new volume and copy the files",
+                          rules[key].key);
     }
     return OK;
 }

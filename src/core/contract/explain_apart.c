@@ -17,15 +17,15 @@ void explain_apart(struct speaker *s, const struct contract *c)
     char text[DURATION_TEXT_MAX];
     say(s,
         "A machine that has hoarded the volume (pactfs take) continues in disconnected operation "
-        "(offline = yes): after %s its programs read and write its own copy, which has everything "
+        "(offline = yes): after %s its programs read and write its hoard, which has everything "
         "that they had seen before.",
         patience(c, text));
     if (c->cache == CACHE_WRITE_BACK)
-        say(s, "The copy also has their last changes that had not reached the volume (cache = "
-               "write-back). So such a machine loses them only if it crashes before that, and only "
-               "those without fsync.");
-    say(s, "Offline changes are tentative: nobody else sees them before reintegration, and they "
-           "are lost if the machine's disk is lost first. fsync writes to that disk.");
+        say(s, "The hoard also has their last changes that had not reached the volume (cache = "
+               "write-back). Only a crash before the disconnection loses these, and only those "
+               "without fsync.");
+    say(s, "Offline changes are tentative: no other machine sees them before reintegration, and "
+           "they are lost if the machine's disk is lost first. fsync writes to that disk.");
     say(s, "Reintegration replays the changes in their order, while programs continue. Concurrent "
            "changes by others are never overwritten or removed: of two versions of a file the "
            "later keeps the name, and the other becomes a conflict copy. pactfs conflicts lists "

@@ -15,7 +15,7 @@ static void say_see(struct speaker *s, const struct contract *c)
     uint32_t f = liars(c);
     s->topic = EXPLAIN_SEE;
     say(s,
-        "Programs see right data, whatever %u of the %u replicas %s: %s, give wrong answers, "
+        "Programs see correct data, whatever %u of the %u replicas %s: %s, give wrong answers, "
         "equivocate or collude (replicate = byzantine).",
         f, c->replicas, plural(f, "does", "do"),
         plural(f, "it may be Byzantine", "they may be Byzantine"));
@@ -25,9 +25,9 @@ static void say_see(struct speaker *s, const struct contract *c)
         c->least);
     explain_operations(s, c);
     say(s, "Locks (flock, fcntl) hold among the programs of all machines. A machine that reaches "
-           "too few replicas has lost its own after 30 seconds, and its programs get an error; "
-           "others get them three minutes after it was last heard of. There are no transactions "
-           "over several operations (pactfs txn), no snapshots and no quotas.");
+           "too few replicas loses its locks after 30 seconds, and its programs get an error; "
+           "others get them three minutes after its last contact. There are no transactions over "
+           "several operations (pactfs txn), no snapshots and no quotas.");
 }
 
 static void say_rest(struct speaker *s, const struct contract *c)
@@ -36,24 +36,23 @@ static void say_rest(struct speaker *s, const struct contract *c)
     char failover[DURATION_TEXT_MAX];
     rounded(c->failover_ns, failover);
     s->topic = EXPLAIN_DURABLE;
-    say(s, "When a call that changes something returns, the change is on the disks of %u replicas.",
-        c->least);
+    say(s, "When a modifying call returns, the change is on the disks of %u replicas.", c->least);
     explain_size(s, c);
     s->topic = EXPLAIN_CRASH;
-    say(s, "After crashes of replicas, all of them at once too, everything is there that was "
-           "answered, and no operation half done.");
+    say(s, "After replicas crash, even all at once, every acknowledged change is there, and no "
+           "operation is half done.");
     s->topic = EXPLAIN_LOSS;
     say(s,
-        "Any %u of the %u replicas may be lost or compromised without losing or changing an "
-        "answered change. With more, nothing is promised.",
+        "Any %u of the %u replicas may be lost or compromised without losing or altering an "
+        "acknowledged change. With more, nothing is guaranteed.",
         f, c->replicas);
-    say(s, "The holder of the owner's key may do everything in it. Root on a machine that mounts "
-           "the volume sees what it may see; root on a replica's machine reads all files.");
+    say(s, "The holder of the owner's key has full access. Root on a client has that client's "
+           "access; root on a replica's machine can read all files.");
     say(s, "Deleting a file deletes it on all replicas: keep backups.");
     s->topic = EXPLAIN_PARTITION;
     say(s,
-        "A machine that reaches %u replicas, which reach each other, goes on; others wait. When "
-        "the primary fails or misbehaves, calls wait for about %s.",
+        "A machine continues if it reaches %u replicas that reach each other; other machines wait. "
+        "When the primary fails or misbehaves, calls wait for about %s.",
         c->least, failover);
     s->topic = EXPLAIN_VERSIONS;
     say(s, "Only the newest version of each file is kept.");
@@ -81,7 +80,7 @@ void explain_byzantine_brief(struct speaker *s, const struct contract *contract,
     say(s, "A read returns the latest write, also when %u of the %u replicas %s Byzantine.", f,
         contract->replicas, plural(f, "is", "are"));
     s->topic = EXPLAIN_DURABLE;
-    say(s, "What was answered is on the disks of %u replicas.", contract->least);
+    say(s, "An acknowledged change is on the disks of %u replicas.", contract->least);
     s->topic = EXPLAIN_LOSS;
     say(s, "Any %u of them may be lost or compromised, and nothing is lost or changed.", f);
 }

@@ -31,22 +31,19 @@ void explain_operations(struct speaker *s, const struct contract *c)
         "Every machine %smay mount the volume; nothing has to be closed or opened again to be seen "
         "elsewhere.",
         c->replicate == REPLICATE_BYZANTINE ? "with the key of its owner " : "");
-    say(s,
-        "A read or write of more than 1 MiB is several operations. Appends (O_APPEND) of several "
-        "machines do not overwrite each other. Reading does not change times of access.");
-    say(s,
-        "A file that is mapped into memory (mmap) may show what other machines wrote only when it "
-        "is opened again or its attributes are asked for. What is stored into the mapping is "
-        "seen elsewhere from msync(MS_SYNC), fsync or munmap on, or when the kernel writes it "
-        "back.");
+    say(s, "A read or write of more than 1 MiB is several operations. Appends (O_APPEND) of "
+           "several machines do not overwrite each other. Reading does not update access times.");
+    say(s, "A memory mapping (mmap) may show other machines' writes only after the file is "
+           "reopened or its attributes are read. Stores into the mapping are visible elsewhere "
+           "after msync(MS_SYNC), fsync or munmap, or when the kernel writes them back.");
     if (c->read != READ_ONE && c->cache != CACHE_EXPIRE)
         say(s,
-            "On a Linux before 6.6, a program may see another's write on its own machine while "
-            "that is still under way, a moment before anybody else can, and miss %s.",
-            c->page_cache ? "another machine's change of a file's size, while a program here "
-                            "extends that file without a pause"
-                          : "what another machine has just written, while others here look at "
-                            "the file");
+            "Before Linux 6.6, a program may see a write on its own machine while that is still "
+            "under way, before other machines can, and miss %s.",
+            c->page_cache
+                ? "another machine's change of a file's size, while a program here "
+                  "extends that file without a pause"
+                : "another machine's latest write, while other programs here use the file");
 }
 
 void explain_stateless(struct speaker *s, const struct contract *c)
@@ -55,18 +52,17 @@ void explain_stateless(struct speaker *s, const struct contract *c)
     char visit[DURATION_TEXT_MAX], gone[DURATION_TEXT_MAX]; /* see timing.visit */
     rounded(timing.visit, visit);
     rounded(timing.visit + timing.failover, gone);
-    say(s,
-        "The replicas remember nothing of the machines that use the volume (server = stateless): "
-        "any number may come and go without notice. Each request says all that is needed to carry "
-        "it out, so any replica takes it: a machine that reaches one of them reaches the volume.");
+    say(s, "The replicas keep no state about clients (server = stateless): any number may come and "
+           "go without notice. Each request is self-contained, so any replica takes it: a client "
+           "that reaches one replica reaches the volume.");
     say(s,
         "Locks (flock, fcntl) hold among the programs of all machines, and outlive the primary: "
-        "they are leases, which a machine renews. One that could not for %s has lost them; its "
-        "programs get an error (EIO) if they continue to rely on them. Others may have them %s "
-        "after it was last heard of; for so long nobody gets a new lock after a failover.",
+        "they are leases, which a client renews. A client that cannot renew them for %s loses "
+        "them; its programs get an error (EIO) if they continue to rely on them. Others can get "
+        "them %s after its last contact; no new lock is granted for that long after a failover.",
         visit, gone);
     say(s,
-        "A file that is removed stays for programs that have it open, unless their machine is "
+        "A deleted file stays usable for programs that have it open, unless their machine is "
         "partitioned for longer than %s.",
         gone);
     if (!contract_certifies(c)) {
@@ -75,9 +71,8 @@ void explain_stateless(struct speaker *s, const struct contract *c)
     }
     say(s,
         "A command's changes to many files can be one atomic transaction: pactfs txn. A "
-        "transaction runs on the nearest replica, without locks. When it ends, its place in the "
-        "order of all changes decides: if others have changed what it had read, it is aborted. %s "
-        "It goes over this volume alone.",
+        "transaction runs on the nearest replica, without locks. It is validated at its commit: if "
+        "others have changed what it had read, it is aborted. %s It covers only this volume.",
         contract_reads_here(c)
             ? "Transactions and single operations are strictly serialisable."
             : "Transactions are serialisable; one that only reads may see an earlier state.");
@@ -88,7 +83,7 @@ void explain_size(struct speaker *s, const struct contract *c)
     char size[SIZE_TEXT_MAX];
     if (c->size_bytes)
         say(s,
-            "The volume takes %s of each disk at most, old versions included (size = %s). When "
+            "The volume takes at most %s of each disk, old versions included (size = %s). When "
             "that is full, calls that need more fail (No space left on device).",
             size_print(c->size_bytes, size), size);
 }
@@ -99,20 +94,20 @@ void explain_crash(struct speaker *s, const struct contract *c)
     explain_size(s, c);
     s->topic = EXPLAIN_CRASH;
     say(s,
-        "After crashes of replicas, all of them at once too, the volume is as it was after a "
-        "prefix of the operations in the primary's order, with everything that was %s, and no "
-        "operation half done.",
-        c->cache == CACHE_WRITE_BACK || c->durable == DURABLE_SYNCED ? "synced" : "answered");
+        "After replicas crash, even all at once, the volume is as it was after a prefix of the "
+        "operations in the primary's order, with everything that was %s, and no operation half "
+        "done.",
+        c->cache == CACHE_WRITE_BACK || c->durable == DURABLE_SYNCED ? "synced" : "acknowledged");
     if (c->durable == DURABLE_SYNCED)
         say(s,
-            "When all replicas restart at once, they wait for one another, for %s at most: the one "
-            "with the most changes goes on.",
+            "When all replicas restart at once, they wait for one another, for %s at most; the "
+            "most recent one becomes the primary.",
             rounded(contract_timing(c).lapse, lapse));
-    say(s, "A call that is under way when the primary fails is asked again of the next one, and "
+    say(s, "A call that is under way when the primary fails is retried at the next primary, and "
            "takes effect once.");
     if (c->cache != CACHE_WRITE_BACK)
-        say(s, "If a machine that mounts the volume crashes, each of its calls that was not "
-               "answered is either done or not.");
+        say(s, "If a client's machine crashes, each of its unacknowledged calls has happened "
+               "wholly or not at all.");
     say(s, "If only the client process of a mount is killed, another takes over while programs "
            "wait.");
 }
@@ -123,8 +118,8 @@ void explain_care(struct speaker *s, const struct contract *c)
     rounded(c->replace_ns, replace);
     if (c->replace_ns)
         say(s,
-            "A replica that is away for longer than %s is replaced on a spare node, if there "
-            "is one (replace = %s).",
+            "A replica that is down for longer than %s is replaced on a spare node, if there is "
+            "one (replace = %s).",
             replace, replace);
     else
         say(s,
@@ -139,8 +134,8 @@ void explain_patience(struct speaker *s, const struct explain_state *state)
     char patience[DURATION_TEXT_MAX];
     if (state->patience_ms)
         say(s,
-            "Calls wait for %s at most, then they get an error. A program that is killed meanwhile "
-            "goes at once.",
+            "Calls wait for %s at most, then they get an error. A waiting program can be killed at "
+            "once.",
             duration_print(state->patience_ms * DURATION_MS, patience));
 }
 
@@ -172,20 +167,19 @@ void explain_versions(struct speaker *s, const struct contract *c)
     }
     duration_print_days(c->versions_ns, kept);
     say(s,
-        "The whole volume can be read as it was at any moment of the last %s, deleted files "
-        "included: pactfs mount --at TIME (versions = %s). What is overwritten or deleted "
-        "takes its space on the disks until then, also when they are full.",
+        "The whole volume can be read as of any time in the last %s, deleted files included: "
+        "pactfs mount --at TIME (versions = %s). Overwritten and deleted data takes disk space "
+        "until then, even when the disks are full.",
         kept, c->versions == VERSIONS_CLOSE ? "close" : "write");
     if (c->versions == VERSIONS_CLOSE)
-        say(s, "Each close of a file that was written makes a version with a number, which stays "
-               "for that time after the next one: pactfs versions FILE lists them, and brings one "
-               "back.");
+        say(s, "Each close after a write makes a numbered version, which is kept for that time "
+               "after the next one: pactfs versions FILE lists and restores them.");
     if (c->versions_last)
-        say(s, "Of each file that is there, the last %u of them stay however old they are.",
+        say(s, "The last %u versions of each existing file are kept, however old they are.",
             c->versions_last);
-    say(s, "That reaches back as far as the replica that answers has kept versions: no further "
-           "than the moment at which this was chosen, and after a repair that copied files, or a "
-           "damaged index, no further than that. It is no backup: it is lost with the volume.");
+    say(s, "The history reaches back as far as the answering replica has kept versions: not before "
+           "versions were turned on, and not before a repair that copied files or rebuilt a "
+           "damaged index. It is no backup: it is lost with the volume.");
 }
 
 static const char *short_time(uint64_t ms, char buf[DURATION_TEXT_MAX])
@@ -212,24 +206,24 @@ static void say_replica(struct speaker *s, const struct explain_replica *r)
     if (has_part(r, "witness")) {
         say(s, "%.64s is a witness.", r->node);
     } else if (has_part(r, "replica")) {
-        say(s, "%.64s is there.", r->node);
+        say(s, "%.64s is up.", r->node);
     } else if (has_part(r, "primary")) {
         say(s, "%.64s is the primary.", r->node);
     } else if (has_part(r, "replica")) {
-        say(s, "%.64s is there.", r->node);
+        say(s, "%.64s is up.", r->node);
     } else if (has_part(r, "backup") && r->lag_ms >= 1000) {
         say(s, "%.64s is a backup, %s behind.", r->node, short_time(r->lag_ms, a));
     } else if (has_part(r, "backup")) {
         say(s, "%.64s is a backup.", r->node);
     } else if (has_part(r, "joining") && r->repair_left_ms != UINT64_MAX) {
-        say(s, "%.64s is being brought up to date: %llu MiB, about %s, are left.", r->node,
+        say(s, "%.64s is catching up: %llu MiB, about %s, are left.", r->node,
             (unsigned long long)(r->lag_bytes >> 20), short_time(r->repair_left_ms, a));
     } else if (has_part(r, "joining")) {
-        say(s, "%.64s is being brought up to date.", r->node);
+        say(s, "%.64s is catching up.", r->node);
     } else if (r->away_ms) {
-        say(s, "%.64s%s has been away for %s.", r->node, witness, short_time(r->away_ms, a));
+        say(s, "%.64s%s has not answered for %s.", r->node, witness, short_time(r->away_ms, a));
     } else {
-        say(s, "%.64s%s is away.", r->node, witness);
+        say(s, "%.64s%s does not answer.", r->node, witness);
     }
 }
 
@@ -258,9 +252,9 @@ void explain_there(struct speaker *s, const struct contract *c, const struct exp
     }
     uint32_t there = explain_members(state);
     if (c->least > 1)
-        say(s, "%u of %u replicas %s there; %u are needed.", there, c->replicas,
+        say(s, "%u of %u replicas %s up; %u are needed.", there, c->replicas,
             plural(there, "is", "are"), c->least);
     else
-        say(s, "%u of %u replicas %s there.", there, c->replicas, plural(there, "is", "are"));
+        say(s, "%u of %u replicas %s up.", there, c->replicas, plural(there, "is", "are"));
     explain_replicas(s, state);
 }

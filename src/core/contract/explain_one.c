@@ -63,8 +63,8 @@ static void say_durable(struct speaker *s, const struct explain_state *state)
 static void say_crash(struct speaker *s)
 {
     s->topic = EXPLAIN_CRASH;
-    say(s, "After a crash of the machine or of PactFS the volume is as it was at some moment: a "
-           "prefix of the operations in the order in which they reached PactFS, with everything "
+    say(s, "After a crash of the machine or of PactFS the volume is in a consistent earlier state: "
+           "a prefix of the operations in the order in which they reached PactFS, with everything "
            "that was synced, and no operation half done.");
     say(s, "If PactFS is killed, programs on the mount get an error (Transport endpoint is not "
            "connected), they do not hang; data still in the page cache is lost.");
@@ -77,7 +77,8 @@ static void say_loss(struct speaker *s)
            "backups.");
     say(s, "Every byte has a checksum: damaged data gives an input/output error and is never "
            "served; with one replica it cannot be repaired. pactfs scrub looks for damage.");
-    say(s, "When the disk under it is full, writes fail with ENOSPC; reading and deleting go on.");
+    say(s, "When the disk under it is full, writes fail with ENOSPC; reading and deleting still "
+           "work.");
 }
 
 static void say_rest(struct speaker *s)
@@ -114,8 +115,8 @@ static void say_now(struct speaker *s, const struct explain_state *state)
         (unsigned long long)(state->live_bytes >> 20), (unsigned long long)(state->log_bytes >> 20),
         (unsigned long long)(state->disk_available >> 20));
     if (state->failed)
-        say(s, "The disk reported an error while writing: nothing more is accepted. Look at the "
-               "log, then restart with pactfs down and pactfs up.");
+        say(s, "The disk reported a write error, and no more changes are accepted. Check the log, "
+               "then restart with pactfs down and pactfs up.");
     if (state->full)
         say(s, "The disk is full: only deleting is possible.");
     if (state->problems)

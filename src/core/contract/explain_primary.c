@@ -49,7 +49,7 @@ static bool is_newest(const struct contract *c)
 static void say_copies(struct speaker *s, const struct contract *c, const struct times *t)
 {
     say(s, "Each replica has the whole volume and applies all changes, in one order (order = "
-           "total). A machine that has one reads from its own disk, and asks nobody.");
+           "total). A machine that has one reads from its own disk, without any message.");
     if (c->read == READ_LATEST) {
         say(s,
             "A read returns the latest write, whichever machine made it: operations are "
@@ -59,8 +59,8 @@ static void say_copies(struct speaker *s, const struct contract *c, const struct
         return;
     }
     say(s, "Operations are sequentially consistent (read = one): a machine sees its own changes at "
-           "once, never goes back in time, and may see another machine's change a moment late. "
-           "With read = latest it would not, and would stop reading in a network partition.");
+           "once, never goes back in time, and may see another machine's change with a short lag. "
+           "With read = latest there is no lag, but reads stop in a network partition.");
 }
 
 static void say_reads(struct speaker *s, const struct contract *c, const struct times *t)
@@ -68,12 +68,10 @@ static void say_reads(struct speaker *s, const struct contract *c, const struct 
     char expire[DURATION_TEXT_MAX];
     if (c->cache == CACHE_EXPIRE) {
         say(s,
-            "What another machine has changed may be seen up to %s late, names, attributes and "
-            "contents each by itself; what was changed on the same machine is seen at once (cache "
-            "= "
-            "expire).",
+            "Another machine's change may be seen up to %s late, separately for names, attributes "
+            "and contents; a change on the same machine is seen at once (cache = expire).",
             rounded(c->expire_ns, expire));
-        say(s, "No writer waits for other clients' caches. Where a program has to see the newest, "
+        say(s, "No writer waits for other clients' caches. If a program must see the latest write, "
                "choose another contract, or a transaction (pactfs txn).");
     } else if (contract_has_tokens(c)) {
         explain_tokens(s, c);
@@ -81,8 +79,8 @@ static void say_reads(struct speaker *s, const struct contract *c, const struct 
         say_copies(s, c, t);
     } else if (contract_reads_here(c)) {
         say(s, "A read returns the latest write, whichever machine made it: operations are "
-               "linearisable. Any replica answers it from its own copy (read = one). A machine "
-               "that has one reads large files there, and with access = remote everything.");
+               "linearisable. Any replica answers it from its own disk (read = one). A machine "
+               "that has a replica reads large files there, and with access = remote everything.");
         say(s, "A replica does so only under a lease from the primary, which lasts %s.", t->lease);
     } else if (c->read == READ_QUORUM) {
         explain_quorum_reads(s, c);
@@ -105,8 +103,8 @@ static void say_reads(struct speaker *s, const struct contract *c, const struct 
 static void say_joint(struct speaker *s, const struct contract *c)
 {
     say(s,
-        "A transaction may go over several volumes, and commits in all of them or in none (commit "
-        "= %s). %s",
+        "A transaction may span several volumes, and commits in all of them or in none (commit = "
+        "%s). %s",
         c->commit == COMMIT_3PC ? "3pc" : "2pc",
         c->commit == COMMIT_3PC
             ? "If its client fails during the commit, the volumes decide as soon as more than half "
@@ -126,11 +124,11 @@ static void say_transactions(struct speaker *s, const struct contract *c, const 
                                           : "optimistic",
         is_newest(c) && c->cache != CACHE_EXPIRE && is_seen_at_once(c)
             ? ""
-            : ", but for reads outside of transactions");
+            : ", except for reads outside of transactions");
     if (c->isolate != ISOLATE_OPTIMISTIC)
         say(s,
-            "What a transaction has read stays as it is until it ends: others that want to change "
-            "it wait, for %s at most; then the transaction is aborted.",
+            "Data that a transaction has read is locked until it ends: other writers wait, for %s "
+            "at most; then the transaction is aborted.",
             t->failover);
     else
         say(s, "A transaction is aborted when others have changed what it had read.");
@@ -141,11 +139,10 @@ static void say_transactions(struct speaker *s, const struct contract *c, const 
 static void say_kernel_cache(struct speaker *s, const struct contract *c)
 {
     if (c->page_cache)
-        say(s, "The kernel caches directories, and files that are opened "
-               "read-only, once they have not changed for 2s (page-cache = on). No call that "
-               "begins after a change sees an older state because of that. A read that overlaps a "
-               "change can mix both versions, or contain zeros; splice and sendfile can lag behind "
-               "for a moment, like mappings.");
+        say(s, "The kernel caches directories, and files that are opened read-only, once they have "
+               "not changed for 2s (page-cache = on). No call that begins after a change sees an "
+               "older state because of that. A read that overlaps a change can mix both versions, "
+               "or contain zeros; splice and sendfile can lag briefly, like mappings.");
     else if (!contract_pages_obstacle(c))
         say(s,
             "The kernel caches neither the contents of files nor listings (page-cache = off), so "
@@ -162,8 +159,8 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
     if (c->access != ACCESS_REMOTE && c->cache != CACHE_EXPIRE && !contract_has_tokens(c))
         say(s,
             "Each client caches names, attributes and small files under leases. A change by "
-            "another machine waits until these are called back (access = %s). A machine that "
-            "does not answer is waited for until its lease has ended, for %s at most.",
+            "another machine waits until these are recalled (access = %s). For a client that does "
+            "not answer, it waits until the lease expires, for %s at most.",
             c->access == ACCESS_CACHE ? "cache" : "whole-file", t->recall);
     lease_explain(s, c);
     say_kernel_cache(s, c);
@@ -180,8 +177,8 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
     }
     say(s,
         "Locks (flock, fcntl) hold among the programs of all machines, and outlive the primary. A "
-        "machine that is not heard of for %s loses them to others that want them; its programs get "
-        "an error (EIO) if they continue to rely on them.",
+        "machine that is silent for %s loses them to others that want them; its programs get an "
+        "error (EIO) if they continue to rely on them.",
         t->silence);
     say_transactions(s, c, t);
     say_joint(s, c);
@@ -197,11 +194,10 @@ static void say_written_back(struct speaker *s, const struct contract *c)
 {
     s->topic = EXPLAIN_DURABLE;
     say(s,
-        "When fsync returns, all that was changed on that mount before is on the disk of every "
-        "member of the view: of all %u replicas while none is away, and never of fewer than %u "
-        "(min-replicas = %u). Other calls may return before (cache = write-back): what they "
-        "changed "
-        "follows at once, in their order, 16 MiB at most.",
+        "When fsync returns, all earlier changes of that mount are on the disk of every member of "
+        "the view: of all %u replicas while none is down, and never of fewer than %u (min-replicas "
+        "= %u). Other calls may return earlier (cache = write-back): their changes follow at once, "
+        "in order, 16 MiB at most.",
         c->replicas, c->least, c->least);
     explain_write_back_loss(s, c);
 }
@@ -210,29 +206,28 @@ void explain_write_back_loss(struct speaker *s, const struct contract *c)
 {
     struct times t = times_of(c);
     if (contract_has_tokens(c))
-        say(s, "A machine that wants to change what another has changed waits until that one has "
-               "written it back; a reader does not wait.");
+        say(s, "A write to a file with another client's buffered changes waits until these are "
+               "written back; a read does not wait.");
     else
-        say(s, "Other machines see it as if it had been there at once: a machine that wants what "
-               "another has changed waits until that one has written it back.");
+        say(s, "Other machines never see stale data: an access to a file with another client's "
+               "buffered changes waits until these are written back.");
     say(s,
-        "If the machine that mounts the volume crashes, the last of its changes without fsync can "
-        "be lost. If it is paused or partitioned for longer than %s%s, others go on without them. "
-        "They are applied when it is back, unless others have changed those files or it has lost a "
-        "lock: then fsync fails, and pactfs unsent recovers them.",
+        "If a client's machine crashes, its last changes without fsync can be lost. If it is "
+        "paused or partitioned for longer than %s%s, other clients continue without them. They are "
+        "applied when it is back, unless others have changed those files or it has lost a lock: "
+        "then fsync fails, and pactfs unsent recovers them.",
         t.suspect, c->apart ? " and it has not hoarded the volume" : "");
 }
 
 static void say_synced(struct speaker *s, const struct contract *c)
 {
     say(s,
-        "When a call that changes something returns, every member of the view has the change in "
-        "memory (durable = on-fsync). When fsync returns, all that was changed on that mount "
-        "before "
-        "is on the disk of every member: of all %u replicas while none is away, and never of fewer "
-        "than %u (min-replicas = %u). Without fsync it gets there within a second.",
+        "When a modifying call returns, every member of the view has the change in memory (durable "
+        "= on-fsync). When fsync returns, all earlier changes of that mount are on the disk of "
+        "every member: of all %u replicas while none is down, and never of fewer than %u "
+        "(min-replicas = %u). Without fsync they get there within a second.",
         c->replicas, c->least, c->least);
-    say(s, "What was not synced is lost only when all members of the view fail, are partitioned or "
+    say(s, "Unsynced changes are lost only when all members of the view fail, are partitioned or "
            "restart within that second; then the next fsync on a mount that had changed something "
            "fails.");
 }
@@ -240,12 +235,12 @@ static void say_synced(struct speaker *s, const struct contract *c)
 static void say_answered(struct speaker *s, const struct contract *c)
 {
     say(s,
-        "When a call that changes something returns (write, create, rename, remove and all "
-        "others, not only fsync), the change is on the disk of every member of the view: of all "
-        "%u replicas while none is away, and never of fewer than %u (min-replicas = %u).",
+        "When a modifying call returns (write, create, rename, remove and all others, not only "
+        "fsync), the change is on the disk of every member of the view: of all %u replicas while "
+        "none is down, and never of fewer than %u (min-replicas = %u).",
         c->replicas, c->least, c->least);
-    say(s, "Bytes written through a memory mapping (mmap) count from msync(MS_SYNC) or fsync on; "
-           "before, they may be in the memory of that machine alone.");
+    say(s, "Bytes written through a memory mapping (mmap) are covered after msync(MS_SYNC) or "
+           "fsync; before that, they may be only in that machine's memory.");
 }
 
 static void say_durable(struct speaker *s, const struct contract *c)
@@ -261,7 +256,7 @@ static void say_durable(struct speaker *s, const struct contract *c)
         say_synced(s, c);
     else
         say_answered(s, c);
-    say(s, "With fewer than %u %s in the view, changes wait; reads go on.", c->least,
+    say(s, "With fewer than %u %s in the view, changes wait; reads continue.", c->least,
         plural(c->least, "member", "members"));
 }
 
@@ -272,25 +267,24 @@ static void say_losses(struct speaker *s, const struct contract *c)
     if (code_limits)
         say(s,
             "There are %u replicas, but old chunks have only %u parity %s. So any %u %s may be "
-            "lost, counting those that are away, and no answered change is lost; the loss of more "
-            "can destroy old files.",
+            "lost, counting those that are down, and no acknowledged change is lost; the loss of "
+            "more can destroy old files.",
             c->replicas, losses, plural(losses, "fragment", "fragments"), losses,
             plural(losses, "node", "nodes"));
     else if (c->replicas == 2)
         say(s, "There are 2 replicas. While both are in the view, either may be lost, and no "
-               "answered change is lost with it.");
+               "acknowledged change is lost with it.");
     else
         say(s,
             "There are %u replicas. While all are in the view, any %u of them may be lost, at once "
-            "or one after another, and no answered change is lost with them.",
+            "or one after another, and no acknowledged change is lost with them.",
             c->replicas, c->replicas - 1);
     if (c->least == 1)
-        say(s, "While others are away, one replica alone takes changes (min-replicas = 1): if its "
-               "disk is "
-               "lost before another has caught up, what was answered meanwhile is lost.");
+        say(s, "While the others are down, one replica alone accepts changes (min-replicas = 1): "
+               "if its disk is lost before another has caught up, those changes are lost.");
     else if (!code_limits)
         say(s,
-            "While others are away, every %schange is still on %u disks at least: any %u more may "
+            "While others are down, every %schange is still on %u disks at least: any %u more may "
             "be lost.",
             c->durable == DURABLE_SYNCED ? "synced " : "", c->least, c->least - 1);
 }
@@ -302,16 +296,15 @@ static void say_loss(struct speaker *s, const struct contract *c, const struct t
     say_losses(s, c);
     if (spared)
         say(s,
-            "Up to %u %s fail or stop at once, and calls go on within %s, without an error to "
+            "Up to %u %s fail or stop at once, and calls continue within %s, without an error to "
             "programs; meanwhile they wait. This needs a majority of the registry's nodes.",
             spared, plural(spared, "replica may", "replicas may"), t->failover);
     else
-        say(s,
-            "Changes wait while any replica is away (min-replicas = replicas), until it is back or "
-            "another has taken its place.");
+        say(s, "Changes wait while any replica is down (min-replicas = replicas), until it is back "
+               "or replaced.");
     chunks_explain(s, c);
     if (c->by_rack)
-        say(s, "Copies are placed in different racks, by the nodes' label rack (domain = rack).");
+        say(s, "Replicas are placed in different racks, by the nodes' label rack (domain = rack).");
     explain_care(s, c);
 }
 
@@ -325,15 +318,14 @@ static void say_partition(struct speaker *s, const struct contract *c, const str
         t->failover, c->least, plural(c->least, "member", "members"));
     if (contract_has_tokens(c))
         say(s,
-            "On every other side, changes wait, and a machine that has a replica goes on reading "
-            "what that has%s. It cannot mount the volume anew before it reaches the others.",
+            "On every other side, changes wait, and a machine that has a replica keeps reading "
+            "from it%s. It cannot mount the volume again until it reaches the others.",
             contract_has_total_tokens(c)
-                ? "; but one that was just changing something reads only that until it reaches "
-                  "the others"
-                : ", but for files that it was just changing");
+                ? "; but one with a change under way reads only that until it reaches the others"
+                : ", except for files with changes under way");
     else if (contract_reads_alone(c))
-        say(s, "On every other side, changes wait, and a machine that has a replica goes on "
-               "reading what that has: also when it is alone, and after a restart.");
+        say(s, "On every other side, changes wait, and a machine that has a replica keeps reading "
+               "from it: also when it is alone, and after a restart.");
     else if (is_newest(c))
         say(s,
             "On every other side, calls wait: a partitioned primary stops answering when its lease "
@@ -345,14 +337,14 @@ static void say_partition(struct speaker *s, const struct contract *c, const str
     if (c->apart)
         explain_apart(s, c);
     explain_patience(s, state);
-    say(s, "Without the registry everything goes on as long as the members of the view reach each "
-           "other; only the membership of the view cannot change until it is back.");
+    say(s, "Without the registry the volume keeps working as long as the members of the view reach "
+           "each other; only the membership of the view cannot change until it is back.");
     say(s,
-        "A process that is stopped, or whose disk stands still for more than %s, counts as lost. "
-        "When it is back, it takes no part until it has caught up.",
+        "A process that is stopped, or whose disk stalls for more than %s, counts as failed. When "
+        "it is back, it takes no part until it has caught up.",
         t->suspect);
-    say(s, "A replica that comes back, after however long, is brought up to date by the others "
-           "while calls continue, without an administrator.");
+    say(s, "A replica that comes back, after however long, catches up automatically while calls "
+           "continue.");
 }
 
 static void say_rest(struct speaker *s, const struct contract *c)
@@ -392,8 +384,8 @@ static void say_now(struct speaker *s, const struct contract *c, const struct ex
             "Reads are answered; changes wait, because the view has %u %s and min-replicas = %u.",
             there, plural(there, "member", "members"), c->least);
     else
-        say(s, "It answers. View %llu has %u of %u replicas.", (unsigned long long)state->view,
-            there, c->replicas);
+        say(s, "The volume is available. View %llu has %u of %u replicas.",
+            (unsigned long long)state->view, there, c->replicas);
     explain_replicas(s, state);
     if (!state->registry)
         say(s, "The registry is unreachable: the view cannot change.");
@@ -432,7 +424,7 @@ void explain_clients_brief(struct speaker *s, const struct contract *contract)
         say(s,
             "A program that opens a file sees what was last closed, whichever machine wrote it.");
     else if (contract->cache == CACHE_EXPIRE)
-        say(s, "What another machine has changed may be seen up to %s late.",
+        say(s, "Another machine's change may be seen up to %s late.",
             rounded(contract->expire_ns, expire));
     else if (contract_has_tokens(contract))
         explain_tokens_brief(s, contract);
@@ -451,23 +443,23 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
     explain_clients_brief(s, contract);
     s->topic = EXPLAIN_DURABLE;
     if (contract->cache == CACHE_WRITE_BACK || contract->durable == DURABLE_SYNCED)
-        say(s, "What was synced is on the disks of all members of the view, at least %u of %u.",
+        say(s, "A synced change is on the disks of all members of the view, at least %u of %u.",
             contract->least, contract->replicas);
     else
-        say(s, "What was answered is on the disks of all members of the view, at least %u of %u.",
+        say(s,
+            "An acknowledged change is on the disks of all members of the view, at least %u of %u.",
             contract->least, contract->replicas);
     s->topic = EXPLAIN_LOSS;
     if (contract->replicas > contract->least)
         say(s,
-            "While all %u replicas are there, any %u may be lost without losing an answered "
+            "While all %u replicas are up, any %u may be lost without losing an acknowledged "
             "change; when a machine fails, calls wait for at most %s.",
             contract->replicas, losses, t.failover);
     else
         say(s,
-            "While all %u replicas are there, any %u may be lost without losing an answered "
+            "While all %u replicas are up, any %u may be lost without losing an acknowledged "
             "change; when a machine fails, changes wait until it is back or replaced (min-replicas "
-            "= "
-            "replicas).",
+            "= replicas).",
             contract->replicas, losses);
     if (contract->cold.kind == COLD_S3)
         say(s, "Old chunks move to S3, and are then as durable as that store.");

@@ -43,8 +43,8 @@ static void say_durable(struct speaker *s, const struct contract *c, const struc
         "least (min-replicas = %u). The others follow.",
         at_fsync   ? "fsync returns"
         : at_close ? "close or fsync returns"
-                   : "a call that changes something returns (write, create, rename, remove and all "
-                     "others, not only fsync)",
+                   : "a modifying call returns (write, create, rename, remove and all others, not "
+                     "only fsync)",
         c->write_votes, n->votes,
         at_fsync   ? "all earlier changes of that mount"
         : at_close ? "the file"
@@ -55,8 +55,8 @@ static void say_durable(struct speaker *s, const struct contract *c, const struc
                "in order, 16 MiB at most.");
         explain_write_back_loss(s, c);
     } else if (!at_close) {
-        say(s, "Bytes written through a memory mapping (mmap) count from msync(MS_SYNC) or fsync "
-               "on; before, they may be in the memory of that machine alone.");
+        say(s, "Bytes written through a memory mapping (mmap) are covered after msync(MS_SYNC) or "
+               "fsync; before that, they may be only in that machine's memory.");
     }
 }
 
@@ -69,22 +69,23 @@ static void say_witness(struct speaker *s, const struct contract *c)
     else
         say(s, "%u of the replicas %s (witness = %u).", c->witnesses,
             plural(c->witnesses, "is a witness", "are witnesses"), c->witnesses);
-    say(s, "A witness votes, and keeps which version is the latest, but no data: it needs little "
-           "space, and brings no data back.");
+    say(s, "A witness votes, and records which version is the latest, but stores no data: it needs "
+           "little space, and cannot restore data.");
 }
 
 static void say_disks(struct speaker *s, const struct quorum_counts *n)
 {
     if (n->disks > 1)
         say(s,
-            "Of the disks with data, any %u may be lost, and no answered change is lost with them.",
+            "Of the disks with data, any %u may be lost, and no acknowledged change is lost with "
+            "them.",
             n->disks - 1);
     if (n->disks > 1 && n->disks > n->spared)
         return;
     say(s,
-        "While another replica is away or lags, the data of a change may be on %u %s only. If %s "
-        "before another has caught up, calls wait until it is back; if the data is lost, so is "
-        "what was answered meanwhile, and nothing old is served in its place.",
+        "While another replica is down or lags, the data of a change may be on %u %s only. If %s "
+        "before another has caught up, calls wait until it is back; if the data is lost, so are "
+        "the changes acknowledged meanwhile, and no stale data is served in their place.",
         n->disks, plural(n->disks, "disk", "disks"),
         plural(n->disks, "that machine fails", "those machines fail"));
 }
@@ -98,14 +99,13 @@ static void say_loss(struct speaker *s, const struct contract *c, const struct q
     if (n->spared)
         say(s,
             "Any %u of the %u replicas may fail, freeze, be slow or be partitioned: the others "
-            "outvote %s, and calls go on without a pause that one would notice. Only when the "
-            "primary is among them, calls wait until the others have chosen another: for %s at "
-            "most.",
+            "outvote %s, and calls continue without a noticeable pause. Only when the primary is "
+            "among them, calls wait until the others have elected another: for %s at most.",
             n->spared, c->replicas, plural(n->spared, "it", "them"),
             rounded(c->failover_ns, failover));
     else
         say(s,
-            "There are replicas without which calls wait until they are back: the others have too "
+            "The failure of some replicas blocks calls until they are back: the others have too "
             "few votes, or too few replicas with data (min-replicas = %u).",
             c->least);
     if (c->cache == CACHE_WRITE_BACK)
@@ -131,8 +131,8 @@ static void say_partition(struct speaker *s, const struct contract *c,
     if (c->server == SERVER_STATEFUL)
         say(s, "A transaction over several volumes whose client fails during the commit blocks its "
                "files until the registry is reachable.");
-    say(s, "A replica that comes back, after however long, is brought up to date by the others "
-           "while calls continue, without an administrator.");
+    say(s, "A replica that comes back, after however long, catches up automatically while calls "
+           "continue.");
 }
 
 static void say_proof(struct speaker *s)
@@ -154,12 +154,12 @@ static void say_now(struct speaker *s, const struct explain_state *state)
         return;
     }
     if (!state->serves)
-        say(s, "Calls wait: too few votes are reachable, or no replica in reach has the latest "
+        say(s, "Calls wait: too few votes are reachable, or no reachable replica has the latest "
                "changes. pactfs volume show names the cause.");
     else if (!state->writes)
         say(s, "Reads are answered; changes wait for more replicas.");
     else
-        say(s, "It answers.");
+        say(s, "The volume is available.");
     explain_replicas(s, state);
 }
 
@@ -186,11 +186,11 @@ void explain_quorum_brief(struct speaker *s, const struct contract *contract,
     explain_clients_brief(s, contract);
     s->topic = EXPLAIN_DURABLE;
     say(s, "What was %s has %u of %u votes, and its data is on %u %s at least.",
-        contract->cache == CACHE_WRITE_BACK ? "synced" : "answered", contract->write_votes, n.votes,
-        n.disks, plural(n.disks, "disk", "disks"));
+        contract->cache == CACHE_WRITE_BACK ? "synced" : "acknowledged", contract->write_votes,
+        n.votes, n.disks, plural(n.disks, "disk", "disks"));
     s->topic = EXPLAIN_LOSS;
     if (n.spared)
-        say(s, "Any %u of %u replicas may fail, be slow or be partitioned, and calls go on.",
+        say(s, "Any %u of %u replicas may fail, be slow or be partitioned, and calls continue.",
             n.spared, contract->replicas);
     else
         say(s, "When a replica fails, calls may wait until it is back.");

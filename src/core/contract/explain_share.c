@@ -8,24 +8,24 @@
 
 static void say_immutable(struct speaker *s)
 {
-    say(s, "A file is written by the program that makes it, until it has closed it; from then on "
-           "its contents never change (share = immutable): to open it for writing and to truncate "
-           "it fail (EPERM), for root, too.");
+    say(s, "Only the program that creates a file can write it, until it closes it; from then on "
+           "its contents never change (share = immutable): opening it for writing and truncating "
+           "it fail (EPERM), even for root.");
     say(s, "Its names, owner, mode, times and extended attributes may change. It may be removed, "
            "and another file may be renamed to its name.");
-    say(s, "A file that was not closed, because its machine failed, stays as far as it was "
-           "written. Nobody can go on with it.");
+    say(s, "A file that was not closed, because its machine failed, keeps the data written so far, "
+           "and cannot be continued.");
 }
 
 static void say_conflict(struct speaker *s, const struct contract *c)
 {
     if (c->conflict == CONFLICT_IGNORE)
         say(s,
-            "When several machines have changed a file at once, the one that closes it last wins, "
-            "with all of its file: there is never a mixture of two (conflict = ignore). What the "
-            "others wrote %s.",
+            "When several machines have changed a file at once, the last close wins, with its "
+            "whole file: there is never a mixture of two (conflict = ignore). What the others "
+            "wrote %s.",
             c->versions == VERSIONS_CLOSE ? "stays as a version: pactfs versions FILE"
-                                          : "is lost, and nobody is told");
+                                          : "is lost, without an error");
     else if (c->conflict == CONFLICT_KEEP_BOTH)
         say(s, "When another machine has changed a file since it was opened here, close keeps the "
                "local version as a conflict copy, named after the machine and the time (conflict = "
@@ -33,38 +33,34 @@ static void say_conflict(struct speaker *s, const struct contract *c)
     else
         say(s,
             "When another machine has changed a file since it was opened here, close and fsync "
-            "fail (ESTALE), and what was written here is dropped%s.",
+            "fail (ESTALE), and the local writes are discarded%s.",
             c->conflict == CONFLICT_ABORT
                 ? " (conflict = abort)"
-                : ", unless it does not rest on what that machine has replaced: whoever emptied "
-                  "the file first, without reading it, wins with all of its file (conflict = "
-                  "serial)");
+                : ", unless the program had emptied the file without reading it: then its whole "
+                  "file wins (conflict = serial)");
 }
 
 static void say_session(struct speaker *s, const struct contract *c)
 {
     bool session = c->share == SHARE_SESSION;
     say(s,
-        "A program that opens a file sees what was last closed, on whichever machine, and goes on "
-        "seeing that until it closes the file (share = %s). What is written is seen on other "
-        "machines when it has been closed%s, all of it at once, by those who open the file "
-        "afterwards.",
+        "A program that opens a file sees what was last closed, on whichever machine, and keeps "
+        "that version until it closes the file (share = %s). Its writes become visible together "
+        "when the file has been closed%s, to programs on other machines that open it afterwards.",
         session ? "session" : "transaction", session ? " or synced" : "");
-    say(s, "The programs of one machine share what they have open: they see at once what another "
-           "of them writes. Names, and files that are made, renamed or removed, are seen "
-           "everywhere at once.");
+    say(s, "Programs on one machine see each other's writes at once. Creating, renaming and "
+           "removing are seen everywhere at once.");
     if (session)
         say_conflict(s, c);
     else
-        say(s, "From opening to closing, a file is a transaction: when another machine has changed "
-               "it meanwhile, close fails (ESTALE), and nothing that was written has happened. "
-               "fsync does not publish.");
-    say(s, "A program has to look at what close returns. What it has not closed when its machine "
-           "fails has not happened. When the primary fails, files that are open go on; only a "
-           "version that others had replaced is gone with it, and reading it fails (ESTALE).");
-    say(s, "What is written into a file between opening and closing it is one transaction, and may "
-           "be as large as one; more is refused (ENOBUFS). Machines that mount the volume need "
-           "Linux 6.6 or newer.");
+        say(s, "From open to close, a file is a transaction: when another machine has changed it "
+               "meanwhile, close fails (ESTALE), and the writes are rolled back. fsync does not "
+               "publish.");
+    say(s, "A program must check the result of close. If its machine fails first, its writes are "
+           "rolled back. Open files survive a failover; only a version that others had replaced is "
+           "lost then, and reading it fails (ESTALE).");
+    say(s, "The writes between open and close are one transaction, and have its size limit; more "
+           "is refused (ENOBUFS). Clients need Linux 6.6 or newer.");
 }
 
 void explain_whole_file(struct speaker *s, const struct contract *c)
@@ -81,20 +77,18 @@ void explain_whole_file(struct speaker *s, const struct contract *c)
 void explain_closed(struct speaker *s, const struct contract *c)
 {
     say(s,
-        "When close%s returns, what was written into a file is on the disk of every member of the "
-        "view: of all %u replicas while none is away, and never of fewer than %u (min-replicas = "
-        "%u). "
-        "Before, it is in %s.",
+        "When close%s returns, the file's data is on the disk of every member of the view: of all "
+        "%u replicas while none is down, and never of fewer than %u (min-replicas = %u). Before "
+        "that, it is in %s.",
         c->share == SHARE_SESSION ? ", or fsync," : "", c->replicas, c->least, c->least,
         c->access == ACCESS_WHOLE_FILE
             ? "this machine's cache; if the mount is killed, pactfs cache recovers it"
-            : "the memories of this machine and of the primary");
+            : "the memory of this machine and of the primary");
     if (c->durable == DURABLE_SYNCED)
-        say(s, "Names and attributes are in the memories of all members when the call returns that "
-               "changes them (durable = on-fsync), and on their disks with fsync, or within a "
-               "second.");
+        say(s, "Changes of names and attributes are in the memory of all members when the call "
+               "returns (durable = on-fsync), and on their disks after fsync, or within a second.");
     else
-        say(s, "Names and attributes are there when the call returns that changes them.");
+        say(s, "Changes of names and attributes are on those disks when the call returns.");
 }
 
 void explain_share(struct speaker *s, const struct contract *contract)

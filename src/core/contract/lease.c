@@ -49,6 +49,6 @@ void lease_explain(struct speaker *s, const struct contract *c)
         "wait up to %s after the primary is lost, and for a client that has failed, as do locks "
         "that it held. This replaces the shorter times given here; reads wait so long only for a "
         "failed client with write-back. A planned handover of the primary takes as long, but calls "
-        "go on meanwhile.",
+        "continue meanwhile.",
         duration_print(c->lease_ns, lease), lease, rounded(c->lease_ns + c->lease_ns / 4, wait));
 }

@@ -9,9 +9,9 @@
 
 #define LEASE_MOST_NS UINT64_C(60000000000)
 
-#define LEASE_IS_FIXED                                                                        \
-    "'lease' cannot be changed while the volume lives: a replica that knew the shorter time " \
-    "would not wait for the longer leases; make a new volume and copy the files"
+#define LEASE_IS_FIXED                                                                           \
+    "'lease' can only be set at creation, because all replicas must know how long leases last; " \
+    "create a new volume and copy the files"
 
 struct speaker;
 

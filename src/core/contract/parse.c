@@ -93,8 +93,7 @@ static enum err check_word(struct reading *r, enum rule_key key, const struct li
     }
     for (size_t i = 0; i < RULE_KNOWN && rule->known[i]; i++)
         if (strcmp(rule->known[i], line->value) == 0) {
-            snprintf(why, sizeof why, "'%s' is known and not built yet; %s", rule->known[i],
-                     reason);
+            snprintf(why, sizeof why, "'%s' is not implemented; %s", rule->known[i], reason);
             return not_legal(r, line, why, key == KEY_PRESET ? "strong" : first);
         }
     const char *near = nearest_word(line->value, legal);
@@ -121,12 +120,12 @@ static enum err take_replicas(struct reading *r, const struct line *line)
     if (!number)
         return not_legal(r, line, "it is not a whole number", "3");
     if (n < 2)
-        return not_legal(r, line,
-                         "with one replica nothing is left when a machine is lost, and preset = "
-                         "local is for that",
-                         "2");
+        return not_legal(
+            r, line,
+            "one replica does not survive the loss of a machine; for that, use preset = local",
+            "2");
     if (n > GROUP_MAX)
-        return not_legal(r, line, "each write goes to every replica, and 16 are the most", "16");
+        return not_legal(r, line, "each write goes to every replica, and the maximum is 16", "16");
     r->contract.replicas = n;
     return OK;
 }
@@ -137,7 +136,7 @@ static enum err take_least(struct reading *r, const struct line *line)
     if (!reading_number(line->value, &n))
         return not_legal(r, line, "it is not a whole number", "2");
     if (n < 1)
-        return not_legal(r, line, "a write needs one disk at least", "1");
+        return not_legal(r, line, "a write needs at least one replica", "1");
     if (n > GROUP_MAX)
         return not_legal(r, line, "a volume has at most 16 replicas", "16");
     r->contract.least = n;
@@ -151,12 +150,11 @@ static enum err take_failover(struct reading *r, const struct line *line)
         return not_legal(r, line, "it is not a duration like 500ms, 2s or 1m", "2s");
     if (ns < FAILOVER_LEAST)
         return not_legal(r, line,
-                         "the registry has to agree to a new view, and needs some hundred "
-                         "milliseconds when it has lost its leader; healthy replicas would be "
-                         "taken for dead",
+                         "a view change needs the registry, whose leader election takes some "
+                         "hundred milliseconds; healthy replicas would be declared failed",
                          "500ms");
     if (ns > FAILOVER_MOST)
-        return not_legal(r, line, "programs would stand still for longer than they bear", "5m");
+        return not_legal(r, line, "programs would be blocked for too long", "5m");
     r->contract.failover_ns = ns;
     return OK;
 }
@@ -182,7 +180,7 @@ static enum err take_replace(struct reading *r, const struct line *line)
     if (!duration_parse(line->value, &ns))
         return not_legal(r, line, "it is neither a duration like 10m nor never", "10m");
     if (ns == 0)
-        return not_legal(r, line, "whoever pauses for a moment would be replaced", "10m");
+        return not_legal(r, line, "every replica that pauses briefly would be replaced", "10m");
     r->contract.replace_ns = ns;
     return OK;
 }
@@ -208,7 +206,7 @@ static enum err take_expire(struct reading *r, const struct line *line)
     if (!duration_parse(inside(line->value, "expire", text), &ns))
         return not_legal(r, line, "it is not a duration in parentheses", "expire(5s)");
     if (ns < EXPIRE_LEAST || ns > EXPIRE_MOST)
-        return not_legal(r, line, "answers may be kept for 100ms to 1h", "expire(5s)");
+        return not_legal(r, line, "the cache timeout must be 100ms to 1h", "expire(5s)");
     r->contract.cache = CACHE_EXPIRE;
     r->contract.expire_ns = ns;
     return OK;
@@ -228,7 +226,7 @@ static enum err take_size(struct reading *r, const struct line *line)
         return not_legal(r, line, "it is neither an amount like 500M, 100G or 2T nor unlimited",
                          "100G");
     if (bytes < SIZE_LEAST)
-        return not_legal(r, line, "an empty volume takes a part of that", "64M");
+        return not_legal(r, line, "even an empty volume needs some space", "64M");
     r->contract.size_bytes = bytes;
     return OK;
 }
@@ -251,8 +249,8 @@ static enum err take_snapshots(struct reading *r, const struct line *line)
     return kept_parse(line->value, r->contract.snapshots)
                ? OK
                : not_legal(r, line,
-                           "it says for hourly, daily, weekly and monthly ones how many are kept, "
-                           "200 together at most",
+                           "give the numbers of hourly, daily, weekly and monthly snapshots to "
+                           "keep, at most 200 in all",
                            "hourly*24 daily*7");
 }
 
@@ -274,17 +272,16 @@ static enum err take_versions(struct reading *r, const struct line *line)
     bool closed = strncmp(line->value, "close", 5) == 0;
     char text[WORD_MAX], value[WORD_MAX];
     if (!take_last(line, value, &last) || (last && !closed))
-        return not_legal(r, line,
-                         "of each file the last 1 to 100 versions can stay that a close has made",
+        return not_legal(r, line, "close*N keeps the last 1 to 100 versions of each file",
                          "close*20");
     if (strcmp(line->value, "write") == 0)
-        return not_legal(r, line, "it does not say for how long a version is kept", "write(7d)");
+        return not_legal(r, line, "the retention time is missing", "write(7d)");
     if (strcmp(value, "close") != 0 &&
         !duration_parse(inside(value, closed ? "close" : "write", text), &ns))
         return not_legal(r, line, "it is not a duration in parentheses, of a year at most",
                          rules[KEY_VERSIONS].values[closed ? VERSIONS_CLOSE : VERSIONS_WRITE]);
     if (ns < VERSIONS_LEAST)
-        return not_legal(r, line, "the version would be gone before anybody could read it",
+        return not_legal(r, line, "the retention time is too short to read a version",
                          closed ? "close(1s)" : "write(1s)");
     r->contract.versions = closed ? VERSIONS_CLOSE : VERSIONS_WRITE;
     r->contract.versions_ns = ns;
@@ -303,7 +300,7 @@ static enum err take_apart(struct reading *r, const struct line *line)
         return not_legal(r, line, "it is not a duration in parentheses, of a year at most",
                          "yes(90d)");
     if (ns < AWAY_LEAST)
-        return not_legal(r, line, "a machine may be away for an hour at least", "yes(1h)");
+        return not_legal(r, line, "the offline time must be at least an hour", "yes(1h)");
     r->contract.apart = true;
     r->contract.away_ns = ns;
     return OK;
@@ -315,7 +312,7 @@ static enum err take_quorum(struct reading *r, const struct line *line, uint32_t
     char text[WORD_MAX];
     return reading_number(inside(line->value, "quorum", text), votes)
                ? OK
-               : not_legal(r, line, "it does not say how many votes", "quorum(2)");
+               : not_legal(r, line, "the number of votes is missing", "quorum(2)");
 }
 
 #define RUMOUR_MOST 9u
@@ -326,7 +323,7 @@ static enum err take_rumour(struct reading *r, const struct line *line)
     char text[WORD_MAX];
     uint32_t k;
     if (!reading_number(inside(line->value, "rumour", text), &k))
-        return not_legal(r, line, "it does not say how soon a replica loses interest", "rumour(3)");
+        return not_legal(r, line, "the number in parentheses is missing", "rumour(3)");
     if (k < 1 || k > RUMOUR_MOST)
         return not_legal(r, line,
                          "a replica stops spreading an update that its peer already has with a "
@@ -508,8 +505,8 @@ static enum err split(struct reading *r, struct bytes text, struct line *out)
                 r,
                 i == 0 ? "the line%.*s begins with a byte (0x%02x) that is not printable "
                          "ASCII; is this a contract, saved as text?"
-                       : "behind '%.*s' stands a byte (0x%02x) that is not printable ASCII; "
-                         "type that word anew",
+                       : "after '%.*s' comes a byte (0x%02x) that is not printable ASCII; retype "
+                         "that word",
                 (int)(i < WORD_MAX ? i : WORD_MAX), (const char *)text.data, text.data[i]);
     const uint8_t *equals = memchr(text.data, '=', text.len);
     if (!equals)
@@ -520,7 +517,7 @@ static enum err split(struct reading *r, struct bytes text, struct line *out)
     struct bytes value = trim((struct bytes){equals + 1, text.len - at - 1});
     if (!copy_word(out->key, sizeof out->key, key) ||
         !copy_word(out->value, sizeof out->value, value))
-        return contract_refuse(r, "a key has 1 to %u letters, and a value 1 to %u", WORD_MAX - 1,
+        return contract_refuse(r, "a key has 1 to %u characters, and a value 1 to %u", WORD_MAX - 1,
                                VALUE_MAX - 1);
     return OK;
 }
@@ -619,7 +616,8 @@ static enum err read_text(struct reading *r, struct bytes text)
     enum err err =
         settings_plain(text, &plain)
             ? read_lines(r, (struct bytes){(uint8_t *)plain.data, plain.len})
-            : contract_refuse(r, "the text ends in the middle of a letter; save or copy it anew");
+            : contract_refuse(r,
+                              "the text ends in the middle of a character; save or copy it again");
     text_free(&plain);
     return err;
 }
@@ -654,9 +652,10 @@ static enum err read_words(struct reading *r, const char *const *words)
     enum err err = OK;
     r->number = 0;
     for (size_t i = 0; err == OK && words[i]; i++)
-        err = i < CONTRACT_WORDS_MAX ? read_word(r, words[i])
-                                     : contract_refuse(r, "there are more than %u words KEY=VALUE",
-                                                       CONTRACT_WORDS_MAX);
+        err = i < CONTRACT_WORDS_MAX
+                  ? read_word(r, words[i])
+                  : contract_refuse(r, "there are more than %u KEY=VALUE arguments",
+                                    CONTRACT_WORDS_MAX);
     return err;
 }
 
@@ -667,12 +666,10 @@ static enum err check_replace(struct reading *r)
     char failover[DURATION_TEXT_MAX];
     r->number = r->where[reading_named(r, KEY_REPLACE) ? KEY_REPLACE : KEY_FAILOVER];
     if (c->replace_ns && c->replace_ns < c->failover_ns)
-        return contract_refuse(
-            r,
-            "'replace' is not legal: it is shorter than failover, the time in which a "
-            "replica is found to be away at all; the nearest legal line is 'replace = "
-            "%s'",
-            duration_print(c->failover_ns, failover));
+        return contract_refuse(r,
+                               "'replace' is not legal: it is shorter than failover, the time to "
+                               "detect a failed replica; the nearest legal line is 'replace = %s'",
+                               duration_print(c->failover_ns, failover));
     return OK;
 }
 

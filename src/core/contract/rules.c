@@ -79,7 +79,7 @@ const struct rule rules[RULES] = {
                    {"30s"},
                    {NULL}},
     [KEY_REPLACE] = {"replace",
-                     "how long a replica may be away before a spare node replaces it",
+                     "how long a replica may be down before a spare node replaces it",
                      RULE_DURATION,
                      {"10m"},
                      {NULL}},
@@ -93,8 +93,11 @@ const struct rule rules[RULES] = {
                        RULE_WORD,
                        {"none", "hourly*24 daily*7"},
                        {NULL}},
-    [KEY_SIZE] =
-        {"size", "the most that the volume takes of each disk", RULE_SIZE, {"100G"}, {NULL}},
+    [KEY_SIZE] = {"size",
+                  "the maximum space that the volume takes on each disk",
+                  RULE_SIZE,
+                  {"100G"},
+                  {NULL}},
     [KEY_DATA] = {"data",
                   "whether large files stay in the replicas' logs, or go to chunks on all nodes",
                   RULE_WORD,
@@ -118,7 +121,7 @@ const struct rule rules[RULES] = {
                     {"stateful", "stateless"},
                     {NULL}},
     [KEY_MOUNT] = {"mount",
-                   "whether machines mount the volume by themselves",
+                   "whether clients mount the volume automatically",
                    RULE_WORD,
                    {"explicit", "auto", "boot"},
                    {NULL}},
@@ -222,11 +225,10 @@ enum err scheme_check_least(struct reading *r)
     r->number = r->where[KEY_LEAST];
     if (c->least <= c->replicas)
         return OK;
-    return contract_refuse(
-        r,
-        "'min-replicas = %u' is not legal: there are only %u replicas, so no write "
-        "would ever be answered; the nearest legal line is 'min-replicas = %u'",
-        c->least, c->replicas, c->replicas);
+    return contract_refuse(r,
+                           "'min-replicas = %u' is not legal: there are only %u replicas, so no "
+                           "write could succeed; the nearest legal line is 'min-replicas = %u'",
+                           c->least, c->replicas, c->replicas);
 }
 
 enum rule_key rule_find(const char *key)

@@ -64,16 +64,15 @@ struct scheme {
 #define CONTRACT_CLOSED (30 * DURATION_D)
 
 /* Reasons that several schemes give. */
-#define PRESETS_BUILT                                           \
-    "local, strong, mirror, fast-read, config, offline, edge, " \
-    "bft, calendar, vm and large are what is built"
-#define VERSIONS_KEPT                                            \
-    "only the newest version of a file is kept, or (write(7d)) " \
-    "each for so long after another took its place, or "         \
-    "(close(30d)) likewise, and each close numbers one"
-#define MOUNTED_BY                                               \
-    "a volume is mounted by pactfs mount, or by itself: when a " \
-    "program goes there (auto), or when a machine starts (boot)"
+#define PRESETS_BUILT                                                                             \
+    "the presets are local, strong, mirror, fast-read, config, offline, edge, bft, calendar, vm " \
+    "and large"
+#define VERSIONS_KEPT                                                                           \
+    "only the newest version of a file is kept, or (write(7d)) each replaced version for that " \
+    "time; close(30d) also numbers a version at each close"
+#define MOUNTED_BY                                                                               \
+    "a volume is mounted by pactfs mount (explicit), on first access (auto), or when a machine " \
+    "starts (boot)"
 #define SYNCED_ALWAYS                                       \
     "others see a change without a lock; with replicate = " \
     "active they may see it at the next lock"
@@ -81,7 +80,7 @@ struct scheme {
 #define LEASE_NEEDS_PRIMARY  "longer leases need a primary that serves all clients"
 #define DOMAIN_NEEDS_PRIMARY "placement by racks needs replicate = primary"
 #define DATA_NEEDS_PRIMARY   "chunks need replicate = primary, and each replica has all data"
-#define GUESTS_READ_ONLY     "guests read a volume, or do not see that it is there"
+#define GUESTS_READ_ONLY     "guests can read the volume (read), or do not see it (none)"
 
 extern const struct scheme scheme_one, scheme_primary, scheme_quorum, scheme_copies, scheme_active,
     scheme_lazy, scheme_optimist, scheme_byzantine;

@@ -92,10 +92,10 @@ const struct scheme scheme_active = {
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_LEASE] = {0, LEASE_NEEDS_PRIMARY},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
-            [KEY_VERSIONS] = {LEGAL_ALL & ~LEGAL(VERSIONS_CLOSE),
-                              "only the newest version of a file is kept, or (write(7d)) each for "
-                              "so long after another took its place; versions are not numbered by "
-                              "each close yet"},
+            [KEY_VERSIONS] =
+                {LEGAL_ALL & ~LEGAL(VERSIONS_CLOSE),
+                 "only the newest version of a file is kept, or (write(7d)) each replaced version "
+                 "for that time; this scheme has no numbered versions"},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
             [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
             [KEY_DOMAIN] = {0, DOMAIN_NEEDS_PRIMARY},
@@ -103,29 +103,28 @@ const struct scheme scheme_active = {
             [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATELESS),
-                            "any replica takes any request, and none remembers the machines that "
-                            "use the volume"},
+                            "any replica takes any request, and none keeps state about clients"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
             [KEY_PAGES] = {LEGAL_ALL, "files are read with direct I/O, or through the page cache"},
             [KEY_GUESTS] = {LEGAL_ALL, GUESTS_READ_ONLY},
             [KEY_ISOLATE] = {0, "the scheme has only optimistic concurrency control, which "
                                 "validates a transaction's reads in the total order"},
-            [KEY_COMMIT] = {0, "a transaction goes over this volume alone"},
+            [KEY_COMMIT] = {0, "a transaction covers only this volume"},
             [KEY_DURABLE] = {LEGAL(DURABLE_ANSWERED),
                              "a change is on the disks of all available replicas when it returns"},
-            [KEY_CONFLICT] = {0, "it decides about files that were closed (share = session), and "
-                                 "here a write is seen at once"},
+            [KEY_CONFLICT] =
+                {0,
+                 "it applies to closed files (share = session), and here a write is seen at once"},
             [KEY_VOTES] =
                 {0, "all available replicas take each write; voting needs replicate = quorum"},
             [KEY_WITNESS] = {0, "a witness votes; with replicate = quorum the replicas vote"},
             [KEY_ORDER] = {LEGAL_ALL, "changes are seen in total order, in causal order, or (fifo) "
                                       "in each client's order"},
             [KEY_SYNC] = {LEGAL_ALL, "others see a change without a lock, or at the next one"},
-            [KEY_APART] = {0, "a partitioned machine reads, and changes nothing"},
-            [KEY_GUARANTEE] = {0, "every session guarantee is given already"},
-            [KEY_PROPAGATE] = {0, "each write is sent to all replicas before it is answered"},
-            [KEY_LOCATE] = {0, "the registry knows where a volume is; other ways are not built "
-                               "yet"},
+            [KEY_APART] = {0, "a partitioned machine can only read"},
+            [KEY_GUARANTEE] = {0, "all session guarantees hold already"},
+            [KEY_PROPAGATE] = {0, "each write is sent to all replicas before it is acknowledged"},
+            [KEY_LOCATE] = {0, "the registry locates volumes; no other method is implemented"},
         },
     .together = check_together,
     .agreed = UINT64_C(1) << KEY_READ | UINT64_C(1) << KEY_ORDER | UINT64_C(1) << KEY_SYNC |

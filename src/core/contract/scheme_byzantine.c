@@ -6,7 +6,7 @@
 #include "core/contract/explain_private.h"
 #include "core/contract/rules.h"
 
-#define ALL_ASKED "a machine believes what more than two thirds of the replicas say, "
+#define ALL_ASKED "a client needs the same answer from more than two thirds of the replicas, "
 
 /* The others' quorums meet in a replica that does not lie: 3f + 1 replicas for f that do. */
 static enum err check_together(struct reading *r)
@@ -39,9 +39,9 @@ const struct scheme scheme_byzantine = {
     .column =
         {
             [KEY_PRESET] = {LEGAL_ALL, PRESETS_BUILT},
-            [KEY_REPLICATE] = {LEGAL(REPLICATE_BYZANTINE),
-                               "the replicas of preset bft believe no single one of them (those of "
-                               "strong believe a primary)"},
+            [KEY_REPLICATE] =
+                {LEGAL(REPLICATE_BYZANTINE),
+                 "preset bft trusts no single replica (preset strong trusts a primary)"},
             [KEY_REPLICAS] = {LEGAL_ALL, NULL},
             [KEY_LEAST] = {0, "a change needs all replicas but those that may be faulty; that "
                               "follows from 'replicas'"},
@@ -64,34 +64,32 @@ const struct scheme scheme_byzantine = {
             [KEY_COLD] = {0, DATA_NEEDS_PRIMARY},
             [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
-            [KEY_SERVER] = {LEGAL(SERVER_STATELESS),
-                            "the replicas remember nothing of the machines that use the volume"},
+            [KEY_SERVER] = {LEGAL(SERVER_STATELESS), "the replicas keep no state about clients"},
             [KEY_MOUNT] = {LEGAL(MOUNT_EXPLICIT),
                            "a mount needs the key of the volume's owner, which is on few machines"},
             [KEY_PAGES] = {0, PAGES_NEED_LEASES},
             [KEY_GUESTS] = {LEGAL(GUESTS_NONE),
                             "a mount needs the key of the volume's owner, which guests do not "
                             "have"},
-            [KEY_ISOLATE] = {0, "there are no transactions over several operations with Byzantine "
-                                "fault tolerance"},
-            [KEY_COMMIT] = {0, "there are no transactions over several operations with Byzantine "
-                               "fault tolerance"},
-            [KEY_DURABLE] =
-                {LEGAL(DURABLE_ANSWERED),
-                 "a change is on the disks of more than two thirds of the replicas when "
-                 "it is answered"},
-            [KEY_CONFLICT] = {0, "it decides about files that were closed (share = session), and "
-                                 "here a write is seen at once"},
+            [KEY_ISOLATE] =
+                {0, "Byzantine fault tolerance has no transactions over several operations"},
+            [KEY_COMMIT] =
+                {0, "Byzantine fault tolerance has no transactions over several operations"},
+            [KEY_DURABLE] = {LEGAL(DURABLE_ANSWERED),
+                             "a change is on the disks of more than two thirds of the replicas "
+                             "when it is acknowledged"},
+            [KEY_CONFLICT] =
+                {0,
+                 "it applies to closed files (share = session), and here a write is seen at once"},
             [KEY_VOTES] =
                 {0, "each replica has one vote: a faulty one with more would count as several"},
             [KEY_WITNESS] = {0, "a witness has no data, and could not detect a faulty replica"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
-            [KEY_ORDER] = {LEGAL(ORDER_TOTAL), "all replicas carry out all changes in one order"},
+            [KEY_ORDER] = {LEGAL(ORDER_TOTAL), "all replicas apply all changes in one order"},
             [KEY_APART] = {0, "a partitioned machine reaches no replica"},
-            [KEY_GUARANTEE] = {0, "every session guarantee is given already"},
-            [KEY_PROPAGATE] = {0, "each write is sent to all replicas before it is answered"},
-            [KEY_LOCATE] = {0, "the registry knows where a volume is; other ways are not built "
-                               "yet"},
+            [KEY_GUARANTEE] = {0, "all session guarantees hold already"},
+            [KEY_PROPAGATE] = {0, "each write is sent to all replicas before it is acknowledged"},
+            [KEY_LOCATE] = {0, "the registry locates volumes; no other method is implemented"},
         },
     .together = check_together,
     .agreed = UINT64_C(1) << KEY_REPLICAS | UINT64_C(1) << KEY_FAILOVER,

@@ -24,8 +24,8 @@ static enum err check_write(struct reading *r)
     if (said == right || !reading_meant(r, KEY_WRITE, KEY_REPLICATE))
         return OK;
     return contract_refuse(r,
-                           "'write = %s' is not legal with 'replicate = %s', which says who takes "
-                           "a write; the nearest legal line is 'write = %s'",
+                           "'write = %s' is not legal with 'replicate = %s', which determines the "
+                           "replicas of a write; the nearest legal line is 'write = %s'",
                            rules[KEY_WRITE].values[said], rules[KEY_REPLICATE].values[c->replicate],
                            rules[KEY_WRITE].values[right]);
 }
@@ -52,8 +52,8 @@ static enum err check_least(struct reading *r)
     if (said > c->replicas)
         return contract_refuse(
             r,
-            "'min-replicas = %u' is not legal: there are only %u replicas, so no write "
-            "would ever be answered; the nearest legal line is 'min-replicas = %u'",
+            "'min-replicas = %u' is not legal: there are only %u replicas, so no write could "
+            "succeed; the nearest legal line is 'min-replicas = %u'",
             said, c->replicas, c->replicas);
     return contract_refuse(
         r,
@@ -74,7 +74,7 @@ static enum err check_cache(struct reading *r)
     return c->access == ACCESS_CACHE || !reading_meant(r, KEY_CACHE, KEY_ACCESS)
                ? OK
                : contract_refuse(r, "'cache' cannot be chosen with 'access = remote': nothing is "
-                                    "kept; leave one of them out");
+                                    "cached; leave one of them out");
 }
 
 static enum err check_together(struct reading *r)
@@ -109,8 +109,8 @@ const struct scheme scheme_copies = {
                             "a client caches names and attributes under leases, or asks the "
                             "nearest replica each time"},
             [KEY_CACHE] = {LEGAL(CACHE_INVALIDATE) | LEGAL(CACHE_UPDATE),
-                           "a replica answers reads by itself, so each change has to be there "
-                           "before it is answered"},
+                           "a replica answers reads by itself, so it must have each change before "
+                           "that is acknowledged"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_LEASE] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
@@ -121,31 +121,28 @@ const struct scheme scheme_copies = {
             [KEY_COLD] = {0, DATA_NEEDS_PRIMARY},
             [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
-            [KEY_SERVER] = {LEGAL(SERVER_STATEFUL),
-                            "the replicas keep the sessions of the machines that use the volume"},
+            [KEY_SERVER] = {LEGAL(SERVER_STATEFUL), "the replicas keep their clients' sessions"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
             [KEY_PAGES] = {LEGAL_ALL, "files are read with direct I/O, or through the page cache"},
             [KEY_GUESTS] = {LEGAL_ALL, GUESTS_READ_ONLY},
             [KEY_ISOLATE] = {LEGAL_ALL, "the reads of a transaction (pactfs txn) are validated at "
                                         "its commit, or locked until it ends"},
-            [KEY_COMMIT] = {LEGAL_ALL, "of a transaction over several volumes one volume decides, "
-                                       "or more than half of them"},
-            [KEY_DURABLE] = {LEGAL_ALL,
-                             "a change is on the disks of all that take it when it is answered, or "
-                             "in their memories then, and on the disks when it is synced"},
-            [KEY_CONFLICT] = {0, "it decides about files that were closed (share = session), and "
-                                 "here a write is seen at once"},
+            [KEY_COMMIT] = {LEGAL_ALL, "a transaction over several volumes is decided by one "
+                                       "volume (2pc), or by a majority (3pc)"},
+            [KEY_DURABLE] = {LEGAL_ALL, "a change is on the disks of all its replicas when it is "
+                                        "acknowledged (on-ack), or after fsync (on-fsync)"},
+            [KEY_CONFLICT] =
+                {0,
+                 "it applies to closed files (share = session), and here a write is seen at once"},
             [KEY_VOTES] =
                 {0, "all available replicas take each write; voting needs replicate = quorum"},
             [KEY_WITNESS] = {0, "a witness votes; with replicate = quorum the replicas vote"},
             [KEY_APART] = {0, "each change needs the other replicas"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
-            [KEY_ORDER] = {0, "the primary's order is the order; with replicate = active it can be "
-                              "named"},
-            [KEY_GUARANTEE] = {0, "every session guarantee is given already"},
-            [KEY_PROPAGATE] = {0, "each write is sent to all replicas before it is answered"},
-            [KEY_LOCATE] = {0, "the registry knows where a volume is; other ways are not built "
-                               "yet"},
+            [KEY_ORDER] = {0, "the primary orders all changes; replicate = active has a choice"},
+            [KEY_GUARANTEE] = {0, "all session guarantees hold already"},
+            [KEY_PROPAGATE] = {0, "each write is sent to all replicas before it is acknowledged"},
+            [KEY_LOCATE] = {0, "the registry locates volumes; no other method is implemented"},
         },
     .together = check_together,
     .explain = explain_primary,

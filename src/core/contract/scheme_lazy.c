@@ -6,7 +6,7 @@
 #include "core/contract/explain_private.h"
 #include "core/contract/rules.h"
 
-#define ALONE "each replica answers alone, so "
+#define ALONE "each replica answers on its own, so "
 
 void scheme_each_goes_on(struct contract *c)
 {
@@ -36,8 +36,8 @@ const struct scheme scheme_lazy = {
         {
             [KEY_PRESET] = {LEGAL_ALL, PRESETS_BUILT},
             [KEY_REPLICATE] = {LEGAL(REPLICATE_GOSSIP) | LEGAL(REPLICATE_BAYOU),
-                               "the replicas of presets edge and calendar answer alone, and tell "
-                               "each other later (those of strong have a primary)"},
+                               "the replicas of presets edge and calendar answer on their own, and "
+                               "gossip changes later (those of strong have a primary)"},
             [KEY_REPLICAS] = {LEGAL_ALL, NULL},
             [KEY_LEAST] = {0, ALONE "a change never needs others"},
             [KEY_READ] = {LEGAL(READ_ONE), ALONE "a read returns that replica's state"},
@@ -54,9 +54,9 @@ const struct scheme scheme_lazy = {
             [KEY_REPLACE] = {0,
                              "an unreachable replica continues, and may have changes that no other "
                              "has; pactfs volume set VOLUME --on NODES moves it to another node"},
-            [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE),
-                              "a change may get its place before others that were there, so there "
-                              "is no moment to go back to"},
+            [KEY_VERSIONS] =
+                {LEGAL(VERSIONS_NONE),
+                 "a change can be ordered before earlier ones, so there is no fixed past state"},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},
             [KEY_DATA] = {0, DATA_NEEDS_PRIMARY},
             [KEY_DOMAIN] = {0, DOMAIN_NEEDS_PRIMARY},
@@ -64,17 +64,16 @@ const struct scheme scheme_lazy = {
             [KEY_COLD_AFTER] = {0, DATA_NEEDS_PRIMARY},
             [KEY_SIZE] = {LEGAL_ALL, NULL},
             [KEY_SERVER] = {LEGAL(SERVER_STATELESS),
-                            "any replica takes any request, and none remembers the machines that "
-                            "use the volume"},
+                            "any replica takes any request, and none keeps state about clients"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
-            [KEY_PAGES] = {LEGAL_ALL, "the kernel caches directories, or does not"},
+            [KEY_PAGES] = {LEGAL_ALL, "the kernel's directory cache is on or off"},
             [KEY_GUESTS] = {LEGAL(GUESTS_NONE), "guests send no vector clock, so they could read "
                                                 "an older state at another replica"},
             [KEY_ISOLATE] = {0, ALONE "there are no transactions over several operations"},
             [KEY_COMMIT] = {0, ALONE "there are no transactions over several operations"},
             [KEY_DURABLE] = {LEGAL(DURABLE_ANSWERED),
-                             "a change is on the disk of one replica when it is answered, and on "
-                             "the others a moment later"},
+                             "a change is on the disk of one replica when it is acknowledged, and "
+                             "reaches the others by gossip"},
             [KEY_CONFLICT] =
                 {0, "of two machines that changed a file at once, the later version keeps the name "
                     "and the other becomes a conflict copy; pactfs conflicts merges them"},
@@ -83,13 +82,10 @@ const struct scheme scheme_lazy = {
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
             [KEY_ORDER] =
                 {0, "changes are seen in causal order, and all replicas converge on one order"},
-            [KEY_APART] = {0, "each replica goes on alone already: give the machine one"},
-            [KEY_GUARANTEE] = {0, "every session guarantee is given already"},
-            [KEY_PROPAGATE] =
-                {LEGAL_ALL, "the replicas tell each other of changes both ways, or by push, pull "
-                            "or rumour(3)"},
-            [KEY_LOCATE] = {0, "the registry knows where a volume is; other ways are not built "
-                               "yet"},
+            [KEY_APART] = {0, "each replica works offline already: give the machine one"},
+            [KEY_GUARANTEE] = {0, "all session guarantees hold already"},
+            [KEY_PROPAGATE] = {LEGAL_ALL, "gossip is push-pull, push, pull or rumour(3)"},
+            [KEY_LOCATE] = {0, "the registry locates volumes; no other method is implemented"},
         },
     .together = check_together,
     .explain = explain_lazy,

@@ -28,9 +28,8 @@ static enum err check_access(struct reading *r)
     r->number = r->where[KEY_CACHE];
     if (c->access == ACCESS_REMOTE && reading_meant(r, KEY_CACHE, KEY_ACCESS) &&
         reading_meant(r, KEY_CACHE, KEY_READ))
-        return contract_refuse(
-            r, "'cache' cannot be chosen with 'access = remote': nothing is kept; leave "
-               "one of them out");
+        return contract_refuse(r, "'cache' cannot be chosen with 'access = remote': nothing is "
+                                  "cached; leave one of them out");
     return OK;
 }
 
@@ -47,9 +46,9 @@ static enum err check_durable(struct reading *r)
     }
     r->number = r->where[KEY_DURABLE];
     return contract_refuse(
-        r, "'durable = on-fsync' is not legal with 'cache = write-back', which answers "
-           "before the replicas have anything; the nearest legal line is 'cache = "
-           "write-through+invalidate'");
+        r,
+        "'durable = on-fsync' is not legal with 'cache = write-back', which acknowledges a write "
+        "before any replica has it; the nearest legal line is 'cache = write-through+invalidate'");
 }
 
 static enum err not_with_share(struct reading *r, enum rule_key key, const char *why,
@@ -77,8 +76,7 @@ static enum err check_share(struct reading *r)
     if (c->share != SHARE_SESSION && c->share != SHARE_TRANSACTION)
         return OK;
     if (c->read == READ_ONE)
-        return not_with_share(r, KEY_READ, "a replica may lag behind what has been closed",
-                              "primary");
+        return not_with_share(r, KEY_READ, "a replica may lack the last closed version", "primary");
     if (c->access == ACCESS_REMOTE)
         return not_with_share(
             r, KEY_ACCESS, "no replica would tell a client that its open file is about to change",
@@ -88,7 +86,7 @@ static enum err check_share(struct reading *r)
                               "optimistic");
     if (c->cache != CACHE_INVALIDATE && reading_meant(r, KEY_CACHE, KEY_SHARE))
         return not_with_share(r, KEY_CACHE,
-                              "what has been closed is with the replicas, and others see it",
+                              "a closed file is on the replicas, and visible to other clients",
                               "write-through+invalidate");
     c->cache = CACHE_INVALIDATE;
     c->expire_ns = 0;
@@ -119,9 +117,9 @@ static enum err check_server(struct reading *r)
         return not_stateless(r, KEY_SHARE, "no replica would keep the version that a client opened",
                              "the nearest legal line is 'share = unix'");
     if (reading_meant(r, KEY_ISOLATE, KEY_SERVER) || reading_meant(r, KEY_COMMIT, KEY_SERVER))
-        return not_stateless(
-            r, reading_meant(r, KEY_ISOLATE, KEY_SERVER) ? KEY_ISOLATE : KEY_COMMIT,
-            "there are no transactions, which replicas would have to remember", "leave it out");
+        return not_stateless(r,
+                             reading_meant(r, KEY_ISOLATE, KEY_SERVER) ? KEY_ISOLATE : KEY_COMMIT,
+                             "transactions need state on the replicas", "leave it out");
     c->access = ACCESS_REMOTE;
     c->cache = CACHE_INVALIDATE;
     c->expire_ns = 0;
@@ -152,20 +150,18 @@ static enum err check_apart(struct reading *r)
         return not_apart(r, KEY_SHARE, contract_share_name(c->share),
                          "no replica knows which files are open");
     if (c->versions == VERSIONS_CLOSE)
-        return not_apart(
-            r, KEY_VERSIONS, "close",
-            "machines that are partitioned from each other would give one number twice");
+        return not_apart(r, KEY_VERSIONS, "close",
+                         "partitioned clients would assign the same version number twice");
     if (c->server == SERVER_STATELESS)
         return not_apart(r, KEY_SERVER, "stateless",
                          "no replica would record the progress of a reintegration");
     if (c->access == ACCESS_REMOTE)
         return not_apart(r, KEY_ACCESS, "remote", "a machine that hoards a volume also caches it");
     if (c->cache == CACHE_EXPIRE)
-        return not_apart(r, KEY_CACHE, "expire",
-                         "programs would have seen what the machine's copy does not have");
+        return not_apart(r, KEY_CACHE, "expire", "programs could see data that the hoard lacks");
     if (c->durable == DURABLE_SYNCED)
         return not_apart(r, KEY_DURABLE, "on-fsync",
-                         "a machine's copy could have what all replicas have forgotten");
+                         "a hoard could have changes that all replicas have lost");
     return OK;
 }
 
@@ -241,13 +237,12 @@ const struct scheme scheme_primary = {
             [KEY_LEAST] = {LEGAL_ALL, NULL},
             [KEY_READ] = {LEGAL(READ_PRIMARY) | LEGAL(READ_ONE),
                           "the primary or any one replica answers a read"},
-            [KEY_WRITE] = {LEGAL(WRITE_PRIMARY),
-                           "the primary orders each write and answers it when all of "
-                           "the view have it"},
+            [KEY_WRITE] = {LEGAL(WRITE_PRIMARY), "the primary orders each write, and acknowledges "
+                                                 "it when all members of the view have it"},
             [KEY_SHARE] = {LEGAL_ALL, "others see a change at once, or when the file has been "
                                       "closed; or a file never changes again"},
-            [KEY_ACCESS] = {LEGAL_ALL, "a machine answers names and attributes by itself under "
-                                       "leases, or asks the replicas each time"},
+            [KEY_ACCESS] = {LEGAL_ALL, "a client caches names and attributes under leases, or asks "
+                                       "the replicas each time"},
             [KEY_CACHE] = {LEGAL_ALL,
                            "a change is written through or written back; other clients' caches are "
                            "invalidated first, or (expire(5s)) expire after that time"},
@@ -263,36 +258,34 @@ const struct scheme scheme_primary = {
                  "each replica has all data in its log, or large files are spread over the nodes"},
             [KEY_COLD] = {LEGAL_ALL, NULL},
             [KEY_COLD_AFTER] = {LEGAL_ALL, NULL},
-            [KEY_DOMAIN] = {LEGAL_ALL, "copies are on different nodes, or in different racks"},
-            [KEY_SERVER] = {LEGAL_ALL, "the replicas keep the sessions of the machines that use "
-                                       "the volume, or remember nothing of them"},
+            [KEY_DOMAIN] = {LEGAL_ALL, "replicas are on different nodes, or in different racks"},
+            [KEY_SERVER] =
+                {LEGAL_ALL,
+                 "the replicas keep their clients' sessions, or keep no state about clients"},
             [KEY_MOUNT] = {LEGAL_ALL, MOUNTED_BY},
             [KEY_GUESTS] = {LEGAL_ALL, GUESTS_READ_ONLY},
             [KEY_ISOLATE] = {LEGAL_ALL, "the reads of a transaction (pactfs txn) are validated at "
                                         "its commit, or locked until it ends"},
-            [KEY_COMMIT] = {LEGAL_ALL, "of a transaction over several volumes one volume decides, "
-                                       "or more than half of them"},
-            [KEY_DURABLE] = {LEGAL_ALL,
-                             "a change is on the disks of all of the view when it is answered, or "
-                             "in their memories then, and on the disks when it is synced"},
-            [KEY_CONFLICT] = {LEGAL_ALL,
-                              "of two machines that changed a file at once, the one that closes it "
-                              "later gets an error, or wins, or its file becomes a conflict copy; "
-                              "or (serial) it wins only when it wrote the whole file anew"},
+            [KEY_COMMIT] = {LEGAL_ALL, "a transaction over several volumes is decided by one "
+                                       "volume (2pc), or by a majority (3pc)"},
+            [KEY_DURABLE] = {LEGAL_ALL, "a change is on the disks of all members of the view when "
+                                        "it is acknowledged (on-ack), or after fsync (on-fsync)"},
+            [KEY_CONFLICT] =
+                {LEGAL_ALL,
+                 "of two clients that changed a file at once, the later close fails, wins, or "
+                 "makes a conflict copy; with serial it wins only if it rewrote the whole file"},
             [KEY_VOTES] = {0, "the primary decides; with replicate = quorum the replicas vote"},
             [KEY_WITNESS] =
                 {0, "a witness votes, and the primary decides; with replicate = quorum the "
                     "replicas vote"},
-            [KEY_APART] = {LEGAL_ALL, "a machine that hoards the volume (pactfs take) goes on with "
-                                      "its copy when it is disconnected, or waits"},
+            [KEY_APART] = {LEGAL_ALL, "a client that hoards the volume (pactfs take) continues "
+                                      "offline when it is disconnected (yes), or waits (no)"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
-            [KEY_ORDER] = {0, "the primary's order is the order; with replicate = active it can be "
-                              "named"},
-            [KEY_GUARANTEE] = {0, "every session guarantee is given already"},
-            [KEY_PROPAGATE] = {0, "the primary sends each write to all of the view before it is "
-                                  "answered"},
-            [KEY_LOCATE] = {0, "the registry knows where a volume is; other ways are not built "
-                               "yet"},
+            [KEY_ORDER] = {0, "the primary orders all changes; replicate = active has a choice"},
+            [KEY_GUARANTEE] = {0, "all session guarantees hold already"},
+            [KEY_PROPAGATE] = {0, "the primary sends each write to all members of the view before "
+                                  "it is acknowledged"},
+            [KEY_LOCATE] = {0, "the registry locates volumes; no other method is implemented"},
         },
     .together = check_together,
     .explain = explain_primary,

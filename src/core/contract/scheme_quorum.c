@@ -85,17 +85,17 @@ static enum err check_quorums(struct reading *r)
     if (!read)
         c->read_votes = all - c->write_votes + 1;
     if (2 * c->write_votes <= all)
-        return contract_refuse(r,
-                               "'write = quorum(%u)' is not legal: of %u votes, others could take "
-                               "another write at the same time, and neither would know of the "
-                               "other; the nearest legal line is 'write = quorum(%u)'",
-                               c->write_votes, all, all / 2 + 1);
+        return contract_refuse(
+            r,
+            "'write = quorum(%u)' is not legal: with %u votes, two write quorums need not overlap; "
+            "the nearest legal line is 'write = quorum(%u)'",
+            c->write_votes, all, all / 2 + 1);
     r->number = r->where[KEY_READ];
     if (c->read_votes + c->write_votes <= all)
         return contract_refuse(r,
-                               "'read = quorum(%u)' is not legal with 'write = quorum(%u)': of %u "
-                               "votes, a read could ask only those that have missed the latest "
-                               "write; the nearest legal line is 'read = quorum(%u)'",
+                               "'read = quorum(%u)' is not legal with 'write = quorum(%u)': with "
+                               "%u votes, the quorums need not overlap, so a read could miss the "
+                               "latest write; the nearest legal line is 'read = quorum(%u)'",
                                c->read_votes, c->write_votes, all, all - c->write_votes + 1);
     return OK;
 }
@@ -109,11 +109,10 @@ static enum err check_least(struct reading *r)
     r->number = r->where[KEY_LEAST];
     if (c->least <= copies)
         return OK;
-    return contract_refuse(
-        r,
-        "'min-replicas = %u' is not legal: only %u replicas have the data, so no write "
-        "would ever be answered; the nearest legal line is 'min-replicas = %u'",
-        c->least, copies, copies);
+    return contract_refuse(r,
+                           "'min-replicas = %u' is not legal: only %u replicas have the data, so "
+                           "no write could succeed; the nearest legal line is 'min-replicas = %u'",
+                           c->least, copies, copies);
 }
 
 /* A spare node has no name here, and one vote. */
@@ -166,9 +165,8 @@ const struct scheme scheme_quorum = {
             [KEY_WITNESS] = {LEGAL_ALL, NULL},
             [KEY_VOTES] = {LEGAL_ALL, NULL},
             [KEY_LEAST] = {LEGAL_ALL, NULL},
-            [KEY_READ] = {LEGAL(READ_QUORUM),
-                          "replicas with so many votes are asked for each read"},
-            [KEY_WRITE] = {LEGAL(WRITE_QUORUM), "replicas with so many votes take each write"},
+            [KEY_READ] = {LEGAL(READ_QUORUM), "a read needs a quorum of votes"},
+            [KEY_WRITE] = {LEGAL(WRITE_QUORUM), "a write needs a quorum of votes"},
             [KEY_SHARE] = {LEGAL_ALL, "others see a change at once, or when the file has been "
                                       "closed; or a file never changes again"},
             [KEY_ACCESS] = {LEGAL_ALL, "a client caches names and attributes under leases, or asks "
@@ -190,8 +188,8 @@ const struct scheme scheme_quorum = {
             [KEY_GUESTS] = {LEGAL_ALL, GUESTS_READ_ONLY},
             [KEY_ISOLATE] = {LEGAL_ALL, "the reads of a transaction (pactfs txn) are validated at "
                                         "its commit, or locked until it ends"},
-            [KEY_COMMIT] = {LEGAL_ALL, "of a transaction over several volumes one volume decides, "
-                                       "or more than half of them"},
+            [KEY_COMMIT] = {LEGAL_ALL, "a transaction over several volumes is decided by one "
+                                       "volume (2pc), or by a majority (3pc)"},
             [KEY_DURABLE] = {LEGAL(DURABLE_ANSWERED),
                              "a replica votes for a change when it has it on its disk"},
             [KEY_CONFLICT] = {LEGAL_ALL, "of two clients that changed a file at once, the later "
@@ -199,10 +197,9 @@ const struct scheme scheme_quorum = {
             [KEY_APART] = {0, "each change needs votes"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
             [KEY_ORDER] = {0, "votes decide the order"},
-            [KEY_GUARANTEE] = {0, "every session guarantee is given already"},
-            [KEY_PROPAGATE] = {0, "each write is sent to all replicas before it is answered"},
-            [KEY_LOCATE] = {0, "the registry knows where a volume is; other ways are not built "
-                               "yet"},
+            [KEY_GUARANTEE] = {0, "all session guarantees hold already"},
+            [KEY_PROPAGATE] = {0, "each write is sent to all replicas before it is acknowledged"},
+            [KEY_LOCATE] = {0, "the registry locates volumes; no other method is implemented"},
         },
     .together = check_together,
     .agreed = UINT64_C(1) << KEY_REPLICAS | UINT64_C(1) << KEY_WITNESS | UINT64_C(1) << KEY_VOTES |

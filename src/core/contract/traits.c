@@ -4,6 +4,9 @@
  */
 #include "core/contract/traits.h"
 
+#include <string.h>
+
+#include "core/contract/pages.h"
 #include "core/contract/rules.h"
 
 #define FINAL       "every change is final when it is acknowledged"
@@ -129,6 +132,24 @@ static const char *ruled_out(const struct contract *c, enum feature feature, con
     return NULL;
 }
 
+/* Could `volume set offline=yes` succeed? The parser decides, so that no hint suggests a command
+ * that is then refused. */
+static enum err offers_offline(const struct contract *contract, const char *volume,
+                               struct store_error *why)
+{
+    static const char *const words[] = {"offline=yes", NULL};
+    char text[CONTRACT_PRINT_MAX];
+    struct contract changed;
+    struct contract_fault fault;
+    contract_print_portable(contract, text, sizeof text);
+    if (contract_compose(bytes_from(text), words, &changed, &fault) == OK)
+        return OK;
+    return err_say(why, ERR_NOTSUP,
+                   "the volume '%.64s' %s, because its contract rules that out (%.*s). %s", volume,
+                   features[FEATURE_OFFLINE].lack, (int)strcspn(fault.text, ";"), fault.text,
+                   features[FEATURE_OFFLINE].way_out);
+}
+
 enum err contract_offers(const struct contract *contract, enum feature feature, const char *volume,
                          struct store_error *why)
 {
@@ -136,7 +157,9 @@ enum err contract_offers(const struct contract *contract, enum feature feature, 
     if (!reason)
         reason = ruled_out(contract, feature, &setting);
     if (!reason)
-        return OK;
+        return feature == FEATURE_OFFLINE && !contract->apart
+                   ? offers_offline(contract, volume, why)
+                   : OK;
     return err_say(why, ERR_NOTSUP, "the volume '%.64s' %s: %s (%s%s). %s", volume,
                    features[feature].lack, reason, setting ? setting : "replicate = ",
                    setting ? "" : rules[KEY_REPLICATE].values[contract->replicate],

@@ -155,11 +155,11 @@ static void explains(void **state)
     static const struct {
         const char *text, *says, *never;
     } cases[] = {
-        {"preset = config", "goes on reading what that has", "linearisable (read"},
+        {"preset = config", "keeps reading from it", "linearisable (read"},
         {"preset = config", "one that only reads may see an earlier state", "no transactions"},
-        {"preset = config\nread = latest", "linearisable (read = latest)", "a moment late. "},
+        {"preset = config\nread = latest", "linearisable (read = latest)", "with a short lag. "},
         {"preset = config\ncache = write-back", "sequentially consistent", "order = fifo"},
-        {"preset = config\norder = causal", "caused a change is seen before it",
+        {"preset = config\norder = causal", "possible causes of a change before it",
          "consistent (read"},
         {"preset = config\norder = fifo", "in the order in which it made them", "caused"},
         {"preset = config\nsync = weak", "(sync = weak)", "one order (order"},

@@ -114,7 +114,7 @@ static void refuses(void **state)
     } illegal[] = {
         {"preset = stron", 1, "'preset = strong'"},
         {"preset = elephant", 1, "'preset = local'"},
-        {"\n\npreset = elephant", 3, "are what is built"},
+        {"\n\npreset = elephant", 3, "the presets are local"},
         {"preset = stronk", 1, "'preset = strong'"},
         {"replicate = quorum", 1, "'replicate = primary'"},
         {"replicas = 3", 1, "preset strong keeps several"},
@@ -137,7 +137,7 @@ static void refuses(void **state)
         {"preset = strong\ncache = expire(5s", 2, "'cache = expire(5s)'"},
         {"preset = strong\ncache = expire(2h)", 2, "100ms to 1h"},
         {"preset = strong\naccess = remote\ncache = write-through+invalidate", 3,
-         "nothing is kept"},
+         "nothing is cached"},
         {"preset = strong\ndurable = synced\ncache = write-back", 2, "write-through+invalidate'"},
         {"preset = strong\nfailover = 499ms", 2, "'failover = 500ms'"},
         {"preset = strong\nfailover = 301s", 2, "'failover = 5m'"},
@@ -163,10 +163,10 @@ static void refuses(void **state)
         {"share = unix\nshare = unix", 2, "twice"},
         {"share = unix\npreset = local", 2, "first"},
         {"preset", 1, "KEY = VALUE"},
-        {"= local", 1, "letters"},
-        {"preset =", 1, "letters"},
+        {"= local", 1, "characters"},
+        {"preset =", 1, "characters"},
         {"preset = l\001cal", 1, "printable"},
-        {"preset = l\xc3\xb6kal", 1, "behind 'preset = l' stands a byte (0xc3)"},
+        {"preset = l\xc3\xb6kal", 1, "after 'preset = l' comes a byte (0xc3)"},
     };
     struct contract_fault fault;
     for (size_t i = 0; i < sizeof illegal / sizeof *illegal; i++) {
@@ -214,7 +214,7 @@ static void refuses_sharing(void **state)
         {"preset = strong\nshare = transaction\nisolate = 2pl", 3, "'isolate = optimistic'"},
         {"preset = strong\ncache = write-back\nshare = session", 2, "write-through+invalidate'"},
         {"preset = strong\nshare = session\ncache = expire(5s)", 3, "write-through+invalidate'"},
-        {"preset = local\napart = yes", 2, "it is always there"},
+        {"preset = local\napart = yes", 2, "is always reachable"},
     };
     struct contract_fault fault;
     for (size_t i = 0; i < sizeof illegal / sizeof *illegal; i++) {
@@ -353,7 +353,7 @@ static void refuses_apart(void **state)
         const char *says;
     } illegal[] = {
         {"preset = strong\nreplicate = quorum\napart = yes", 3, "each change needs votes"},
-        {"preset = strong\napart = yes(5m)", 2, "for an hour at least"},
+        {"preset = strong\napart = yes(5m)", 2, "at least an hour"},
         {"preset = strong\napart = yes(long)", 2, "is not a duration"},
         {"preset = offline\nread = one", 2, "is not legal with 'offline = yes'"},
         {"preset = offline\nshare = session", 2, "is not legal with 'offline = yes'"},
@@ -391,7 +391,7 @@ static void apart(void **state)
     assert_true(c.apart && c.cache == CACHE_WRITE_BACK); /* as before */
     assert_int_equal(contract_change_legal(&before, &c, &fault), OK);
     assert_int_equal(contract_change_legal(&c, &before, &fault), ERR_CONTRACT);
-    assert_non_null(strstr(fault.text, "a machine may be away"));
+    assert_non_null(strstr(fault.text, "may still have changes to reintegrate"));
 }
 
 static void presets(void **state)
@@ -532,7 +532,7 @@ static void refuses_words(void **state)
         {"", {"replicas=2", "preset=strong"}, "first key"},
         {"preset = strong", {"replicas=2", "replicas=3"}, "twice"},
         {"preset = strong", {"replicas"}, "KEY=VALUE"},
-        {"preset = strong", {"=2"}, "letters"},
+        {"preset = strong", {"=2"}, "characters"},
         {"preset = strong", {""}, "KEY=VALUE"},
         {"preset = strong", {"replica=2"}, "did you mean 'replicas'"},
         {"preset = strong", {"replicas=2\nread=one"}, "printable"},
@@ -702,7 +702,7 @@ static void explains_sharing(void **state)
     c.cache = CACHE_INVALIDATE;
     says(tell(&c, &s, &h),
          (const char *[]){"was last closed", "(conflict = abort)", "ESTALE", "or synced",
-                          "When close, or fsync, returns", "but for reads outside", NULL},
+                          "When close, or fsync, returns", "except for reads outside", NULL},
          (const char *[]){"linearisable", "latest write", "to be seen elsewhere", NULL});
     c.conflict = CONFLICT_IGNORE;
     says(tell(&c, &s, &h), (const char *[]){"wins", "never a mixture", NULL},
@@ -738,12 +738,12 @@ static void explains_strong(void **state)
     c.failover_ns = 500 * DURATION_MS;
     says(tell(&c, &s, &h),
          (const char *[]){"sequentially consistent, not linearisable", "either may be lost",
-                          "one replica alone takes changes", "500ms", "not replaced automatically",
-                          "a replica that lags", NULL},
+                          "one replica alone accepts changes", "500ms",
+                          "not replaced automatically", "a replica that lags", NULL},
          (const char *[]){"latest write", "operations are linearisable", "spare node, if", NULL});
     c.replicas = c.least = 5;
     says(tell(&c, &s, &h),
-         (const char *[]){"any 4 of them", "on 5 disks", "wait while any replica is away", NULL},
+         (const char *[]){"any 4 of them", "on 5 disks", "wait while any replica is down", NULL},
          (const char *[]){"may fail or stop", "replicas may fail", NULL});
 }
 
@@ -789,22 +789,22 @@ static void explains_strong_now(void **state)
     says(tell(&c, &s, &h),
          (const char *[]){"changes wait, because the view has 1 member and min-replicas = 2",
                           "alpha is the primary",
-                          "beta is being brought up to date: 7 MiB, about "
+                          "beta is catching up: 7 MiB, about "
                           "90 s",
-                          "gamma has been away for 2 h", "registry is unreachable", "no spare node",
-                          "4 damaged", NULL},
-         (const char *[]){"It answers", NULL});
+                          "gamma has not answered for 2 h", "registry is unreachable",
+                          "no spare node", "4 damaged", NULL},
+         (const char *[]){"The volume is available", NULL});
     replicas[1].part = "backup";
     replicas[1].lag_ms = 3000;
     s.writes = s.registry = true;
     s.spares = 2;
     says(tell(&c, &s, &h),
-         (const char *[]){"It answers. View 9 has 2 of 3", "beta is a backup, 3 s behind",
-                          "2 spare nodes", NULL},
+         (const char *[]){"The volume is available. View 9 has 2 of 3",
+                          "beta is a backup, 3 s behind", "2 spare nodes", NULL},
          (const char *[]){"changes wait, because", "unreachable", NULL});
     s.serves = false;
     says(tell(&c, &s, &h), (const char *[]){"no primary answers", NULL},
-         (const char *[]){"It answers", NULL});
+         (const char *[]){"The volume is available", NULL});
 }
 
 static void explains_briefly(void **state)

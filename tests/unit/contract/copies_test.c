@@ -86,7 +86,8 @@ static void refuses(void **state)
         {"preset = fast-read\nread = primary", 2, "'read = one'"},
         {"preset = fast-read\ncache = write-back", 2, "'cache = write-through+invalidate'"},
         {"preset = fast-read\ncache = expire(5s)", 2, "'cache = write-through+invalidate'"},
-        {"preset = fast-read\naccess = remote\ncache = write-through+update", 3, "nothing is kept"},
+        {"preset = fast-read\naccess = remote\ncache = write-through+update", 3,
+         "nothing is cached"},
         {"preset = fast-read\nshare = session", 2, "'share = unix'"},
         {"preset = fast-read\nwitness = 1", 2, "replicate = quorum"},
         {"preset = fast-read\nreplicate = primary", 2, "'replicate = write-all'"},
@@ -119,8 +120,8 @@ static void explains(void **state)
     static const struct {
         const char *text, *says, *never;
     } cases[] = {
-        {"preset = fast-read", "Changes wait while any replica is away", "may lag behind"},
-        {"preset = fast-read\nreplicate = available", "one replica alone takes changes",
+        {"preset = fast-read", "Changes wait while any replica is down", "may lag behind"},
+        {"preset = fast-read\nreplicate = available", "one replica alone accepts changes",
          "sequentially"},
         {"preset = strong\nreplicate = virtual-partition", "replica fails or comes back",
          "with fewer than 1 "},
@@ -130,7 +131,7 @@ static void explains(void **state)
         struct explain_state s = {0};
         struct heard h = {{0}};
         explain(&c, &s, hear, &h);
-        if (!strstr(h.all, cases[i].says) || !strstr(h.all, "from its own copy"))
+        if (!strstr(h.all, cases[i].says) || !strstr(h.all, "answers it from its own disk"))
             fail_msg("%s: does not say '%s' in:\n%s", cases[i].text, cases[i].says, h.all);
         if (strstr(h.all, cases[i].never))
             fail_msg("%s: says '%s' in:\n%s", cases[i].text, cases[i].never, h.all);

@@ -72,14 +72,14 @@ static void refuses(void **state)
         const char *says;
     } illegal[] = {
         {STRONG "replicas = 1", 3, "'replicas = 2'"},
-        {STRONG "least = 2", 3, "a replica that is alone goes on"},
+        {STRONG "least = 2", 3, "a partitioned replica continues"},
         {STRONG "read = one", 3, "'read = primary'"},
         {STRONG "access = cache", 3, "'access = remote'"},
         {STRONG "cache = write-back", 3, "leave it out"},
         {STRONG "share = session", 3, "'share = unix'"},
         {STRONG "server = stateful", 3, "'server = stateless'"},
         {STRONG "versions = write(7d)", 3, "'versions = none'"},
-        {STRONG "snapshots = daily*7", 3, "there is no moment to keep"},
+        {STRONG "snapshots = daily*7", 3, "there is no fixed state to keep"},
         {STRONG "isolate = 2pl", 3, "only optimistic concurrency control"},
         {STRONG "guests = read", 3, "'guests = none'"},
         {STRONG "apart = yes", 3, "give the machine one"},
@@ -111,7 +111,7 @@ static void hear(void *ctx, enum explain_topic topic, const char *sentence)
 static void explains(void **state)
 {
     (void)state;
-    static const char *const says[] = {"a read returns the latest write", "Both sides go on",
+    static const char *const says[] = {"a read returns the latest write", "Both sides continue",
                                        "although it had committed", "pactfs conflicts lists"};
     struct contract c = legal(STRONG);
     struct explain_state s = {.patience_ms = 30000, .running = true};

@@ -143,7 +143,7 @@ static void refuses(void **state)
         {MIRROR "server = stateless\naccess = cache", 3, "'access = remote'"},
         {MIRROR "server = stateless\ncache = write-back", 3, "leave it out"},
         {MIRROR "server = stateless\nshare = session", 3, "'share = unix'"},
-        {MIRROR "server = stateless\nisolate = 2pl", 3, "no transactions"},
+        {MIRROR "server = stateless\nisolate = 2pl", 3, "transactions need state"},
         {MIRROR "durable = synced", 2, "'durable = on-ack'"},
         {MIRROR "least = 3", 2, "'min-replicas = 2'"},
         {MIRROR "replicas = 2", 2, "'replicas = 3'"},
@@ -259,7 +259,7 @@ static void explains(void **state)
          "not only fsync"},
         {"preset = mirror\nserver = stateless", {"cache nothing"}, "under leases"},
         {"preset = mirror\nleast = 2",
-         {"on 2 disks at least", "replicas without which calls wait", "any 1 may be lost"},
+         {"on 2 disks at least", "failure of some replicas blocks calls", "any 1 may be lost"},
          "disk only"},
         {"preset = mirror\nreplicas = 5\nwitness = 0",
          {"on 3 disks", "Any 2 of the 5", "any 2 may be lost", "3 of 5 votes, and 3 replicas"},
@@ -271,10 +271,10 @@ static void explains(void **state)
          {"on 2 disks at least (min-replicas = 1)", "Any 2 of the 5"},
          "on 3 disks"},
         {"preset = mirror\nvotes = alpha:3 beta:1\nwitness = gamma",
-         {"3 of 5 votes", "gamma is a witness", "replicas without which", "replace = never"},
-         "without a pause"},
+         {"3 of 5 votes", "gamma is a witness", "failure of some replicas", "replace = never"},
+         "without a noticeable pause"},
         {"preset = mirror\nwitness = 0\nwrite = quorum(3)",
-         {"each read asks for 1", "on 3 disks", "replicas without which"},
+         {"each read asks for 1", "on 3 disks", "failure of some replicas"},
          "disks only"},
     };
     static struct heard h;
@@ -288,7 +288,7 @@ static void explains(void **state)
         explain(&c, &s, hear, &h);
         assert_int_equal(h.topics, (1u << EXPLAIN_TOPICS) - 1);
         assert_non_null(strstr(h.all, "Experimental"));
-        assert_non_null(strstr(h.all, "beta has been away for 60 s"));
+        assert_non_null(strstr(h.all, "beta has not answered for 60 s"));
         for (size_t k = 0; k < 5 && cases[i].must[k]; k++)
             if (!strstr(h.all, cases[i].must[k]))
                 fail_msg("%s: never says '%s' in:\n%s", cases[i].text, cases[i].must[k], h.all);

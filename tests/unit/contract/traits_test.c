@@ -96,6 +96,29 @@ static void summaries(void **state)
     }
 }
 
+/* `take` suggests offline=yes where the feature is offered. */
+static void hoarding_is_offered_only_where_it_can_be_turned_on(void **state)
+{
+    static const char *const samples[][2] = {
+        {"preset = large", "data = chunks"},
+        {"preset = vm", "durable = on-fsync"},
+        {"preset = strong\nshare = session", "share = session"},
+        {"preset = strong\nlease = 30s", "'lease'"},
+        {"preset = strong\npage-cache = on", NULL},
+        {"preset = offline", NULL}};
+    struct contract c;
+    struct contract_fault fault;
+    struct store_error why;
+    (void)state;
+    for (size_t i = 0; i < sizeof samples / sizeof *samples; i++) {
+        assert_int_equal(contract_parse(bytes_from(samples[i][0]), &c, &fault), OK);
+        assert_int_equal(contract_offers(&c, FEATURE_OFFLINE, "v", &why),
+                         samples[i][1] ? ERR_NOTSUP : OK);
+        if (samples[i][1])
+            assert_true(strstr(why.text, samples[i][1]) && strstr(why.text, "preset offline"));
+    }
+}
+
 static void all_keys_and_presets_are_listed(void **state)
 {
     struct contract_key key;
@@ -260,6 +283,7 @@ int main(void)
         cmocka_unit_test(page_cache_needs_leases_and_one_version),
         cmocka_unit_test(page_cache_is_a_comment_to_older_programs),
         cmocka_unit_test(long_leases_need_a_primary_that_grants_them),
+        cmocka_unit_test(hoarding_is_offered_only_where_it_can_be_turned_on),
         cmocka_unit_test(all_keys_and_presets_are_listed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
