@@ -157,7 +157,7 @@ class Cell:
 
     def snapshots(self):
         """How often a node was given a snapshot, because the log did not reach back."""
-        return sum(node.log().count('is given a snapshot') for node in self.nodes)
+        return sum(node.log().count('sending a snapshot to') for node in self.nodes)
 
     def sent(self, node):
         """What a node was sent before it joined, as its primary says."""

@@ -37,7 +37,7 @@ void chunks_outlook(const json_t *volume, struct text *out)
         text_add(out, "repair begins in %s", time_roughly((uint64_t)wait_ms, words));
     else
         text_add(out, "%s",
-                 answer_number(chunks, "unreadable") ? "there is nothing to copy from"
+                 answer_number(chunks, "unreadable") ? "no replica is left to copy from"
                                                      : "repair begins");
     if (left_ms > 0)
         text_add(out, "; done in about %s", time_roughly((uint64_t)left_ms, words));
@@ -86,7 +86,7 @@ static void print_return(const json_t *state)
     else if (answer_number(state, "chunks"))
         printf("all files are in the logs; chunks remain while snapshots or versions need them");
     else
-        printf("all files are in the logs; it ends when every disk has deleted its copies");
+        printf("all files are in the logs; it ends when every disk has deleted its chunks");
     if (json_object_get(state, "obstacle"))
         printf("; WAITING: %s", answer_text(state, "obstacle"));
     putchar('\n');
@@ -98,9 +98,8 @@ void chunks_print(const json_t *volume)
     struct text outlook = {0};
     char bytes[32];
     if (json_get_true(volume, "chunks_held"))
-        say_hint(
-            "rescued   no copy of a chunk is deleted until: pactfs volume rescue %s --release\n",
-            answer_text(volume, "name"));
+        say_hint("rescued   no chunk is deleted until: pactfs volume rescue %s --release\n",
+                 answer_text(volume, "name"));
     print_return(json_object_get(volume, "return"));
     if (!chunks)
         return;

@@ -129,6 +129,6 @@ int complain_answer(const json_t *answer)
         output_code(err_name(refusal_code(answer)));
     if (sentence)
         return complain("%s", sentence);
-    return complain("PactFS did not answer in time, ended, or is not yours to ask; its log is in "
-                    "the home.");
+    return complain("PactFS did not answer in time, has exited, or belongs to another user; its "
+                    "log is in the home.");
 }

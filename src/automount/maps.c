@@ -137,11 +137,11 @@ int space_serve_maps(struct space *space)
     struct pollfd end = {.fd = signalfd(-1, &ends, SFD_CLOEXEC), .events = POLLIN};
     space->maps = true;
     if (mkdir(SPACE_MAPS, 0755) != 0 && errno != EEXIST)
-        return complain("cannot make %s: %s", SPACE_MAPS, strerror(errno));
+        return complain("cannot create %s: %s", SPACE_MAPS, strerror(errno));
     map_cells(space);
     tell();
     if (end.fd < 0 || !space_follow(space))
-        return complain("there are no threads to be had");
+        return complain("no thread can be started");
     service_ready();
     while (poll(&end, 1, -1) <= 0)
         ;

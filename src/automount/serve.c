@@ -532,7 +532,7 @@ static void loop(struct space *space, struct fuse_session *session)
 }
 
 /* What libfuse said last: it explains itself only there. */
-static char last_words[256] = "it does not say why";
+static char last_words[256] = "no reason given";
 
 static void listen_to_libfuse(enum fuse_log_level level, const char *format, va_list args)
 {

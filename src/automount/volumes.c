@@ -172,7 +172,7 @@ static void began(struct space_volume *volume, const json_t *answer)
     bool mounted = answer_ok(answer);
     note_trouble(volume, mounted  ? NULL
                          : answer ? answer_text(answer, "error")
-                                  : "its process ended, or took too long");
+                                  : "its process exited, or timed out");
     pthread_mutex_lock(&space->lock);
     volume->state = mounted ? SPACE_MOUNTED : SPACE_IDLE;
     volume->failed_ms = mounted ? 0 : monotonic_ms();

@@ -89,8 +89,8 @@ static int add_joined(struct space *space)
         code = add_cell(space, &cells[i]);
     free(cells);
     if (count == 0)
-        return complain("this machine has joined no cell that this user may use; let it join one "
-                        "with: pactfs join CODE");
+        return complain("this machine has joined no cell that this user may use; join one with: "
+                        "pactfs join CODE");
     return code;
 }
 
@@ -135,11 +135,12 @@ static int start(const struct arguments *arguments, const struct space *space)
     words[count++] = "--";
     words[count++] = space->dir;
     json_t *answer = start_process(&process);
-    int code = answer_ok(answer) ? EXIT_DONE
-               : answer          ? complain_answer(answer)
-                        : complain("the process of %s ended before it was usable; its log is "
-                                   "%s/mounts/names.log",
-                                   space->dir, space->cells[0].home);
+    int code =
+        answer_ok(answer) ? EXIT_DONE
+        : answer
+            ? complain_answer(answer)
+            : complain("the process of %s exited during start-up; its log is %s/mounts/names.log",
+                       space->dir, space->cells[0].home);
     json_decref(answer);
     return code;
 }
@@ -158,7 +159,7 @@ static int prepare(const struct arguments *arguments, struct space *space, bool 
     if (code == EXIT_DONE)
         code = make_mount_point(space->dir, made);
     if (code == EXIT_DONE && mount_is_point(space->dir))
-        code = complain("something is mounted at %s already; pactfs umount %s takes it away",
+        code = complain("something is mounted at %s already; unmount it with: pactfs umount %s",
                         space->dir, shell_word(space->dir));
     return code;
 }
@@ -168,8 +169,8 @@ static int check_user(const struct arguments *arguments)
 {
     return geteuid() == 0 || option_given(arguments, "--allow-other")
                ? EXIT_DONE
-               : complain("only root has all volumes mounted without more ado; another user needs "
-                          "--allow-other, and the line user_allow_other in /etc/fuse.conf");
+               : complain("mount --all needs root; another user needs --allow-other, and the line "
+                          "user_allow_other in /etc/fuse.conf");
 }
 
 static int mount_all(const struct arguments *arguments)
@@ -340,8 +341,8 @@ static int end_process(const struct point *point)
         return EXIT_DONE;
     }
     return told ? complain("%s is still mounted; as root: umount -l %s", dir, shell_word(dir))
-                : complain("%s is said to be served by the process %d, which is no process of "
-                           "PactFS that you may end; as root: umount %s",
+                : complain("%s is recorded as served by process %d, which is not a PactFS process "
+                           "that you may stop; as root: umount %s",
                            dir, point->pid, shell_word(dir));
 }
 
@@ -370,7 +371,7 @@ int command_mount_any(const struct arguments *arguments)
     bool all = option_given(arguments, "--all");
     if (all && (arguments->words[1] || option_given(arguments, "--at") ||
                 option_given(arguments, "--syncfs"))) {
-        complain("with --all, name nothing but the directory: pactfs mount --all [DIR]");
+        complain("--all takes only a directory: pactfs mount --all [DIR]");
         return EXIT_USAGE;
     }
     if (all && option_given(arguments, "--cache")) {
@@ -378,7 +379,7 @@ int command_mount_any(const struct arguments *arguments)
         return EXIT_USAGE;
     }
     if (!all && !arguments->words[0]) {
-        complain("something is missing: pactfs mount VOLUME DIR, or pactfs mount --all");
+        complain("an argument is missing: pactfs mount VOLUME DIR, or pactfs mount --all");
         return EXIT_USAGE;
     }
     return all ? mount_all(arguments) : command_mount(arguments);

@@ -57,15 +57,15 @@ int cell_start_with(const char *home, const char *option, bool quiet)
     json_t *answer = start_background(option ? words : plain, START_MS, NULL);
     int code = EXIT_DONE;
     if (!answer)
-        code = complain("the node ended before it was usable; look at %s/log", home);
+        code = complain("the node exited during start-up; see %s/log", home);
     else if (!answer_ok(answer))
         code = complain_answer(answer);
     if (code != EXIT_DONE && !quiet)
-        printf("The home is whole. Start its node, when that is fixed, with: pactfs up %s\n",
+        printf("The home is complete. Fix the cause, then start its node with: pactfs up %s\n",
                shell_word(home));
     else if (!quiet)
-        printf("The node runs: process %llu, listening on %s.\n", answer_number(answer, "pid"),
-               answer_text(answer, "address"));
+        printf("The node is running: process %llu, listening on %s.\n",
+               answer_number(answer, "pid"), answer_text(answer, "address"));
     json_decref(answer);
     return code;
 }
@@ -80,8 +80,8 @@ static void warn_of_name(const char *home)
         made && homes_find(made->file.name, NULL, first, &error) == OK ? cell_home_at(first) : NULL;
     if (other && memcmp(other->file.uuid, made->file.uuid, sizeof made->file.uuid) != 0) {
         record_uuid_print(made->file.uuid, uuid);
-        complain("this machine has joined another cell '%s' before, with the home %s. Where a cell "
-                 "is named, write this one as %s",
+        complain("this machine has already joined another cell called '%s', with the home %s. In "
+                 "commands, name the new one as %s",
                  made->file.name, first, uuid);
     }
     free(other);
@@ -119,8 +119,8 @@ int command_init(const struct arguments *arguments)
     bool json = option_given(arguments, "--json");
     const char *listen = option_value(arguments, "--listen");
     if (!listen) {
-        complain("say where the other machines reach this one, as in: pactfs init --listen "
-                 "10.0.0.1:4700");
+        complain("give the address at which other machines reach this one, as in: pactfs init "
+                 "--listen 10.0.0.1:4700");
         return EXIT_USAGE;
     }
     int code = labels_check_rack(arguments, true);
@@ -135,14 +135,14 @@ int command_init(const struct arguments *arguments)
                               .etcd = option_value(arguments, "--etcd"),
                               .etcd_tls = option_value(arguments, "--etcd-tls")};
     if (init.etcd_tls && !init.etcd) {
-        complain("--etcd-tls says how to speak to an etcd: name that with --etcd URL");
+        complain("--etcd-tls needs --etcd URL");
         return EXIT_USAGE;
     }
     enum err err = setup_init(&init, &made, &error);
     if (err != OK)
         return complain_error(&error, err);
     if (!json)
-        printf("The cell '%s' is made. This machine is node %u, '%s'; its home is %s.\n", made.cell,
+        printf("Created the cell '%s'. This machine is node %u, '%s'; its home is %s.\n", made.cell,
                made.node, made.name, home);
     if (!json)
         warn_of_name(home);
@@ -154,11 +154,12 @@ int command_init(const struct arguments *arguments)
         return code;
     if (json)
         return made_json(home, &made);
-    say_hint("\n  add a machine:  pactfs invite          # then, there: pactfs join CODE --listen "
+    say_hint("\n"
+             "  add a machine:    pactfs invite          # then, there: pactfs join CODE --listen "
              "ADDR:PORT\n"
-             "  make a volume:  pactfs volume create NAME replicas=2   # the next machine gets the "
-             "second\n"
-             "  look around:    pactfs status, pactfs nodes\n");
+             "  create a volume:  pactfs volume create NAME replicas=2   # the next node gets the "
+             "second replica\n"
+             "  check the cell:   pactfs status, pactfs nodes\n");
     return EXIT_DONE;
 }
 
@@ -186,17 +187,17 @@ static int check_code(const struct arguments *arguments, const char *code)
     struct invitation invitation;
     const char *listen = option_value(arguments, "--listen");
     if (volume_is_code(code))
-        return complain("this code lets a volume move into a cell, and no machine join it: pactfs "
-                        "volume move NAME --to CODE");
+        return complain("this code is for moving a volume, not for joining a cell: pactfs volume "
+                        "move NAME --to CODE");
     if (invitation_parse(bytes_from(code), &invitation, &fault) != OK)
         return complain("%s", fault.text);
     if (invitation.role == ROLE_NODE && !listen) {
-        complain("the invitation is for a node: say where the other machines reach this one, as "
-                 "in: pactfs join CODE --listen 10.0.0.2:4700");
+        complain("the invitation is for a node: give the address at which other machines reach "
+                 "this one, as in: pactfs join CODE --listen 10.0.0.2:4700");
         return EXIT_USAGE;
     }
     if (invitation.role != ROLE_NODE && listen) {
-        complain("the invitation is for %s, which takes no connections: leave --listen out",
+        complain("the invitation is for %s, which does not listen: leave --listen out",
                  role_words[invitation.role]);
         return EXIT_USAGE;
     }
@@ -254,19 +255,19 @@ static int wait_until_joined(const struct cell_home *home)
         if (!state.known || state.running >= REGISTRY_MEMBERS)
             all_ran = now;
         if ((now - all_ran) / 1000000 > ABSENT_MS) {
-            complain("only %u of the nodes run: the registry gets its three members when three "
-                     "do. Until then it survives no failure; see: pactfs nodes",
+            complain("only %u of the nodes run, and the registry needs three to tolerate a "
+                     "failure; see: pactfs nodes",
                      state.running);
             return EXIT_DONE;
         }
     }
     if (!state.known)
-        return complain("the node has joined and runs, but does not reach the cell's registry. "
+        return complain("the node has joined and is running, but cannot reach the cell's registry. "
                         "It keeps trying; see: pactfs status");
-    return complain("the node has joined and runs, but only %u of the registry's three members "
-                    "vote, so no node may fail yet. Look at registry/etcd.log in the nodes' "
-                    "homes, and see: pactfs nodes",
-                    state.members);
+    return complain(
+        "the node has joined and is running, but only %u of the registry's three members vote, so "
+        "no node may fail yet. Check registry/etcd.log in the nodes' homes, and see: pactfs nodes",
+        state.members);
 }
 
 static int wait_for_node(const struct arguments *arguments, const char *path)
@@ -279,8 +280,8 @@ static int wait_for_node(const struct arguments *arguments, const char *path)
 
 static void say_join_waits(const char *why)
 {
-    fprintf(stderr, "pactfs: the cell is slow; asking again for up to %u s. (%s)\n",
-            PROGRESS_MS / 1000, why);
+    fprintf(stderr, "pactfs: the cell is slow; retrying for up to %u s. (%s)\n", PROGRESS_MS / 1000,
+            why);
 }
 
 /* Any answer tells a client how to enter the cell's ring, which it may need before the next. */
@@ -319,10 +320,10 @@ static int joined(const struct arguments *arguments, const char *home,
     if (json)
         return made_json(home, made);
     if (made->role == ROLE_GUEST)
-        say_hint("\n  what is there:  pactfs volume list");
+        say_hint("\n  list volumes:   pactfs volume list");
     say_hint("\n  mount a volume: pactfs mount VOLUME DIR\n");
     if (made->role == ROLE_NODE || made->role == ROLE_ADMINISTRATOR)
-        say_hint("  look around:    pactfs nodes, pactfs volume list\n");
+        say_hint("  check the cell: pactfs nodes, pactfs volume list\n");
     return EXIT_DONE;
 }
 
@@ -363,8 +364,11 @@ static void print_invitation(const json_t *answer, enum node_role role)
     printf("%s\n", answer_text(answer, "code"));
     if (!isatty(STDOUT_FILENO))
         return; /* for scripts: the code and nothing else */
-    printf("\nGood once, until %s. On the other machine:\n\n  pactfs join CODE%s\n", until,
-           role == ROLE_NODE ? " --listen ADDR:PORT" : "");
+    printf("\n"
+           "Valid for one machine, until %s. On the other machine:\n"
+           "\n"
+           "  pactfs join CODE%s\n",
+           until, role == ROLE_NODE ? " --listen ADDR:PORT" : "");
 }
 
 static void print_guests_code(const json_t *answer)
@@ -373,14 +377,20 @@ static void print_guests_code(const json_t *answer)
     printf("%s\n", answer_text(answer, "code"));
     if (!isatty(STDOUT_FILENO))
         return;
-    printf("\nGood for any number of machines, until %s; it may be published. On each of them:\n\n"
-           "  pactfs join CODE\n\nGuests read the volumes that you open to them, and see no "
-           "others:\n\n",
+    printf("\n"
+           "Valid for any number of machines, until %s; it may be published. On each of them:\n"
+           "\n"
+           "  pactfs join CODE\n"
+           "\n"
+           "Guests can read only the volumes that you open to them:\n"
+           "\n",
            certificate_day((int64_t)answer_number(answer, "expires"), day));
-    say_hint(
-        "  pactfs volume set NAME guests=read\n\nThis shuts all of them out again:\n\n  pactfs "
-        "certificates --revoke %s\n",
-        answer_text(answer, "serial"));
+    say_hint("  pactfs volume set NAME guests=read\n"
+             "\n"
+             "To revoke the access of all of them:\n"
+             "\n"
+             "  pactfs certificates --revoke %s\n",
+             answer_text(answer, "serial"));
 }
 
 /* One of the three, or a node. False after saying that it cannot be several. */
@@ -399,8 +409,7 @@ static bool invited_role(const struct arguments *arguments, enum node_role *role
         if (!option_given(arguments, roles[i].option))
             continue;
         if (first) {
-            complain("the machine has one part: leave one of %s and %s out", first,
-                     roles[i].option);
+            complain("a machine has one role: leave one of %s and %s out", first, roles[i].option);
             return false;
         }
         first = roles[i].option;
@@ -414,7 +423,7 @@ static bool check_invitation(const struct arguments *arguments, enum node_role r
 {
     if (option_given(arguments, "--uid") &&
         (role != ROLE_CLIENT || option_given(arguments, "--volume")))
-        complain("--uid is for clients: it says as which user they act; add --client");
+        complain("--uid sets the user that a client acts as; add --client");
     else if (option_given(arguments, "--name") && role != ROLE_GUEST)
         complain("--name is for the code of guests, to find it in pactfs certificates; a machine "
                  "gets its name from pactfs join");
@@ -528,7 +537,7 @@ static void print_versions(const json_t *answer)
     }
     if (most <= least)
         return;
-    printf("Versions differ; until they are upgraded, the others speak as these do:");
+    printf("Versions differ; the cell uses the older protocol until these nodes are upgraded:");
     json_array_foreach(json_object_get(answer, "nodes"), i, node)
     {
         if (answer_number(node, "wire_version") == least)
@@ -547,7 +556,7 @@ static int print_zone(const struct cell_home *home, const json_t *answer)
     size_t i;
     json_t *node;
     if (!cell_name_plain(home->file.name, cell))
-        return complain("'%s' cannot be a name in DNS", home->file.name);
+        return complain("'%s' is not a valid DNS name", home->file.name);
     json_array_foreach(json_object_get(answer, "nodes"), i, node)
     {
         if (count < CELL_NODES_MAX && !json_get_true(node, "leaving"))
@@ -605,8 +614,7 @@ static int list_nodes(const struct arguments *arguments, const struct text *sele
     print_nodes(answer);
     print_versions(answer);
     if (json_is_false(json_object_get(answer, "current")))
-        printf(
-            "The registry is out of reach: this is how things were when it was heard of last.\n");
+        printf("The registry is unreachable: this is the last known state.\n");
     json_decref(answer);
     return EXIT_DONE;
 }
@@ -661,7 +669,7 @@ static void warn_of_mount(void *ctx, const struct mount_entry *entry)
     (void)ctx;
     if (entry->runs)
         complain("the volume '%s' is mounted at %s: once this node has left, programs get errors "
-                 "there. Until then it can be unmounted with: pactfs umount %s",
+                 "there. Unmount it first with: pactfs umount %s",
                  entry->volume, entry->dir, shell_word(entry->dir));
 }
 
@@ -704,7 +712,7 @@ static int leave(const struct arguments *arguments, const struct cell_home *home
             complain_answer(nodes);
         json_decref(nodes);
     } else if (!number) {
-        complain("this machine is no node; say which one shall leave, as in: pactfs leave 3");
+        complain("this machine is not a node; name the node to remove, as in: pactfs leave 3");
     }
     if (!number)
         return EXIT_FAILED;
@@ -715,8 +723,7 @@ static int leave(const struct arguments *arguments, const struct cell_home *home
     json_t *answer = ask_until_left(home, number, option_given(arguments, "--json"));
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
-    printf("node %u has left the cell: its replicas are %s, and its certificate is not "
-           "accepted any more\n",
+    printf("node %u has left the cell: its replicas are %s, and its certificate is revoked\n",
            number,
            answer_number(answer, "replicas") ? "replaced as soon as other nodes qualify"
                                              : "elsewhere");

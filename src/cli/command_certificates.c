@@ -49,10 +49,9 @@ static void print_guests(const json_t *answer)
     if (json_array_size(guests))
         table_print(&table, heads);
     else
-        say_hint(
-            "No guest is connected. Codes for guests are in the list of: pactfs certificates\n");
+        say_hint("No guest is connected. To list the guest codes: pactfs certificates\n");
     if (json_array_size(json_object_get(answer, "silent")))
-        complain("some nodes did not answer; guests of theirs may be missing");
+        complain("some nodes did not answer; their guests may be missing");
 }
 
 int command_certificates(const struct arguments *arguments)
@@ -60,7 +59,7 @@ int command_certificates(const struct arguments *arguments)
     const char *serial = option_value(arguments, "--revoke");
     bool guests = option_given(arguments, "--guests");
     if (serial && guests) {
-        complain("--guests lists guests, and --revoke shuts one out: leave one of them out");
+        complain("--guests lists guests, and --revoke revokes one: leave one of them out");
         return EXIT_USAGE;
     }
     if (dry_run(arguments) && !serial)
@@ -74,17 +73,17 @@ int command_certificates(const struct arguments *arguments)
     free(home);
     const json_t *owner = json_object_get(answer, "certificate");
     if (dry_run(arguments) && owner)
-        return dry_run_report(arguments, answer, "revoke the %s certificate %s of '%s' for good",
+        return dry_run_report(arguments, answer, "permanently revoke the %s certificate %s of '%s'",
                               answer_text(owner, "role"), serial, answer_text(owner, "name"));
     if (dry_run(arguments))
         return dry_run_report(arguments, answer,
-                              "revoke %s, which is not listed: it is a guest's, or nobody's",
+                              "revoke %s, which is not listed: it is a guest's, or unknown",
                               serial);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     if (serial)
-        printf("revoked: whoever shows this certificate, or came with this code, is refused from "
-               "now on\n");
+        printf("revoked: this certificate, or every machine that joined with this code, is refused "
+               "from now on\n");
     else if (guests)
         print_guests(answer);
     else

@@ -130,7 +130,7 @@ static int try_removal(const struct arguments *arguments, const struct cell_home
     if (!json_get_true(answer, "present"))
         return dry_run_report(
             arguments, answer,
-            "replace the chunks of the unavailable disk %s from their other copies, and remove it",
+            "repair the chunks of the unavailable disk %s from their other replicas, and remove it",
             path);
     return dry_run_report(arguments, answer,
                           "move up to %s of chunks to other disks, and remove %s",
@@ -143,7 +143,7 @@ static int change(const struct arguments *arguments, const struct cell_home *hom
     struct store_error error = {""};
     bool adds = strcmp(arguments->words[0], "add") == 0;
     if (!home->file.node)
-        return complain("this machine is no node; run this on the node that has the disk");
+        return complain("this machine is not a node; run this on the node that has the disk");
     enum err err = resolve_path(arguments->words[1], path, &error);
     if (err != OK && (adds || arguments->words[1][0] != '/'))
         return complain_error(&error, err);

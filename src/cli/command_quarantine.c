@@ -85,7 +85,7 @@ static int purge_entries(const struct arguments *arguments, json_t *entries, con
 {
     char question[128];
     struct store_error error = {""};
-    snprintf(question, sizeof question, "Delete %s for good? There may be no other copy.", size);
+    snprintf(question, sizeof question, "Delete %s permanently? It may be the only copy.", size);
     if (!volume_confirmed(arguments, "purging", question))
         return EXIT_FAILED;
     const char *id;
@@ -119,7 +119,7 @@ static int purge(const struct quarantine *q)
     }
     print_bytes(bytes, size, sizeof size);
     if (code == EXIT_DONE)
-        code = dry_run(arguments) ? dry_run_report(arguments, NULL, "delete %s for good", size)
+        code = dry_run(arguments) ? dry_run_report(arguments, NULL, "delete %s permanently", size)
                                   : purge_entries(arguments, entries, size);
     json_decref(entries);
     return code;

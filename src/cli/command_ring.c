@@ -66,7 +66,8 @@ static void print_ring(const json_t *ring)
         printf("trouble  the cell's record cannot be signed: %s\n", answer_text(ring, "trouble"));
     if (!json_get_true(ring, "joined"))
         return;
-    printf("records  this cell's is stored by %llu of the members; it stores %llu\n\n",
+    printf("records  our address is stored by %llu cells; we store %llu addresses\n"
+           "\n",
            answer_number(ring, "replicas"), answer_number(ring, "stored"));
     add_row(&table, "predecessor", json_object_get(ring, "predecessor"));
     add_row(&table, "this cell", json_object_get(ring, "self"));

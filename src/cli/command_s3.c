@@ -61,7 +61,7 @@ static int add_text(json_t *request, const char *member, const char *text)
 {
     if (!text || json_object_set_new(request, member, json_string(text)) == 0)
         return EXIT_DONE;
-    complain("the %s is not UTF-8; type it anew", member);
+    complain("the %s is not UTF-8; retype it", member);
     return EXIT_USAGE;
 }
 

@@ -66,7 +66,7 @@ static int start(const struct arguments *arguments, char (*paths)[HOME_PATH_MAX]
     json_t *report = start_background(words, READY_MS, NULL);
     int code = json_get_true(report, "complete") ? EXIT_DONE : EXIT_DAMAGE;
     if (!report)
-        code = complain("the background process ended before the volume was mounted; try fewer "
+        code = complain("the background process exited before the volume was mounted; try fewer "
                         "directories, or --rebuild-index");
     else if (!answer_ok(report))
         code = complain_answer(report);
@@ -102,7 +102,7 @@ static int serve(const struct arguments *arguments)
 {
     int fd = ready_descriptor(option_value(arguments, "--ready-fd"));
     if (fd < 0)
-        return complain("--ready-fd names no open descriptor; leave it out");
+        return complain("--ready-fd is not an open descriptor; leave it out");
     prctl(PR_SET_NAME, "pactfs");
     salvage_run(
         &(struct salvage_options){.dirs = arguments->words,

@@ -67,7 +67,7 @@ static int await_parts(const char *path, const struct causal_token *token, uint6
 static int report_wait(const char *path, int number, uint64_t timeout_s)
 {
     if (number == EXDEV)
-        return complain("the token is of another volume than the one mounted at %s", path);
+        return complain("the token belongs to another volume than the one mounted at %s", path);
     if (number == EOPNOTSUPP)
         return complain("%s shows only committed changes, or a transaction; use an ordinary mount "
                         "of the volume",

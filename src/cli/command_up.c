@@ -75,7 +75,7 @@ static void print_next(const struct up *up)
     const char *program = shell_word(up->arguments->program), *home = shell_word(up->home);
     printf("\n  try:   cp -a SOMETHING %s/\n", shell_word(up->mount));
     printf("         %s status %s\n", program, home);
-    printf("         %s explain %s   # what is promised, in full\n", program, home);
+    printf("         %s explain %s   # the guarantees in full\n", program, home);
     printf("         %s scrub %s     # verify every byte\n", program, home);
     printf("  stop:  %s down %s\n", program, home);
 }
@@ -128,7 +128,7 @@ static int join_running(struct up *up, struct client *client)
                         up->home, mount, up->mount, shell_word(mount), shell_word(up->mount));
     } else if (mount && option_given(up->arguments, "--allow-other") &&
                json_is_false(json_object_get(status, "allow_other"))) {
-        code = complain("the volume is mounted at %s already, for one user alone. To open it to "
+        code = complain("the volume is mounted at %s already, for one user only. To open it to "
                         "others: pactfs umount %s, then pactfs mount --allow-other %s %s",
                         mount, shell_word(up->home), shell_word(mount), shell_word(up->home));
     } else if (mount && lacks_flags(up->arguments, mount)) {
@@ -194,8 +194,7 @@ static int start_new(struct up *up)
         if (up->made_mount)
             rmdir(up->mount);
         code = answer ? complain_answer(answer)
-                      : complain("the background process ended before the volume was usable; look "
-                                 "at %s/log",
+                      : complain("the background process exited during start-up; see %s/log",
                                  up->home);
     }
     json_decref(answer);
@@ -235,7 +234,7 @@ static int await_registry(const char *path)
 {
     struct cell_home *home = cell_home_at(path);
     if (!home)
-        return complain("the node runs, but %s cannot be read any more", path);
+        return complain("the node is running, but %s cannot be read any more", path);
     const struct operation start = {.request = cell_request("nodes", NULL, NULL),
                                     .judge = has_registry,
                                     .begun = true,
@@ -257,15 +256,15 @@ static int up_cell(const struct up *up)
     char flags[MOUNT_FLAGS_MAX];
     mount_flags_given(up->arguments, flags);
     if (option_value(up->arguments, "--mount") || flags[0])
-        return complain(
-            "the home %s is of a cell: its node is started without --mount and mount flags, and a "
-            "volume mounted with pactfs mount VOLUME DIR",
-            up->home);
+        return complain("the home %s belongs to a cell: start its node without --mount and mount "
+                        "flags, and mount a volume with pactfs mount VOLUME DIR",
+                        up->home);
     if (client_open(&client, up->home)) {
         client_close(&client);
         if (listen || rebuilds || option_given(up->arguments, "--rescue-registry"))
-            return complain("the node runs; stop it first: pactfs down %s", shell_word(up->home));
-        printf("the node runs already\n");
+            return complain("the node is running; stop it first: pactfs down %s",
+                            shell_word(up->home));
+        printf("the node is already running\n");
         return EXIT_DONE;
     }
     if (!dry_run(up->arguments))
@@ -313,7 +312,7 @@ static int start_up(struct up *up)
     if (!client_open(&client, up->home))
         return start_new(up);
     if (option_value(arguments, "--cache"))
-        complain("the volume runs already; --cache counts from its next start on");
+        complain("the volume is already running; --cache applies from its next start");
     int code = option_given(arguments, "--rebuild-index")
                    ? complain("the volume in %s is running, and its index can be rebuilt only at "
                               "the start; stop it first: pactfs down %s",
@@ -348,8 +347,8 @@ static int serve_cell(const struct arguments *arguments, const struct node_optio
                                 .cache = options->cache,
                                 .rebuild_index = options->rebuild_index};
     if (option_given(arguments, "--mount") || options->allow_other || options->flags[0])
-        return complain("the home %s is of a cell: --mount, mount flags and --allow-other are "
-                        "for the home of one volume",
+        return complain("the home %s belongs to a cell: --mount, mount flags and --allow-other are "
+                        "for local volumes",
                         options->home);
     return cell_run(&cell);
 }
@@ -360,8 +359,8 @@ static const char *last_mount(const char *home, char mount[HOME_PATH_MAX])
     struct home_state state;
     home_load_state(home, &state);
     if (!state.last[0]) {
-        complain("the volume in %s has not been mounted yet. Say once where: pactfs mount DIR %s; "
-                 "--last-mount mounts it there from the next start on",
+        complain("the volume in %s has not been mounted yet. Mount it once: pactfs mount DIR %s; "
+                 "--last-mount then uses that place",
                  home, shell_word(home));
         return NULL;
     }
@@ -387,7 +386,7 @@ int command_serve(const struct arguments *arguments)
         !log_options_sound(arguments))
         return EXIT_USAGE;
     if (ready && (options.ready_fd = ready_descriptor(ready)) < 0)
-        return complain("--ready-fd names no open descriptor; it is for pactfs up");
+        return complain("--ready-fd is not an open descriptor; only pactfs up uses it");
     if (resolve_home(arguments->words[0], home, &error) != OK ||
         (where && resolve_path(where, mount, &error) != OK))
         return complain("%s", error.text);

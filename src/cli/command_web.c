@@ -48,7 +48,7 @@ static int read_options(const struct arguments *arguments, const struct cell_hom
                                           .lasting = option_given(arguments, "--foreground"),
                                           .ready_fd = -1};
     if (ready && (start->options.ready_fd = ready_descriptor(ready)) < 0)
-        return complain("--ready-fd names no open descriptor; it is for pactfs itself");
+        return complain("--ready-fd is not an open descriptor; it is for internal use");
     int code =
         resolve_file(arguments, "--certificate", start->certificate, &start->options.certificate);
     return code == EXIT_DONE
@@ -73,7 +73,7 @@ static int start_in_background(const struct web_options *options)
     json_t *answer = start_background(words, START_MS, NULL);
     int code = answer_ok(answer) ? EXIT_DONE
                : answer          ? complain_answer(answer)
-                                 : complain("the dashboard's process ended before it was usable");
+                                 : complain("the dashboard's process exited during start-up");
     json_decref(answer);
     return code;
 }
@@ -104,9 +104,10 @@ static void print_way(const char *address)
     }
     snprintf(server, sizeof server, "%.*s", (int)strcspn(at, " "), at);
     if (server[0])
-        printf("If your browser is on another machine, run this there before, and leave it "
-               "running:\n  ssh -N -L %s:%s %s\n",
-               port + 1, address, shell_word(server));
+        printf(
+            "If your browser is on another machine, first run this there, and leave it running:\n"
+            "  ssh -N -L %s:%s %s\n",
+            port + 1, address, shell_word(server));
 }
 
 static int print_link(const struct arguments *arguments, json_t *answer)
@@ -114,12 +115,13 @@ static int print_link(const struct arguments *arguments, json_t *answer)
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     printf("%s\n", answer_text(answer, "url"));
-    printf("This link opens the dashboard once, within %llu minutes; the browser may then come "
-           "back for 12 hours.\n",
+    printf("This link opens the dashboard once, within %llu minutes; the session then lasts 12 "
+           "hours.\n",
            answer_number(answer, "seconds") / 60);
     if (answer_text(answer, "fingerprint")[0])
-        printf("The browser does not know who signed the certificate, and warns. Go on if it shows "
-               "this SHA-256:\n  %s\n",
+        printf("The certificate is self-signed, so the browser warns. Continue if it shows this "
+               "SHA-256:\n"
+               "  %s\n",
                answer_text(answer, "fingerprint"));
     print_way(answer_text(answer, "address"));
     json_decref(answer);
@@ -165,8 +167,8 @@ static int show(const struct arguments *arguments, const struct web_options *opt
     json_t *answer = ask(options->home, "link");
     if (answer && (options->listen || options->certificate || options->token)) {
         json_decref(answer);
-        return complain("the dashboard runs already; end it before it can start otherwise: pactfs "
-                        "web --revoke");
+        return complain("the dashboard is already running; to start it with other options, stop it "
+                        "first: pactfs web --revoke");
     }
     if (!answer) {
         int code = start_in_background(options);
@@ -174,7 +176,8 @@ static int show(const struct arguments *arguments, const struct web_options *opt
             return code;
         answer = ask(options->home, "link");
     }
-    return answer ? print_link(arguments, answer) : complain("the dashboard has ended at once");
+    return answer ? print_link(arguments, answer)
+                  : complain("the dashboard exited right after its start");
 }
 
 int command_web(const struct arguments *arguments)
@@ -187,8 +190,9 @@ int command_web(const struct arguments *arguments)
     if (code != EXIT_DONE)
         ; /* and it was said why */
     else if (home->file.role == ROLE_GUEST)
-        code = complain("the dashboard is for machines that the cell '%s' knows; this is a guest",
-                        home->file.name);
+        code =
+            complain("the dashboard is for members of the cell '%s', and this machine is a guest",
+                     home->file.name);
     else if (option_given(arguments, "--revoke"))
         code = end_all(arguments, home);
     else if (option_given(arguments, "--foreground") || start->options.ready_fd >= 0) {

@@ -58,8 +58,7 @@ static int hand_in(const struct arguments *arguments, const struct trust *trust,
     json_decref(answer);
     printf("%s replaces %s, and copies '%s' from the other replicas.\n",
            answer_text(plan, "comes_name"), answer_text(plan, "goes_name"), trust->name);
-    printf(
-        "Mount the volume anew everywhere: until then a mount does not count the new replica.\n");
+    printf("Remount the volume everywhere: until then a mount does not use the new replica.\n");
     return EXIT_DONE;
 }
 
@@ -91,7 +90,7 @@ int volume_replace(const struct arguments *arguments, const struct cell_home *ho
         code = complain_answer(plan);
     else if (!follow_plan(plan, on, &charter))
         code = complain(
-            "the cell proposes another replacement than was asked for; nothing is changed");
+            "the cell proposes another replacement than the requested one; nothing was changed");
     else if (dry_run(arguments))
         code =
             dry_run_report(arguments, json_incref(plan), "replace the replica on %s by one on %s",

@@ -37,7 +37,7 @@ static const char *last_text(const json_t *row, char *buf, size_t size)
 
 static const char *state_text(const json_t *row)
 {
-    static const char *const words[][2] = {{"away", "not in reach"},
+    static const char *const words[][2] = {{"away", "unreachable"},
                                            {"opening", "being opened"},
                                            {"incomplete", "lost, or not complete"},
                                            {"whole", "whole"},
@@ -109,8 +109,8 @@ static void print_loss(const json_t *seen, char *chosen, size_t size)
                                     name);
     }
     printf("\n"
-           "It can go on with the replica on %s. What was changed after %s, and only on %s, is "
-           "lost.\n",
+           "The volume can continue from the replica on %s. Changes made after %s, which are only "
+           "on %s, will be lost.\n",
            chosen, last, len ? sentence : "other replicas");
     print_witnessed(seen);
     if (json_get_true(seen, "chunks"))
@@ -141,17 +141,16 @@ static int release(const struct arguments *arguments, const struct cell_home *ho
         complain("--release follows a rescue, and chooses no replica: leave --node out");
         return EXIT_USAGE;
     }
-    snprintf(
-        question, sizeof question,
-        "Give up the chunks that the rescued '%.64s' does not use? They hold the data that only "
-        "the lost replicas knew of, and stay in quarantine for a week.",
-        name);
+    snprintf(question, sizeof question,
+             "Release the chunks that the rescued '%.64s' does not use? They hold the data that "
+             "only the lost replicas knew of, and stay in quarantine for a week.",
+             name);
     if (!dry_run(arguments) && !volume_confirmed(arguments, "releasing", question))
         return EXIT_FAILED;
     json_t *request = cell_request("volume-release", "volume", name);
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), RESCUE_MS);
     if (dry_run(arguments))
-        return dry_run_report(arguments, answer, "let '%s' give up the chunks that it does not use",
+        return dry_run_report(arguments, answer, "let '%s' release the chunks that it does not use",
                               name);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
@@ -182,12 +181,12 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
         fflush(stdout);
     }
     if (dry_run(arguments))
-        return dry_run_report(arguments, seen, "let '%s' go on with the replica of node %llu", name,
-                              answer_number(seen, "node"));
-    snprintf(
-        question, sizeof question,
-        "Let '%.64s' go on with it? Only when the replicas that served last are permanently lost.",
-        name);
+        return dry_run_report(arguments, seen, "let '%s' continue from the replica of node %llu",
+                              name, answer_number(seen, "node"));
+    snprintf(question, sizeof question,
+             "Continue '%.64s' from that replica? Do so only if the replicas that served last are "
+             "permanently lost.",
+             name);
     if (!volume_confirmed(arguments, "rescuing", question)) {
         json_decref(seen);
         return EXIT_FAILED;
@@ -201,9 +200,9 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
         return print_answer(answer);
     bool chunks = json_get_true(answer, "chunks");
     json_decref(answer);
-    say_hint(
-        "'%s' goes on with the replica on %s; the others follow: pactfs volume show %s --watch\n",
-        name, chosen, name);
+    say_hint("'%s' continues from the replica on %s; the others catch up: pactfs volume show %s "
+             "--watch\n",
+             name, chosen, name);
     if (chunks)
         say_hint("It deletes no chunk, and so frees no space, until: pactfs volume rescue %s "
                  "--release\n",

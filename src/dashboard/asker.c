@@ -79,7 +79,7 @@ static json_t *ask(struct asker *asker, json_t *request)
     struct cell_home *home = cell_home_at(asker->home);
     if (!home) {
         json_decref(request);
-        return json_refusal(ERR_IO, "what this machine knows of its cell cannot be read.");
+        return json_refusal(ERR_IO, "this machine's cell configuration cannot be read.");
     }
     json_t *answer = ask_near(asker, home, request);
     if (answer && !(refusal_is_unknown(answer) && home->file.node_count > 1)) {
@@ -146,7 +146,7 @@ static void add_figures(struct asker *asker, const char *node, struct answer *an
         answer->status = node_metrics(asker, node, &text) ? 200 : 502;
     } else if (machine_figures_text(asker->home, &text) == 0) {
         answer->status = 502;
-        text_add(&text, "nothing of PactFS runs on this machine for %s", asker->home);
+        text_add(&text, "no PactFS process runs on this machine for %s", asker->home);
     }
     answer->text = allocated(strdup(text_string(&text)));
     text_free(&text);

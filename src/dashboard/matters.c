@@ -175,7 +175,7 @@ static void say_replacement(const struct judge *judge, json_t *matter, uint64_t 
         return;
     say(matter, 0, "When it is back, its replicas catch up automatically.");
     if (spare)
-        say(matter, judge->now_ms + next, "Otherwise another node begins to take its place at");
+        say(matter, judge->now_ms + next, "Otherwise its replacement by another node begins at");
 }
 
 static void judge_away(struct judge *judge, const json_t *node)
@@ -211,9 +211,8 @@ static void judge_repairs(struct judge *judge, const json_t *node)
         add_name(&names, answer_text(volume, "name"));
     }
     if (names.count) {
-        json_t *json =
-            matter(judge, LEVEL_LESS, "%s is being brought up to date", answer_text(node, "name"));
-        say(json, 0, "It gets its %s of %s. Programs go on meanwhile.",
+        json_t *json = matter(judge, LEVEL_LESS, "%s is catching up", answer_text(node, "name"));
+        say(json, 0, "It receives its %s of %s. Programs are not affected.",
             names.count == 1 ? "replica" : "replicas", end_names(&names));
         if (bytes)
             say(json, 0, "%s are left.", print_bytes(bytes, left, sizeof left));
@@ -278,7 +277,7 @@ static void judge_certificate(struct judge *judge, const json_t *node)
                           answer_text(node, "name"));
     say(json, until * 1000,
         "The node requests a new one automatically. Until it gets one, it can take part until");
-    step(json, true, "To see who has which:", "pactfs certificates");
+    step(json, true, "To list the certificates:", "pactfs certificates");
 }
 
 /* Of calls that clients make there. */
@@ -332,7 +331,7 @@ static void judge_registry(struct judge *judge)
     if (names.count) {
         char when[400];
         snprintf(when, sizeof when,
-                 "More than half of %s have to run. On those that do not:", end_names(&names));
+                 "A majority of %s must be running. On those that are not:", end_names(&names));
         step(json, false, when, "pactfs up");
         step(json, false, "If most of them are permanently lost, on one that is left:",
              "pactfs down; pactfs up --rescue-registry");
@@ -416,7 +415,7 @@ static json_t *waiting(struct judge *judge, const struct group *group, const cha
 {
     const char *s = group->names.count > 1 ? "s" : "";
     if (!is_stuck(group->first))
-        return matter(judge, LEVEL_WAITS, "Changes of the volume%s %s wait", s, names);
+        return matter(judge, LEVEL_WAITS, "Writes to the volume%s %s wait", s, names);
     return matter(judge, LEVEL_WAITS, "The volume%s %s %s not answer", s, names,
                   group->names.count > 1 ? "do" : "does");
 }
@@ -435,7 +434,7 @@ static void judge_waiting(struct judge *judge, bool (*is)(const json_t *volume))
             volume_contract(group.first, &contract) && contract.failover_ns)
             say(json, 0, "When enough replicas are reachable, one of them takes over within %s.",
                 duration_print(contract.failover_ns, failover));
-        step(json, false, "On each machine whose replica is away:", "pactfs up");
+        step(json, false, "On each machine whose replica is down:", "pactfs up");
         if (is_stuck(group.first) && !json_object_get(group.first, "charter"))
             step_on(json,
                     "Here, only if all up-to-date replicas are permanently lost:", "volume rescue",
@@ -460,7 +459,7 @@ static void judge_space(struct judge *judge)
     text_free(&group.names.text);
     if (find_group(judge, is_broken, &group)) {
         const json_t *view = json_object_get(group.first, "view");
-        matter(judge, LEVEL_WAITS, "The disk of %s has failed, which serves %s",
+        matter(judge, LEVEL_WAITS, "The disk of %s, which serves %s, has failed",
                node_name(judge, answer_number(view, "primary")), end_names(&group.names));
     }
     text_free(&group.names.text);
@@ -471,10 +470,10 @@ static void judge_missing(struct judge *judge)
     struct group group;
     if (find_group(judge, lacks_nodes, &group)) {
         unsigned long long missing = answer_number(group.first, "missing");
-        json_t *json = matter(judge, LEVEL_LESS, "Too few machines for all replicas of %s",
+        json_t *json = matter(judge, LEVEL_LESS, "Too few nodes for all replicas of %s",
                               end_names(&group.names));
         say(json, 0, "%llu more %s to join.", missing, missing == 1 ? "has" : "have");
-        step(json, true, "For each of them, this prints a code that lets it in:", "pactfs invite");
+        step(json, true, "For each of them, create an invitation:", "pactfs invite");
     }
     text_free(&group.names.text);
 }
@@ -500,7 +499,7 @@ static void judge_troubles(struct judge *judge)
         json_array_foreach(json_object_get(volume, "troubles"), j, one)
         {
             json_t *json =
-                matter(judge, LEVEL_LESS, "The replica of %s on %s does not run",
+                matter(judge, LEVEL_LESS, "The replica of %s on %s is not running",
                        answer_text(volume, "name"), node_name(judge, answer_number(one, "node")));
             say(json, 0, "%s", answer_text(one, "text"));
         }
@@ -520,7 +519,7 @@ static void judge_moves(struct judge *judge)
         const char *name = answer_text(volume, "name");
         json_t *json = matter(judge, LEVEL_LESS, "%s is moving from %s to %s", name,
                               answer_text(move, "from"), answer_text(move, "to"));
-        say(json, 0, "The move is %s. Programs go on meanwhile.",
+        say(json, 0, "The move is %s. Programs are not affected.",
             volume_move_phase(move, words, sizeof words));
         step_on(json, "To stop it:", "volume move --cancel", name);
     }
@@ -534,15 +533,17 @@ static void judge_chunks(struct judge *judge, const json_t *volume)
     struct text outlook = {0};
     if (json_get_true(volume, "chunks_held"))
         step_on(matter(judge, LEVEL_LESS, "%s was rescued, and frees no space", name),
-                "When its files are as they should be:", "volume rescue --release", name);
+                "After you have checked its files:", "volume rescue --release", name);
     if (!chunks_lack(volume))
         return;
-    json_t *json = matter(
-        judge, unreadable ? LEVEL_WAITS : LEVEL_LESS,
-        unreadable ? "Parts of files in %s cannot be read" : "Chunks of %s need new copies", name);
+    json_t *json = matter(judge, unreadable ? LEVEL_WAITS : LEVEL_LESS,
+                          unreadable ? "Parts of files in %s cannot be read"
+                                     : "Chunks of %s need new replicas",
+                          name);
     chunks_outlook(volume, &outlook);
-    say(json, 0, "Copies: %llu missing, %llu to be moved; %s.", answer_number(chunks, "missing"),
-        answer_number(chunks, "misplaced"), text_string(&outlook));
+    say(json, 0, "Chunk replicas: %llu missing, %llu to be moved; %s.",
+        answer_number(chunks, "missing"), answer_number(chunks, "misplaced"),
+        text_string(&outlook));
     text_free(&outlook);
     if (unreadable)
         step_on(json, "To find the files:", "scrub --files", name);

@@ -90,7 +90,7 @@ static void answer_text_page(struct httpd_request *request, unsigned status, con
     "<meta name=color-scheme content='light dark'>"
 
 static const char no_link[] =
-    HEAD "<h1>This page needs a link</h1><p>Those who look after the cell get one with the command "
+    HEAD "<h1>This page needs a link</h1><p>The cell's administrators get one with the command "
          "<code>pactfs web</code>. It works once, within 10 minutes.";
 static const char no_page[] =
     HEAD "<h1>There is no such page</h1><p><a href='/'>To the dashboard</a>";
@@ -296,12 +296,11 @@ static enum err read_token(struct web *web, struct store_error *error)
         return err_say(error, ERR_IO, "Cannot read the token in %.300s: %s.", path,
                        strerror(errno));
     web->token[strcspn(web->token, "\r\n")] = 0;
-    return strlen(web->token) >= TOKEN_MIN
-               ? OK
-               : err_say(error, ERR_USAGE,
-                         "The token in %.300s is too short to keep others out; make one with: "
-                         "openssl rand -hex 20",
-                         path);
+    return strlen(web->token) >= TOKEN_MIN ? OK
+                                           : err_say(error, ERR_USAGE,
+                                                     "The token in %.300s is too short to be safe; "
+                                                     "create one with: openssl rand -hex 20",
+                                                     path);
 }
 
 static enum err listen_for_browsers(struct web *web, struct store_error *error)
@@ -320,7 +319,7 @@ static enum err listen_for_browsers(struct web *web, struct store_error *error)
     if (web->options.token || web->options.lasting) /* programs look for a service at its port */
         return err_say(error, err,
                        "Another program listens at " WEB_LISTEN
-                       ". End it, or name another address with --listen ADDRESS:PORT.");
+                       ". Stop it, or name another address with --listen ADDRESS:PORT.");
     options.listen = "127.0.0.1:0";
     return httpd_open(&options, &web->http, error);
 }
@@ -337,12 +336,12 @@ static enum err listen_for_commands(struct web *web, struct store_error *error)
                        strerror(errno));
     web->lock_fd = lock;
     if (flock(lock, LOCK_EX | LOCK_NB) != 0)
-        return err_say(error, ERR_LOCKED, "The dashboard of %.300s runs already.",
+        return err_say(error, ERR_LOCKED, "The dashboard of %.300s is already running.",
                        web->options.home);
     enum err err = control_open(&web->loop, home, &events, &web->control);
     return err == OK ? OK
-                     : err_say(error, err, "Cannot make a socket in %.300s: %s.", web->options.home,
-                               err_text(err));
+                     : err_say(error, err, "Cannot create a socket in %.300s: %s.",
+                               web->options.home, err_text(err));
 }
 
 static enum err start(struct web *web, struct store_error *error)

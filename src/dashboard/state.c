@@ -75,12 +75,12 @@ static void judge_node(json_t *node)
 static const char *headline(enum level level, const json_t *matters)
 {
     if (level == LEVEL_WAITS)
-        return "Programs wait";
+        return "Unavailable: programs are blocked";
     if (level == LEVEL_WELL)
-        return "Everything is all right";
+        return "Healthy";
     return json_array_size(json_object_get(json_array_get(matters, 0), "steps"))
-               ? "Programs go on, but the cell needs attention"
-               : "Programs go on, and the cell repairs itself";
+               ? "Available, but the cell needs attention"
+               : "Available; the cell is repairing itself";
 }
 
 json_t *state_of(json_t *overview)

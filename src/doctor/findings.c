@@ -100,7 +100,7 @@ static void check_status(struct findings *f, const json_t *node)
     if (json_get_true(status, "isolated"))
         find(f, WARNING, "partitioned", "the node is partitioned on request");
     if (!json_get_true(node, "current") && current_node(f->facts))
-        find(f, WARNING, "registry-unreachable", "the node does not reach the registry");
+        find(f, WARNING, "registry-unreachable", "the node cannot reach the registry");
     if (unsaved[0])
         find(f, WARNING, "registry-unsaved", "%s", unsaved);
     if (node == oldest_release(f->facts))

@@ -236,13 +236,15 @@ json_t *plan_give_up_disks(const json_t *facts)
         EACH (disk, status_of(node), "disks") {
             const char *path = path_of(disk);
             if (text_is(disk, "state", "ahead"))
-                return step_loses(step_run_on(step_new("adopt-disk", "Go on with this home of %s.",
-                                                       name_of(node)),
-                                              node, WORDS("disk", "add", path)),
-                                  "the changes that only the newer home has");
+                return step_loses(
+                    step_run_on(
+                        step_new("adopt-disk", "Continue with this home of %s.", name_of(node)),
+                        node, WORDS("disk", "add", path)),
+                    "the changes that only the newer home has");
             if (has_failed(disk))
-                return step_run_on(step_new("remove-disk", "Replace the copies on %s.", path), node,
-                                   WORDS("disk", "remove", path));
+                return step_run_on(
+                    step_new("remove-disk", "Replace the chunk replicas on %s.", path), node,
+                    WORDS("disk", "remove", path));
         }
     return NULL;
 }

@@ -92,10 +92,10 @@ static json_t *promote(const json_t *facts, const json_t *volume)
     EACH (replica, rescue, "replicas")
         if (answer_number(replica, "node") == answer_number(rescue, "node"))
             print_moment(answer_number(json_object_get(replica, "last"), "us"), time);
-    json_t *step = step_new("rescue-volume",
-                            "Let %s go on from its replica on %s. Keep the lost "
-                            "machines switched off.",
-                            name_of(volume), node);
+    json_t *step =
+        step_new("rescue-volume",
+                 "Let %s continue from its replica on %s. Keep the lost machines switched off.",
+                 name_of(volume), node);
     step_run_in_cell(step, facts,
                      WORDS("volume", "rescue", name_of(volume), "--node", node, "--yes"));
     return step_loses(step, "any changes of %s after %s", name_of(volume), time);

@@ -56,11 +56,10 @@ static void say(const struct joined_word *word, uint32_t fitting, const struct j
     }
     if (count == 0)
         snprintf(error->text, sizeof error->text,
-                 "%s. Let it join one with: pactfs join CODE; or name the home in the cell: "
-                 "home=DIR",
-                 geteuid() == 0
-                     ? "this machine has joined no cell"
-                     : "this user has joined no cell; what root has joined, root mounts");
+                 "%s. Join one with: pactfs join CODE; or name the cell's home: home=DIR",
+                 geteuid() == 0 ? "this machine has joined no cell"
+                                : "this user has joined no cell; only root can mount the cells "
+                                  "that root has joined");
     else if (fitting > 1)
         snprintf(error->text, sizeof error->text,
                  "several cells may be meant; write CELL/VOLUME with one of these: %s", names);
@@ -71,8 +70,8 @@ static void say(const struct joined_word *word, uint32_t fitting, const struct j
                  word->host, names);
     else
         snprintf(error->text, sizeof error->text,
-                 "this machine has joined no cell '%.100s', but these: %s. Write one of them, or "
-                 "name the home in the cell: home=DIR",
+                 "this machine has joined no cell '%.100s', only these: %s. Write one of them, or "
+                 "name the cell's home: home=DIR",
                  word->cell ? word->cell : "@", names);
 }
 

@@ -89,16 +89,16 @@ enum err home_inspect(const char *path, enum home_kind *kind, struct store_error
         return OK;
     }
     if (!dir && errno == ENOTDIR)
-        return err_say(error, ERR_NOT_A_STORE,
-                       "%.300s is not a directory. A PactFS home is one; name another place.",
-                       path);
+        return err_say(
+            error, ERR_NOT_A_STORE,
+            "%.300s is not a directory, so it cannot be a PactFS home; name another place.", path);
     if (!dir && errno == EACCES)
         return err_say(error, ERR_ACCES,
-                       "cannot look into %.300s: it belongs to another user. Run the command as "
-                       "that user (sudo -u), or name a home of your own.",
+                       "cannot access %.300s: it belongs to another user. Run the command as that "
+                       "user (sudo -u), or name a home of your own.",
                        path);
     if (!dir)
-        return refuse_errno(error, "cannot look into", path);
+        return refuse_errno(error, "cannot access", path);
     enum err err = look_inside(dir, path, kind, error);
     closedir(dir);
     return err;
@@ -129,14 +129,14 @@ static enum err fits(const struct home_open_options *options, const char *path, 
                        path, command_on("up", path, command));
     if (kind == HOME_MISSING && !options->create)
         return err_say(error, ERR_NOENT,
-                       "there is no PactFS home at %.300s. Make a cell with: pactfs init", path);
+                       "there is no PactFS home at %.300s. Create a cell with: pactfs init", path);
     if (kind == HOME_CELL && !options->cell)
         return err_say(error, ERR_NOT_A_STORE,
                        "%.200s is the home of a machine in a cell. Start it with: %s", path,
                        command_on("serve", path, command));
     if (kind == HOME_VOLUME && options->cell)
         return err_say(error, ERR_NOT_A_STORE,
-                       "%.300s is the home of a volume of its own. Name another directory.", path);
+                       "%.300s is the home of a local volume. Name another directory.", path);
     if (kind == HOME_EMPTY && !options->create)
         return err_say(error, ERR_NOT_A_STORE, "%.300s holds no volume.", path);
     return OK;
@@ -150,10 +150,10 @@ static enum err make_directory(struct home *home, struct store_error *error)
     }
     if (errno == ENOENT)
         return err_say(error, ERR_NOENT,
-                       "cannot make %.300s: the directory above it does not exist. Make that "
-                       "first, or name another place.",
+                       "cannot create %.300s: its parent does not exist. Create that first, or "
+                       "name another place.",
                        home->path);
-    return refuse_errno(error, "cannot make", home->path);
+    return refuse_errno(error, "cannot create", home->path);
 }
 
 static enum err take_lock(struct home *home, bool read_only, struct store_error *error)
@@ -264,7 +264,7 @@ enum err home_make_volume(struct env *env, struct home *home, bool *made, struct
     snprintf(fresh, sizeof fresh, "%s.new", home->volume);
     home_remove_tree(fresh);
     if (mkdir(fresh, 0700) != 0)
-        return refuse_errno(error, "cannot make", fresh);
+        return refuse_errno(error, "cannot create", fresh);
     struct store_options options = {.path = fresh, .node = 1, .limits = store_limits_default()};
     enum err err = store_format(env, &options, error);
     if (err == OK && rename(fresh, home->volume) != 0)

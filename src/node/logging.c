@@ -36,8 +36,9 @@ enum err logging_set(const char *level, const char *slow, struct store_error *er
     if (slow && strcmp(slow, "off") == 0)
         ns = NEVER;
     else if (slow && (!duration_parse(slow, &ns) || ns == 0))
-        return err_say(error, ERR_USAGE,
-                       "what counts as slow is a time like 500ms or 2s, or off, not '%.40s'", slow);
+        return err_say(
+            error, ERR_USAGE,
+            "the threshold for slow calls is a time like 500ms or 2s, or off, not '%.40s'", slow);
     journal_set_level(wanted);
     slow_ns_shared = slow_ns = ns;
     return OK;

@@ -72,9 +72,8 @@ void service_unmounted(const struct mount_closed *how)
     if (how->was_busy)
         journal("unmounted while programs still used it; they get errors from now on");
     if (how->timed_out)
-        journal_error(
-            "the kernel did not let go of the mount in time; its connection was cut, and what "
-            "programs had written last may be lost");
+        journal_error("the kernel did not release the mount in time; its connection was aborted, "
+                      "and the last writes may be lost");
 }
 
 void service_ready(void)
@@ -91,7 +90,7 @@ void service_ready(void)
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     socklen_t size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + length);
     if (fd < 0 || sendto(fd, text, sizeof text - 1, MSG_NOSIGNAL, (const void *)&address, size) < 0)
-        journal_error("the service manager could not be told that PactFS is usable");
+        journal_error("cannot notify the service manager that PactFS is ready");
     if (fd >= 0)
         close(fd);
     unsetenv("NOTIFY_SOCKET"); /* it is not our children's */

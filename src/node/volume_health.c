@@ -135,7 +135,7 @@ static bool cannot_be_judged(struct subject *s)
         return decide(s, HEALTH_UNKNOWN, "%s",
                       text(json_object_get(s->report, "migration"), "text"));
     if (number(s->report, "deleted"))
-        return decide(s, HEALTH_UNAVAILABLE, "deleted; pactfs volume restore brings it back");
+        return decide(s, HEALTH_UNAVAILABLE, "deleted; undo that with pactfs volume restore");
     if (!volume_contract(s->report, &s->contract))
         return decide(s, HEALTH_UNKNOWN, "its contract is not understood");
     return false;
@@ -148,15 +148,15 @@ static bool lacks_votes(struct subject *s)
     unsigned long long read = number(votes, "read"), write = number(votes, "write");
     if (there < read && there < write)
         return decide(s, HEALTH_UNAVAILABLE,
-                      "CALLS WAIT: %llu of %llu votes are in reach, and %llu are needed", there,
+                      "CALLS WAIT: %llu of %llu votes are reachable, and %llu are needed", there,
                       all, read < write ? read : write);
     if (there < read)
         return decide(s, HEALTH_UNAVAILABLE,
-                      "CALLS WAIT: %llu of %llu votes are in reach, and reads ask for %llu", there,
+                      "CALLS WAIT: %llu of %llu votes are reachable, and reads need %llu", there,
                       all, read);
     if (there < write)
         return decide(s, HEALTH_UNAVAILABLE,
-                      "CHANGES WAIT: %llu of %llu votes are in reach, and %llu are needed", there,
+                      "CHANGES WAIT: %llu of %llu votes are reachable, and %llu are needed", there,
                       all, write);
     if (votes && number(votes, "copies") < s->contract.least)
         return decide(s, HEALTH_UNAVAILABLE,
@@ -169,7 +169,7 @@ static bool calls_wait(struct subject *s)
 {
     uint32_t there = volume_members(s->report);
     if (there == 0 && !json_is_false(json_object_get(s->report, "registry")))
-        return decide(s, HEALTH_UNAVAILABLE, "NO VIEW: nothing is answered yet");
+        return decide(s, HEALTH_UNAVAILABLE, "NO VIEW: the volume is not served yet");
     if (there == 0)
         return decide(s, HEALTH_UNKNOWN, "unknown: the registry does NOT answer");
     if (lacks_votes(s))
@@ -190,7 +190,7 @@ static bool calls_fail(struct subject *s)
 {
     unsigned long long unreadable = number(s->chunks, "unreadable");
     if (unreadable)
-        return decide(s, HEALTH_UNAVAILABLE, "%llu %s NO READABLE COPY", unreadable,
+        return decide(s, HEALTH_UNAVAILABLE, "%llu %s NO READABLE REPLICA", unreadable,
                       unreadable == 1 ? "chunk has" : "chunks have");
     if (json_get_true(s->report, "failed"))
         return decide(s, HEALTH_UNAVAILABLE, "STOPPED after a disk error");
@@ -275,7 +275,7 @@ static bool chunks_need_work(struct subject *s)
         return decide(s, HEALTH_DEGRADED,
                       "works; rescued, and frees no space until it is released");
     if (number(s->chunks, "misplaced"))
-        return decide(s, HEALTH_DEGRADED, "works; %llu of its chunks' copies have to move",
+        return decide(s, HEALTH_DEGRADED, "works; %llu chunk replicas have to move",
                       number(s->chunks, "misplaced"));
     return json_object_get(s->chunks, "cold_obstacle") &&
            decide(s, HEALTH_DEGRADED, "works; old chunks cannot be converted");

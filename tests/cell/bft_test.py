@@ -63,7 +63,7 @@ class Bft(cell.Mounting):
         d.end(signal.SIGKILL)
         self.pactfs('leave', 'd', code=1, says=['--on'])
         self.pactfs('volume', 'set', 'v', '--on', 'a,b,c,e', at=1, code=1, says=['key of its owner'])
-        self.pactfs('volume', 'set', 'v', '--on', 'a,b,d,e', code=1, says=['d is not in reach'])
+        self.pactfs('volume', 'set', 'v', '--on', 'a,b,d,e', code=1, says=['d is unreachable'])
         self.pactfs('volume', 'set', 'v', '--on', 'a,b,c,e', says=['e replaces d'])
         self.whole(a, b, c, e)
         shown = self.good(e, 'volume-show', volume='v')

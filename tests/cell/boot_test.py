@@ -142,7 +142,7 @@ class Boot(cell.Case):
                                            (('cell/v', self.where), ',timeout=soon', 1, 'seconds'), (('cell/v', self.where), ',wait=soon', 1, 'seconds'),
                                            (('cell/v', self.where), ',at=tomorrow', 1, 'no moment'),
                                            (('cell/v', self.where), ',home=/nowhere', 32, 'pactfs join CODE'),
-                                           (('cel/v', self.where), '', 32, 'but these: '),
+                                           (('cel/v', self.where), '', 32, 'only these: '),
                                            (('a/v', self.where), '', 32, "no cell 'a'"),  # it is a node
                                            (('cell:/v', self.where), '', 32, "a node 'cell'"),
                                            (('cell/w', self.where), '', 32, "no volume 'w'"),

@@ -337,7 +337,7 @@ class Three(cell.Case):
         # The registry's leader, whoever it is, may die as well.
         self.volume('w', node=others[1])
         self.assertEqual(a.end(signal.SIGTERM), 0, a.log())
-        self.assertRegex(self.rescue(a, 1), "node '.' runs, and has a part of the registry")
+        self.assertRegex(self.rescue(a, 1), "node '.' is running and is a member of the registry")
         for node in (b, c):
             self.assertEqual(node.end(signal.SIGTERM), 0, node.log())
         self.last_member(a, b)
@@ -453,7 +453,7 @@ class Four(cell.Case):
         self.wait_for('it has another member', lambda: ids() - before)
         self.wait_for('all know', lambda: len(self.good(node, 'status')['registry']['members']) == 3)
         self.assertEqual(len(self.etcd_members()), 3)
-        self.assertNotIn('etcd ended', node.log())
+        self.assertNotIn('etcd exited', node.log())
 
     def inherit(self):
         """The next node takes over the registry and the authority's key of one that leaves."""
@@ -473,8 +473,8 @@ class Four(cell.Case):
         """A node that has left says so, and ends."""
         node.start()
         self.assertEqual(node.end(0), 1)
-        self.assertRegex(node.log(), 'no longer in the cell.*join anew')
-        self.assertRegex(node.refused_start(), 'no longer in the cell.*join anew')  # at once
+        self.assertRegex(node.log(), 'no longer in the cell.*join with a new home')
+        self.assertRegex(node.refused_start(), 'no longer in the cell.*join with a new home')  # at once
         self.assertEqual(len(self.etcd_members()), 3)
 
 

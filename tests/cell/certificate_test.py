@@ -29,7 +29,7 @@ class Certificates(cell.Case):
         key = os.path.join(b.home, 'tls', 'ca.key')
         os.rename(key, key + '.away')  # as on the fourth node and those behind it
         said = b.refused_start()
-        self.assertRegex(said, r"has expired on 20\d\d-\d\d-\d\d.*pactfs leave 2'.*join anew")
+        self.assertRegex(said, r"has expired on 20\d\d-\d\d-\d\d.*pactfs leave 2'.*join again")
         self.assertEqual(a.end(signal.SIGTERM), 0)
         for name in ('node', 'client', 'admin'):
             self.certify(a.home, name, -10)

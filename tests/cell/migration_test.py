@@ -291,7 +291,7 @@ class Soak(Cells):
             node.end(signal.SIGKILL)
         self.good(target[-1], 'isolate', on=False)
         self.wait_for('the old cell is missed', lambda: self.state(target[0])['stalled'])
-        self.pactfs(target[0].home, 'volume', 'rescue', 'work', '--yes', says='goes on')
+        self.pactfs(target[0].home, 'volume', 'rescue', 'work', '--yes', says='continues from')
         self.assertEqual(pathlib.Path(self.mounted(self.homes[1], 'rescued').where, 'file').read_bytes(), b'arrived')
 
     def test_rescue_when_the_new_cell_is_lost(self):
@@ -310,7 +310,7 @@ class Soak(Cells):
         for node in target:
             node.end(signal.SIGKILL)
         self.wait_for('the new cell is missed', lambda: self.state(source[0])['stalled'])
-        self.pactfs(source[0].home, 'volume', 'rescue', 'work', '--yes', says='goes on')
+        self.pactfs(source[0].home, 'volume', 'rescue', 'work', '--yes', says='continues from')
         self.assertEqual(pathlib.Path(self.mounted(self.homes[0], 'rescued').where, 'file').read_bytes(), b'stayed')
 
     def test_a_machine_joins_after_a_forced_move(self):

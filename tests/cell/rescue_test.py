@@ -71,14 +71,14 @@ class Rescue(cell.Mounting):
     def test_disk_lost(self):
         alone, frozen, killed = self.left_alone()
         shutil.rmtree(os.path.join(alone.home, 'volumes', self.uuid.replace('-', '')))
-        self.rescue(frozen, code=1, says=['is lost', 'needs a yes'])
-        self.rescue(frozen, '--node', alone.name, '--yes', code=1, says=['not in reach'])
+        self.rescue(frozen, code=1, says=['will be lost', 'needs a yes'])
+        self.rescue(frozen, '--node', alone.name, '--yes', code=1, says=['is unreachable'])
         self.assertEqual({self.state(node)['here'] for node in (frozen, killed)}, {'joining'})
         alone.start()  # with an empty disk
         self.wait_for('it has no part', lambda: self.state(alone).get('here') == 'joining')
         self.assertFalse(self.serves(frozen))
         self.rescue(frozen, '--node', alone.name, '--yes', code=1, says=['no complete replica'])
-        self.rescue(killed, '--yes', says=['goes on'])
+        self.rescue(killed, '--yes', says=['continues from'])
         self.wait_for('it serves', lambda: self.serves(frozen))
         self.assertEqual(os.listdir(self.mount(frozen).where), ['first'])
         self.all_serve(frozen)

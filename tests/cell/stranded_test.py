@@ -66,7 +66,7 @@ class Mirror(cell.Mounting):
             self.wait_for('it is not called healthy', lambda: 'CALLS WAIT' in self.pactfs(*words))
         self.pactfs('leave', self.primary.name, code=1, says=['lacks the latest changes', 'rescue v'])
         self.pactfs('volume', 'rescue', 'v', '--node', self.witness.name, '--yes', code=1, says=['no complete replica'])
-        self.pactfs('volume', 'rescue', 'v', '--yes', says=[f'only on {self.primary.name}, is lost', 'witness on'])
+        self.pactfs('volume', 'rescue', 'v', '--yes', says=[f'only on {self.primary.name}, will be lost', 'witness on'])
         self.assertEqual(os.listdir(mount.where), ['old'])
         self.write(mount, 'later')
         self.assertIs(self.wait_for('all take part', self.all_parts)['witness'], self.witness)
@@ -75,7 +75,7 @@ class Mirror(cell.Mounting):
     def test_lost_replica_returns(self):
         """It has more than the rescued one had, and is overwritten all the same."""
         mount = self.strand()
-        self.cause(f'{self.primary.name} is not in reach')
+        self.cause(f'{self.primary.name} is unreachable')
         self.wait_for('the registry takes the rescue', lambda: self.witness.ask(
             'volume-rescue', volume='v', view=self.good(self.witness, 'volume-show', volume='v')['view']['number'])['ok'])
         self.write(mount, 'later')

@@ -104,9 +104,9 @@ class Dashboard(cell.Case):
 
     def look(self, page):
         page.wait('document.querySelectorAll(".volume").length === 2 && document.querySelectorAll(".node").length === 3')
-        page.wait('document.getElementById("headline").textContent === "Everything is all right"')
+        page.wait('document.getElementById("headline").textContent === "Healthy"')
         text = page.run('document.body.innerText')
-        for words in ('ledger', 'photos', 'While all 3 replicas are up, any 2 may be lost', 'keeps the registry'):
+        for words in ('ledger', 'photos', 'While all 3 replicas are up, any 2 may be lost', 'registry member'):
             self.assertIn(words, text)
         self.assertIn('b primary', page.run('document.querySelector(".volume").innerText.replace(/\\s+/g, " ")'))
         self.assertEqual(page.run('document.cookie'), '')

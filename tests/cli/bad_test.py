@@ -54,7 +54,7 @@ class Bad(volume.Case):
         self.up_refused(says=['not a directory'])
 
     def test_home_below_nothing(self):
-        self.up_refused(home=os.path.join(self.top, 'no', 'home'), says=['directory above', 'does not exist'])
+        self.up_refused(home=os.path.join(self.top, 'no', 'home'), says=['its parent', 'does not exist'])
 
     def test_home_is_missing(self):
         for command in ('scrub', 'explain', 'down', 'sync'):

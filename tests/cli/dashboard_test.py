@@ -41,7 +41,7 @@ class Dashboard(unittest.TestCase):
     def test_well(self):
         state = self.state()
         self.check(state, 0)
-        self.assertEqual(state['headline'], 'Everything is all right')
+        self.assertEqual(state['headline'], 'Healthy')
         self.assertEqual(state['volumes'][0]['state'], 'Healthy')
         self.assertIn('any 2 may be lost', ' '.join(state['volumes'][0]['promise']))
         self.check(self.state(volumes=[]), 0)
@@ -58,7 +58,7 @@ class Dashboard(unittest.TestCase):
 
     def test_waits(self):
         state = self.state(volumes=[volume(parts=('primary', 'away', 'away'), writes=False)])
-        text = self.check(state, 2, 'Changes of the volume work wait')
+        text = self.check(state, 2, 'Writes to the volume work wait')
         self.assertIn('Reads are answered; changes wait', text)
         self.assertNotIn('rescue', text)
         one, two = volume(serves=False, writes=False), volume('mail')
@@ -70,8 +70,8 @@ class Dashboard(unittest.TestCase):
         rows = [volume(name, parts=('primary', 'backup', 'joining')) for name in ('work', 'mail')]
         rows[0]['replicas'][2].update(lag_bytes=5 << 20, repair={'left_ms': MINUTE})
         state = self.state(volumes=rows)
-        text = self.check(state, 1, 'c is being brought up to date')
-        self.assertEqual(state['headline'], 'Programs go on, and the cell repairs itself')
+        text = self.check(state, 1, 'c is catching up')
+        self.assertEqual(state['headline'], 'Available; the cell is repairing itself')
         for words in ('replicas of work, mail', '5.0 MiB are left', f'"at_ms": {NOW + MINUTE}'):
             self.assertIn(words, text)
 
@@ -93,8 +93,8 @@ class Dashboard(unittest.TestCase):
         """Many of the same kind are one matter; the worst comes first."""
         rows = [volume(f'v{i}', missing=1, parts=('primary', 'backup')) for i in range(6)]
         rows += [volume('hurt', problems=3), volume('odd', troubles=[{'node': 2, 'text': 'Its disk is gone.'}]), volume('full', full=True)]
-        text = self.check(self.state(volumes=rows), 2, 'There is no space left for full', 'The replica of odd on b does not run',
-                          'Too few machines for all replicas of v0, v1, v2, v3 and 2 more', 'Damaged data was found in hurt')
+        text = self.check(self.state(volumes=rows), 2, 'There is no space left for full', 'The replica of odd on b is not running',
+                          'Too few nodes for all replicas of v0, v1, v2, v3 and 2 more', 'Damaged data was found in hurt')
         for words in ('Its disk is gone.', 'pactfs invite', 'pactfs scrub', '1 more has to join'):
             self.assertIn(words, text)
 
@@ -114,7 +114,7 @@ class Dashboard(unittest.TestCase):
 
     def test_registry(self):
         text = self.check(self.state(registry={'reachable': False, 'members': [1, 2, 3]}), 1, 'The registry is unreachable')
-        self.assertIn('More than half of a, b, c have to run', text)
+        self.assertIn('A majority of a, b, c must be running', text)
         self.assertIn('--rescue-registry', text)
 
     def test_strange(self):

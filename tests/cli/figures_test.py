@@ -177,7 +177,7 @@ class Figures(volume.Case):
             while not waits.search(self.good('metrics', self.mount, env=env)):
                 self.assertIsNone(child.poll())
             one, = json.loads(self.good('top', '--json', self.mount, env=env))['volumes']
-            self.assertEqual((one['running'], one['awaits']), (1, "the volume's replica to answer"))
+            self.assertEqual((one['running'], one['awaits']), (1, "a replica's answer"))
             self.assertGreater(one['oldest_us'], 0)
         finally:
             os.kill(node, signal.SIGCONT)

@@ -59,7 +59,7 @@ class Join(TwoNodes):
             said = join.stderr.readline()
         finally:
             os.kill(etcd, signal.SIGCONT)
-        self.assertIn('asking again', said)
+        self.assertIn('retrying for', said)
         self.assertEqual(join.wait(volume.TIMEOUT), 0, join.stderr.read())
         self.assertEqual(self.members('c'), 3)
 

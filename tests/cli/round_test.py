@@ -351,7 +351,7 @@ class InUse(volume.Case):
             libc = ctypes.CDLL(None)  # Python's own keeps the file open
             libc.mmap.restype, libc.mmap.argtypes = ctypes.c_void_p, [ctypes.c_void_p, ctypes.c_size_t] + [ctypes.c_int] * 3 + [ctypes.c_long]
             memory = libc.mmap(None, 4096, mmap.PROT_READ, mmap.MAP_SHARED, file.fileno(), 0)
-        self.refused(f'process {os.getpid()}', f'in its memory {self.path}')
+        self.refused(f'process {os.getpid()}', f'has mapped {self.path}')
         libc.munmap(ctypes.c_void_p(memory), ctypes.c_size_t(4096))
         with subprocess.Popen(['cat'], stdin=subprocess.PIPE, cwd=self.mount) as child:
             self.refused(f'cat (process {child.pid}) works in {self.mount}')

@@ -222,7 +222,7 @@ class SlowLinks(unittest.TestCase):
             backup.stop([backup.pid])
             self.addCleanup(backup.go_on)
             began = time.monotonic()
-            mm.until('the backup is expelled', lambda: any(f'node {backup.number} is to leave the view: it says nothing' in node.log()
+            mm.until('the backup is expelled', lambda: any(f'removing node {backup.number} from the view: it does not answer' in node.log()
                                                            for node in self.nodes))
             print(f'\na stopped backup was suspected after {time.monotonic() - began:.2f} s')
             writer.result()

@@ -279,7 +279,7 @@ class Take(unittest.TestCase):
         self.assertEqual(self.node.json('conflicts', 'work')['conflicts'], [])
 
         self.laptop.run('take', 'work', 'photos', '--home', self.laptop.home)  # one more
-        self.assertIn('not hoarded by itself', self.refused('take', '--off', 'work', 'note'))
+        self.assertIn('not a hoarded path', self.refused('take', '--off', 'work', 'note'))
         self.laptop.run('take', '--off', 'work', 'thesis/', '--home', self.laptop.home)  # its earlier name
         self.until_safe()
         mm.until('they are let go', lambda: os.getxattr(f'{self.here}/book/one', 'user.pactfs.contents') == b'elsewhere')

@@ -62,7 +62,7 @@ class Buckets(site.Case):
         lost = self.server.objects.pop(key)
         other.objects.update(self.server.objects)
         node.run('scrub', 'v', code=4)
-        until('the loss is shown', lambda: 'NO READABLE COPY' in node.state('v'))
+        until('the loss is shown', lambda: 'NO READABLE REPLICA' in node.state('v'))
         self.server.objects[key] = lost
         node.run('scrub', 'v')
         node.wait_healthy('v')

@@ -322,8 +322,8 @@ static int mount_one(struct demo *demo, unsigned number)
     else if (answer)
         code = complain_answer(answer);
     else
-        code = complain("the mount's process ended before it was usable; its log is in %s/mounts",
-                        home);
+        code =
+            complain("the mount's process exited during start-up; its log is in %s/mounts", home);
     json_decref(answer);
     demo_save(demo);
     return code;

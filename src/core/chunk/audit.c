@@ -47,8 +47,8 @@ bool audit_report(struct chunk_keeper *k, uint64_t chunk, const struct chunk_cop
         return false;
     if (!a->said_ns || keeper_now(k) - a->said_ns >= SAY_EVERY * k->options.failover_ns) {
         a->said_ns = keeper_now(k);
-        keeper_say(k, "the copy of chunk %016" PRIx64 " on node %u is bad: %s", chunk, copy->node,
-                   err_text(err));
+        keeper_say(k, "the replica of chunk %016" PRIx64 " on node %u is bad: %s", chunk,
+                   copy->node, err_text(err));
     }
     if (a->count < REPORTS_MOST) {
         a->reports = grow(a->reports, a->count, &a->room, sizeof damage);

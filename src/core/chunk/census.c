@@ -172,11 +172,11 @@ static void tell(const struct chunk_keeper *k, const struct chunk_counts *was,
 {
     if (is->unplaceable && !was->unplaceable)
         keeper_say(k,
-                   "%" PRIu64 " chunks need a new copy, and no disk in another failure domain "
-                   "has space",
+                   "%" PRIu64
+                   " chunks need a new replica, and no disk in another failure domain has space",
                    is->unplaceable);
     if (was->missing && !is->missing && k->status.repaired)
-        keeper_say(k, "every chunk has all its copies");
+        keeper_say(k, "every chunk has all its replicas");
 }
 
 static void finish(struct chunk_keeper *k)

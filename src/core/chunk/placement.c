@@ -78,7 +78,7 @@ static bool follow_disk(struct chunk_keeper *k, struct chunk_peer *peer,
     if (matters && !peer->probed && keeper_now(k) >= peer->probe_ns)
         probe(k, peer);
     if (peer->reach == DISK_LOST && was.reach != DISK_LOST && peer->counted.copies)
-        keeper_say(k, "%s of node %u is lost: its copies of chunks are replaced",
+        keeper_say(k, "%s of node %u is lost: its chunk replicas are being replaced",
                    peer->disk ? "a disk" : "the home", peer->node);
     bool changed =
         peer->eligible != was.eligible || peer->domain != was.domain || peer->reach != was.reach;
@@ -387,8 +387,8 @@ static bool place(struct chunk_keeper *k, struct chunk_wish wish, struct chunk_r
     }
     if (copies < k->copies && !k->degraded)
         keeper_say(k,
-                   "fewer than %u nodes (or racks) answer: new chunks get %u of their copies now, "
-                   "and the others later",
+                   "fewer than %u nodes (or racks) answer: new chunks get %u of their replicas "
+                   "now, and the others later",
                    k->copies, copies);
     k->degraded = copies < k->copies;
     return true;

@@ -65,7 +65,7 @@ static const char *obstacle_of(const struct chunk_keeper *k)
     if (k->holds)
         return "the volume was rescued, and is not released yet";
     if (k->replica_away)
-        return "a replica is away";
+        return "a replica is down";
     return k->options.owner->is_short(k->options.ctx) ? "a replica's disk is full" : NULL;
 }
 

@@ -67,7 +67,7 @@ void check_quota_record(struct fs_check *check, const struct object_key *key, st
         break;
     }
     if (!good)
-        check_report(check, "the record %" PRIx64 " of a limit cannot be read", key->sub);
+        check_report(check, "the record %" PRIx64 " of a quota cannot be read", key->sub);
 }
 
 /* --- counting anew --- */
@@ -136,7 +136,7 @@ static void judge_account(struct fs_check *check, const struct fs_check_account 
     const node *dir = check_find(check, a->account.id);
     const node *parent = dir && dir->tree == dir->ino ? check_find(check, dir->parent) : NULL;
     if (parent && dir != parent && !parent->gone_through_later && parent->tree != a->limit.above)
-        check_report(check, "directory %" PRIu64 " counts for another limit than what is above it",
+        check_report(check, "directory %" PRIu64 " counts for another quota than its parent",
                      a->account.id);
 }
 
@@ -147,7 +147,7 @@ void check_quota_end(struct fs_check *check)
         if (n->nlink && (check->counts || n->tree))
             count_node(check, n);
         if (n->mixed && !n->gone_through_later)
-            check_report(check, "directory %" PRIu64 ": something in it counts for another limit",
+            check_report(check, "directory %" PRIu64 ": something in it counts for another quota",
                          n->ino);
     }
     for (size_t i = 0; i < check->account_count; i++)

@@ -8,15 +8,15 @@ static const struct {
     const char *name, *text;
 } waits[WAIT_COUNT] = {
     [WAIT_NONE] = {"nothing", "nothing"},
-    [WAIT_READ] = {"disk_read", "the disk to read"},
-    [WAIT_SYNC] = {"disk_sync", "the disk to have it safe"},
-    [WAIT_SPACE] = {"space", "room on a disk"},
-    [WAIT_CHANGES] = {"changes", "other changes of the same files"},
-    [WAIT_LEASES] = {"leases", "other machines that used the files"},
-    [WAIT_BACKLOG] = {"backlog", "what others had written before"},
-    [WAIT_REPLICAS] = {"replicas", "enough replicas to have it"},
-    [WAIT_PRIMARY] = {"primary", "a replica that can be asked"},
-    [WAIT_ANSWER] = {"answer", "the volume's replica to answer"},
+    [WAIT_READ] = {"disk_read", "a disk read"},
+    [WAIT_SYNC] = {"disk_sync", "a disk sync"},
+    [WAIT_SPACE] = {"space", "free disk space"},
+    [WAIT_CHANGES] = {"changes", "other changes to the same files"},
+    [WAIT_LEASES] = {"leases", "the recall of other clients' leases"},
+    [WAIT_BACKLOG] = {"backlog", "the backlog of earlier writes"},
+    [WAIT_REPLICAS] = {"replicas", "the replicas' acknowledgements"},
+    [WAIT_PRIMARY] = {"primary", "a reachable primary"},
+    [WAIT_ANSWER] = {"answer", "a replica's answer"},
 };
 
 const char *wait_name(enum wait_cause wait)

@@ -116,7 +116,7 @@ static enum err unpack(struct bytes text, struct packed *out, struct invitation_
         if (held < 8)
             continue;
         if (out->len == BYTES_MAX)
-            return refuse(fault, "the code is longer than any; was something else copied with it?");
+            return refuse(fault, "the code is too long; was something else copied with it?");
         held -= 8;
         out->data[out->len++] = (uint8_t)(bits >> held);
     }
@@ -173,8 +173,8 @@ static enum err take_address(struct cursor *c, char out[RECORD_ADDR_MAX],
     memcpy(out, bytes, len);
     out[len] = 0;
     if (strlen(out) != len || !invitation_address_sound(out))
-        return refuse(fault, "the code is mistyped: an address in it makes no sense; copy it "
-                             "again, whole");
+        return refuse(fault,
+                      "the code is mistyped: an address in it is invalid; copy it again, whole");
     return OK;
 }
 
@@ -197,7 +197,7 @@ static enum err take_fields(struct cursor *c, struct invitation *out,
     if (cursor_left(c) < AFTER_LAST)
         return cut_off(fault);
     if (cursor_left(c) > AFTER_LAST)
-        return refuse(fault, "something is left over behind the code; copy only the code");
+        return refuse(fault, "other text follows the code; copy only the code");
     memcpy(out->secret, get_bytes(c, sizeof out->secret), sizeof out->secret);
     memcpy(out->fingerprint, get_bytes(c, sizeof out->fingerprint), sizeof out->fingerprint);
     return OK;

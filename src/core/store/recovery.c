@@ -126,16 +126,15 @@ static enum err open_index(struct replay *replay)
     enum err err = open_verified(store, path);
     if (err == ERR_INDEX && !store->read_only) {
         MARK(recovery_index_damaged);
-        ops->log(store->env, "the index is damaged; it is made again from the log");
+        ops->log(store->env, "the index is damaged; it is rebuilt from the log");
         ops->index_remove(store->env, path);
         store->counters.problems++;
         err = open_verified(store, path);
     }
     if (err == ERR_INDEX)
-        return err_say(replay->error, err,
-                       "The index %s is damaged. Nothing is lost by that: pactfs up makes "
-                       "it again from the log.",
-                       path);
+        return err_say(
+            replay->error, err,
+            "The index %s is damaged. No data is lost: pactfs up rebuilds it from the log.", path);
     if (err)
         return err_say(replay->error, err, "The index %s cannot be opened: %s.", path,
                        err_text(err));
@@ -272,7 +271,7 @@ static enum err load_checkpoint(struct replay *replay)
     if (!err && found)
         err = load_segments(replay);
     if (err == ERR_INDEX && !store->read_only) {
-        store->env->ops->log(store->env, "the index is damaged; it is made again from the log");
+        store->env->ops->log(store->env, "the index is damaged; it is rebuilt from the log");
         segments_free(&store->segments, store->env);
         err = discard_index(replay);
         found = false;
@@ -496,10 +495,9 @@ static enum err damaged(struct replay *replay, struct place at)
     char path[STORE_PATH_MAX];
     MARK(recovery_refused);
     return err_say(replay->error, ERR_DAMAGED_RECORD,
-                   "%s is damaged at offset %u: a record that had been made durable cannot "
-                   "be read. Restore the file, "
-                   "or rebuild the index, which passes over it: pactfs up --rebuild-index. "
-                   "Nothing was changed.",
+                   "%s is damaged at offset %u: a record that had been made durable cannot be "
+                   "read. Restore the file, or rebuild the index, which skips the record: pactfs "
+                   "up --rebuild-index. Nothing was changed.",
                    segment_path(replay->store->path, at.segment, path, sizeof path), at.offset);
 }
 
@@ -523,7 +521,7 @@ static enum verdict judge(struct replay *replay, uint32_t index, struct segment_
         return STOP;
     }
     MARK(recovery_passed_over);
-    store_note_problem(replay->store, "a damaged record was passed over", at);
+    store_note_problem(replay->store, "a damaged record was skipped", at);
     replay->store->losses.records += replay->rebuild; /* otherwise the next record tells */
     return reader_resync(reader) ? GO_ON : NEXT_SEGMENT;
 }
@@ -741,9 +739,9 @@ static void start_log(struct replay *replay)
     if (store->snapshots.count && !replay->recalled && !store_is_salvaged(store)) {
         snapshots_lose(store, store->last_stamp);
         store->snapshots.anew = true;
-        store->env->ops->log(store->env,
-                             "of the snapshots that there are now, versions are missing "
-                             "here: the index had to be made anew");
+        store->env->ops->log(
+            store->env,
+            "the existing snapshots lack versions on this replica, because the index was rebuilt");
     }
     store->checkpoint_place = replay->at;
 }

@@ -305,11 +305,10 @@ static void verify_done(struct env_job *job)
     struct scrubbing *s = (struct scrubbing *)job;
     s->verified = true;
     if (index_checked(s->store, s->index_err) == ERR_INDEX) {
-        report_index(s,
-                     s->store->index_damage.found
-                         ? "the index is damaged; the node rebuilds it from the log"
-                         : "the index is damaged; stop the volume and start it again: it makes the "
-                           "index again from the log");
+        report_index(
+            s, s->store->index_damage.found
+                   ? "the index is damaged; the node rebuilds it from the log"
+                   : "the index is damaged; restart the volume, which rebuilds it from the log");
         finish(s, OK);
     } else if (s->index_err) {
         finish(s, s->index_err);

@@ -190,7 +190,7 @@ enum err store_format(struct env *env, const struct store_options *options,
     err = err ? err
               : store_identity_write(env, options->path, &identity, options->limits.segment_bytes);
     if (err)
-        return err_say(error, err, "A store cannot be made in %s: %s.", options->path,
+        return err_say(error, err, "A store cannot be created in %s: %s.", options->path,
                        err_text(err));
     return OK;
 }
@@ -228,8 +228,7 @@ static enum err load(struct store *store, const struct store_options *options, s
     }
     if (err == OK && store->identity.format == FORMAT_PARTIAL && !options->partial) /* E4 */
         err = err_say(error, ERR_NOT_A_STORE,
-                      "%s is the copy of a machine that hoards a part of a volume: the contents of "
-                      "other files are not in it.",
+                      "%s is a partial hoard: it lacks the contents of the other files.",
                       options->path);
     if (err == OK && options->resize)
         err = resize(store, options->limits.segment_bytes, error);
@@ -466,8 +465,8 @@ void store_fail(struct store *store, enum err err, const char *what)
     MARK(store_failed);
     char line[STORE_PATH_MAX + 256];
     snprintf(line, sizeof line,
-             "store %s stopped: %s failed: %s. Nothing more is written; what was answered as "
-             "durable is safe.",
+             "store %s stopped: %s failed: %s. Nothing more is written; changes acknowledged as "
+             "durable are safe.",
              store->path, what, err_text(err));
     store->failed = ERR_FAILED;
     store->env->ops->log(store->env, line);

@@ -144,7 +144,7 @@ function showVerdict() {
   write(find('reason'), titles.length ? titles.slice(0, 2).join('. ') + (titles.length > 2 ? `, and ${titles.length - 2} more.` : '.')
     : `${nodes.length} ${nodes.length === 1 ? 'node runs' : 'nodes run'}; ${all} ${all === 1 ? 'volume is' : 'volumes are'} healthy.`);
   write(find('cell'), state.cell.name);
-  document.title = `${['✓', '!', '✕'][state.level]} ${titles[0] || 'all right'} · ${state.cell.name}`;
+  document.title = `${['✓', '!', '✕'][state.level]} ${titles[0] || 'healthy'} · ${state.cell.name}`;
   find('attention').hidden = !matters.length;
   keep(find('matters'), matters, matter => matter.title, makeMatter, showMatter);
 }
@@ -177,7 +177,7 @@ async function showPromise(place, uuid) {
   try {
     promise = await (await fetch(`volume/${uuid}`)).json();
   } catch {
-    promise = {error: 'It could not be asked for now. Close and open this to try again.'};
+    promise = {error: 'The request failed. Close and open this to try again.'};
   }
   const topics = promise.ok ? promise.topics : [{heading: 'Guarantees', sentences: [promise.error]}];
   const summary = promise.summary ? [{heading: 'Summary', sentences: promise.summary.map(line => `${line.label}: ${line.text}`)}] : [];
@@ -223,13 +223,13 @@ function showNode(element, node) {
   const used = size ? 1 - free / size : 0, load = node.load;
   judge(element, node.level);
   write(element.querySelector('h3'), node.name);
-  write(element.querySelector('.state'), node.leaving ? 'is leaving the cell' : node.answers ? `runs for ${lasting(node.up_seconds * 1000)}`
+  write(element.querySelector('.state'), node.leaving ? 'is leaving the cell' : node.answers ? `up for ${lasting(node.up_seconds * 1000)}`
     : `does not answer${node.gone_ms ? ` since ${clock(node.gone_ms)}` : ''}`);
   write(element.querySelector('.disk'), size ? `${bytes(free)} of ${bytes(size)} free${disks.length > 1 ? ` on ${disks.length} disks` : ''}`
-    : 'Its disk is not known');
+    : 'Disk usage is unknown');
   element.querySelector('.bar i').style.width = `${Math.round(used * 100)}%`;
   const facts = [`${node.replicas} ${node.replicas === 1 ? 'replica' : 'replicas'}`];
-  if (node.registry) facts.push('keeps the registry');
+  if (node.registry) facts.push('registry member');
   const total = key => node.workers.reduce((sum, worker) => sum + worker[key], 0);
   if (node.workers && node.workers.length) facts.push(`${total('running')} of ${total('slots')} job slots in use`);
   if (load) facts.push(`${count(load.calls)} operations/s`);
@@ -310,11 +310,11 @@ async function ask(path) {
 async function look() {
   const now = await ask('state');
   if (!now) {
-    doubt('This page has been closed', 'Its twelve hours are over, or somebody has revoked it. For a new link: pactfs web');
+    doubt('This session has ended', 'It has expired after twelve hours, or was revoked. For a new link: pactfs web');
     return false;
   }
   if (!now.ok) {
-    doubt('The cell does not answer', `${now.error} Last heard of it at ${clock(heardAt, true)}.`);
+    doubt('The cell does not answer', `${now.error} Last answer at ${clock(heardAt, true)}.`);
     return true;
   }
   state = now;
@@ -343,7 +343,7 @@ async function go() {
   try {
     again = await look();
   } catch {
-    doubt('This page is not up to date', `It has heard nothing since ${clock(heardAt, true)}: pactfs web does not run any more, or is unreachable.`);
+    doubt('This page is not up to date', `No update since ${clock(heardAt, true)}: pactfs web has stopped, or is unreachable.`);
   }
   clearTimeout(timer);
   if (again) timer = setTimeout(go, document.hidden ? UNSEEN_MS : EVERY_MS);

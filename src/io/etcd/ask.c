@@ -245,7 +245,7 @@ static void on_done(struct http_call *call)
     arena_init(&arena);
     if (call->outcome == HTTP_ANSWERED && !understood(ask, &arena, &answer)) {
         call->outcome = HTTP_BROKEN;
-        snprintf(call->why, sizeof call->why, "answers what etcd would not (HTTP %ld)",
+        snprintf(call->why, sizeof call->why, "sends an answer that is not etcd's (HTTP %ld)",
                  call->status);
     }
     if (call->outcome != HTTP_ANSWERED) {

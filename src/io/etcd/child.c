@@ -349,10 +349,10 @@ static void say_end(const struct etcd_child *child, int status, char *why, size_
     char log[PATH_MOST];
     log_path(child, "etcd.log", log);
     if (WIFSIGNALED(status))
-        snprintf(why, room, "etcd was ended by signal %d; it is started again in %u ms.",
+        snprintf(why, room, "etcd was killed by signal %d; restarting it in %u ms.",
                  WTERMSIG(status), child->again_ms);
     else
-        snprintf(why, room, "etcd ended with status %d (see %s); it is started again in %u ms.",
+        snprintf(why, room, "etcd exited with status %d (see %s); restarting it in %u ms.",
                  WEXITSTATUS(status), log, child->again_ms);
 }
 
@@ -431,10 +431,10 @@ static enum err prepare(struct etcd_child *child, struct store_error *error)
     const char *name = o->program ? o->program : "etcd";
     if (!find_program(name, child->program))
         return err_say(error, ERR_UNREACHABLE,
-                       "The program '%s' is not there; install it (Debian: etcd-server).", name);
+                       "The program '%s' is missing; install it (Debian: etcd-server).", name);
     if (mkdir(o->dir, 0700) < 0 && errno != EEXIST) {
         enum err err = err_from_errno(errno);
-        return err_say(error, err, "%s cannot be made: %s.", o->dir, strerror(errno));
+        return err_say(error, err, "%s cannot be created: %s.", o->dir, strerror(errno));
     }
     if (log_open(child) < 0) {
         enum err err = err_from_errno(errno);

@@ -288,7 +288,7 @@ static enum err read_urls(const char *text, char *urls[ETCD_URLS_MAX], size_t *c
             kept--;
         if (!url_sound(at, kept)) {
             snprintf(error->text, sizeof error->text,
-                     "'%.*s' is not an address of etcd; one looks like https://10.0.0.1:4701.",
+                     "'%.*s' is not an etcd URL, such as https://10.0.0.1:4701.",
                      (int)(kept < 200 ? kept : 200), at);
             free_urls(urls, *count);
             return ERR_USAGE;

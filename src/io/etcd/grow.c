@@ -68,7 +68,7 @@ static void on_sealed(void *ctx, enum err err)
     g->board->growing = false;
     if (err) { /* changes stay held, so they are refused when their time is up */
         snprintf(g->growth->error.text, sizeof g->growth->error.text,
-                 "The disk failed while the registry moved to etcd. Start the node anew.");
+                 "The disk failed while the registry moved to etcd. Restart the node.");
         end(g, ERR_FAILED);
         return;
     }
@@ -148,7 +148,7 @@ static void on_base(void *ctx, enum err err)
 {
     struct growing *g = ctx;
     if (err)
-        give_up(g, err, "etcd is not in reach");
+        give_up(g, err, "etcd is unreachable");
     else
         copy_next(g);
 }

@@ -239,13 +239,12 @@ static void explain(const struct talk *talk, CURLcode code, char *why, size_t si
                    code == CURLE_GOT_NOTHING ||
                    (code == CURLE_OPERATION_TIMEDOUT && !strstr(said, "time"));
     if (code == CURLE_PEER_FAILED_VERIFICATION && !talk->call->method)
-        snprintf(why, size, "its certificate is not good for the authority in ca.crt (%.120s)",
+        snprintf(why, size, "its certificate is not valid for the authority in ca.crt (%.120s)",
                  said);
     else if (talk->http->tls && !talk->call->status && hung_up) /* RFC 8446: it may come so late */
-        snprintf(
-            why, size,
-            "it hung up (%.100s): it ended, or does not accept the certificate that it is shown",
-            said);
+        snprintf(why, size,
+                 "it hung up (%.100s): it exited, or does not accept this node's certificate",
+                 said);
     else
         snprintf(why, size, "%s", said);
 }

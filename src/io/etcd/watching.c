@@ -282,7 +282,7 @@ static void take_line(struct client *client, const char *line, size_t len)
     struct arena arena;
     arena_init(&arena);
     if (etcd_answer_read(line, len, client->prefix, &arena, &answer) != OK)
-        stream_failed(client, "answers what etcd would not");
+        stream_failed(client, "sends an answer that is not etcd's");
     else
         take_message(client, &answer);
     arena_free(&arena);
@@ -392,7 +392,7 @@ static void probe_answered(struct ask *ask, enum err err, const struct etcd_answ
         client->base = answer->base; /* S5 */
         sync_again(client);
     } else if (err && w->streaming && w->at == (size_t)ask->pinned) {
-        stream_failed(client, "is not in touch");
+        stream_failed(client, "has lost contact with its cluster");
         stream_begin(client);
     } else if (!err && w->synced && !w->verifying && w->verified != w->streams) {
         w->verifying = w->streams;

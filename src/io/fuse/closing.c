@@ -77,7 +77,7 @@ static void tell(const struct mount *mount, enum err err)
     char line[160];
     if (err == OK || err == ERR_STALE) /* it was removed meanwhile */
         return;
-    snprintf(line, sizeof line, "a file was closed, and no version made of it: %s", err_text(err));
+    snprintf(line, sizeof line, "cannot create a version of a closed file: %s", err_text(err));
     mount->env->ops->log(mount->env, line);
 }
 

@@ -367,8 +367,7 @@ static void left_published(struct call *call)
 {
     char line[160];
     if (call->failed != OK) {
-        snprintf(line, sizeof line,
-                 "what was written into a file was dropped when it was closed: %s",
+        snprintf(line, sizeof line, "the writes to a file were discarded at its close: %s",
                  err_text(call->failed));
         call->mount->env->ops->log(call->mount->env, line);
     }

@@ -133,7 +133,7 @@ static bool by_memory(const struct device *device, struct users *users, const ch
                 strtoul(minor + 1, NULL, 16) == device->minor;
         rest[strcspn(rest, "\n")] = 0;
         if (found)
-            add(users, pid, "has in its memory", rest + strspn(rest, " "));
+            add(users, pid, "has mapped", rest + strspn(rest, " "));
     }
     free(line);
     if (maps)

@@ -181,9 +181,9 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *connection, 
     if (request)
         return request->begun ? MHD_YES : begin(request);
     if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
-        return refuse(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "Only GET is understood here.\n");
+        return refuse(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "Only GET is supported.\n");
     if (*body_len || has_body(connection))
-        return refuse(connection, MHD_HTTP_CONTENT_TOO_LARGE, "A question here has no body.\n");
+        return refuse(connection, MHD_HTTP_CONTENT_TOO_LARGE, "A request must not have a body.\n");
     *kept = new_request(ctx, connection, path, method);
     return MHD_YES;
 }
@@ -306,17 +306,17 @@ static enum err listen_at(struct httpd_server *server, int *fd, struct store_err
     socklen_t len = sizeof at;
     if (!split(listen, server->host, &port) || getaddrinfo(server->host, port, &hints, &info) != 0)
         return err_say(error, ERR_USAGE,
-                       "'%.200s' is no address to listen at; write HOST:PORT, as in 10.0.0.1:4780.",
+                       "'%.200s' is not a valid address; write HOST:PORT, as in 10.0.0.1:4780.",
                        listen);
     bool any = is_any(info->ai_addr);
     server->local = is_loopback(info->ai_addr);
     *fd = any ? -1 : bound(info);
     freeaddrinfo(info);
     if (any)
-        return err_say(error, ERR_USAGE,
-                       "Browsers cannot go to %.200s; name the address at which they reach this "
-                       "machine.",
-                       listen);
+        return err_say(
+            error, ERR_USAGE,
+            "Browsers cannot connect to %.200s; name the address at which they reach this machine.",
+            listen);
     if (*fd < 0 || getsockname(*fd, (struct sockaddr *)&at, &len) != 0)
         return cannot_listen(listen, error);
     snprintf(server->address, sizeof server->address,
@@ -358,7 +358,7 @@ static enum err read_certificate(struct httpd_server *server, struct store_error
     if (!path && server->local)
         return OK;
     if (!path && !own)
-        return err_say(error, ERR_CERTIFICATE, "Others could read along at %.200s without HTTPS.",
+        return err_say(error, ERR_CERTIFICATE, "Without HTTPS, others could eavesdrop at %.200s.",
                        server->address);
     enum err err = own ? certificate_keep(server->options.own, server->host, error) : OK;
     path = own ? server->options.own : path;

@@ -378,7 +378,7 @@ static enum err take_lock(struct registry_db *db, const char *dir, struct store_
     if ((size_t)snprintf(path, sizeof path, "%s/lock", dir) >= sizeof path)
         return err_say(error, ERR_NAMETOOLONG, "%s: the path is too long.", dir);
     if (mkdir(dir, 0700) < 0 && errno != EEXIST)
-        return err_say(error, err_from_errno(errno), "%s cannot be made: %s.", dir,
+        return err_say(error, err_from_errno(errno), "%s cannot be created: %s.", dir,
                        strerror(errno));
     db->lock = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (db->lock < 0)
@@ -458,7 +458,7 @@ static enum err open_checked(struct registry_db *db, const char *dir, struct sto
     if (!err)
         err = state_get(db->reader, db->dbi, &state);
     if (!err && (state.flags & FLAG_SEALED))
-        return err_say(error, ERR_MOVED, "The registry in %s has grown into etcd.", dir);
+        return err_say(error, ERR_MOVED, "The registry in %s has moved to etcd.", dir);
     if (!err)
         err = registry_db_drop_leased(db);
     if (!err) {

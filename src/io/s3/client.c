@@ -252,9 +252,10 @@ static void begin(struct buckets *buckets, struct bucket_call *call)
         return;
     }
     struct s3_request *r = request_new(s3, call);
-    r->unknown = err == ERR_AGAIN
-                     ? err_say(&r->why, ERR_TIMEOUT, "the registry has not told its definition yet")
-                     : err_say(&r->why, ERR_ACCES, "it is not defined; see: pactfs s3 list");
+    r->unknown =
+        err == ERR_AGAIN
+            ? err_say(&r->why, ERR_TIMEOUT, "its definition has not arrived from the registry yet")
+            : err_say(&r->why, ERR_ACCES, "it is not defined; see: pactfs s3 list");
     s3_after(r, s3->options.limits.pause_ms * S3_MS, refuse); /* BK4 */
 }
 

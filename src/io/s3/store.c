@@ -256,7 +256,7 @@ static enum err read_keys(int fd, struct s3_keys *keys, struct store_error *erro
     uint8_t text[S3_KEYS_FILE_MAX];
     struct stat status;
     if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode))
-        return err_say(error, ERR_USAGE, "It is no regular file.");
+        return err_say(error, ERR_USAGE, "It is not a regular file.");
     ssize_t len = read(fd, text, sizeof text);
     if (len < 0 || (size_t)len == sizeof text)
         return err_say(error, ERR_IO, "%s", strerror(len < 0 ? errno : EFBIG));

@@ -262,7 +262,8 @@ static void connect_to(struct attempt *attempt, const struct sockaddr_storage *t
 {
     char sentence[SENTENCE];
     if (!may_try(attempt, to)) {
-        snprintf(sentence, sizeof sentence, "%.120s cannot be another machine.", attempt->address);
+        snprintf(sentence, sizeof sentence, "%.120s is not the address of another machine.",
+                 attempt->address);
         fail(attempt, ERR_UNREACHABLE, sentence);
         return;
     }
@@ -612,7 +613,7 @@ static enum err prepare(struct asking *asking, const struct transport_call *call
         where_heard(&asking->where, WHERE_KEPT, *address);
     where_ended(&asking->where, WHERE_KEPT);
     if (strlen(call->text) > WIRE_TEXT_MAX)
-        return err_say(error, ERR_LIMIT, "A question has at most %u bytes.", WIRE_TEXT_MAX);
+        return err_say(error, ERR_LIMIT, "A request has at most %u bytes.", WIRE_TEXT_MAX);
     if (call->name)
         err = own_expired(call, error);
     if (err)

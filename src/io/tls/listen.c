@@ -283,8 +283,8 @@ static enum err open_socket(const char *listen, int *fd, struct store_error *err
         *fd = bound_socket_four(&address);
     if (*fd < 0 && errno == EADDRNOTAVAIL)
         return err_say(error, ERR_IO,
-                       "Cannot listen at %.200s: this machine does not have that address (now). "
-                       "When a node has another one: pactfs up HOME --listen ADDRESS",
+                       "Cannot listen at %.200s: this machine does not have that address. If the "
+                       "node's address has changed: pactfs up HOME --listen ADDRESS",
                        listen);
     if (*fd < 0)
         return err_say(error, errno == EADDRINUSE ? ERR_BUSY : ERR_IO,

@@ -149,7 +149,7 @@ static enum err make_key(const char *dir, const char *name, struct store_error *
     EVP_PKEY *key = tls_new_key();
     char *text = key ? tls_key_text(key) : NULL;
     enum err err = text ? tls_write(dir, name, ".key", text, error)
-                        : err_say(error, ERR_NOMEM, "OpenSSL makes no key.");
+                        : err_say(error, ERR_NOMEM, "OpenSSL cannot generate a key.");
     if (text)
         OPENSSL_cleanse(text, strlen(text));
     free(text);
@@ -172,7 +172,7 @@ enum err signer_open(const char *dir, const char *name, bool make, struct signer
     if (!key)
         return err;
     *out = signer_of(key);
-    return *out ? OK : err_say(error, ERR_CERTIFICATE, "%.300s is no Ed25519 key.", path);
+    return *out ? OK : err_say(error, ERR_CERTIFICATE, "%.300s is not an Ed25519 key.", path);
 }
 
 struct signer *signer_new(void)

@@ -37,7 +37,8 @@ static int judge(struct conn *conn, X509 *certificate)
         return X509_V_OK;
     if (who->role != ROLE_NODE || who->node != conn->dialled) {
         snprintf(conn->why, sizeof conn->why, "it is %s %u (%.60s), not node %u",
-                 who->role == ROLE_NODE ? "node" : "no node,", who->node, who->name, conn->dialled);
+                 who->role == ROLE_NODE ? "node" : "not a node,", who->node, who->name,
+                 conn->dialled);
         return X509_V_ERR_APPLICATION_VERIFICATION;
     }
     return X509_V_OK;
@@ -68,7 +69,7 @@ static const char *alert_text(int reason)
         return "it was revoked";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
     case SSL_R_TLSV1_ALERT_DECRYPT_ERROR:
-        return "it is of another cell";
+        return "it belongs to another cell";
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
         return "there is none";
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
@@ -99,13 +100,14 @@ static void certificate_trouble(long result, const char *address, const char *wh
         break;
     case X509_V_ERR_APPLICATION_VERIFICATION:
         snprintf(out, SENTENCE, "%.120s is refused: %.120s.", address,
-                 why[0] ? why : "its certificate is of no kind that a cell has");
+                 why[0] ? why : "its certificate has no known role");
         break;
     case X509_V_ERR_INVALID_PURPOSE:
         snprintf(out, SENTENCE, "The certificate of %.150s is not that of a node.", address);
         break;
     default:
-        snprintf(out, SENTENCE, "%.150s is not of this cell: its certificate is another's.",
+        snprintf(out, SENTENCE,
+                 "%.150s is not of this cell: another authority has signed its certificate.",
                  address);
         break;
     }
@@ -155,11 +157,12 @@ void verify_trouble(const SSL *ssl, const char *address, const char *why, char o
         snprintf(out, SENTENCE, "%.120s does not accept this machine's certificate: %s.", address,
                  said);
     else if (alert_text(last_reason()))
-        snprintf(out, SENTENCE,
-                 "%.120s, or somebody on the way to it, broke off before it showed who it is.",
-                 address);
+        snprintf(
+            out, SENTENCE,
+            "%.120s, or a device on the way to it, closed the connection during the TLS handshake.",
+            address);
     else if (reason)
-        snprintf(out, SENTENCE, "%.120s does not speak as a PactFS node does (%.80s).", address,
+        snprintf(out, SENTENCE, "%.120s does not speak the PactFS protocol (%.80s).", address,
                  reason);
     else
         snprintf(out, SENTENCE, "%.150s hung up.", address);

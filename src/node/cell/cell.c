@@ -137,8 +137,9 @@ void stop_further(struct cell *cell)
 static void too_late(uv_timer_t *timer)
 {
     (void)timer;
-    journal_error("the stop did not finish in %u s; ending anyway, the next start replays the logs",
-                  CELL_STOP_MS / 1000);
+    journal_error(
+        "shutdown did not finish in %u s; exiting anyway, the next start replays the logs",
+        CELL_STOP_MS / 1000);
     _exit(1);
 }
 
@@ -180,7 +181,7 @@ static void open_loop(struct cell *cell)
 static enum err not_a_node(const struct cell *cell, struct store_error *error)
 {
     return err_say(error, ERR_USAGE,
-                   "%.300s belongs to a %s, not to a node: nothing has to be started there.",
+                   "%.300s belongs to a %s, not to a node: there is nothing to start.",
                    cell->options.home, cell_role_name(cell->file.role));
 }
 
@@ -226,8 +227,8 @@ static enum err open_control(struct cell *cell, struct store_error *error)
     struct control_events events = {.request = ask_control, .ctx = cell};
     enum err err = control_open(&cell->loop, cell->home.fd, &events, &cell->control);
     if (err != OK)
-        return err_say(error, err, "cannot make the control socket in %.300s: %s.", cell->home.path,
-                       err_text(err));
+        return err_say(error, err, "cannot create the control socket in %.300s: %s.",
+                       cell->home.path, err_text(err));
     return err;
 }
 

@@ -55,7 +55,7 @@ void request_corrupt(struct ask *ask)
     if (!corrupt_may(cell)) {
         ask_fail(ask, ERR_PERM,
                  "Only a node that pactfs demo has started can be made faulty; kill and heal it "
-                 "there, if somebody else has started it.");
+                 "with pactfs demo first.");
         return;
     }
     const json_t *names = json_object_get(ask->json, "lies");
@@ -69,7 +69,7 @@ void request_corrupt(struct ask *ask)
     cell->lies = json_get_true(ask->json, "on") ? lies : 0;
     for (struct host *host = cell->hosts; host; host = host->next)
         corrupt_host(host);
-    journal(cell->lies ? "is Byzantine from now on, on request" : "says the truth again");
+    journal(cell->lies ? "is Byzantine from now on, on request" : "is no longer Byzantine");
     ask_done(ask);
 }
 

@@ -34,28 +34,28 @@
 
 /* --- the node --- */
 
-static const struct figure node_info = {"pactfs_node_info", FIGURE_GAUGE,
-                                        "1, with the node's cell, number, name and version"};
+static const struct figure node_info = {
+    "pactfs_node_info", FIGURE_GAUGE,
+    "Always 1; the labels give the node's cell, number, name and version"};
 static const struct figure node_started = {"pactfs_node_start_time_seconds", FIGURE_GAUGE,
-                                           "When the node was started, since 1970"};
+                                           "Start time of the node, in seconds since 1970"};
 static const struct figure node_expires = {
     "pactfs_node_certificate_expiration_time_seconds", FIGURE_GAUGE,
-    "When the node's certificate expires, since 1970; it is renewed a month before"};
+    "Expiry time of the node's certificate, in seconds since 1970; it is renewed a month earlier"};
 static const struct figure node_messages = {"pactfs_node_messages_total", FIGURE_COUNTER,
                                             "Messages from and to other machines"};
 static const struct figure node_bytes = {"pactfs_node_network_bytes_total", FIGURE_COUNTER,
                                          "Bytes from and to other machines"};
 static const struct figure node_peers = {"pactfs_node_connections", FIGURE_GAUGE,
-                                         "Connections to nodes, and of machines that are none"};
-static const struct figure node_refused = {
-    "pactfs_node_refused_total", FIGURE_COUNTER,
-    "Connections and messages that were refused, by what was wrong with them"};
+                                         "Open connections to nodes and clients"};
+static const struct figure node_refused = {"pactfs_node_refused_total", FIGURE_COUNTER,
+                                           "Refused connections and messages, by reason"};
 static const struct figure node_refuses = {"pactfs_node_read_only", FIGURE_GAUGE,
-                                           "1: the disk of the node's home refuses writes"};
+                                           "1 if the disk of the node's home refuses writes"};
 static const struct figure cell_nodes = {"pactfs_cell_nodes", FIGURE_GAUGE,
-                                         "Nodes of the cell, as this one knows it"};
+                                         "Nodes in the cell, as seen by this node"};
 static const struct figure cell_running = {"pactfs_cell_nodes_running", FIGURE_GAUGE,
-                                           "Those that run, as this one knows it"};
+                                           "Nodes that are up, as seen by this node"};
 
 static void add_one(struct figures *figures, const struct figure *figure,
                     const struct figure_label *label, double value)
@@ -116,17 +116,18 @@ static void add_node(const struct cell *cell, struct figures *figures)
 /* --- the registry --- */
 
 static const struct figure registry_reachable = {"pactfs_registry_reachable", FIGURE_GAUGE,
-                                                 "1: the cell's registry answers this node"};
+                                                 "1 if this node reaches the registry"};
 static const struct figure registry_members = {"pactfs_registry_members", FIGURE_GAUGE,
-                                               "Nodes that keep the registry"};
-static const struct figure registry_running = {"pactfs_registry_members_running", FIGURE_GAUGE,
-                                               "Those that run; most of them are needed"};
+                                               "Members of the registry"};
+static const struct figure registry_running = {
+    "pactfs_registry_members_running", FIGURE_GAUGE,
+    "Members of the registry that are up; a majority is needed"};
 static const struct figure registry_failed = {
     "pactfs_registry_failures_total", FIGURE_COUNTER,
-    "Requests to the registry that failed because it was out of reach"};
+    "Requests that failed because the registry was unreachable"};
 static const struct figure registry_took = {"pactfs_registry_request_duration_seconds",
                                             FIGURE_HISTOGRAM,
-                                            "How long the registry takes to answer this node"};
+                                            "Latency of this node's requests to the registry"};
 
 static void add_registry(const struct cell *cell, struct figures *figures)
 {
@@ -152,54 +153,55 @@ static void add_registry(const struct cell *cell, struct figures *figures)
 #define OF_REPLICA(member) FIGURE_MEMBER(struct rm_status, member)
 
 static const struct figure_member of_replica[] = {
-    {{"pactfs_replica_primary", FIGURE_GAUGE, "1: this node has the volume's primary"},
+    {{"pactfs_replica_primary", FIGURE_GAUGE, "1 if this node is the volume's primary"},
      OF_REPLICA(leads)},
-    {{"pactfs_replica_member", FIGURE_GAUGE, "1: it takes part; 0: it is away, or being repaired"},
+    {{"pactfs_replica_member", FIGURE_GAUGE,
+      "1 if the replica is in the view; 0 if it is down or being repaired"},
      OF_REPLICA(member)},
-    {{"pactfs_replica_requests_total", FIGURE_COUNTER, "Requests of clients that came"},
+    {{"pactfs_replica_requests_total", FIGURE_COUNTER, "Client requests received"},
      OF_REPLICA(requests)},
     {{"pactfs_replica_requests_repeated_total", FIGURE_COUNTER,
-      "Those that had come before, and were answered as then"},
+      "Duplicate requests that were answered from the reply cache"},
      OF_REPLICA(repeated)},
     {{"pactfs_replica_sessions", FIGURE_GAUGE, "Clients with a session"}, OF_REPLICA(sessions)},
-    {{"pactfs_replica_leases", FIGURE_GAUGE, "Leases of clients on files and directories"},
+    {{"pactfs_replica_leases", FIGURE_GAUGE, "Client leases on files and directories"},
      OF_REPLICA(leases)},
     {{"pactfs_replica_leases_recalled_total", FIGURE_COUNTER,
-      "Leases that others' changes, or a lack of memory, took back"},
+      "Leases recalled for other clients' changes, or for lack of memory"},
      OF_REPLICA(recalled)},
-    {{"pactfs_replica_locks", FIGURE_GAUGE, "Locks of programs"}, OF_REPLICA(locks)},
+    {{"pactfs_replica_locks", FIGURE_GAUGE, "File locks held"}, OF_REPLICA(locks)},
     {{"pactfs_replica_transactions_prepared", FIGURE_GAUGE,
-      "Transactions over several volumes that are not over yet"},
+      "Unfinished transactions over several volumes"},
      OF_REPLICA(prepared)},
     {{"pactfs_replica_view_changes_total", FIGURE_COUNTER,
-      "How often the replicas that take part, or the primary, changed"},
+      "View changes: changes of the members or of the primary"},
      OF_REPLICA(view_changes)},
     {{"pactfs_replica_records_sent_total", FIGURE_COUNTER, "Changes sent to other replicas"},
      OF_REPLICA(records_sent)},
     {{"pactfs_replica_records_received_total", FIGURE_COUNTER,
-      "Changes that came from other replicas"},
+      "Changes received from other replicas"},
      OF_REPLICA(records_received)},
     {{"pactfs_replica_objects_mended_total", FIGURE_COUNTER,
-      "Damaged objects that were fetched anew"},
+      "Damaged objects that were repaired from another replica"},
      OF_REPLICA(mended)},
     {{"pactfs_replica_objects_replaced_total", FIGURE_COUNTER,
-      "Objects that were whole but not what most replicas have, and were fetched anew"},
+      "Objects that differed from the majority of replicas, and were repaired"},
      OF_REPLICA(replaced)},
     {{"pactfs_replica_objects_unsettled_total", FIGURE_COUNTER,
-      "Objects that differ between replicas, and nobody can say which is right"},
+      "Objects that differ between replicas, without a majority"},
      OF_REPLICA(unsettled)},
     END};
 
 static const struct figure replica_running = {
     "pactfs_replica_running", FIGURE_GAUGE,
-    "0: the replica cannot be opened; pactfs status says why"};
+    "0 if the replica cannot be opened; pactfs status gives the reason"};
 static const struct figure replica_took = {
     "pactfs_replica_request_duration_seconds", FIGURE_HISTOGRAM,
-    "From a client's request to the primary's answer; what clients answer themselves is not there"};
+    "Latency of client requests at the primary; cache hits in clients are not counted"};
 static const struct figure replica_waited = {"pactfs_replica_wait_seconds_total", FIGURE_COUNTER,
-                                             "How long requests have waited, by what for"};
+                                             "Time that requests have waited, by cause"};
 static const struct figure replica_awaits = {"pactfs_replica_requests_waiting", FIGURE_GAUGE,
-                                             "Requests that wait now, by what for"};
+                                             "Requests that are waiting, by cause"};
 
 /* By what they do, not by each act: a node may have hundreds of volumes. */
 static void add_requests(struct figures *figures, const struct figure_label *volume,
@@ -228,24 +230,25 @@ static void add_waits(struct figures *figures, const struct figure_label *volume
 /* --- a volume, as its primary knows it --- */
 
 static const struct figure volume_serves = {"pactfs_volume_serves", FIGURE_GAUGE,
-                                            "1: its primary answers clients"};
+                                            "1 if the volume's primary serves clients"};
 static const struct figure volume_writes = {"pactfs_volume_writes", FIGURE_GAUGE,
-                                            "1: enough replicas are there for changes"};
+                                            "1 if enough replicas are up for writes"};
 static const struct figure volume_wanted = {"pactfs_volume_replicas_wanted", FIGURE_GAUGE,
-                                            "Replicas that the contract asks for"};
+                                            "Replicas that the contract requires"};
 static const struct figure volume_there = {"pactfs_volume_replicas", FIGURE_GAUGE,
-                                           "Replicas that take part and are in reach"};
-static const struct figure peer_behind = {"pactfs_volume_replica_behind_bytes", FIGURE_GAUGE,
-                                          "What another replica has yet to acknowledge"};
+                                           "Replicas that are in the view and reachable"};
+static const struct figure peer_behind = {
+    "pactfs_volume_replica_behind_bytes", FIGURE_GAUGE,
+    "Replication lag: bytes that a replica has not acknowledged"};
 static const struct figure peer_silent = {"pactfs_volume_replica_silent_seconds", FIGURE_GAUGE,
-                                          "Since when the primary has not heard of it"};
+                                          "Time since the primary last heard from a replica"};
 static const struct figure peer_repairing = {"pactfs_volume_replica_repairing", FIGURE_GAUGE,
-                                             "1: it is being brought up to date"};
+                                             "1 if the replica is catching up"};
 static const struct figure peer_repaired = {"pactfs_volume_replica_repaired_bytes", FIGURE_GAUGE,
-                                            "What the repair under way has copied"};
+                                            "Bytes that the running repair has copied"};
 static const struct figure peer_left = {
     "pactfs_volume_replica_repair_left_seconds", FIGURE_GAUGE,
-    "How long that repair will take yet, by its pace; absent while nobody can say"};
+    "Estimated time until the repair ends; absent while unknown"};
 
 static void add_peer(struct cell *cell, struct figures *figures, const struct figure_label *volume,
                      const struct rm_peer *peer)

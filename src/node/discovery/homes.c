@@ -103,7 +103,7 @@ enum err homes_find(const char *cell, const char *usual, char home[HOME_PATH_MAX
     char plain[RECORD_NAME_MAX], path[LINK_MAX_PATH], folders[PLACES][HOME_PATH_MAX];
     uint8_t uuid[16];
     if (!cell_name_plain(cell, plain))
-        return err_say(error, ERR_USAGE, "'%.100s' cannot be the name of a cell.", cell);
+        return err_say(error, ERR_USAGE, "'%.100s' is not a valid cell name.", cell);
     struct cell_file *file = allocated(malloc(sizeof *file));
     uint32_t count = directories(folders);
     bool found = false;
@@ -115,7 +115,7 @@ enum err homes_find(const char *cell, const char *usual, char home[HOME_PATH_MAX
     if (found)
         return OK;
     return err_say(error, ERR_NOENT,
-                   "this machine has not joined a cell '%s'; let it join with: pactfs join CODE",
+                   "this machine has not joined a cell '%s'; join it with: pactfs join CODE",
                    plain);
 }
 

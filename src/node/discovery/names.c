@@ -80,17 +80,16 @@ enum err volume_place_read(const char *text, struct volume_place *out, struct st
     if (slash)
         *slash = '\0';
     if (slash && strcmp(typed, "@") != 0 && !cell_name_plain(typed, out->cell))
-        return err_say(error, ERR_USAGE,
-                       "'%.100s' cannot be the name of a cell; write CELL/VOLUME, as in "
-                       "lab.example.org/work",
-                       typed);
+        return err_say(
+            error, ERR_USAGE,
+            "'%.100s' is not a valid cell name; write CELL/VOLUME, as in lab.example.org/work",
+            typed);
     out->by_uuid = plain_uuid(volume, out->volume);
     if (out->by_uuid)
         return OK;
     if (!record_name_sound(volume))
         return err_say(error, ERR_USAGE,
-                       "'%.100s' cannot be the name of a volume; write VOLUME, CELL/VOLUME or a "
-                       "UUID",
+                       "'%.100s' is not a valid volume name; write VOLUME, CELL/VOLUME or a UUID",
                        volume);
     memcpy(out->volume, volume, strlen(volume) + 1); /* a sound name fits */
     return OK;

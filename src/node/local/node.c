@@ -104,7 +104,7 @@ void node_unmount(struct node *node, struct control_peer *peer, bool force)
 static void on_unmounted(void *ctx)
 {
     struct node *node = ctx;
-    journal("%s was unmounted from outside", mount_dir(node->mount));
+    journal("%s was unmounted by another program", mount_dir(node->mount));
     if (!node->unmounting)
         close_mount(node, true);
 }
@@ -214,7 +214,7 @@ static void drain_when_unmounted(struct node *node)
 static void too_late(uv_timer_t *timer)
 {
     (void)timer;
-    journal_error("the stop did not finish in %u s; ending anyway, the next start replays the log",
+    journal_error("shutdown did not finish in %u s; exiting anyway, the next start replays the log",
                   NODE_STOP_MS / 1000);
     _exit(1);
 }
@@ -304,8 +304,8 @@ static enum err open_outside(struct node *node, const char *mount, struct store_
     struct control_events events = {.request = node_request, .ctx = node};
     enum err err = control_open(&node->loop, node->home.fd, &events, &node->control);
     if (err != OK)
-        return err_say(error, err, "cannot make the control socket in %.300s: %s.", node->home.path,
-                       err_text(err));
+        return err_say(error, err, "cannot create the control socket in %.300s: %s.",
+                       node->home.path, err_text(err));
     if (mount)
         err = node_mount(node, &(struct order){.dir = mount}, error);
     if (err != OK)

@@ -37,38 +37,37 @@ struct more_labels more_labels(const struct figure_label *labels, const char *na
 #define OF_STORE(member) FIGURE_MEMBER(struct store_status, member)
 
 static const struct figure_member of_store[] = {
-    {{"pactfs_store_live_bytes", FIGURE_GAUGE, "What the files take, as they are now"},
-     OF_STORE(live_bytes)},
-    {{"pactfs_store_log_bytes", FIGURE_GAUGE, "What the store takes on the disk"},
+    {{"pactfs_store_live_bytes", FIGURE_GAUGE, "Size of the current files"}, OF_STORE(live_bytes)},
+    {{"pactfs_store_log_bytes", FIGURE_GAUGE, "Disk space that the store uses"},
      OF_STORE(log_bytes)},
-    {{"pactfs_store_index_bytes", FIGURE_GAUGE, "What the index takes on the disk"},
+    {{"pactfs_store_index_bytes", FIGURE_GAUGE, "Disk space that the index uses"},
      OF_STORE(index_bytes)},
-    {{"pactfs_store_pending_bytes", FIGURE_GAUGE, "Written to the volume, and not to the disk yet"},
+    {{"pactfs_store_pending_bytes", FIGURE_GAUGE,
+      "Bytes written to the volume, and not yet synced to disk"},
      OF_STORE(pending_bytes)},
     {{"pactfs_store_disk_size_bytes", FIGURE_GAUGE, "Size of the disk that the store is on"},
      OF_STORE(disk_total)},
     {{"pactfs_store_disk_available_bytes", FIGURE_GAUGE,
       "Free space on the disk that the store is on"},
      OF_STORE(disk_available)},
-    {{"pactfs_store_commits_total", FIGURE_COUNTER, "Changes that were appended to the log"},
+    {{"pactfs_store_commits_total", FIGURE_COUNTER, "Changes appended to the log"},
      OF_STORE(commits)},
-    {{"pactfs_store_checkpoints_total", FIGURE_COUNTER, "How often the index was written"},
+    {{"pactfs_store_checkpoints_total", FIGURE_COUNTER, "Checkpoints of the index"},
      OF_STORE(checkpoints)},
     {{"pactfs_store_segments_cleaned_total", FIGURE_COUNTER,
-      "Segments of the log whose space was given back"},
+      "Log segments that the cleaner has freed"},
      OF_STORE(segments_cleaned)},
     {{"pactfs_store_damaged_places_total", FIGURE_COUNTER,
       "Damaged places that were found; pactfs scrub names them"},
      OF_STORE(problems)},
-    {{"pactfs_store_full", FIGURE_GAUGE,
-      "1: there is no free space, and only deleting is possible"},
+    {{"pactfs_store_full", FIGURE_GAUGE, "1 if the volume is full, and only deleting is possible"},
      OF_STORE(full)},
-    {{"pactfs_store_failed", FIGURE_GAUGE, "1: the store has stopped after a disk error"},
+    {{"pactfs_store_failed", FIGURE_GAUGE, "1 if the store has stopped after a disk error"},
      OF_STORE(failed)},
     END};
 
 static const struct figure sync_took = {"pactfs_store_sync_duration_seconds", FIGURE_HISTOGRAM,
-                                        "How long the disk takes until what was written is safe"};
+                                        "Latency of syncing the log to disk"};
 
 void figures_of_store(struct figures *figures, const struct figure_label *labels,
                       struct store *store)
@@ -89,25 +88,25 @@ static const struct figure_member of_mount[] = {
      OF_MOUNT(bytes_read)},
     {{"pactfs_mount_written_bytes_total", FIGURE_COUNTER, "Bytes that the kernel wrote"},
      OF_MOUNT(bytes_written)},
-    {{"pactfs_mount_operations_running", FIGURE_GAUGE, "Operations that have no answer yet"},
+    {{"pactfs_mount_operations_running", FIGURE_GAUGE, "Operations in progress"},
      OF_MOUNT(in_flight)},
     END};
 
 static const struct figure_member of_activity[] = {
     {{"pactfs_mount_operation_failures_total", FIGURE_COUNTER,
-      "Operations that failed for a disk, the network or a lack of space, not for what was asked"},
+      "Operations that failed because of a disk, the network or a lack of space"},
      OF_ACTIVITY(failed)},
     END};
 
 static const struct figure mount_took = {
     "pactfs_mount_operation_duration_seconds", FIGURE_HISTOGRAM,
-    "From the kernel's request to its answer; what the kernel answers by itself is not counted"};
+    "Latency of the kernel's requests; hits in the kernel's caches are not counted"};
 static const struct figure mount_waited = {"pactfs_mount_wait_seconds_total", FIGURE_COUNTER,
-                                           "How long operations have waited, by what for"};
+                                           "Time that operations have waited, by cause"};
 static const struct figure mount_awaits = {"pactfs_mount_operations_waiting", FIGURE_GAUGE,
-                                           "Operations that wait now, by what for"};
+                                           "Operations that are waiting, by cause"};
 static const struct figure mount_oldest = {"pactfs_mount_oldest_operation_seconds", FIGURE_GAUGE,
-                                           "For how long the oldest one without an answer runs"};
+                                           "Age of the oldest operation in progress"};
 
 void figures_of_mount(struct figures *figures, const struct figure_label *labels,
                       const struct mount *mount, const struct activity *activity)
@@ -156,9 +155,9 @@ void program_slow(void *ctx, const struct activity_event *event)
 }
 
 static const struct figure memory = {"pactfs_process_resident_bytes", FIGURE_GAUGE,
-                                     "Memory that the process has"};
+                                     "Resident memory of the process"};
 static const struct figure processor = {"pactfs_process_cpu_seconds_total", FIGURE_COUNTER,
-                                        "Time of processors that the process has used"};
+                                        "CPU time that the process has used"};
 
 static double seconds(struct timeval time)
 {

@@ -130,8 +130,8 @@ enum err copy_home_lock(struct copy_home *copy, const char *mount, struct store_
         return refuse(error, "lock", path);
     }
     return err_say(error, ERR_LOCKED,
-                   "this machine hoards the volume '%.64s', and its copy is with the mount at "
-                   "%.300s; one mount can use it. To see the volume elsewhere too: mount --bind",
+                   "this machine hoards the volume '%.64s', and the mount at %.300s uses the "
+                   "hoard; only one mount can. To see the volume elsewhere too: mount --bind",
                    json_get_string(copy->known, "name"), holder[0] ? holder : "another place");
 }
 
@@ -188,10 +188,10 @@ enum err copy_home_make(const struct copy_home_new *options, struct copy_home *o
         snprintf(out->path, sizeof out->path, "%s.new", last) >= (int)sizeof out->path)
         return err_say(error, ERR_NAMETOOLONG, "the path of %.200s is too long.", options->home);
     if (access(last, F_OK) == 0)
-        return err_say(error, ERR_EXIST,
-                       "there is a copy already, which failed, in %.300s. Give it up first: pactfs "
-                       "take --off %.64s",
-                       last, json_get_string(options->known, "name"));
+        return err_say(
+            error, ERR_EXIST,
+            "a failed hoard is still in %.300s. Remove it first: pactfs take --off %.64s", last,
+            json_get_string(options->known, "name"));
     home_remove_tree(out->path); /* of one that was cut off */
     out->known = json_deep_copy(options->known);
     enum err err = fill(out, options, error);

@@ -61,10 +61,10 @@ static void look(const struct copy_host *host, struct apart_status *apart,
 
 static const char *why_not(enum err err)
 {
-    return err == ERR_EXIST ? "another copy of this copy (a restored backup, a cloned disk) has "
-                              "brought its changes first. Save elsewhere what you need of this "
-                              "one, then: pactfs take --off --force"
-                            : err_text(err);
+    return err == ERR_EXIST
+               ? "a duplicate of this hoard (a restored backup, a cloned disk) has reintegrated "
+                 "first. Save the files that you need elsewhere, then: pactfs take --off --force"
+               : err_text(err);
 }
 
 json_t *copy_host_json(const struct mounting *mounting)
@@ -132,33 +132,31 @@ json_t *copy_host_tentative(const struct mounting *mounting)
 {
     const struct copy_host *host = &mounting->copy;
     if (host->state == COPY_NONE)
-        return json_refusal(ERR_NOENT, "this mount has no copy.");
+        return json_refusal(ERR_NOENT, "this mount has no hoard.");
     if (host->state != COPY_OPEN || !host->agent)
-        return json_refusal(ERR_BUSY,
-                            "the copy is just being made or given up; try again in a moment.");
+        return json_refusal(ERR_BUSY, "the hoard is being created or removed; try again shortly.");
     struct changes changes = {.list = json_array()};
     struct apart_listing listing = {.each = add_change, .ctx = &changes};
     enum err err = apart_each_tentative(host->agent, &listing);
     if (err == OK)
         return json_pack("{s:b, s:o, s:b}", "ok", 1, "changes", changes.list, "more", listing.more);
     json_decref(changes.list);
-    return json_refusal(err, "the copy cannot be read; the log of the mount says why.");
+    return json_refusal(err, "the hoard cannot be read; the mount's log gives the reason.");
 }
 
 /* --- figures --- */
 
 static const struct figure alone = {
     "pactfs_taken_alone", FIGURE_GAUGE,
-    "1: the volume is out of reach, and programs work on the copy that this machine hoards"};
+    "1 if the volume is unreachable, and programs work offline on the hoard"};
 static const struct figure whole = {"pactfs_taken_whole", FIGURE_GAUGE,
-                                    "1: the copy has all that is hoarded, as it was at one moment"};
+                                    "1 if the hoard holds a complete, consistent state"};
 static const struct figure tentative = {"pactfs_taken_tentative_changes", FIGURE_GAUGE,
-                                        "Changes that only the copy has"};
+                                        "Offline changes that are not reintegrated yet"};
 static const struct figure bytes = {"pactfs_taken_bytes", FIGURE_GAUGE,
-                                    "What the copy takes of this machine's disk"};
+                                    "Disk space that the hoard uses"};
 static const struct figure met = {"pactfs_taken_changes_total", FIGURE_COUNTER,
-                                  "Changes that were made on the copy and went to the volume, by "
-                                  "what became of them"};
+                                  "Reintegrated offline changes, by outcome"};
 
 /* As in the table of docs/guides/conflicts.md. */
 static const char *const fates[APART_FATE_COUNT] = {

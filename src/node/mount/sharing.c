@@ -71,8 +71,8 @@ bool sharing_begin(struct mounting *mounting)
     name_machine(mounting);
     if (sharing_needs_editions(mounting) && !kernel_can()) {
         snprintf(connection->error.text, sizeof connection->error.text,
-                 "the files of '%s' are seen as they were closed (share = %s), for which this "
-                 "machine needs Linux 6.6 or newer.",
+                 "'%s' has close-to-open semantics (share = %s), for which this machine needs "
+                 "Linux 6.6 or newer.",
                  connection->volume, contract_share_name(contract->share));
         return false;
     }

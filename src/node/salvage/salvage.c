@@ -158,8 +158,7 @@ static enum err open_volume(struct salvage *s, const struct salvage_options *opt
             return ERR_NOENT;
         }
         if (!findings_add(&s->found, dir)) {
-            text_add(why, "%s holds nothing of PactFS. Name a home, a data disk or a replica.",
-                     dir);
+            text_add(why, "%s holds no PactFS data. Name a home, a data disk or a replica.", dir);
             return ERR_NOT_A_STORE;
         }
     }

@@ -55,8 +55,8 @@ static void one_cable(void **state)
     (void)state;
     const struct address_list far = {1, {"fe80::1"}}, six = {1, {"fd00::5"}};
     judged("[fe80::1]:4700", &far, &six, "--listen [fd00::5]:4700");
-    judged("[fe80::1%eth0]:4700", &far, &one, "one cable only");
-    judged("[febf::1]:4700", &far, &one, "one cable only");
+    judged("[fe80::1%eth0]:4700", &far, &one, "link-local");
+    judged("[febf::1]:4700", &far, &one, "link-local");
     judged("[fd00::5]:4700", &six, &six, NULL);
 }
 

@@ -102,7 +102,7 @@ static void cold_data_returns_without_a_conversion(void **state)
     chunk_keeper_status(w->keeper, &before);
     w->cold = (struct cold_policy){0};
     w->returns = w->replica_away = true;
-    assert_string_equal(stalls().obstacle, "a replica is away"); /* RL3 */
+    assert_string_equal(stalls().obstacle, "a replica is down"); /* RL3 */
     assert_int_equal(world_check(w), 0);
     w->replica_away = false;
     ends();

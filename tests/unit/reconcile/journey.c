@@ -206,7 +206,7 @@ static struct bytes sent(void *ctx, uint64_t session, uint32_t slot, uint64_t se
 static void machine_says(void *ctx, const char *line)
 {
     struct machine *m = ctx;
-    m->compared += strstr(line, "is compared") != NULL;
+    m->compared += strstr(line, "comparing this replica") != NULL;
     journey_say(m->j, "machine %u: %s", m->number, line);
 }
 

@@ -173,7 +173,7 @@ static void says_what_is_wrong(void **state)
     assert_non_null(strstr(fault.text, "truncated"));
     snprintf(bent, sizeof bent, "%s00000", code);
     assert_int_equal(parse(bent, &out, &fault), ERR_DECODE);
-    assert_non_null(strstr(fault.text, "left over"));
+    assert_non_null(strstr(fault.text, "other text follows"));
 }
 
 static void addresses(void **state)

@@ -33,7 +33,7 @@ static void loopback_needs_trust(void **state)
         assert_true(trusted || connection < 0);
         if (connection >= 0)
             close(connection);
-        assert_int_equal(strstr(error.text, "cannot be another machine") == NULL, trusted);
+        assert_int_equal(strstr(error.text, "not the address of another machine") == NULL, trusted);
     }
     close(listener);
 }

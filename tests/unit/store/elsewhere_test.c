@@ -321,7 +321,7 @@ static void no_copy_for_others(void **state)
     to->options.partial = false;
     to->sim = sim_new(1, to->disk);
     assert_int_equal(store_open(sim_env(to->sim), &to->options, &store, &error), ERR_NOT_A_STORE);
-    assert_non_null(strstr(error.text, "a part of a volume"));
+    assert_non_null(strstr(error.text, "a partial hoard"));
     sim_free(to->sim);
     to->sim = NULL;
     pair_free(&g.pair);

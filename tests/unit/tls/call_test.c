@@ -281,7 +281,7 @@ static void forged_refusal(void **state)
     pthread_t thread;
     t.addresses[0] = t.mute;
     assert_int_equal(pthread_create(&thread, NULL, forger, NULL), 0);
-    call_now(ERR_UNREACHABLE, "before it showed who it is");
+    call_now(ERR_UNREACHABLE, "during the TLS handshake");
     assert_null(strstr(t.error.text, "revoked"));
     pthread_join(thread, NULL);
 }
@@ -344,7 +344,7 @@ static void forged_name(void **state)
         t.addresses[0] = NULL;
         t.call.search = &search;
         hint.told = 0;
-        call_now(ERR_UNREACHABLE, "cannot be another machine");
+        call_now(ERR_UNREACHABLE, "not the address of another machine");
     }
     assert_int_equal(t.asked, 2);
     close(hint.event);

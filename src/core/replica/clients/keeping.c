@@ -74,8 +74,8 @@ static void ended(struct call *call)
         keeping->next += FAILED_NS;
     if (err != OK && err != ERR_BUSY && strcmp(keeping->told, keeping->name) != 0) {
         memcpy(keeping->told, keeping->name, sizeof keeping->told);
-        tell(c->group, "the snapshot '%s' that the contract asks for cannot be %s: %s",
-             keeping->name, call->request.op.code == FS_MKDIR ? "taken" : "deleted", err_text(err));
+        tell(c->group, "the scheduled snapshot '%s' cannot be %s: %s", keeping->name,
+             call->request.op.code == FS_MKDIR ? "taken" : "deleted", err_text(err));
     }
 }
 

@@ -254,8 +254,8 @@ static void end_scrub(struct comparison *c, enum err err, uint32_t donor)
     scrub->from = donor;
     if (donor && scrub->problem)
         scrub->problem(scrub, "", 0,
-                       "with the same updates, its files were not those of the other replicas; it "
-                       "hands over the files that differ, and copies the volume");
+                       "its files differed from the other replicas' despite the same updates; it "
+                       "sends the files that differ, and is rebuilt");
     scrub_finish(c->l->store, scrub);
 }
 

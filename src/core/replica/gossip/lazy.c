@@ -198,9 +198,9 @@ static void warn_of_absence(struct lazy *l)
     if (left > LIVES_MOST(l->neighbour_count + 1) / 2)
         return;
     tell(&l->group,
-         "a replica has been away for long. After %u more starts of this node no more changes can "
-         "be made here. Bring it back, or move the replica to another node: pactfs volume set "
-         "VOLUME --on NODES",
+         "a replica has been down for a long time. After %u more starts of this node, no more "
+         "changes can be made here. Start it, or move the replica to another node: pactfs volume "
+         "set VOLUME --on NODES",
          left ? left - 1 : 0);
 }
 

@@ -232,7 +232,7 @@ static void taken(struct work *work)
     l->refused = work->request.err;
     if (l->refused != OK) {
         if (!same)
-            tell(&l->group, "updates of node %u cannot be taken now: %s", work->node,
+            tell(&l->group, "cannot apply the updates of node %u now: %s", work->node,
                  err_text(l->refused));
         return;
     }

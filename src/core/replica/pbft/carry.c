@@ -147,7 +147,7 @@ static void stand_still(struct byzantine *b, enum err err)
         return;
     }
     if (err == ERR_CORRUPT) {
-        copy_begin(b, "something cannot be read here");
+        copy_begin(b, "data is unreadable on this replica");
         return;
     }
     head_load(b);
@@ -666,7 +666,7 @@ void carry_out(struct byzantine *b, struct sheet *sheet, const struct certificat
     struct carrying *c = &b->carrying;
     INVARIANT(!c->sheet);
     if (batch_read(sheet, &c->batch) != OK || c->batch.height != height_next(b)) {
-        tell_node(b, "a batch was decided that is none"); /* more than f of the others lie */
+        tell_node(b, "an invalid batch was decided"); /* more than f of the others lie */
         give_up(b, ERR_CORRUPT);
         return;
     }

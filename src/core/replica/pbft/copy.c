@@ -400,7 +400,7 @@ static void hear_gone(struct byzantine *b, uint32_t member, const struct message
     for (uint32_t i = 0; i < b->charter.count; i++)
         count += b->heard[i].gone_at == height_next(b);
     if (count > charter_faults(&b->charter) && !b->carrying.sheet)
-        copy_begin(b, "it was away for too long");
+        copy_begin(b, "it was down for too long");
 }
 
 void copy_hear(struct byzantine *b, uint32_t from, const struct message *m)

@@ -138,7 +138,7 @@ bool detector_steps_down(struct primary *p)
         return false;
     if (!view_registry_answers(p))
         return true;
-    tell(&p->group, "too few replicas are heard here: this primary steps down");
+    tell(&p->group, "too few replicas answer: this primary steps down");
     uint64_t wait = hears_nobody(p) ? p->timing.suspect / 2 : p->timing.suspect;
     resign(p);
     INVARIANT(p->part == PART_BACKUP);

@@ -132,8 +132,7 @@ bool durability_suffices(struct primary *p, struct view *next)
     if (next->count < p->group.view.count && now_ns(p) - p->heard < p->timing.lapse)
         return false;
     MARK(lapse);
-    tell(&p->group,
-         "all replicas have started anew: what was answered last, and not synced, may be lost");
+    tell(&p->group, "all replicas have restarted: the last unsynced changes may be lost");
     next->lapse = next->number;
     return true;
 }

@@ -103,11 +103,11 @@ static uint64_t silence_of(const struct primary *p, const struct peer *peer)
 static const char *suspicion(const struct primary *p, const struct peer *peer, bool slow_here)
 {
     if (peer->resigned)
-        return "it stops";
+        return "it is stopping";
     if (room_evicts(p, peer))
         return "its disk is full";
     if (silence_of(p, peer) > p->timing.suspect + detector_margin_for(p, peer))
-        return "it says nothing";
+        return "it does not answer";
     if (peer->lost && silence_since(p, peer->lost) > 2 * p->timing.heartbeat) {
         MARK(suspect_lost);
         return "the connection to it broke";
@@ -120,7 +120,7 @@ static const char *suspicion(const struct primary *p, const struct peer *peer, b
     if (!slow_here && stream_stalled(peer, judged_to(p)) > most) {
         MARK(suspect_slow);
         return stamp_less(peer->last, peer->stream->unacked->stamp)
-                   ? "it does not take the records that are sent to it"
+                   ? "it does not accept log records"
                    : "its disk does not respond";
     }
     return NULL;
@@ -159,7 +159,7 @@ static void take_out(struct primary *p)
         const char *why = suspicion(p, peer, slow_here);
         bool out = why != NULL;
         if (out && !peer->leaves && view_has(&p->group.view, peer->node))
-            tell(&p->group, "node %u is to leave the view: %s", peer->node, why);
+            tell(&p->group, "removing node %u from the view: %s", peer->node, why);
         peer->leaves = out || !is_assigned(p, peer->node);
         if (!view_has(&p->group.view, peer->node) || !out || reader_lasts(p, peer))
             continue;
@@ -243,8 +243,7 @@ void lease_tick(struct primary *p)
         lease_heartbeat(p);
     if (stands_still(p) || p->broken) {
         MARK(primary_stands_still);
-        tell(&p->group,
-             "the disk here has not answered in time: another node shall be the primary");
+        tell(&p->group, "the local disk has not answered in time: handing over the primary role");
         resign(p);
         return;
     }

@@ -118,7 +118,7 @@ void room_tick(struct primary *p)
     if (!moves || p->group.yields || p->group.stopping ||
         store_space_told(p->store, UNACKED_BYTES) != SPACE_NONE)
         return;
-    tell(&p->group, "the disk here is full: another node shall be the primary");
+    tell(&p->group, "the local disk is full: handing over the primary role");
     rm_hand_over(&p->face, backup_with_most_room(p), handed_over, NULL);
 }
 

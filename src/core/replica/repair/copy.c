@@ -89,7 +89,7 @@ void copy_snapshot(struct repair *r, uint32_t from, const struct message *m)
     copy->objects = copy->bytes = 0;
     copy->left_out = copy->lacked = m->snapshot.left_out;
     copy->began = now_ns(r);
-    tell(r->group, "what is here is compared with a snapshot of node %u", from);
+    tell(r->group, "state transfer: comparing this replica with a snapshot of node %u", from);
     pump(r);
 }
 
@@ -343,7 +343,7 @@ static void end(struct repair *r)
         return;
     }
     INVARIANT(stamp_equal(store_last_stamp(r->store), copy->at) && !r->group->whole); /* K2 */
-    tell(r->group, "the snapshot is here: %llu objects were copied",
+    tell(r->group, "state transfer is complete: %llu objects were copied",
          (unsigned long long)copy->objects);
     repair_copy_stop(r);
     r->ops->set_whole(r->group, true);

@@ -75,7 +75,7 @@ static struct donor *pin_snapshot(struct repair *r, uint32_t node)
     donor->node = node;
     donor->next = r->donors;
     r->donors = donor;
-    tell(r->group, "node %u is given a snapshot", node);
+    tell(r->group, "state transfer: sending a snapshot to node %u", node);
     return donor;
 }
 
@@ -269,7 +269,7 @@ static void healed(void *ctx, enum err err)
 {
     struct repair *r = ctx;
     if (err)
-        tell(r->group, "damaged objects could not be fetched anew: %s", err_text(err));
+        tell(r->group, "damaged objects could not be repaired: %s", err_text(err));
     else
         r->damage.first = 0;
 }

@@ -233,7 +233,7 @@ static void fetched(void *ctx, enum err err)
         settled(d, &wrong->key);
         r->replaced++;
         r->mended_from = wrong->from;
-        tell(r->group, "%s was not here what it is on most replicas: it is now that of node %u",
+        tell(r->group, "%s differed from the majority of replicas: it was repaired from node %u",
              object_key_print(&wrong->key, name, sizeof name), wrong->from);
         if (r->scrub && r->scrub->differs)
             r->scrub->differs(r->scrub, &wrong->key, wrong->from);

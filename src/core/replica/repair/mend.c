@@ -154,7 +154,7 @@ static void leave_to_others(struct repair *r)
     if (!r->lacks_snapshots || !due || !leads(r) || r->group->view.count < 2)
         return;
     r->left = now_ns(r);
-    tell(r->group, "a snapshot is not whole here: another node shall be the primary");
+    tell(r->group, "a snapshot is incomplete here: handing over the primary role");
     r->group->ops->resign(r->group);
 }
 

@@ -564,7 +564,7 @@ void request_disk_add(struct ask *ask)
         count++;
     }
     if (ask->cell->disks->adds || (known && known->drained))
-        ask_fail(ask, ERR_BUSY, "A disk is being added or removed just now. Try again.");
+        ask_fail(ask, ERR_BUSY, "Another disk is being added or removed. Try again.");
     else if (known && !known->seen.present)
         ask_fail(ask, ERR_EXIST,
                  "The disk that the node knows at %.200s is not mounted there. Mount it; or, if "
@@ -608,7 +608,7 @@ void request_disk_remove(struct ask *ask)
     if (!disk && again) {
         ask_finish(ask, removal_of(ask->cell, path));
     } else if (!disk) {
-        ask_fail(ask, ERR_NOENT, "%.300s is no disk of this node. See: pactfs disk list", path);
+        ask_fail(ask, ERR_NOENT, "%.300s is not a disk of this node. See: pactfs disk list", path);
     } else if (again && !disk->draining) {
         ask_fail(ask, ERR_CONFLICT, "The disk was added again meanwhile, and stays.");
     } else if (restorable) {
@@ -667,9 +667,10 @@ json_t *disks_report(struct cell *cell)
 static const struct figure disk_size = {"pactfs_node_disk_size_bytes", FIGURE_GAUGE,
                                         "Size of a disk of the node"};
 static const struct figure disk_available = {"pactfs_node_disk_available_bytes", FIGURE_GAUGE,
-                                             "Its free space"};
-static const struct figure disk_usable = {"pactfs_node_disk_usable", FIGURE_GAUGE,
-                                          "0: it is draining, not mounted, failing or stalled"};
+                                             "Free space on a disk of the node"};
+static const struct figure disk_usable = {
+    "pactfs_node_disk_usable", FIGURE_GAUGE,
+    "0 if the disk is draining, not mounted, failing or stalled"};
 
 void disks_figures(struct cell *cell, struct figures *figures)
 {

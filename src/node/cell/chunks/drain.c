@@ -50,13 +50,12 @@ static void say_obstacle(struct drain *drain, const json_t *answer)
     size_t size = sizeof drain->sum.waits_for;
     if (json_get_true(answer, "held"))
         snprintf(out, size,
-                 "'%s' was rescued, and gives up no copy until: pactfs volume rescue %s --release",
+                 "'%s' was rescued, and deletes no chunk until: pactfs volume rescue %s --release",
                  drain->name, drain->name);
     else if (json_get_integer(answer, "copies") && json_get_integer(answer, "unreadable"))
         snprintf(out, size,
-                 "chunks of '%s' have no readable copy; start their nodes, add their disks to "
-                 "other nodes, or delete the "
-                 "files: pactfs volume show %s",
+                 "chunks of '%s' have no readable replica; start their nodes, add their disks to "
+                 "other nodes, or delete the files: pactfs volume show %s",
                  drain->name, drain->name);
     else if (json_get_integer(answer, "copies") && json_get_integer(answer, "unplaceable"))
         snprintf(out, size,
@@ -196,16 +195,16 @@ enum err drain_possible(struct cell *cell, uint32_t node, struct store_error *wh
         if (after < before && after < fragments)
             return err_say(why, ERR_NO_VIEW,
                            "The cold chunks of '%s' have %u fragments, and without this node there "
-                           "are too few failure domains for them. Let another machine join first, "
-                           "or give the volume a code with fewer fragments.",
+                           "are too few failure domains for them. Add a node first, or give the "
+                           "volume a code with fewer fragments.",
                            v->record.name, fragments);
         if (after < before && after < v->contract.replicas)
-            return err_say(why, ERR_NO_VIEW,
-                           "The chunks of '%s' have %u copies, and without this node there are too "
-                           "few %s for them. Let another machine join first, or: pactfs volume set "
-                           "%s replicas=%u",
-                           v->record.name, v->contract.replicas,
-                           v->contract.by_rack ? "racks" : "nodes", v->record.name, after);
+            return err_say(
+                why, ERR_NO_VIEW,
+                "The chunks of '%s' have %u replicas, and without this node there are too few %s "
+                "for them. Add a node first, or: pactfs volume set %s replicas=%u",
+                v->record.name, v->contract.replicas, v->contract.by_rack ? "racks" : "nodes",
+                v->record.name, after);
     }
     return OK;
 }

@@ -95,7 +95,7 @@ void request_volume_release(struct ask *ask)
     if (!volume->record.chunks_held) {
         ask_fail(
             ask, ERR_INVAL,
-            "'%s' keeps no chunks back: only a volume with data = chunks does, after a rescue.",
+            "'%s' has no chunks to release: only a volume with data = chunks has, after a rescue.",
             volume->record.name);
         return;
     }

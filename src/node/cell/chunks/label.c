@@ -38,8 +38,8 @@ static enum err check_place(struct disk_label *label, struct store_error *error)
         return failed(error, label->path);
     if (!S_ISDIR(st.st_mode))
         return err_say(error, ERR_NOTDIR,
-                       "%.300s is no directory. Make a file system on the disk, mount it, and name "
-                       "the mount point.",
+                       "%.300s is not a directory. Create a file system on the disk, mount it, and "
+                       "name the mount point.",
                        label->path);
     if (fs.f_type == FUSE_SUPER_MAGIC)
         return err_say(

@@ -120,29 +120,31 @@ void chunks_report(struct cell *cell, const struct cell_volume *volume, json_t *
 
 static const struct figure_member of_counts[] = {
     {{"pactfs_volume_chunks", FIGURE_GAUGE, "Chunks of the volume"}, COUNTED(chunks)},
-    {{"pactfs_volume_chunk_bytes", FIGURE_GAUGE, "Their size, one copy of each"}, COUNTED(bytes)},
+    {{"pactfs_volume_chunk_bytes", FIGURE_GAUGE,
+      "Size of the volume's chunks, counting one replica of each"},
+     COUNTED(bytes)},
     {{"pactfs_volume_chunk_copies_missing", FIGURE_GAUGE,
-      "Copies that the contract asks for and that cannot be read now"},
+      "Chunk replicas that the contract requires and that are unreadable"},
      COUNTED(missing)},
     {{"pactfs_volume_chunk_copies_misplaced", FIGURE_GAUGE,
-      "Copies that have to move: their disk drains, or shares a failure domain"},
+      "Chunk replicas that must move, because their disk drains or shares a failure domain"},
      COUNTED(misplaced)},
-    {{"pactfs_volume_chunks_unreadable", FIGURE_GAUGE, "Chunks without a readable copy"},
+    {{"pactfs_volume_chunks_unreadable", FIGURE_GAUGE, "Chunks without a readable replica"},
      COUNTED(unreadable)},
     {{"pactfs_volume_chunks_unplaceable", FIGURE_GAUGE,
-      "Chunks that need a new copy, for which no disk qualifies"},
+      "Chunks that need a new replica, for which no disk qualifies"},
      COUNTED(unplaceable)},
     {{NULL, NULL, NULL}, 0, 0}};
 
 static const struct figure_member of_status[] = {
     {{"pactfs_volume_chunk_copies_repaired_total", FIGURE_COUNTER,
-      "Lost copies that were replaced"},
+      "Lost chunk replicas that were replaced"},
      DONE(repaired)},
     {{"pactfs_volume_chunk_copies_moved_total", FIGURE_COUNTER,
-      "Copies that were drained or rebalanced"},
+      "Chunk replicas that were drained or rebalanced"},
      DONE(moved)},
     {{"pactfs_volume_chunk_copies_damaged_total", FIGURE_COUNTER,
-      "Copies that were found missing or corrupt"},
+      "Chunk replicas that were found missing or corrupt"},
      DONE(damaged)},
     {{"pactfs_volume_chunk_copied_bytes_total", FIGURE_COUNTER,
       "Bytes that repair, draining and rebalancing have written"},
@@ -151,7 +153,7 @@ static const struct figure_member of_status[] = {
 
 static const struct figure repair_left = {
     "pactfs_volume_chunk_repair_left_seconds", FIGURE_GAUGE,
-    "Estimated time until no copy is missing or misplaced; absent while unknown"};
+    "Estimated time until no chunk replica is missing or misplaced; absent while unknown"};
 
 static const struct figure s3_failing = {"pactfs_volume_chunk_s3_failing", FIGURE_GAUGE,
                                          "1 while requests to an S3 store of its chunks fail"};

@@ -97,8 +97,8 @@ static bool replica_fits(const struct check *check, const struct cell_volume *vo
     uint64_t available = (uint64_t)json_get_integer(answer, "home_available");
     if (!json_get_true(answer, "ok"))
         ask_fail(ask, ERR_UNREACHABLE,
-                 "With data = log every replica holds all data, and the one on %s does not say "
-                 "whether it has the space. Start that node, or move its replica.",
+                 "With data = log every replica holds all data, and the one on %s does not report "
+                 "its free space. Start that node, or move its replica.",
                  name);
     else if (!json_object_get(answer, "home_available"))
         ask_fail(ask, ERR_BUSY,

@@ -84,7 +84,7 @@ void request_chunks_scrub(struct ask *ask)
     bool leads = chunks_overview(volume, &overview);
     bool known = leads && id && (json_int_t)(chunk_keeper_scrubbed(keeper).id >> 1) == id;
     if (!known && !(leads && chunk_keeper_scrub(keeper))) {
-        ask_fail(ask, ERR_BUSY, "This node does not lead '%s'.", volume->record.name);
+        ask_fail(ask, ERR_BUSY, "This node is not the primary of '%s'.", volume->record.name);
         return;
     }
     struct chunk_scrub s = chunk_keeper_scrubbed(keeper);

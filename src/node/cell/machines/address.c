@@ -136,16 +136,15 @@ enum err address_judge(const char *listen, const struct address_list *to,
     propose(own, port ? port : "", instead);
     if (is_link_local(host))
         return err_say(error, ERR_USAGE,
-                       "%.60s is good on one cable only, and not without the name of a network "
-                       "card, which others do not know. %s",
-                       host, instead);
+                       "%.60s is a link-local address, which other machines cannot use. %s", host,
+                       instead);
     for (uint32_t i = 0; i < to->count; i++)
         local += is_loopback(to->items[i]);
     if (local == 0 || local < to->count || means_loopback(host))
         return OK;
     return err_say(error, ERR_USAGE,
-                   "'%.80s' leads to %s on this machine (see /etc/hosts), where no other "
-                   "machine reaches it. %s",
+                   "'%.80s' resolves to %s on this machine (see /etc/hosts), which no other "
+                   "machine can reach. %s",
                    host, to->items[0], instead);
 }
 
@@ -191,9 +190,8 @@ enum err address_take(const char *listen, int *fd, struct store_error *error)
     if (err != ERR_IO || to.count == 0 || is_loopback(to.items[0]) || has(&own, to.items[0]))
         return err;
     return err_say(error, ERR_USAGE,
-                   "Cannot listen at %.80s: it is not an address of this machine, which has "
-                   "%s. Machines behind a gateway need addresses at which they reach one "
-                   "another without it, as a VPN gives them.",
+                   "Cannot listen at %.80s: it is not an address of this machine, which has %s. "
+                   "Nodes must reach one another without NAT; use a VPN if they cannot.",
                    listen, own.count ? print_list(&own, listed) : "none yet");
 }
 

@@ -82,13 +82,13 @@ static void end_dns(struct announce *announce, int code, const char *line)
         text_clear(&announce->written);
         text_add(&announce->written, "%s", text_string(&announce->writing));
         announce->dns_due = announce->ticks + RENEW_TICKS;
-        journal("DNS names the nodes of %s", announce->cell->file.name);
+        journal("the nodes of %s are registered in DNS", announce->cell->file.name);
     } else {
         if (!announce->said)
-            journal_error(
-                "DNS could not be told where the nodes of %s are: %s", announce->cell->file.name,
-                code == HELPER_MISSING ? "nsupdate is not installed (package bind9-dnsutils)"
-                                       : line);
+            journal_error("cannot register the nodes of %s in DNS: %s", announce->cell->file.name,
+                          code == HELPER_MISSING
+                              ? "nsupdate is not installed (package bind9-dnsutils)"
+                              : line);
         announce->dns_due = announce->ticks + AGAIN_TICKS;
     }
     announce->said = code != 0;

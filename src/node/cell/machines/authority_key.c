@@ -45,9 +45,10 @@ static void answered(void *ctx, enum err err, json_t *answer)
         return; /* the next one may have it */
     char *ca = certificate_text(cell, "ca.crt");
     if (authority_keep(cell->tls, ca, key, &error) == OK)
-        journal("this node holds the authority's key from now on, in place of one that has left");
+        journal("this node now holds the certificate authority's key, in place of a node that has "
+                "left");
     else
-        journal_error("the authority's key cannot be kept: %s", error.text);
+        journal_error("cannot store the certificate authority's key: %s", error.text);
     free(ca);
 }
 

@@ -53,8 +53,8 @@ static enum err refuse(const char *home, const struct cell_file *file, const cha
     struct store_error unwritten; /* then each start asks the cell again */
     enum err err = err_say(error, ERR_EXIST,
                            "this home is a clone: node '%s' is running already, at %.100s. To add "
-                           "this machine to the cell, let it join with a new home. To use this "
-                           "home instead of the other, stop the other and run 'pactfs up' here.",
+                           "this machine to the cell, join with a new home. To use this home "
+                           "instead of the other, stop the other and run 'pactfs up' here.",
                            file->self, original);
     (void)whole_file_write(marker_in(home, path), bytes_from(error->text), 0600, &unwritten);
     return err;

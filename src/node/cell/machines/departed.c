@@ -54,9 +54,9 @@ static void note_path(const struct cell *cell, char path[HOME_PATH_MAX + 32])
 static void say(const struct cell *cell, struct store_error *error)
 {
     snprintf(error->text, sizeof error->text,
-             "this node is no longer in the cell '%s': it was taken out ('pactfs leave'), or its "
-             "certificate was revoked. To use this machine there again, let it join anew, with "
-             "another home: 'pactfs invite', on a node of the cell, prints the command.",
+             "this node is no longer in the cell '%s': it was removed ('pactfs leave'), or its "
+             "certificate was revoked. To use this machine there again, join with a new home: "
+             "'pactfs invite', on a node of the cell, prints the command.",
              cell->file.name);
 }
 

@@ -23,7 +23,7 @@
 
 #define SEEK_MS       5000u
 #define ASKED_AT_ONCE 12u /* addresses; of more, others each time */
-#define NO_REGISTRY   "The node that answers has lost the cell's registry itself; ask another."
+#define NO_REGISTRY   "The node that answered cannot reach the registry either; ask another."
 
 /* --- the answer --- */
 
@@ -182,7 +182,8 @@ static enum err discover_until(const char *home, const struct discovering *how,
     struct cell_file *file = allocated(malloc(sizeof *file));
     enum err err = cell_file_load(home, file, error);
     if (err == OK && file->node != 0)
-        err = err_say(error, ERR_NOTSUP, "The node of this home looks for the others itself.");
+        err = err_say(error, ERR_NOTSUP,
+                      "The node of this home finds the other nodes automatically.");
     if (err == OK)
         err = setup_refresh(home, error); /* no node would answer */
     if (err == OK)

@@ -71,19 +71,18 @@ bool guest_identity(struct ask *ask, const char *request, const char *name,
     int64_t now = cell_wall(cell) / 1000000000;
     if (serial_revoked(cell, right->code) || right->until <= now) {
         ask_fail(ask, ERR_CERTIFICATE,
-                 "This code for guests was withdrawn, or has expired. Look where it was published "
-                 "whether there is another.");
+                 "This guest code was revoked, or has expired. Ask the cell's administrator for a "
+                 "new one.");
         return false;
     }
     if (!has_time(cell)) {
-        ask_fail(ask, ERR_BUSY,
-                 "Very many guests want to join at the moment; try again in a few seconds.");
+        ask_fail(ask, ERR_BUSY, "Too many guests are joining; try again in a few seconds.");
         return false;
     }
     uint64_t serial = identity_guest_serial(request, &error);
     if (serial == 0 || serial_revoked(cell, serial)) {
         ask_fail(ask, ERR_CERTIFICATE, "%s",
-                 serial ? "The cell has shut this machine out." : error.text);
+                 serial ? "The cell has revoked this machine's access." : error.text);
         return false;
     }
     int64_t end = now + identity_lasts(ROLE_GUEST);

@@ -83,7 +83,7 @@ static enum err call_cell(struct joining *joining, json_t *question, json_t **an
     *answer = err == OK ? json_loads(line, 0, NULL) : NULL;
     free(line);
     if (err == OK && !json_is_object(*answer))
-        err = err_say(error, ERR_DECODE, "the node's answer is not understood.");
+        err = err_say(error, ERR_DECODE, "the node's answer is invalid.");
     return err;
 }
 
@@ -157,14 +157,13 @@ static enum err keep_certificates(struct joining *joining, const json_t *answer,
     uint8_t fingerprint[32];
     char path[HOME_PATH_MAX + 32];
     if (!ca)
-        return err_say(error, ERR_DECODE, "the node's answer has no authority.");
+        return err_say(error, ERR_DECODE, "the node's answer has no CA certificate.");
     enum err err = authority_keep(tls, ca, json_get_string(answer, "ca_key"), error);
     snprintf(path, sizeof path, "%s/ca.crt", tls);
     if (err == OK)
         err = authority_fingerprint(path, fingerprint, error);
     if (err == OK && memcmp(fingerprint, joining->invitation.fingerprint, sizeof fingerprint) != 0)
-        err = err_say(error, ERR_CERTIFICATE,
-                      "the node sent another authority than the one of the code.");
+        err = err_say(error, ERR_CERTIFICATE, "the node's CA certificate does not match the code.");
     for (unsigned i = 0; i < joining->name_count && err == OK; i++) {
         const char *certificate = json_get_string(certificates, joining->names[i]);
         err = certificate
@@ -189,7 +188,7 @@ static enum err take_answer(struct joining *joining, const json_t *answer,
         number < 0 || number > IDENTITY_NODE_MAX || (number > 0) != node ||
         !cell_nodes_read(json_object_get(answer, "nodes"), file) ||
         !cell_registry_read(json_object_get(answer, "registry"), file))
-        return err_say(error, ERR_DECODE, "the node's answer is not understood.");
+        return err_say(error, ERR_DECODE, "the node's answer is invalid.");
     snprintf(file->name, sizeof file->name, "%s", name);
     if (own && record_name_sound(own))
         snprintf(file->self, sizeof file->self, "%s", own);
@@ -295,11 +294,11 @@ static enum err describe(const struct setup_join *options, struct joining *joini
     enum node_role role = file->role = joining->invitation.role;
     if (role == ROLE_NODE && !options->listen)
         return err_say(error, ERR_USAGE,
-                       "the code is for a node, which has to say where others reach it: "
+                       "the code is for a node, which needs an address that the others can reach: "
                        "--listen HOST:PORT");
     if (role != ROLE_NODE && options->listen)
         return err_say(error, ERR_USAGE,
-                       "the code is for a %s, which listens nowhere: leave --listen away.",
+                       "the code is for a %s, which does not listen: leave --listen out.",
                        cell_role_name(role));
     if (role == ROLE_NODE)
         joining->names[joining->name_count++] = "node";
@@ -317,8 +316,8 @@ static void explain_loopback(const struct joining *joining, struct store_error *
     size_t used = strlen(error->text);
     if (address_local(cell))
         snprintf(error->text + used, sizeof error->text - used,
-                 " The code names %.80s, where only the machine on which the cell was made reaches "
-                 "it; for others, make a cell with: pactfs init --listen ADDRESS",
+                 " The code names %.80s, which is reachable only on the cell's first machine; for "
+                 "several machines, create a cell with: pactfs init --listen ADDRESS",
                  cell);
 }
 
@@ -332,8 +331,8 @@ static enum err take_address(struct joining *joining, struct store_error *error)
     enum err err = address_take(listen, &joining->held, error);
     if (err == OK && address_local(listen) && !address_here(cell))
         err = err_say(error, ERR_USAGE,
-                      "the cell's other machines (%.80s) cannot reach this one at %.80s: name "
-                      "the address by which they do.",
+                      "the cell's other machines (%.80s) cannot reach this one at %.80s: give an "
+                      "address that they can reach with --listen.",
                       cell, listen);
     return err == ERR_IO ? ERR_UNREACHABLE : err; /* nothing was asked */
 }

@@ -123,7 +123,7 @@ void request_locate(struct ask *ask)
         cell->located = zalloc(sizeof *cell->located);
     struct located *located = cell->located;
     if (!cell_name_plain(text, name)) {
-        ask_fail(ask, ERR_USAGE, "'%.100s' cannot be the name of a cell.", text);
+        ask_fail(ask, ERR_USAGE, "'%.100s' is not a valid cell name.", text);
         return;
     }
     if (homes_is_cell(&cell->file, name)) {
@@ -144,5 +144,5 @@ void request_locate(struct ask *ask)
     else if (!same && located->count < SEARCHES)
         begin(ask, name);
     else
-        ask_fail(ask, ERR_BUSY, "This node is looking for other cells; ask again.");
+        ask_fail(ask, ERR_BUSY, "This node is searching for other cells; try again.");
 }

@@ -54,7 +54,7 @@ static enum err change(const struct home *home, struct cell_file *file, const ch
     int held = -1;
     if (file->role != ROLE_NODE)
         return err_say(error, ERR_USAGE,
-                       "this machine is no node, and listens nowhere: leave --listen away.");
+                       "this machine is a client, and does not listen: leave --listen out.");
     enum err err = setup_address(listen, after, error);
     if (err != OK || strcmp(after, file->listen) == 0)
         return err;

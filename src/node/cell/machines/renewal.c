@@ -89,8 +89,7 @@ static bool owner_of(struct ask *ask, const char *old, const char *request,
                  "That is not a certificate of this cell and a request by its owner.");
     } else if (identity->not_after < cell_wall(ask->cell) / 1000000000) {
         ask_fail(ask, ERR_CERTIFICATE,
-                 "The certificate has expired. Let the machine join anew, with a code of: pactfs "
-                 "invite");
+                 "The certificate has expired. Join again, with a code from: pactfs invite");
         sound = false;
     } else if (serial_revoked(ask->cell, identity->serial) ||
                (identity->code && serial_revoked(ask->cell, identity->code))) {
@@ -165,7 +164,7 @@ void request_renew(struct ask *ask)
         return;
     }
     if (!authority) {
-        ask_fail(ask, ERR_UNREACHABLE, "No node that can sign certificates is in reach.");
+        ask_fail(ask, ERR_UNREACHABLE, "No node that can sign certificates is reachable.");
         return;
     }
     if (!owner_of(ask, old, request, &identity))
@@ -361,10 +360,9 @@ enum err renewal_begin(struct cell *cell, struct store_error *error)
         else if (i == 0)
             err = err_say(
                 error, ERR_CERTIFICATE,
-                "the certificate of this node has expired on %s, so no other node speaks to it. "
-                "Take it out of the cell ('pactfs leave %u', on another node), and let this "
-                "machine join anew, with another home. (If that date is not past, this machine's "
-                "clock is wrong.)",
+                "the certificate of this node has expired on %s, so the other nodes refuse it. "
+                "Remove it from the cell ('pactfs leave %u', on another node), and join again with "
+                "a new home. (If that date is in the future, this machine's clock is wrong.)",
                 certificate_day(identity.not_after, day), cell->file.node);
     }
     return err;
@@ -431,8 +429,9 @@ static void renew_own(struct cell *cell, const char *name)
         return;
     }
     if (question)
-        journal_error("the certificate %s.crt should be renewed; no node that can sign is in reach",
-                      name);
+        journal_error(
+            "the certificate %s.crt is due for renewal, but no node that can sign is reachable",
+            name);
     else if (error.text[0])
         journal_error("the certificate %s.crt cannot be renewed: %s", name, error.text);
     json_decref(question);

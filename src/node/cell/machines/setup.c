@@ -47,8 +47,8 @@ enum err setup_address(const char *text, char out[RECORD_ADDR_MAX], struct store
                        text, SETUP_PORT);
     if (strncmp(out, "0.0.0.0:", 8) == 0 || strncmp(out, "[::]:", 5) == 0)
         return err_say(error, ERR_USAGE,
-                       "%s is every address of this machine, which tells others nothing: "
-                       "name the one by which they reach it.",
+                       "%s is a wildcard address, which other machines cannot connect to: give the "
+                       "one at which they reach this machine.",
                        out);
     return OK;
 }
@@ -60,8 +60,8 @@ enum err setup_name(const char *name, char out[RECORD_NAME_MAX], struct store_er
     if (name) {
         if (!record_name_sound(name))
             return err_say(error, ERR_USAGE,
-                           "'%.80s' cannot be a name: up to %u letters, digits, '-', '_' and "
-                           "'.', not beginning with '-' or '.'.",
+                           "'%.80s' is not a valid name: use up to %u letters, digits, '-', '_' "
+                           "and '.', not beginning with '-' or '.'.",
                            name, RECORD_NAME_MAX - 1);
         snprintf(out, RECORD_NAME_MAX, "%s", name);
         return OK;
@@ -112,7 +112,7 @@ enum err setup_begin(struct setup *setup, const char *home, const char *words,
         err = whole_file_write(making, bytes_from(words), 0600, error);
     }
     if (err == OK && mkdir(setup->tls, 0700) != 0 && errno != EEXIST)
-        err = err_say(error, err_from_errno(errno), "cannot make %.300s.", setup->tls);
+        err = err_say(error, err_from_errno(errno), "cannot create %.300s.", setup->tls);
     if (err != OK)
         setup_leave(setup, true);
     return err;
@@ -214,7 +214,7 @@ static enum err write_first(struct first *first, const struct making *making,
     arena_free(&arena);
     if (first->change.err == OK)
         return OK;
-    return err_say(error, first->change.err, "cannot begin the registry: %s.%s%.200s",
+    return err_say(error, first->change.err, "cannot create the registry: %s.%s%.200s",
                    err_text(first->change.err), making->external ? " " : "",
                    making->external ? registry_etcd_trouble(first->registry) : "");
 }
@@ -284,10 +284,10 @@ static enum err take_urls(const char *etcd, struct cell_file *file, struct store
         size_t len = strcspn(at, ",");
         if (file->url_count == CELL_URLS_MAX || len == 0 || len >= CELL_URL_MAX ||
             (strncmp(at, "http://", 7) != 0 && strncmp(at, "https://", 8) != 0))
-            return err_say(error, ERR_USAGE,
-                           "'%.200s' are not the urls of an etcd: https://HOST:2379, with "
-                           "commas between several.",
-                           etcd);
+            return err_say(
+                error, ERR_USAGE,
+                "'%.200s' is not a list of etcd URLs: https://HOST:2379, separated by commas.",
+                etcd);
         snprintf(file->urls[file->url_count++], CELL_URL_MAX, "%.*s", (int)len, at);
         at += len + (at[len] == ',');
     }
@@ -302,13 +302,13 @@ static enum err check_tls(const struct setup_init *options, const struct cell_fi
         bool tls = strncmp(file->urls[i], "https:", 6) == 0;
         if (tls && !options->etcd_tls)
             return err_say(error, ERR_USAGE,
-                           "%.200s wants to know its users: name the directory that has "
-                           "ca.crt, client.crt and client.key with --etcd-tls.",
+                           "%.200s needs a client certificate: name the directory that has ca.crt, "
+                           "client.crt and client.key with --etcd-tls.",
                            file->urls[i]);
         if (!tls && options->etcd_tls)
             return err_say(error, ERR_USAGE,
-                           "%.200s is not encrypted, so nothing of --etcd-tls can be shown "
-                           "there: write https://, or leave --etcd-tls out.",
+                           "%.200s is not encrypted, so --etcd-tls does not apply: write https://, "
+                           "or leave --etcd-tls out.",
                            file->urls[i]);
     }
     return OK;

@@ -50,7 +50,7 @@ enum err external_copy(const char *home, const char *from, struct store_error *e
         err = text ? keep(home, i, text, error)
                    : err_say(error, err_from_errno(number),
                              "%.300s/%s cannot be read: %s. --etcd-tls names a directory with "
-                             "ca.crt, client.crt and client.key, by which etcd knows its users.",
+                             "ca.crt, client.crt and client.key for etcd.",
                              from, given[i], strerror(number));
         forget(text);
     }

@@ -85,8 +85,8 @@ static void complain(struct lost *lost, const struct seeking *seeking)
 {
     bool before = lost->trouble[0] != '\0';
     snprintf(lost->trouble, sizeof lost->trouble,
-             "no node that this one knows can say where the cell is: %.300s If its machines were "
-             "replaced, name one that runs: pactfs nodes HOST:PORT",
+             "no known node of the cell answers: %.300s If its machines were replaced, name one "
+             "that runs: pactfs nodes HOST:PORT",
              seeking->error.text);
     if (!before)
         journal("%s", lost->trouble);
@@ -182,7 +182,7 @@ void request_found(struct ask *ask)
     *file = ask->cell->file;
     if (discovery_take(ask->json, file)) {
         if (lost_trouble(ask->cell->lost)[0])
-            journal("a node of the cell says where the others are");
+            journal("learned the other nodes' addresses from a node of the cell");
         take(ask->cell, file,
              (uint64_t)json_get_integer(ask->json, "rescue_base") >
                  writeback_rescue_base(ask->cell));

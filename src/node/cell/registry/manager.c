@@ -44,7 +44,7 @@ static void child_changed(void *ctx, bool up, const char *why)
     struct cell *cell = ctx;
     member_changed(cell->registry_manager, up);
     if (!up)
-        journal_error("etcd ended (%s); it is started again", why);
+        journal_error("etcd exited (%s); restarting it", why);
 }
 
 enum err member_start(struct cell *cell, const char *cluster, struct store_error *error)
@@ -110,7 +110,7 @@ void registry_new_urls(struct cell *cell)
     join_urls(&cell->file, urls, sizeof urls);
     if (cell->registry_manager->etcd &&
         registry_etcd_urls(cell->registry_manager->etcd, urls, &error) != OK)
-        journal_error("the registry's new addresses are not taken: %s", error.text);
+        journal_error("cannot use the registry's new addresses: %s", error.text);
 }
 
 const char *registry_trouble(const struct cell *cell)
@@ -205,7 +205,7 @@ static void give_up(struct registry_manager *manager, enum err err)
 static void embedded_closed(void *ctx)
 {
     (void)ctx;
-    journal("the registry is an etcd on this node now, for others to use");
+    journal("the registry has moved to etcd on this node, so that other nodes can use it");
 }
 
 static void grown(struct registry_growth *growth)
@@ -214,7 +214,7 @@ static void grown(struct registry_growth *growth)
     struct cell *cell = manager->cell;
     manager->error = growth->error;
     if (growth->err == ERR_FAILED) {
-        journal_error("the registry's growth was interrupted: %s; start this node anew",
+        journal_error("the registry's move to etcd was interrupted: %s; restart this node",
                       growth->error.text);
         cell->exit_code = 1;
         tell(manager, growth->err, &manager->error);

@@ -115,7 +115,7 @@ static const char *uselessness(const struct registry_manager *manager,
     if (!own->name[0] && now - manager->child_ns > NAMELESS_NS && manager->falls == 0)
         return "it does not take part";
     return manager->falls >= FALLS_MOST && !member_stays(manager) && !lately
-               ? "it ends whenever it is started (see registry/etcd.log)"
+               ? "it exits at every start (see registry/etcd.log)"
                : NULL;
 }
 
@@ -133,7 +133,7 @@ bool member_repair(struct registry_manager *manager, const struct etcd_member *o
             return false;
         if (!own->learner && !members_suffice_without(manager, cell->file.node))
             return true; /* later */
-        journal("this node's member of the registry makes room for a new one: %s", why);
+        journal("this node's member of the registry is being replaced: %s", why);
         manager->replaced_ns = manager->child ? now : manager->replaced_ns;
         members_ask(manager, ETCD_MEMBERS_REMOVE, own->id);
         return true;
@@ -164,8 +164,8 @@ bool member_blocked(struct registry_manager *manager)
     uint32_t owner = member_owner(manager, other);
     uint64_t patience = !owner ? NAMELESS_NS : node_alive(manager->cell, owner) ? SLOW_NS : AWAY_NS;
     if (now - manager->blocker_ns > patience) {
-        journal("a member of the registry that was added and does not come (%s) is taken out: etcd "
-                "takes in one at a time",
+        journal("removing a registry member that was added but never started (%s): etcd adds one "
+                "at a time",
                 other->peer_url);
         members_ask(manager, ETCD_MEMBERS_REMOVE, other->id);
     }
@@ -181,7 +181,7 @@ static void list(struct registry_manager *manager)
     if (revocations_write(cell->tls, cell->revoked, cell->revoked_count, &error) == OK)
         manager->revocations = cell->revoked_count;
     else
-        journal_error("etcd does not hear which certificates were revoked: %s", error.text);
+        journal_error("cannot pass the revoked certificates to etcd: %s", error.text);
 }
 
 /* What an earlier life has listed is good until the registry has said more. */

@@ -101,7 +101,7 @@ static void add_self(struct registry_manager *manager)
         cell->file.client_port = cell->file.peer_port = 0; /* somebody has taken them since */
     member_ports(&cell->file);
     if (cell_file_save(cell->home.path, &cell->file, &error) != OK) {
-        journal_error("cannot take part in the registry: %s", error.text);
+        journal_error("cannot join the registry: %s", error.text);
         return;
     }
     own_url(manager);
@@ -115,7 +115,7 @@ static void start_self(struct registry_manager *manager)
     snprintf(name, sizeof name, "node-%u", manager->cell->file.node);
     char *cluster = etcd_cluster(manager->members.members, manager->members.count, name);
     if (cluster && member_start(manager->cell, cluster, &error) == OK)
-        journal("this node takes part in the registry");
+        journal("this node is a member of the registry");
     else
         journal_error("cannot start etcd: %s", error.text);
     free(cluster);
@@ -254,8 +254,7 @@ bool members_suffice_without(const struct registry_manager *manager, uint32_t no
 
 static void expel(struct registry_manager *manager)
 {
-    static const struct store_error needed = {
-        "the registry needs it as long as others of its members are away"};
+    static const struct store_error needed = {"the registry needs it while other members are down"};
     for (size_t i = 0; i < manager->members.count; i++) {
         const struct etcd_member *member = &manager->members.members[i];
         if (member_owner(manager, member) != manager->expelled)
@@ -339,7 +338,7 @@ void registry_expel(struct cell *cell, uint32_t node,
                     void (*done)(void *ctx, enum err err, const struct store_error *error),
                     void *ctx)
 {
-    static const struct store_error busy = {"another node is leaving just now"};
+    static const struct store_error busy = {"another node is leaving"};
     struct registry_manager *manager = cell->registry_manager;
     if (!manager->etcd || cell->file.registry != CELL_REGISTRY_ETCD) {
         done(ctx, OK, &manager->error);

@@ -108,9 +108,9 @@ static enum err members_are_gone(const struct rescue *r)
         json_t *runs = err == OK && !own && one[0] && had_member(r, node) ? nodes_of(r, one) : NULL;
         if (runs)
             err = err_say(r->error, ERR_BUSY,
-                          "node '%s' runs, and has a part of the registry, which comes back by "
-                          "itself when most parts run. If they are lost, stop that node first, "
-                          "and start it again afterwards.",
+                          "node '%s' is running and is a member of the registry, which recovers "
+                          "automatically when a majority is up. If the others are lost, stop that "
+                          "node first, and start it again afterwards.",
                           json_get_string(node, "name"));
         json_decref(runs);
     }
@@ -258,7 +258,7 @@ static enum err check(struct rescue *r)
     bool external = r->file.registry == CELL_REGISTRY_EXTERNAL;
     if (r->file.role != ROLE_NODE)
         return err_say(r->error, ERR_USAGE,
-                       "only a node can rescue the registry, and this home is none.");
+                       "only a node can rescue the registry, and this home is a client's.");
     if (r->file.registry == CELL_REGISTRY_EMBEDDED)
         return OK;
     enum err err = external ? OK : members_are_gone(r);

@@ -16,7 +16,7 @@ static bool is_for_this_node(struct ask *ask)
     struct cell *cell = ask->cell;
     uint32_t leader = cell_leader(cell);
     if (leader == 0)
-        ask_fail(ask, ERR_REGISTRY, "The cell's registry is out of reach.");
+        ask_fail(ask, ERR_REGISTRY, "The cell's registry is unreachable.");
     else if (leader != cell->file.node)
         ask_forward(ask, leader, RING_TIMEOUT_MS);
     return leader == cell->file.node;

@@ -180,7 +180,7 @@ void request_objects_needed(struct ask *ask)
         return;
     struct chunk_keeper *keeper = chunks_keeper_of(volume);
     if (!keeper || !chunk_keeper_objects(keeper, &page)) {
-        ask_fail(ask, ERR_BUSY, "This node does not lead '%s'.", volume->record.name);
+        ask_fail(ask, ERR_BUSY, "This node is not the primary of '%s'.", volume->record.name);
         return;
     }
     ask_finish(ask, json_pack("{s:b, s:o, s:o*}", "ok", 1, "keys",

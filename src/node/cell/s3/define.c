@@ -87,7 +87,7 @@ static enum err make(struct edit *edit)
     char key[REGISTRY_KEY_MAX + 1];
     INVARIANT(*d->step == COMMIT); /* ST2, ST3: the store has passed every step */
     if (s3_entry(edit->cell, d->call.store)->revision != d->revision)
-        return err_say(&d->error, ERR_CONFLICT, "Somebody else has changed the store meanwhile.");
+        return err_say(&d->error, ERR_CONFLICT, "Another command has changed the store meanwhile.");
     snprintf(key, sizeof key, STORE_KEYS "%s", d->call.store);
     edit_expect(edit, key, d->revision);
     if (d->removes) {
@@ -257,7 +257,7 @@ static enum err judge(struct defining *d, enum err err, const struct bucket_answ
     return err == OK ? OK
                      : err_say(&d->error, err, "%.120s does not %s: %s. Nothing was changed.%s",
                                d->store.endpoint, steps[*d->step].verb, why,
-                               d->removes ? " --force removes the store without looking." : "");
+                               d->removes ? " --force removes the store without this check." : "");
 }
 
 static void answered(struct bucket_call *call, enum err err, const struct bucket_answer *answer)

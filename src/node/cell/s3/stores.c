@@ -69,7 +69,7 @@ enum err cell_s3_check(struct cell *cell, const char *name, struct store_error *
     enum err err = s3_find(cell, name, &store);
     if (err == ERR_AGAIN)
         return err_say(why, ERR_REGISTRY,
-                       "This node has not heard from the registry, and does not know the S3 "
+                       "This node has not reached the registry yet, and does not know the S3 "
                        "stores. See: pactfs status");
     return err == OK ? OK
                      : err_say(why, err,

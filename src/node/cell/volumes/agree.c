@@ -173,7 +173,7 @@ static void take_report(struct part *part, const json_t *answer)
     const struct meeting *m = part->meeting;
     if (!told ||
         !oral_read_all(bytes_from(told), m->count, (uint32_t)(part - m->parts), &part->oral))
-        give_up(part, "it reports nonsense");
+        give_up(part, "its report is invalid");
 }
 
 static bool has(const struct part *part, enum wire_feature feature)
@@ -275,7 +275,7 @@ static void look(struct env_timer *timer)
         struct part *part = &m->parts[i];
         if (late && !part->ready && !part->failed)
             give_up(part, m->step == AGREE_PASS ? "its clock is behind the others'"
-                                                : "it does not come to an end");
+                                                : "it does not finish");
         all = all && (part->ready || part->failed);
         bool due = !part->ready || cell_now(m->ask->cell) - part->asked_ns > REMIND_NS;
         if (due && !part->failed && !part->waits)
@@ -328,12 +328,13 @@ void request_agree(struct ask *ask)
         uint32_t count = m->count;
         free(m);
         if (count < 2)
-            ask_fail(ask, ERR_NOTSUP, "'%s' has no two replicas with data that could be compared.",
+            ask_fail(ask, ERR_NOTSUP,
+                     "'%s' has fewer than two replicas with data, so there is nothing to compare.",
                      volume->record.name);
         else
             ask_fail(ask, ERR_NOTSUP,
-                     "'%s' has %u replicas, and at most %u can agree in this way: with each more, "
-                     "they would have to say many times as much. pactfs scrub %s compares them.",
+                     "'%s' has %u replicas, and this protocol supports at most %u, because its "
+                     "messages grow exponentially. pactfs scrub %s compares them.",
                      volume->record.name, count, ORAL_MOST, volume->record.name);
         return;
     }

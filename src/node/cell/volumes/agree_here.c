@@ -297,7 +297,7 @@ static const char *obstacle(const struct host *host, struct stamp at)
     struct rm_status status;
     rm_status(host->manager, &status);
     if (strcmp(status.part, "witness") == 0)
-        return "it is a witness, and holds nothing but votes";
+        return "it is a witness, and holds no data";
     if (!status.whole || !status.member)
         return "it is catching up with the others";
     return !contract_is_lazy(&host->contract) &&
@@ -326,7 +326,7 @@ static void hold(struct ask *ask, struct host *host)
     struct stamp at = report_stamp_read(json_object_get(ask->json, "at"));
     const char *why = obstacle(host, at);
     if (!why && host->agreement && host->agreement->stage < HAS_SPOKEN)
-        why = "somebody else compares the replicas just now";
+        why = "another comparison is running";
     if (why) {
         ask_fail(ask, ERR_BUSY, "%s", why);
         return;

@@ -83,7 +83,7 @@ void request_clean_here(struct ask *ask)
         return;
     struct host *host = volume->host;
     if (!host_store(volume)) {
-        ask_fail(ask, ERR_NO_VOLUME, "Node %s has no replica of '%s' that runs.",
+        ask_fail(ask, ERR_NO_VOLUME, "Node %s has no running replica of '%s'.",
                  ask->cell->file.self, volume->record.name);
         return;
     }

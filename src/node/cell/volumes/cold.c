@@ -16,9 +16,9 @@ enum err cold_possible(struct cell *cell, const struct contract *contract,
     uint32_t domains = places_domains(cell, contract, on, 0);
     if (domains >= cold->data + cold->parity)
         return OK;
-    return err_say(why, ERR_CONTRACT,
-                   "'cold = rs(%u+%u)' needs %u failure domains, one for each fragment, and the "
-                   "volume can use %u. Let more machines join (pactfs invite), or take a code with "
-                   "fewer fragments.",
-                   cold->data, cold->parity, cold->data + cold->parity, domains);
+    return err_say(
+        why, ERR_CONTRACT,
+        "'cold = rs(%u+%u)' needs %u failure domains, one for each fragment, and the volume can "
+        "use %u. Add nodes (pactfs invite), or choose a code with fewer fragments.",
+        cold->data, cold->parity, cold->data + cold->parity, domains);
 }

@@ -59,7 +59,7 @@ static enum err put_aside(struct host *host, const char *path)
     char record[PLACE_MAX], kept[QUARANTINE_PATH_MAX + 8];
     struct quarantine_entry entry;
     const struct quarantine_item item = {QUARANTINE_REPLICA, host->identity.uuid, host->name,
-                                         "it is damaged, and was copied anew"};
+                                         "it is damaged, and was replaced"};
     if (access(path, F_OK) != 0)
         return OK;
     enum err err = quarantine_begin(host->cell->home.path, &item, &entry, &host->error);
@@ -91,8 +91,8 @@ static enum err load_store(struct host *host, struct store_options options)
     options.rebuild_index = log_has_everything(host, options.path);
     snprintf(line, sizeof line, "the index of %s %s", options.path,
              options.rebuild_index ? "is rebuilt from the log"
-                                   : "is sound and stays: a new one would lack snapshots, versions "
-                                     "or damaged records");
+                                   : "is intact and is kept: a rebuilt one would lack snapshots, "
+                                     "versions or damaged records");
     env->ops->log(env, line);
     if (!options.rebuild_index)
         return OK;

@@ -132,8 +132,8 @@ static enum err check_name(const struct cell *cell, const char *key, const char 
         return err_say(why, ERR_CONTRACT, "'%s' names '%s', which is leaving the cell.", key, name);
     if (!placement_allows(on, node->number))
         return err_say(why, ERR_CONTRACT,
-                       "'%s' names '%s', and the replicas shall be on other nodes only (--on). "
-                       "Name it there as well, or leave it out here.",
+                       "'%s' names '%s', but the replicas are pinned to other nodes (--on). Name "
+                       "it there as well, or leave it out here.",
                        key, name);
     return OK;
 }

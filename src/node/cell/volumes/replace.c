@@ -23,7 +23,8 @@
 #include "node/cell/volumes/trusted.h"
 #include "node/charter_json.h"
 
-STATIC_ASSERT(CHARTER_AMENDED_BYTES <= RECORD_CHARTER_MAX, "a record holds an amended charter");
+STATIC_ASSERT(CHARTER_AMENDED_BYTES <= RECORD_CHARTER_MAX,
+              "a record holds an amended first record");
 
 /* --- who goes, and who comes --- */
 
@@ -46,15 +47,15 @@ static void key_answered(void *ctx, enum err err, json_t *answer)
     const char *key = json_get_string(answer, "key"), *name = name_of(ask->cell, plan->comes);
     struct store_error why;
     if (err != OK || !key)
-        ask_fail(ask, ERR_UNREACHABLE, "Node %s does not say its key. Start it, or name another.",
-                 name);
+        ask_fail(ask, ERR_UNREACHABLE,
+                 "Node %s does not report its key. Start it, or name another.", name);
     else if (wire_require(versions_of(&ask->cell->versions, plan->comes), WIRE_FEATURE_AMENDMENTS,
                           name, &why) != OK)
         ask_fail(ask, ERR_NOTSUP, "%s", why.text);
     else if (json_get_true(answer, "has_replica")) /* RP2 */
         ask_fail(ask, ERR_BUSY,
                  "Node %s still has an earlier replica of this volume, which it removes within %u "
-                 "minutes. Ask again then.",
+                 "minutes. Try again then.",
                  name, CELL_LEFT_S / 60);
     else
         ask_finish(ask,
@@ -81,7 +82,7 @@ static void surveyed(struct survey *survey)
             ask_fail(plan->ask, ERR_NO_VIEW,
                      "The replica on %s is %s. All that stay have to be up to date before one is "
                      "replaced.",
-                     name, row->state == COPY_AWAY ? "not in reach" : "not complete yet");
+                     name, row->state == COPY_AWAY ? "unreachable" : "not complete yet");
         free(plan);
         return;
     }
@@ -189,7 +190,7 @@ static void amend(struct ask *ask, const struct cell_volume *volume)
         edit_begin(&amending->edit);
         return;
     }
-    ask_fail(ask, ERR_PERM, "That is no amendment that the owner of '%s' has signed.",
+    ask_fail(ask, ERR_PERM, "The amendment is not signed by the owner of '%s'.",
              volume->record.name);
     free(amending);
 }

@@ -62,13 +62,13 @@ static enum err judge_member(struct rescue *rescue, const struct copy_row *row, 
                        rescue->name, row->node, name);
     if (row->state == COPY_WHOLE && !rescue->votes)
         return err_say(&rescue->why, ERR_INVAL,
-                       "'%s' needs no rescue: node %u (%s) has everything, and goes on by itself. "
-                       "See: pactfs volume show %s",
+                       "'%s' needs no rescue: node %u (%s) has all changes, and takes over "
+                       "automatically. See: pactfs volume show %s",
                        rescue->name, row->node, name, rescue->name);
     if (row->state == COPY_OPENS && named) /* others are never opened again */
         return err_say(&rescue->why, ERR_BUSY,
-                       "Node %u (%s) is opening its replica of '%s', which may have everything. "
-                       "Ask again when it has.",
+                       "Node %u (%s) is opening its replica of '%s', which may have all changes. "
+                       "Try again when it is open.",
                        row->node, name, rescue->name);
     return OK;
 }
@@ -83,7 +83,7 @@ static enum err judge_wished(struct rescue *rescue, const struct cell_volume *vo
         return err_say(&rescue->why, ERR_INVAL, "Node %u (%s) has no replica of '%s'.",
                        rescue->wished, name, rescue->name);
     if (row->state == COPY_AWAY)
-        return err_say(&rescue->why, ERR_UNREACHABLE, "Node %u (%s) is not in reach.", row->node,
+        return err_say(&rescue->why, ERR_UNREACHABLE, "Node %u (%s) is unreachable.", row->node,
                        name);
     if (row->state != COPY_WHOLE)
         return err_say(&rescue->why, ERR_INVAL, "Node %u (%s) has no complete replica of '%s'.",
@@ -107,8 +107,8 @@ static enum err judge_need(struct rescue *rescue, const struct cell_volume *volu
             return err;
     }
     return rescue->votes ? err_say(&rescue->why, ERR_INVAL,
-                                   "'%s' needs no rescue: enough of its replicas are in reach, and "
-                                   "one of them has everything. See: pactfs volume show %s",
+                                   "'%s' needs no rescue: enough of its replicas are reachable, "
+                                   "and one of them has all changes. See: pactfs volume show %s",
                                    rescue->name, rescue->name)
                          : OK;
 }
@@ -126,7 +126,7 @@ static enum err judge(struct rescue *rescue)
         return err;
     if (!rescue->chosen)
         return err_say(&rescue->why, ERR_NO_VIEW,
-                       "No complete replica of '%s' is in reach. Start the nodes that have one.",
+                       "No complete replica of '%s' is reachable. Start the nodes that have one.",
                        rescue->name);
     if (rescue->votes)
         return wire_require(versions_of(&rescue->survey.cell->versions, rescue->chosen->node),
@@ -173,7 +173,7 @@ static enum err rescue_make(struct edit *edit)
         !volume_names(volume, rescue->chosen->node) ||
         volume->view_revision != rescue->view_revision)
         return err_say(&rescue->why, ERR_CONFLICT,
-                       "Something about '%s' has changed meanwhile: look again.", rescue->name);
+                       "The state of '%s' has changed meanwhile; try again.", rescue->name);
     INVARIANT(rescue->chosen->state == COPY_WHOLE); /* R3 */
     rescue->next = (struct view){.number = rescue->view.number + 1,
                                  .lapse = rescue->view.number + 1,
@@ -197,8 +197,7 @@ static void rescued(struct edit *edit, enum err err)
     struct rescue *rescue = (struct rescue *)edit;
     if (err == OK)
         journal_error(
-            "volume %s: node %u goes on alone, as was asked for: the members of view %llu "
-            "are lost",
+            "volume %s: rescue: node %u continues alone; the members of view %llu are lost",
             rescue->name, rescue->chosen->node, (unsigned long long)rescue->view.number);
     finish(rescue, err);
 }
@@ -228,22 +227,20 @@ static bool may_begin(struct ask *ask, const struct cell_volume *volume)
     else if (trusts_nobody(volume))
         ask_fail(
             ask, ERR_NOTSUP,
-            "No single replica of '%s' is trusted, so none can go on alone. Start the nodes that "
-            "are away; to replace one that is lost: pactfs volume set %s --on NODE,NODE...",
+            "No single replica of '%s' is trusted, so none can continue alone. Start the nodes "
+            "that are down; to replace one that is lost: pactfs volume set %s --on NODE,NODE...",
             name, name);
     else if (volume->sound && contract_is_lazy(&volume->contract))
-        ask_fail(
-            ask, ERR_NOTSUP,
-            "Each replica of '%s' goes on alone, so there is nothing to rescue: mount the volume "
-            "where one of them is in reach; see: pactfs volume show %s",
-            name, name);
+        ask_fail(ask, ERR_NOTSUP,
+                 "Each replica of '%s' works on its own, so there is nothing to rescue: mount the "
+                 "volume where one of them is reachable; see: pactfs volume show %s",
+                 name, name);
     else if (volume->sound && contract_offers(&volume->contract, FEATURE_RESCUE, name, &why) != OK)
         ask_fail(ask, ERR_NOTSUP, "%s.", why.text);
     else if (!volume->view.number)
         ask_fail(ask, ERR_NO_VIEW, "'%s' was never served, so there is nothing to rescue.", name);
     else if (seen && json_integer_value(seen) != (json_int_t)volume->view.number)
-        ask_fail(ask, ERR_CONFLICT, "Something about '%s' has changed meanwhile: look again.",
-                 name);
+        ask_fail(ask, ERR_CONFLICT, "The state of '%s' has changed meanwhile; try again.", name);
     else
         return true;
     return false;

@@ -60,7 +60,7 @@ static void differs(struct rm_scrub *s, const struct object_key *key, uint32_t f
 {
     char name[64], what[160];
     snprintf(what, sizeof what,
-             "%s was whole, but not what most replicas have; it is now that of node %u",
+             "%s differed from the majority of replicas; it was repaired from node %u",
              object_key_print(key, name, sizeof name), from);
     add_problem((struct local_scrub *)s, ((struct local_scrub *)s)->host->dir, 0, what);
 }
@@ -114,10 +114,10 @@ static void scrubbed(struct rm_scrub *s)
                           ? s->compare_err != ERR_NOTSUP
                           : contract_traits(contract)->byzantine || !status.leads;
     if (s->damaged)
-        journal_error("volume %s: of %u damaged objects %llu were fetched anew",
+        journal_error("volume %s: of %u damaged objects %llu were repaired",
                       local->host->volume->record.name, s->damaged, (unsigned long long)s->mended);
     tell_error(local, "the scrub has not ended", s->err);
-    tell_error(local, "damaged objects could not be fetched anew", s->mend_err);
+    tell_error(local, "damaged objects could not be repaired", s->mend_err);
     tell_error(local, "damaged places stay in the log for now", s->discard_err);
     if (s->compare_err != ERR_NOTSUP)
         tell_error(local, "this replica could not be compared with the others", s->compare_err);
@@ -145,8 +145,8 @@ static json_t *undone(const struct local_scrub *local)
     if (scrub->compared || !local->compares)
         return NULL;
     if (scrub->compare_err == ERR_BUSY && contract_is_lazy(&local->host->contract))
-        return json_string("its replica was not compared: a replica is being rebuilt, or changes "
-                           "arrived all the time");
+        return json_string(
+            "its replica was not compared: a replica is being rebuilt, or changes kept arriving");
     if (scrub->compare_err == OK || scrub->compare_err == ERR_BUSY)
         return json_string("its replica was not compared: it is restarting or catching up, its "
                            "disk is full, or the primary changed; pactfs status tells which");
@@ -194,7 +194,7 @@ static struct host *host_of(struct ask *ask)
     if (volume->host && volume->host->damaged)
         ask_fail(ask, ERR_CORRUPT, "%s", host_trouble(volume));
     else
-        ask_fail(ask, ERR_NO_VOLUME, "its replica does not run%s%s",
+        ask_fail(ask, ERR_NO_VOLUME, "its replica is not running%s%s",
                  host_trouble(volume)[0] ? ": " : "", host_trouble(volume));
     return NULL;
 }
@@ -211,7 +211,7 @@ void request_scrub_here(struct ask *ask)
         return;
     }
     if (json_get_true(ask->json, "patient") && (host->restart || !status.whole || !status.member)) {
-        ask_fail(ask, ERR_BUSY, "its replica does not take part yet");
+        ask_fail(ask, ERR_BUSY, "its replica is not in the view yet");
         return;
     }
     if (!host_scrubs(host)) {
@@ -467,8 +467,7 @@ static void finish(struct scrubbing *scrubbing)
 {
     struct ask *ask = scrubbing->ask;
     if (only_votes(scrubbing))
-        ask_fail(ask, ERR_NOTSUP,
-                 "Node %u is a witness: there is nothing but votes there, and no data to verify.",
+        ask_fail(ask, ERR_NOTSUP, "Node %u is a witness, and has no data to verify.",
                  scrubbing->parts[0].node);
     else
         finish_well(scrubbing);

@@ -146,7 +146,7 @@ static bool lacks_votes(const struct survey *survey, const struct cell_volume *v
         text_add(why, "The replica on %s lacks the latest changes, as the witness on %s knows",
                  name_of(survey, best->node), name_of(survey, ahead->node));
     else if (ahead)
-        text_add(why, "No replica with data is in reach");
+        text_add(why, "No replica with data is reachable");
     else if (votes < need)
         text_add(why, "Usable replicas have %u of %u votes, and %u are needed", votes, places.votes,
                  need);
@@ -166,7 +166,7 @@ static void add_missing(const struct survey *survey, struct text *why)
 {
     const char *separator = ": ";
     for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++) {
-        const char *what = row->state == COPY_AWAY     ? "is not in reach"
+        const char *what = row->state == COPY_AWAY     ? "is unreachable"
                            : row->state == COPY_TORN   ? "has lost its replica"
                            : row->state == COPY_FAILED ? "cannot open its replica"
                                                        : NULL;
@@ -198,10 +198,10 @@ bool survey_stranded(const struct survey *survey, const struct cell_volume *volu
         return false;
     add_missing(survey, &why);
     if (survey_newest(survey, volume))
-        text_add(&why, ". If what is missing cannot be brought back: pactfs volume rescue %s",
+        text_add(&why, ". If the missing replicas are permanently lost: pactfs volume rescue %s",
                  volume->record.name);
     else
-        text_add(&why, ". Start a node that has a whole replica, or restore a backup.");
+        text_add(&why, ". Start a node that has a complete replica, or restore a backup.");
     err_say(cause, ERR_NO_VIEW, "%s", text_string(&why));
     text_free(&why);
     return true;
@@ -277,8 +277,8 @@ static void judge_leave(struct survey *survey)
         return;
     }
     ask_fail(inquiry->ask, ERR_NO_VIEW,
-             "Node %s cannot leave: its replica of '%s' cannot be moved while that volume stands "
-             "still. %s",
+             "Node %s cannot leave: its replica of '%s' cannot be moved while that volume is "
+             "unavailable. %s",
              name_of(survey, inquiry->node), volume->record.name, cause.text);
     free(inquiry);
 }

@@ -36,15 +36,16 @@ enum err trusted_check(struct cell *cell, const struct record_volume *record,
     uint32_t self = charter_find(&charter, cell->file.node);
     if (memcmp(uuid, record->identity.uuid, sizeof uuid) != 0 ||
         charter.salt != record->identity.salt || charter.created != record->identity.created)
-        return err_say(error, ERR_DECODE,
-                       "The registry has another first record than the volume was made with.");
+        return err_say(
+            error, ERR_DECODE,
+            "The registry has another first record than the one that the volume was created with.");
     if (!charter_authentic(signer, record->charter))
         return err_say(error, ERR_DECODE,
                        "The registry names replicas that the volume's owner has not signed for.");
     if (self == CHARTER_NOBODY || memcmp(charter.members[self].key, signer->key, SIGN_KEY) != 0)
         return err_say(error, ERR_CERTIFICATE,
-                       "This node has another key (tls/replica.key) than when the volume was made, "
-                       "so the other replicas do not believe it.");
+                       "This node's key (tls/replica.key) has changed since the volume was "
+                       "created, so the other replicas do not trust it.");
     return OK;
 }
 
@@ -104,12 +105,11 @@ static void key_answered(void *ctx, enum err err, json_t *answer)
     const char *key = json_get_string(answer, "key"), *why = json_get_string(answer, "error");
     if (err != OK || !key || !signer_key_read(key, keeper->member->key))
         snprintf(g->trouble, sizeof g->trouble,
-                 "All %u replicas have to say by which key they are to be known, and node %u does "
-                 "not: %.160s",
+                 "All %u replicas must report their public keys, and node %u does not: %.160s",
                  g->wish.charter.count, keeper->member->node,
                  err != OK ? err_text(err)
                  : why     ? why
-                           : "its key is none");
+                           : "its key is invalid");
     if (--g->waiting)
         return;
     if (!g->trouble[0] && !charter_sound(&g->wish.charter))

@@ -308,9 +308,7 @@ static void tell_waiting(struct lazy *l, uint64_t now)
     if (d->told || !d->since || now - d->since < l->timing.failover)
         return;
     d->told = true;
-    tell(&l->group,
-         "a change that has to be decided (user.pactfs.update) waits: of %u replicas %u have to "
-         "take part",
+    tell(&l->group, "a forced update (user.pactfs.update) waits: of %u replicas %u are needed",
          count, needed);
 }
 

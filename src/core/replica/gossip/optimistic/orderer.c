@@ -242,7 +242,7 @@ static void begin(struct orderer *o)
     l->group.reign++;
     clients_inherit_leases(l->clients);
     clients_reign(l->clients);
-    tell(&l->group, "this replica orders the changes of all that it reaches");
+    tell(&l->group, "this replica now orders the changes of the reachable replicas");
     say_all(o);
 }
 

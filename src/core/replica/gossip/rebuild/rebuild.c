@@ -93,8 +93,8 @@ static void become_stale(struct lazy *l)
     r->stale = r->unconfirmed = true;
     r->stage = REBUILD_WAITS;
     tell(&l->group,
-         "this replica is older than what the others still know, as after a restore from a backup: "
-         "it hands over its %u changes since then, and copies the volume",
+         "this replica is older than the others' logs, as after a restore from a backup: it sends "
+         "its %u changes since then, and is rebuilt",
          updates_after_horizon(l, l->group.net->self));
 }
 
@@ -117,8 +117,8 @@ void rebuild_from(struct lazy *l, uint32_t peer)
     if (l->rebuild.stage != REBUILD_NONE)
         return;
     tell(&l->group,
-         "this replica differs from that of node %u, although both have the same updates: it hands "
-         "over the files that differ, and copies the volume",
+         "this replica differs from that of node %u, although both have the same updates: it sends "
+         "the files that differ, and is rebuilt",
          peer);
     freeze(l, peer);
 }
@@ -129,8 +129,8 @@ static void give_up(struct lazy *l, enum err err)
 {
     struct rebuild *r = &l->rebuild;
     tell(&l->group,
-         "node %u has not taken the files that only this replica has: %s; they stay here", r->peer,
-         err_text(err));
+         "node %u has not accepted the files that only this replica has: %s; they stay here",
+         r->peer, err_text(err));
     r->stage = r->stale ? REBUILD_WAITS : REBUILD_NONE;
     r->next_ns = now_ns(l) + (l->timing.failover << r->failures);
     r->failures += r->failures < BACKOFF_MAX;
@@ -174,7 +174,7 @@ static void discarded(struct store_sync *sync, enum err err)
 static void discard(struct lazy *l)
 {
     struct rebuild *r = &l->rebuild;
-    tell(&l->group, "node %u has all that this replica had alone; the volume is copied now",
+    tell(&l->group, "node %u has all changes that only this replica had; the rebuild begins",
          r->peer);
     r->stage = REBUILD_DISCARDS;
     l->serves = r->noted = false;

@@ -174,7 +174,7 @@ static bool gives_way(struct primary *p)
     if (!to || p->group.yields)
         return false;
     MARK(primary_slow);
-    tell(&p->group, "the others take %u ms to answer: node %u shall be the primary",
+    tell(&p->group, "the others take %u ms to answer: handing over the primary role to node %u",
          p->answer_us / 1000, to);
     lead_pass(p, to);
     resign(p);

@@ -47,8 +47,7 @@ void rescue_tick(struct primary *p)
     v->former = former;
     v->rescues = false;
     INVARIANT(poll_has_us(p) && v->promise.view == v->poll.view); /* VR1 */
-    tell(&p->group,
-         "this replica goes on alone, as was asked for: changes that only others had are lost");
+    tell(&p->group, "rescue: this replica continues alone; changes that only others had are lost");
     inherit_reign(p);
     become_primary(p);
 }

@@ -287,9 +287,7 @@ static void took(struct primary *p)
 static void diverged(struct primary *p, struct peer *peer)
 {
     if (!peer->resigned)
-        tell(&p->group,
-             "node %u has records that no view has, or lacks more than the log here: "
-             "it is repaired",
+        tell(&p->group, "node %u has diverged, or lags beyond this log: it is repaired",
              peer->node);
     peer->resigned = true; /* until it has joined: the next heartbeat tells it */
 }
