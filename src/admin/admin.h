@@ -110,7 +110,8 @@ bool parse_cache(const char *word, uint64_t *bytes);
 
 /* places.c: all give absolute paths without symbolic links as far as they exist. */
 enum err resolve_path(const char *path, char out[HOME_PATH_MAX], struct store_error *error);
-/* Likewise, but for a link that the path itself names. An exit code. */
+/* Likewise, but for a link that the path itself names; and the same with an exit code. */
+enum err named_path_find(const char *word, char path[HOME_PATH_MAX], struct store_error *error);
 int named_path(const char *word, char path[HOME_PATH_MAX]);
 /* `word`, or $PACTFS_HOME, or the user's data directory: $XDG_DATA_HOME/pactfs,
  * ~/.local/share/pactfs. */

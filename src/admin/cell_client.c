@@ -32,32 +32,41 @@ bool may_invite(const struct cell_file *file)
     return file->role != ROLE_CLIENT && file->role != ROLE_GUEST;
 }
 
-static struct cell_home *load(const char *word, bool silent)
+enum err cell_home_load(const char *word, struct cell_home **out, struct store_error *error)
 {
     struct cell_home *home = zalloc(sizeof *home);
-    struct store_error error = {""};
     enum home_kind kind = HOME_MISSING;
-    enum err err = resolve_home(word, home->path, &error);
+    enum err err = resolve_home(word, home->path, error);
     if (err == OK)
-        err = home_inspect(home->path, &kind, &error);
+        err = home_inspect(home->path, &kind, error);
     if (err == OK && kind == HOME_CELL)
-        err = cell_file_load(home->path, &home->file, &error);
-    if (err == OK && kind == HOME_CELL) {
+        err = cell_file_load(home->path, &home->file, error);
+    else if (err == OK && kind == HOME_VOLUME)
+        err = err_say(error, ERR_NOENT,
+                      "the home %.300s is of one volume on this machine, not of a cell; name "
+                      "another with --home, or make a cell with: pactfs init",
+                      home->path);
+    else if (err == OK)
+        err = err_say(error, ERR_NOENT,
+                      "there is no home of a cell at %.300s; name one with --home, make a cell "
+                      "with pactfs init, or join one with pactfs join",
+                      home->path);
+    if (err != OK)
+        free(home);
+    *out = err == OK ? home : NULL;
+    return err;
+}
+
+static struct cell_home *load(const char *word, bool silent)
+{
+    struct cell_home *home;
+    struct store_error error = {""};
+    enum err err = cell_home_load(word, &home, &error);
+    if (home)
         hint_home(home->path, may_invite(&home->file));
-        return home;
-    }
-    if (!silent && err == OK && kind == HOME_VOLUME)
-        complain("the home %s is of one volume on this machine, not of a cell; name another with "
-                 "--home, or make a cell with: pactfs init",
-                 home->path);
-    else if (!silent && err == OK)
-        complain("there is no home of a cell at %s; name one with --home, make a cell with pactfs "
-                 "init, or join one with pactfs join",
-                 home->path);
     else if (!silent)
         complain_error(&error, err);
-    free(home);
-    return NULL;
+    return home;
 }
 
 struct cell_home *cell_home_find(const struct arguments *arguments, const char *word)
@@ -402,31 +411,4 @@ int print_answer(json_t *answer)
     int code = complain_answer(answer);
     json_decref(answer);
     return code;
-}
-
-struct cell_home *cell_meant(const struct arguments *arguments, bool *wrong)
-{
-    const char *word = arguments->words[0];
-    bool named = option_given(arguments, "--home");
-    *wrong = false;
-    if (!named && word && (is_volume_home(word) || !record_name_sound(word)))
-        return NULL;
-    struct cell_home *home = named ? cell_home_find(arguments, NULL) : cell_home_look(arguments);
-    *wrong = named && !home;
-    if (!named && !home && word && access(word, F_OK) != 0) {
-        complain("there is no home of a volume at '%s', and this machine belongs to no cell that "
-                 "could have a volume of that name",
-                 word);
-        *wrong = true;
-    }
-    if (home && !word) {
-        complain("say which volume: pactfs %s NAME; pactfs volume list says which there are",
-                 arguments->command);
-        *wrong = true;
-    }
-    if (*wrong) {
-        free(home);
-        return NULL;
-    }
-    return home;
 }

@@ -28,10 +28,8 @@ struct cell_home {
 struct cell_home *cell_home_find(const struct arguments *arguments, const char *word);
 /* The same without a sentence when there is none, or it is not of a cell. */
 struct cell_home *cell_home_look(const struct arguments *arguments);
-
-/* explain and scrub take the name of a cell's volume or the home of a volume on this machine: the
- * cell's home when the first is meant, or NULL. *wrong: neither can be; that was said. */
-struct cell_home *cell_meant(const struct arguments *arguments, bool *wrong);
+/* The same with a sentence, of the home `word` or the default one. NOENT: it is of no cell. */
+enum err cell_home_load(const char *word, struct cell_home **out, struct store_error *error);
 
 /* May "pactfs invite" be said to whoever works with this home? */
 bool may_invite(const struct cell_file *file);

@@ -34,7 +34,8 @@ int choose_moment(const char *text, uint64_t *at_ns)
 
 static bool is_wanted(const struct mount_start *start, const struct mount_entry *entry)
 {
-    return start->source && strcmp(start->volume, entry->volume) == 0 &&
+    return start->source &&
+           (strcmp(start->volume, entry->volume) == 0 || strcmp(start->volume, entry->uuid) == 0) &&
            !start->at_ns == !entry->at[0] && start->committed == entry->committed;
 }
 

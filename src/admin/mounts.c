@@ -59,6 +59,9 @@ static bool load(const char *home, const char *id, struct mount_entry *out)
         snprintf(out->dir, sizeof out->dir, "%s", dir);
         snprintf(out->at, sizeof out->at, "%s", answer_text(json, "at"));
         out->committed = json_get_true(json, "committed");
+        snprintf(out->uuid, sizeof out->uuid, "%s", answer_text(json, "uuid"));
+        snprintf(out->cell_home, sizeof out->cell_home, "%s", answer_text(json, "cell_home"));
+        out->device = answer_number(json, "device");
         out->pid = (long)answer_number(json, "pid");
         out->runs = mounts_open(home, out, &client);
         if (out->runs)
@@ -83,8 +86,16 @@ void mounts_each(const char *home, void (*each)(void *ctx, const struct mount_en
         closedir(dir);
 }
 
+bool mounts_shows(const struct mount_entry *entry, const struct volume_id *volume)
+{
+    if (entry->uuid[0] && volume->uuid[0])
+        return strcmp(entry->uuid, volume->uuid) == 0;
+    return strcmp(entry->volume, volume->name) == 0 || strcmp(entry->volume, volume->uuid) == 0;
+}
+
 struct noting {
-    const char *home, *volume;
+    const char *home;
+    const struct volume_id *volume;
     bool refused;
 };
 
@@ -92,7 +103,7 @@ static void note_seen(void *ctx, const struct mount_entry *entry)
 {
     struct noting *noting = ctx;
     struct client client;
-    if (!entry->runs || entry->at[0] || strcmp(entry->volume, noting->volume) != 0 ||
+    if (!entry->runs || entry->at[0] || !mounts_shows(entry, noting->volume) ||
         !mounts_open(noting->home, entry, &client))
         return;
     json_t *answer = client_ask(&client, "note-seen", ANSWER_MS);
@@ -101,7 +112,7 @@ static void note_seen(void *ctx, const struct mount_entry *entry)
     client_close(&client);
 }
 
-void mounts_note_seen(const char *home, const char *volume)
+void mounts_note_seen(const char *home, const struct volume_id *volume)
 {
     const uint32_t interval_ms = 1200; /* at which a mount of release 0.2 does it by itself */
     struct noting noting = {home, volume, false};
@@ -163,18 +174,18 @@ bool mounts_find(const char *home, const char *dir, struct mount_entry *out)
 }
 
 struct wanted {
-    const char *volume;
+    const struct volume_id *volume;
     char *dir;
 };
 
 static void note_dir(void *ctx, const struct mount_entry *entry)
 {
     const struct wanted *wanted = ctx;
-    if (entry->runs && !entry->at[0] && strcmp(entry->volume, wanted->volume) == 0)
+    if (entry->runs && !entry->at[0] && mounts_shows(entry, wanted->volume))
         snprintf(wanted->dir, HOME_PATH_MAX, "%s", entry->dir);
 }
 
-void mounts_dir_of(const char *home, const char *volume, char dir[HOME_PATH_MAX])
+void mounts_dir_of(const char *home, const struct volume_id *volume, char dir[HOME_PATH_MAX])
 {
     struct wanted wanted = {volume, dir};
     mounts_each(home, note_dir, &wanted);
@@ -329,39 +340,6 @@ bool mounts_volume_at(const char *dir, char home[HOME_PATH_MAX])
     return find_process(dir, home, serves);
 }
 
-bool mounts_volume_of(const char *word, char dir[HOME_PATH_MAX])
-{
-    char home[HOME_PATH_MAX];
-    struct store_error error;
-    struct home_state state = {0};
-    if (!is_volume_home(word) || resolve_home(word, home, &error) != OK)
-        return false;
-    home_load_state(home, &state);
-    snprintf(dir, HOME_PATH_MAX, "%s", state.mount);
-    return true;
-}
-
-static bool may_name_cell_volume(const struct arguments *arguments, const char *word)
-{
-    if (strchr(word, '/'))
-        return false;
-    struct cell_home *home = cell_home_look(arguments);
-    bool has_cell = home != NULL || option_given(arguments, "--home");
-    free(home);
-    return has_cell;
-}
-
-bool mounts_local_volume(const struct arguments *arguments, const char *word,
-                         char dir[HOME_PATH_MAX])
-{
-    char home[HOME_PATH_MAX];
-    struct store_error error;
-    dir[0] = 0;
-    return mounts_volume_of(word, dir) ||
-           (!may_name_cell_volume(arguments, word) && resolve_path(word, dir, &error) == OK &&
-            mounts_volume_at(dir, home));
-}
-
 /* Removes what a mount left whose process has died. */
 static void mounts_forget(const char *home, const struct mount_entry *entry)
 {
@@ -478,16 +456,6 @@ json_t *mounts_stop(const char *home, const struct mount_entry *entry, bool forc
                             "this user; as root: umount -l DIR");
     mounts_forget(home, entry);
     return json_pack("{s:b}", "ok", 1);
-}
-
-bool mounts_local_above(const char *path, char dir[HOME_PATH_MAX])
-{
-    char home[HOME_PATH_MAX];
-    snprintf(dir, HOME_PATH_MAX, "%s", path);
-    for (char *slash; (slash = strrchr(dir, '/')) && slash != dir; *slash = 0)
-        if (mounts_volume_at(dir, home))
-            return true;
-    return false;
 }
 
 /* Not asked of what lies in a mount: the cell may be out of reach. */

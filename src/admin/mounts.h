@@ -7,6 +7,7 @@
 #define PACTFS_CLI_MOUNTS_H
 
 #include "admin/admin.h"
+#include "node/client/volume_id.h"
 
 struct mount_entry {
     char id[64], volume[64], dir[HOME_PATH_MAX];
@@ -14,6 +15,10 @@ struct mount_entry {
     bool committed; /* it shows only that */
     long pid;
     bool runs; /* its process is asked and answers */
+    /* Empty or 0 while it starts, and if it is of release 0.3 or older. */
+    char uuid[VOLUME_UUID_TEXT];
+    char cell_home[HOME_PATH_MAX]; /* this machine's home in the cell where the volume is now */
+    uint64_t device;
 };
 
 /* Calls each(ctx, entry) for every mount of the home. */
@@ -31,25 +36,19 @@ bool mounts_find(const char *home, const char *dir, struct mount_entry *out);
 bool mounts_home_of(const char *dir, char home[HOME_PATH_MAX]);
 /* The home of the one volume that is mounted at `dir`, by its process. False: likewise. */
 bool mounts_volume_at(const char *dir, char home[HOME_PATH_MAX]);
-/* Is `word` the home of a volume of this machine? Then *dir is where that is mounted, or "". */
-bool mounts_volume_of(const char *word, char dir[HOME_PATH_MAX]);
-/* The mount of a volume of this machine alone that `path` is in. *dir may change all the same. */
-bool mounts_local_above(const char *path, char dir[HOME_PATH_MAX]);
-/* As mounts_volume_of, of a directory that is its home, or where it is mounted. On a machine of a
- * cell, a word without a slash names no mount point. */
-bool mounts_local_volume(const struct arguments *arguments, const char *word,
-                         char dir[HOME_PATH_MAX]);
 /* The mount of a cell's volume in which `dir` is, which becomes where that is mounted; and the home
  * that it was made from. False: it is in none. */
 bool mounts_above(const struct arguments *arguments, char dir[HOME_PATH_MAX],
                   char home[HOME_PATH_MAX], struct mount_entry *entry);
+/* Is it a mount of this volume? By the name only if a UUID is unknown. */
+bool mounts_shows(const struct mount_entry *entry, const struct volume_id *volume);
 /* Where a mount that runs shows this volume of a cell as it is now. When none does, *dir stays. */
-void mounts_dir_of(const char *home, const char *volume, char dir[HOME_PATH_MAX]);
+void mounts_dir_of(const char *home, const struct volume_id *volume, char dir[HOME_PATH_MAX]);
 /* A connection to the process of the mount. False: it does not run. */
 bool mounts_open(const char *home, const struct mount_entry *entry, struct client *client);
 /* The mounts of the volume write down what they have seen. A connection that is opened afterwards
  * misses none of their changes, whichever replica answers it (node/client/seen_file.h). */
-void mounts_note_seen(const char *home, const char *volume);
+void mounts_note_seen(const char *home, const struct volume_id *volume);
 /* What its process says: it runs longer than the volume is mounted. */
 enum mount_state { MOUNT_DEAD, MOUNT_ENDING, MOUNT_STARTING, MOUNT_MOUNTED };
 enum mount_state mounts_state(const char *home, const struct mount_entry *entry);

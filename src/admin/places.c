@@ -67,15 +67,14 @@ enum err resolve_path(const char *path, char out[HOME_PATH_MAX], struct store_er
     return len < HOME_PATH_MAX - 64 ? OK : too_long(error);
 }
 
-int named_path(const char *word, char path[HOME_PATH_MAX])
+enum err named_path_find(const char *word, char path[HOME_PATH_MAX], struct store_error *error)
 {
     char above[HOME_PATH_MAX], resolved[HOME_PATH_MAX];
-    struct store_error error = {""};
     size_t len = strlen(word);
     while (len > 1 && word[len - 1] == '/')
         len--;
     if (len >= sizeof above)
-        return complain("that path is too long");
+        return too_long(error);
     snprintf(above, sizeof above, "%.*s", (int)len, word);
     char *slash = strrchr(above, '/'), *name = slash ? slash + 1 : above;
     bool whole = !*name || strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
@@ -83,13 +82,20 @@ int named_path(const char *word, char path[HOME_PATH_MAX])
     snprintf(last, sizeof last, "%s", whole ? "" : name);
     if (!whole)
         *name = 0;
-    if (resolve_path(above[0] ? above : ".", resolved, &error) != OK)
-        return complain("%s", error.text);
+    enum err err = resolve_path(above[0] ? above : ".", resolved, error);
+    if (err != OK)
+        return err;
     for (len = strlen(resolved); len > 1 && resolved[len - 1] == '/';) /* of what is not there */
         resolved[--len] = 0;
     int used = snprintf(path, HOME_PATH_MAX, "%s%s%s", resolved,
                         whole || strcmp(resolved, "/") == 0 ? "" : "/", last);
-    return used < (int)HOME_PATH_MAX ? EXIT_DONE : complain("that path is too long");
+    return used < (int)HOME_PATH_MAX ? OK : too_long(error);
+}
+
+int named_path(const char *word, char path[HOME_PATH_MAX])
+{
+    struct store_error error = {""};
+    return named_path_find(word, path, &error) == OK ? EXIT_DONE : complain("%s", error.text);
 }
 
 enum err resolve_home(const char *word, char out[HOME_PATH_MAX], struct store_error *error)

@@ -11,6 +11,16 @@
 #include "core/registry/records.h"
 #include "node/mount/time_text.h"
 
+struct errand *volume_errand(const struct volume_ref *volume)
+{
+    struct store_error error = {""};
+    struct errand *errand =
+        errand_reach(volume->cell->path, &volume->id, ERRAND_PATIENCE_MS, &error);
+    if (!errand)
+        complain("%s", error.text);
+    return errand;
+}
+
 struct errand *snapshot_errand(const struct cell_home *home, const char *volume)
 {
     struct store_error error = {""};
@@ -67,7 +77,8 @@ static int refuse_undated(const char *volume, const json_t *period)
 }
 
 /* Nodes up to release 0.3 cannot tell, nor can a cell that the volume has left. */
-static int check_dated(const struct cell_home *home, const struct mount_start *start)
+static int check_dated(const struct cell_home *home, const struct mount_start *start,
+                       const char *name)
 {
     json_t *answer = cell_ask_patiently(
         home, cell_request("volume-undated", "volume", start->volume), CELL_ASK_MS);
@@ -77,7 +88,7 @@ static int check_dated(const struct cell_home *home, const struct mount_start *s
         const json_t *period = json_array_get(periods, i);
         if (start->at_ns > answer_number(period, "from") &&
             start->at_ns < answer_number(period, "to"))
-            code = refuse_undated(start->volume, period);
+            code = refuse_undated(name, period);
     }
     json_decref(answer);
     return code;
@@ -92,6 +103,8 @@ int snapshot_or_moment(const struct cell_home *home, const char *text, struct mo
     struct errand *errand = snapshot_errand(home, start->volume);
     if (!errand)
         return EXIT_FAILED;
+    char name[RECORD_NAME_MAX];
+    snprintf(name, sizeof name, "%s", errand_volume(errand));
     uint64_t ns;
     bool refused = !time_parse(text, now, &ns) && errand_refuses(errand, FEATURE_SNAPSHOTS);
     enum err err = refused ? ERR_NOTSUP : snapshot_find(errand, text, &found);
@@ -108,8 +121,9 @@ int snapshot_or_moment(const struct cell_home *home, const char *text, struct mo
         complain("the volume '%s' has no snapshot %s (pactfs snapshot list %s), and that is no "
                  "moment: write one like '2026-12-21 09:30' (this machine's time), "
                  "2026-12-21T09:30:00Z or '10m ago'",
-                 start->volume, shell_word(text), start->volume);
+                 name, shell_word(text), name);
         return EXIT_USAGE;
     }
-    return start->at_ns > now ? complain("'%s' is in the future", text) : check_dated(home, start);
+    return start->at_ns > now ? complain("'%s' is in the future", text)
+                              : check_dated(home, start, name);
 }

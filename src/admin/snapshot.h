@@ -7,6 +7,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/mounts.h"
+#include "admin/resolve.h"
 #include "core/fs/snapshots.h"
 #include "node/client/errand.h"
 
@@ -18,6 +19,8 @@ struct snapshot_found {
 };
 
 /* A session with the volume, or NULL after saying why there is none. */
+struct errand *volume_errand(const struct volume_ref *volume);
+/* The same by a name or UUID. */
 struct errand *snapshot_errand(const struct cell_home *home, const char *volume);
 /* True after saying why the volume's contract rules the feature out. */
 bool errand_refuses(const struct errand *errand, enum feature feature);

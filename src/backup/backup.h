@@ -15,22 +15,25 @@
 
 #include "admin/cell_client.h"
 #include "backup/shelf.h"
+#include "node/client/volume_id.h"
 
 /* --- place.c --- */
 
 /* A volume of which a backup can be made. */
 struct place {
-    char home[HOME_PATH_MAX];
+    char home[HOME_PATH_MAX];         /* the local volume's, or that of the cell where it is now */
+    char mounts[HOME_PATH_MAX];       /* the home that has its mounts */
+    struct volume_id id;              /* of a cell's */
     char volume[BACKUP_NAME_MAX + 1]; /* its name; of a local one that of its home */
     uint8_t uuid[16];                 /* of a local one; of a cell's, source_open finds it */
     bool of_cell;
     pid_t started; /* a local one that did not run, and has been started for this */
 };
 
-/* The volume that words[0] means: a name, a home, or where it is mounted. An exit code, after
+/* The volume that words[0] means (admin/resolve.h). An exit code, after
  * saying what is wrong. */
 int backup_place_find(const struct arguments *arguments, struct place *out);
-/* The volume that is mounted on this very directory; false: none is. Sets no UUID. */
+/* The volume that is mounted on this very directory; false: none is. Sets no `uuid`. */
 bool backup_place_mounted(const char *path, struct place *out);
 void backup_place_leave(const struct place *place);
 /* What programs here have written to its mounts is in the volume from now on. */

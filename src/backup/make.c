@@ -498,7 +498,7 @@ static int open_target(struct making *m)
 static int find_state(const struct making *m, uint64_t *state, bool *of_snapshot)
 {
     const char *text = option_value(m->arguments, "--at");
-    struct mount_start start = {.volume = m->place.volume};
+    struct mount_start start = {.volume = volume_key(&m->place.id)};
     *state = 0;
     *of_snapshot = false;
     if (!text)
@@ -566,7 +566,7 @@ static int make(struct making *m)
     if (found != EXIT_DONE)
         return found;
     backup_place_sync(place);
-    enum err err = source_open(&m->source, place->home, place->of_cell ? place->volume : NULL);
+    enum err err = source_open(&m->source, place->home, place->of_cell ? &place->id : NULL);
     if (err == OK && place->of_cell)
         err = contract_offers(&m->source.connection.contract, FEATURE_BACKUP, place->volume,
                               &m->source.error);

@@ -13,9 +13,9 @@
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/resolve.h"
 #include "backup/backup.h"
 #include "core/base/hex.h"
-#include "io/fuse/mount.h"
 #include "io/json.h"
 
 #define START_MS 60000
@@ -54,10 +54,6 @@ static int find_local(struct place *place)
     const char *slash = strrchr(place->home, '/');
     json_t *status;
     int code = EXIT_DONE;
-    if (!is_volume_home(place->home))
-        return complain("there is no volume at %s: name a volume of the cell, the home of one on "
-                        "this machine, or where it is mounted",
-                        place->home);
     snprintf(place->volume, sizeof place->volume, "%.200s",
              slash && slash[1] ? slash + 1 : "volume");
     if (!ask_status(place, &status))
@@ -71,41 +67,35 @@ static int find_local(struct place *place)
 
 /* --- a mount --- */
 
-/* Of what is `dir` the mount? False: of no volume that is known. */
-static bool find_mounted(const char *dir, struct place *out)
+static struct place place_of(const struct volume_ref *ref)
 {
-    struct mount_entry entry;
-    *out = (struct place){.of_cell = true};
-    if (!mount_is_point(dir))
+    struct place place = {.id = ref->id, .of_cell = ref->cell != NULL};
+    memcpy(place.home, ref->cell ? ref->cell->path : ref->home, sizeof place.home);
+    memcpy(place.mounts, ref->home, sizeof place.mounts);
+    memcpy(place.volume, ref->id.name, sizeof ref->id.name);
+    return place;
+}
+
+/* The volume that the path is in, which may be missing. *is_top: it is the volume's root. */
+static bool find_around(const char *path, struct place *out, bool *is_top)
+{
+    const unsigned flags = RESOLVE_FILE | RESOLVE_LOCAL | RESOLVE_OFFLINE | RESOLVE_NO_HINTS;
+    char dir[HOME_PATH_MAX];
+    struct store_error error;
+    struct volume_ref ref;
+    if (resolve_path(path, dir, &error) != OK ||
+        volume_find(&(struct arguments){.command = "backup"}, dir, flags, &ref, &error) != OK)
         return false;
-    if (mounts_home_of(dir, out->home) && mounts_find(out->home, dir, &entry)) {
-        snprintf(out->volume, sizeof out->volume, "%s", entry.volume);
-        return true;
-    }
-    out->of_cell = false;
-    return mounts_volume_at(dir, out->home);
+    *out = place_of(&ref);
+    *is_top = !ref.inside[0];
+    volume_ref_free(&ref);
+    return true;
 }
 
 bool backup_place_mounted(const char *path, struct place *out)
 {
-    char dir[HOME_PATH_MAX];
-    struct store_error error;
-    return resolve_path(path, dir, &error) == OK && find_mounted(dir, out);
-}
-
-/* The mount that the path is in. */
-static bool find_around(const char *path, struct place *out)
-{
-    char dir[HOME_PATH_MAX];
-    struct store_error error;
-    if (resolve_path(path, dir, &error) != OK)
-        return false;
-    for (char *slash; !find_mounted(dir, out); *slash = 0) {
-        slash = strrchr(dir, '/');
-        if (!slash || slash == dir)
-            return false;
-    }
-    return true;
+    bool is_top;
+    return find_around(path, out, &is_top) && is_top;
 }
 
 /* Changes that a disconnected client has not reintegrated yet. */
@@ -122,22 +112,21 @@ static unsigned long long unsent_changes(const char *home, const struct mount_en
 }
 
 /* A backup reads the volume from its replicas, so the mount that was named has to show that. */
-static int check_mount(const char *dir, const struct place *place)
+static int check_mount(const struct volume_ref *ref, const struct place *place)
 {
-    struct mount_entry entry;
-    if (!mounts_find(place->home, dir, &entry))
-        return EXIT_DONE;
+    const struct mount_entry entry = ref->mount;
+    const char *dir = ref->through.point;
     if (entry.at[0])
         return complain("%s shows the volume '%s' as it was. To back up that state: pactfs backup "
                         "%s TARGET --at %s --home %s",
-                        dir, entry.volume, entry.volume, shell_word(entry.at),
+                        dir, place->volume, place->volume, shell_word(entry.at),
                         shell_word(place->home));
     if (entry.committed)
         return complain("%s shows only committed changes, and a backup has the tentative ones too; "
                         "for such a backup name the volume '%s', or copy the files with cp -a",
                         dir, entry.volume);
     backup_place_sync(place);
-    unsigned long long unsent = unsent_changes(place->home, &entry);
+    unsigned long long unsent = unsent_changes(place->mounts, &entry);
     if (unsent)
         return complain("%s has %llu changes that the cell lacks, and a backup would lack them "
                         "too; wait for their reintegration, or name the volume '%s'",
@@ -149,28 +138,19 @@ static int check_mount(const char *dir, const struct place *place)
 
 int backup_place_find(const struct arguments *arguments, struct place *out)
 {
-    const char *word = arguments->words[0];
-    char path[HOME_PATH_MAX];
-    struct store_error error = {""};
-    bool wrong;
+    struct volume_ref ref;
     *out = (struct place){0};
-    if (!option_given(arguments, "--home") && resolve_path(word, path, &error) == OK &&
-        find_mounted(path, out))
-        return out->of_cell ? check_mount(path, out) : find_local(out);
-    struct cell_home *cell = cell_meant(arguments, &wrong);
-    *out = (struct place){.of_cell = cell != NULL};
-    if (wrong)
-        return EXIT_FAILED;
-    if (!cell && resolve_home(word, out->home, &error) != OK)
-        return complain("%s", error.text);
-    if (!cell)
-        return find_local(out);
-    snprintf(out->home, sizeof out->home, "%s", cell->path);
-    free(cell);
-    if (strlen(word) >= RECORD_NAME_MAX)
-        return complain("there is no volume of such a long name");
-    snprintf(out->volume, sizeof out->volume, "%s", word);
-    return EXIT_DONE;
+    int code =
+        volume_resolve(arguments, arguments->words[0], RESOLVE_POINT_FIRST | RESOLVE_LOCAL, &ref);
+    if (code != EXIT_DONE)
+        return code;
+    *out = place_of(&ref);
+    if (ref.inside[0])
+        fprintf(stderr, "pactfs: a backup holds the whole volume, not only %s\n",
+                arguments->words[0]);
+    code = !ref.cell ? find_local(out) : ref.mount.runs ? check_mount(&ref, out) : EXIT_DONE;
+    volume_ref_free(&ref);
+    return code;
 }
 
 void backup_place_leave(const struct place *place)
@@ -198,7 +178,7 @@ static void sync_mount(const char *dir)
 static void sync_entry(void *ctx, const struct mount_entry *entry)
 {
     const struct place *place = ctx;
-    if (entry->runs && !entry->at[0] && strcmp(entry->volume, place->volume) == 0)
+    if (entry->runs && !entry->at[0] && mounts_shows(entry, &place->id))
         sync_mount(entry->dir);
 }
 
@@ -206,7 +186,7 @@ void backup_place_sync(const struct place *place)
 {
     struct home_state state;
     if (place->of_cell) {
-        mounts_each(place->home, sync_entry, (void *)(uintptr_t)place);
+        mounts_each(place->mounts, sync_entry, (void *)(uintptr_t)place);
         return;
     }
     home_load_state(place->home, &state);
@@ -241,15 +221,19 @@ bool backup_place_holds(const struct place *place, const char *path)
 {
     char dir[HOME_PATH_MAX];
     struct place around;
+    bool is_top;
     struct store_error error;
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* /pactfs mounts what is used */
     if (fd >= 0)
         close(fd);
-    if (resolve_path(path, dir, &error) == OK && path_inside(dir, place->home))
+    if (resolve_path(path, dir, &error) == OK &&
+        (path_inside(dir, place->home) || path_inside(dir, place->mounts)))
         return true;
-    if (!find_around(path, &around) || around.of_cell != place->of_cell)
+    if (!find_around(path, &around, &is_top) || around.of_cell != place->of_cell)
         return false;
     if (!place->of_cell)
         return strcmp(around.home, place->home) == 0;
+    if (around.id.uuid[0])
+        return strcmp(around.id.uuid, place->id.uuid) == 0;
     return strcmp(around.volume, place->volume) == 0 && same_cell(around.home, place->home);
 }

@@ -46,7 +46,7 @@ static json_t *contract_of_place(const struct place *place, struct store_error *
         contract_print(&contract, text, sizeof text);
         return json_string(text);
     }
-    json_t *answer = ask_cell(place, cell_request("volume-show", "volume", place->volume));
+    json_t *answer = ask_cell(place, cell_request("volume-show", "volume", volume_key(&place->id)));
     json_t *found = json_incref(json_object_get(answer, "contract"));
     err_say(why, ERR_REGISTRY, "%s", answer_text(answer, "error"));
     json_decref(answer);
@@ -59,7 +59,7 @@ static json_t *collect_labels(const struct place *place, struct text *omitted)
 {
     if (!place->of_cell)
         return json_object();
-    json_t *answer = ask_cell(place, cell_request("labels", "volume", place->volume));
+    json_t *answer = ask_cell(place, cell_request("labels", "volume", volume_key(&place->id)));
     json_t *labels = json_incref(json_object_get(answer, "labels"));
     if (!labels && refusal_is_unknown(answer))
         labels = json_object(); /* a release without labels */
@@ -183,7 +183,7 @@ static enum err change_contract(const struct place *place, const char *was, cons
         place->of_cell
             ? change_cell(place,
                           json_pack("{s:s, s:s, s:s, s:s}", "request", "volume-set", "volume",
-                                    place->volume, "contract", text[1], "was", was),
+                                    volume_key(&place->id), "contract", text[1], "was", was),
                           why)
             : write_contract(place, wanted, why);
     if (err == OK)
@@ -218,7 +218,8 @@ int settings_apply_labels(const json_t *settings, const struct place *place)
         return lacks("the labels; set them again with pactfs volume label");
     if (!json_object_size(labels) || !place->of_cell)
         return EXIT_DONE;
-    json_t *request = cell_request("label", "volume", place->volume), *changes = json_array();
+    json_t *request = cell_request("label", "volume", volume_key(&place->id)),
+           *changes = json_array();
     json_object_foreach(labels, key, value)
     {
         json_array_append_new(changes, json_pack("s++", key, "=", json_string_value(value)));

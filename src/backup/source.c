@@ -176,7 +176,7 @@ static void say_waiting(void *ctx, const char *why)
     fprintf(stderr, "waiting: %s\n", why);
 }
 
-static enum err open_cell(struct source *source, const char *home, const char *volume)
+static enum err open_cell(struct source *source, const char *home, const struct volume_id *volume)
 {
     struct connection *c = &source->connection;
     *c = (struct connection){.home = home,
@@ -189,7 +189,7 @@ static enum err open_cell(struct source *source, const char *home, const char *v
                              .heard = heard,
                              .ready = answered,
                              .events = {.ctx = source}};
-    snprintf(c->volume, sizeof c->volume, "%s", volume);
+    connection_aim(c, volume);
     mounts_note_seen(home, volume);
     enum err err = connection_open(c);
     if (err == OK)
@@ -207,7 +207,7 @@ static enum err open_cell(struct source *source, const char *home, const char *v
     return OK;
 }
 
-enum err source_open(struct source *source, const char *home, const char *volume)
+enum err source_open(struct source *source, const char *home, const struct volume_id *volume)
 {
     *source = (struct source){.of_cell = volume != NULL};
     INVARIANT(uv_loop_init(&source->loop) == 0);

@@ -77,7 +77,7 @@ struct source {
 /* Reaches the volume: `volume` of the cell to which `home` belongs; NULL: the one of this home,
  * which runs. Both must outlive it. On an error a sentence is in source->error; source_free may
  * follow. */
-enum err source_open(struct source *source, const char *home, const char *volume);
+enum err source_open(struct source *source, const char *home, const struct volume_id *volume);
 /* From now on the volume is what it is now, or was; *at is the time of the stamp that names that.
  * NOTSUP: it is served by an earlier version of PactFS; SNAPSHOT_GONE: it is not kept as it was. */
 enum err source_hold(struct source *source, uint64_t *at);

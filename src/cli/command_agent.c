@@ -2,14 +2,17 @@
  *
  * command_agent.c: the process behind a mount of a cell's volume; pactfs mount starts it.
  */
+#include <dirent.h>
 #include <sys/prctl.h>
 
 #include "admin/caches.h"
+#include "admin/resolve.h"
 #include "cli/cli.h"
 #include "cli/top/top.h"
 #include "node/mount/keeper.h"
 #include "node/mount/mounting.h"
 #include "node/mount/time_text.h"
+#include "node/mount/unsent_file.h"
 
 /* Programs have the mount open, so it waits for the cell as a hard mount of NFS does. */
 static int take_over(struct mounting_options *options, struct keeper *keeper)
@@ -17,11 +20,28 @@ static int take_over(struct mounting_options *options, struct keeper *keeper)
     static struct keeper_notes notes;
     notes = *keeper_notes(keeper);
     options->inherited = keeper;
+    if (keeper_volume(keeper)->uuid[0])
+        options->volume = *keeper_volume(keeper);
     options->home = notes.home;
     options->dir = notes.dir;
     options->at_ns = notes.at_ns;
     options->patience_ns = UINT64_MAX;
     return mounting_run(options);
+}
+
+/* Hoards and journals are opened before the mount reaches the cell, so their volume is told from
+ * a namesake first. */
+static bool has_entries(const char *home, const char *name)
+{
+    char path[HOME_PATH_MAX + 16];
+    bool has = false;
+    snprintf(path, sizeof path, "%s/%s", home, name);
+    DIR *dir = opendir(path);
+    for (const struct dirent *one; dir && !has && (one = readdir(dir));)
+        has = one->d_name[0] != '.';
+    if (dir)
+        closedir(dir);
+    return has;
 }
 
 int command_agent(const struct arguments *arguments)
@@ -31,7 +51,6 @@ int command_agent(const struct arguments *arguments)
     const char *ready = option_value(arguments, "--ready-fd"),
                *at = option_value(arguments, "--at");
     struct mounting_options options = {.home = home,
-                                       .volume = arguments->words[0],
                                        .dir = dir,
                                        .allow_other = option_given(arguments, "--allow-other"),
                                        .committed = option_given(arguments, "--committed"),
@@ -57,6 +76,7 @@ int command_agent(const struct arguments *arguments)
     options.source = option_value(arguments, "--source");
     options.hides = options.source != NULL;
     prctl(PR_SET_NAME, "pactfs"); /* as pactfs mount starts it, the kernel would call it "exe" */
+    snprintf(options.volume.name, sizeof options.volume.name, "%s", arguments->words[0]);
     struct keeper *keeper = keeper_inherit();
     if (keeper)
         return take_over(&options, keeper);
@@ -67,5 +87,7 @@ int command_agent(const struct arguments *arguments)
     if (resolve_home(option_value(arguments, "--home"), home, &error) != OK ||
         resolve_path(arguments->words[1], dir, &error) != OK)
         return complain("%s", error.text);
+    if (has_entries(home, "taken") || has_entries(home, UNSENT_FOLDER))
+        volume_identify(home, arguments->words[0], &options.volume);
     return mounting_run(&options);
 }

@@ -10,6 +10,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
+#include "admin/resolve.h"
 #include "cli/cli.h"
 #include "io/json.h"
 
@@ -218,14 +219,14 @@ static void print_all(const json_t *answer, const char *volume)
 
 int command_agree(const struct arguments *arguments)
 {
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    if (!home)
+    struct volume_ref volume;
+    if (volume_resolve(arguments, arguments->words[0], 0, &volume) != EXIT_DONE)
         return EXIT_FAILED;
-    const char *volume = arguments->words[0];
     struct cell_work work = {.line = print_progress, .timeout_ms = CELL_WORK_MS};
-    json_t *answer = cell_ask_work(home, cell_request("agree", "volume", volume), &work);
+    json_t *answer =
+        cell_ask_work(volume.cell, cell_request("agree", "volume", volume_key(&volume.id)), &work);
     int code = EXIT_FAILED;
-    free(home);
+    volume_ref_free(&volume);
     if (!answer_ok(answer)) {
         code = complain_answer(answer);
     } else {
@@ -233,7 +234,7 @@ int command_agree(const struct arguments *arguments)
         if (option_given(arguments, "--json"))
             print_json(json_incref(answer));
         else
-            print_all(answer, volume);
+            print_all(answer, volume.id.name);
     }
     json_decref(answer);
     return code;

@@ -22,8 +22,8 @@ struct applying {
     struct rule_request request;
     struct text text; /* of the rule */
     struct arena arena;
-    char dir[HOME_PATH_MAX], home[HOME_PATH_MAX];
-    struct mount_entry mount;
+    const char *dir;
+    struct volume_ref volume;
     uint64_t ino;
     uint32_t umask;
 };
@@ -35,7 +35,7 @@ static int say_fault(const struct applying *a, const char *text, uint64_t line)
     if (line && a->request.subset)
         return complain("%s:%llu: %s; nothing has happened. '%s' runs only a subset of Lua until "
                         "all nodes with its replicas are upgraded",
-                        a->file, (unsigned long long)line, text, a->mount.volume);
+                        a->file, (unsigned long long)line, text, a->volume.id.name);
     return line ? complain("%s:%llu: %s; nothing has happened", a->file, (unsigned long long)line,
                            text)
                 : complain("%s; nothing has happened", text);
@@ -71,23 +71,22 @@ static int take_words(struct applying *a, const struct arguments *arguments)
 
 static int find_dir(struct applying *a, const struct arguments *arguments)
 {
-    struct store_error error;
     struct stat st;
-    enum err err = resolve_path(arguments->words[1], a->dir, &error);
-    if (err != OK)
-        return complain_error(&error, err);
+    struct volume_ref *volume = &a->volume;
+    int code = volume_resolve(arguments, arguments->words[1], RESOLVE_PATH_FIRST, volume);
+    if (code != EXIT_DONE)
+        return code;
+    a->dir = volume->by_path ? volume->path : arguments->words[1];
+    a->umask = umask(0);
+    umask(a->umask);
+    a->ino = FS_ROOT_INO;
+    if (!volume->by_path)
+        return EXIT_DONE;
     if (stat(a->dir, &st) != 0 || !S_ISDIR(st.st_mode))
         return complain("%s is no directory; name the one with the files that the rule uses",
                         a->dir);
     a->ino = st.st_ino;
-    a->umask = umask(0);
-    umask(a->umask);
-    char top[HOME_PATH_MAX];
-    snprintf(top, sizeof top, "%s", a->dir);
-    return mounts_above(arguments, top, a->home, &a->mount)
-               ? EXIT_DONE
-               : complain("%s is in no mounted volume of a cell; pactfs status lists the mounts",
-                          a->dir);
+    return EXIT_DONE;
 }
 
 /* --- what became of it --- */
@@ -97,7 +96,7 @@ static int refused(const struct applying *a, enum err err)
     if (err == ERR_NOTSUP)
         return complain(
             "'%s' has no rules yet: a replica is on a node with an earlier version of PactFS",
-            a->mount.volume);
+            a->volume.id.name);
     if (err == ERR_IO || err == ERR_TIMEOUT || err == ERR_UNSURE) {
         complain("it is not known whether the rule was applied: look at %s", a->dir);
         return EXIT_UNKNOWN;
@@ -134,7 +133,7 @@ static int ask(struct applying *a, struct errand *errand, bool json)
     if (result->rule_failed)
         return say_fault(a, answer, result->fault_line);
     if (json)
-        print_json(json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", a->mount.volume, "answer",
+        print_json(json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", a->volume.id.name, "answer",
                              json_name(answer)));
     else if (len) {
         output_lines(stdout, answer);
@@ -153,17 +152,14 @@ int command_apply(const struct arguments *arguments)
         code = take_words(&a, arguments);
     if (code == EXIT_DONE)
         code = find_dir(&a, arguments);
-    struct cell_home *home = code == EXIT_DONE ? cell_home_at(a.home) : NULL;
-    if (home)
-        errand = snapshot_errand(home, a.mount.volume);
-    else if (code == EXIT_DONE)
-        complain("%s is no home of a cell", a.home);
+    if (code == EXIT_DONE)
+        errand = volume_errand(&a.volume);
     if (code == EXIT_DONE)
         code = errand && !errand_refuses(errand, FEATURE_RULES)
                    ? ask(&a, errand, option_given(arguments, "--json"))
                    : EXIT_FAILED;
     errand_close(errand);
-    free(home);
+    volume_ref_free(&a.volume);
     text_free(&a.text);
     arena_free(&a.arena);
     return code;

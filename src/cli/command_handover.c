@@ -11,6 +11,7 @@
 #include "admin/dry_run.h"
 #include "admin/group.h"
 #include "admin/mounts.h"
+#include "admin/resolve.h"
 #include "cli/cli.h"
 #include "core/wire/features.h"
 #include "io/fuse/ledger.h"
@@ -111,18 +112,22 @@ static void handover(void *ctx, const char *home, const struct mount_entry *entr
 
 static void handover_named(struct handing *handing, const char *word)
 {
-    char dir[HOME_PATH_MAX], home[HOME_PATH_MAX];
-    struct store_error error = {""};
+    const unsigned flags = RESOLVE_PATH_FIRST | RESOLVE_LOCAL | RESOLVE_OFFLINE;
+    char home[HOME_PATH_MAX];
+    struct volume_ref ref;
     struct mount_entry entry;
-    if (resolve_path(word, dir, &error) != OK) {
-        handing->code = complain("%s", error.text);
-    } else if (mounts_above(handing->arguments, dir, home, &entry)) {
+    if (volume_resolve(handing->arguments, word, flags, &ref) != EXIT_DONE) {
+        handing->code = EXIT_STOPPED;
+    } else if (ref.mount.id[0]) {
+        handover(handing, ref.home, &ref.mount);
+    } else if (ref.cell && !ref.by_path && volume_ref_mount(&ref, true, home, &entry)) {
         handover(handing, home, &entry);
     } else {
         complain("no running mount of a cell's volume is at %s; pactfs status lists the mounts",
                  word);
         handing->code = EXIT_STOPPED;
     }
+    volume_ref_free(&ref);
 }
 
 int command_handover(const struct arguments *arguments)

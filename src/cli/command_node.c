@@ -11,6 +11,7 @@
 #include "admin/hint.h"
 #include "admin/leaving.h"
 #include "admin/mounts.h"
+#include "admin/resolve.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
 #include "cli/unmount_preview.h"
@@ -185,15 +186,15 @@ int umount_local(const struct arguments *arguments, const char *word)
     return code;
 }
 
-static int clean_cell(const struct arguments *arguments, const struct cell_home *home)
+static int clean_cell(const struct arguments *arguments, const struct volume_ref *volume)
 {
     char freed[32];
     size_t i;
     json_t *row;
     int code = EXIT_DONE;
     struct cell_work work = {.timeout_ms = CELL_WORK_MS};
-    json_t *answer =
-        cell_ask_work(home, cell_request("clean", "volume", arguments->words[0]), &work);
+    json_t *answer = cell_ask_work(volume->cell,
+                                   cell_request("clean", "volume", volume_key(&volume->id)), &work);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     json_array_foreach(json_object_get(answer, "nodes"), i, row)
@@ -211,39 +212,32 @@ static int clean_cell(const struct arguments *arguments, const struct cell_home 
 }
 
 /* Of a cell's volume there is less to ask for. */
-static int store_of_cell(const struct arguments *arguments, const struct cell_home *home)
+static int store_of_cell(const struct arguments *arguments, const struct volume_ref *volume)
 {
     if (strcmp(arguments->command, "clean") == 0)
-        return clean_cell(arguments, home);
+        return clean_cell(arguments, volume);
     if (strcmp(arguments->command, "sync") == 0)
         return complain("a volume of a cell is synced where it is mounted: what fsync or sync(1) "
                         "return from there is on the disks of its replicas");
     return complain("the nodes of a cell write their indexes by themselves, and when they stop");
 }
 
-/* As cell_meant; sync and checkpoint need no name to be told off. */
-static struct cell_home *command_home(const struct arguments *arguments, bool *wrong)
-{
-    const char *word = arguments->words[0];
-    if (strcmp(arguments->command, "clean") == 0)
-        return cell_meant(arguments, wrong);
-    *wrong = false;
-    return is_volume_home(word) || (word && !record_name_sound(word)) ? NULL
-                                                                      : cell_home_look(arguments);
-}
-
 int command_store(const struct arguments *arguments)
 {
     char home[HOME_PATH_MAX];
     struct client client;
-    bool wrong;
-    struct cell_home *cell = command_home(arguments, &wrong);
-    if (cell || wrong) {
-        int done = cell ? store_of_cell(arguments, cell) : EXIT_FAILED;
-        free(cell);
-        return done;
+    struct volume_ref ref;
+    /* sync and checkpoint need no name to say that a cell has no use for them */
+    const unsigned more = strcmp(arguments->command, "clean") == 0 ? 0 : RESOLVE_CELL_HOME;
+    int code = volume_resolve(arguments, arguments->words[0], RESOLVE_LOCAL | more, &ref);
+    if (code != EXIT_DONE)
+        return code;
+    if (ref.cell) {
+        code = store_of_cell(arguments, &ref);
+        volume_ref_free(&ref);
+        return code;
     }
-    int code = find_running(arguments->words[0], home, &client);
+    code = find_running(ref.home, home, &client);
     if (code != EXIT_DONE)
         return code;
     json_t *answer = client_ask(&client, arguments->command, WORK_MS);

@@ -368,23 +368,51 @@ static void prefer_sharing(struct restoring *r, const struct mount_start *start)
         memcpy(r->from, from, strlen(from) + 1);
 }
 
-static int from_cell(const struct arguments *arguments, struct restoring *r,
-                     const struct mount_entry *entry)
+/* The mount table has the path that a mounted subdirectory had when this machine last saw it, and
+ * another machine may have renamed it since. */
+static int find_present_path(const struct volume_ref *volume, char inside[HOME_PATH_MAX])
 {
-    struct mount_start start = {.home = r->home, .volume = entry->volume, .wait_s = VIEW_WAIT_S};
-    struct cell_home *home = cell_home_at(r->home);
-    r->mount = entry->dir;
-    int code = home ? snapshot_or_moment(home, r->at, &start)
-                    : complain("%s is no home of a cell", r->home);
+    const char *root = volume->origin.root;
+    struct stat st;
+    memcpy(inside, volume->inside, HOME_PATH_MAX);
+    if (!root[0])
+        return EXIT_DONE;
+    struct dir_paths paths = {.errand = volume_errand(volume)};
+    if (!paths.errand)
+        return EXIT_FAILED;
+    const char *now = stat(volume->origin.point, &st) == 0 ? dir_path(&paths, st.st_ino) : NULL;
+    const bool found = now && snprintf(inside, HOME_PATH_MAX, "%s%s", now,
+                                       volume->inside + strlen(root)) < (int)HOME_PATH_MAX;
+    inode_paths_free(&paths.known);
+    errand_close(paths.errand);
+    return found
+               ? EXIT_DONE
+               : complain("the directory that is mounted at %s is not in '%s' any more. Restore it "
+                          "in a mount of the whole volume",
+                          volume->origin.point, volume->id.name);
+}
+
+static int from_cell(const struct arguments *arguments, struct restoring *r,
+                     const struct volume_ref *volume)
+{
+    const struct cell_home *home = volume->cell;
+    struct mount_start start = {
+        .home = r->home, .volume = volume_key(&volume->id), .wait_s = VIEW_WAIT_S};
+    char inside[HOME_PATH_MAX];
+    memcpy(r->home, home->path, sizeof r->home);
+    r->mount = volume->origin.point;
+    int code = find_present_path(volume, inside);
+    if (code == EXIT_DONE)
+        code = snapshot_or_moment(home, r->at, &start);
     if (code == EXIT_DONE)
         code = mount_then(r, &start);
-    snprintf(r->from, sizeof r->from, "%s%s", r->then, r->path + strlen(entry->dir));
+    snprintf(r->from, sizeof r->from, "%.200s%s", r->then, inside);
     if (code == EXIT_DONE) {
         follow_directory(r, home, &start);
-        prefer_sharing(r, &start);
+        if (!volume->origin.root[0])
+            prefer_sharing(r, &start);
         code = bring_back(arguments, r);
     }
-    free(home);
     unmount_then(r);
     return code;
 }
@@ -425,10 +453,25 @@ static bool has_snapshots(const char *path, char dir[HOME_PATH_MAX])
     return false;
 }
 
+static int refuse_mount_point(const struct restoring *r, const struct volume_ref *volume)
+{
+    if (volume->inside[0])
+        return complain("%s is a mount point. Restore the files in it, or restore %s in a mount of "
+                        "the whole volume",
+                        r->path, volume->inside);
+    if (volume->cell)
+        return complain(
+            "%s is the whole volume; see it as it was with: pactfs mount --at %s %s DIR", r->path,
+            shell_word(r->at), volume->id.name);
+    return complain("%s is the whole volume; see it as it was below %s/.snapshots", r->path,
+                    shell_word(r->path));
+}
+
 int command_restore(const struct arguments *arguments)
 {
     struct restoring r = {.at = option_value(arguments, "--at"), .rollback.stop = &interrupted};
-    struct mount_entry entry;
+    struct volume_ref volume;
+    struct store_error why;
     char dir[HOME_PATH_MAX];
     if (!r.at) {
         complain("say as of when: pactfs restore PATH --at TIME|SNAPSHOT");
@@ -438,21 +481,20 @@ int command_restore(const struct arguments *arguments)
     if (code != EXIT_DONE)
         return code;
     hear_signals();
-    snprintf(dir, sizeof dir, "%s", r.path);
-    if (mounts_above(arguments, dir, r.home, &entry)) {
-        if (strcmp(entry.dir, r.path) == 0)
-            return complain(
-                "%s is the whole volume; see it as it was with: pactfs mount --at %s %s "
-                "DIR",
-                r.path, shell_word(r.at), entry.volume);
-        return from_cell(arguments, &r, &entry);
-    }
-    if (mounts_local_above(r.path, dir))
-        return strcmp(dir, r.path) != 0
-                   ? from_local(arguments, &r, dir)
-                   : complain("%s is the whole volume; see it as it was below %s/.snapshots", dir,
-                              shell_word(dir));
-    if (has_snapshots(r.path, dir))
-        return from_local(arguments, &r, dir);
-    return complain("%s is in no mounted volume of PactFS; pactfs status lists the mounts", r.path);
+    enum err err = volume_find(arguments, r.path, RESOLVE_FILE | RESOLVE_LOCAL, &volume, &why);
+    const bool foreign = err == ERR_ACCES || (volume.cell && !volume.mount.id[0]);
+    if (err == OK)
+        memcpy(r.path, volume.path, sizeof r.path);
+    if (foreign && has_snapshots(r.path, dir))
+        code = from_local(arguments, &r, dir);
+    else if (err != OK)
+        code = complain_error(&why, err);
+    else if (strcmp(r.path, volume.origin.point) == 0)
+        code = refuse_mount_point(&r, &volume);
+    else if (volume.cell)
+        code = from_cell(arguments, &r, &volume);
+    else
+        code = from_local(arguments, &r, volume.origin.point);
+    volume_ref_free(&volume);
+    return code;
 }

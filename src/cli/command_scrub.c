@@ -9,6 +9,7 @@
 
 #include "admin/hint.h"
 #include "admin/progress.h"
+#include "admin/resolve.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
 #include "cli/scrub_files.h"
@@ -253,13 +254,9 @@ static int scrub_volume(const struct cell_home *home, const char *name, struct r
 
 /* --- --- */
 
-static int scrub_home(const char *word, struct report *report)
+static int scrub_home(const char *home, struct report *report)
 {
-    char home[HOME_PATH_MAX];
-    struct store_error error = {""};
     struct client client;
-    if (resolve_home(word, home, &error) != OK)
-        return complain("%s", error.text);
     if (!client_open(&client, home))
         return scrub_offline(home, report);
     int code = scrub_online(&client, report);
@@ -267,34 +264,24 @@ static int scrub_home(const char *word, struct report *report)
     return code;
 }
 
-static int list_files(const struct cell_home *cell, const char *word, bool snapshots, bool json)
-{
-    char home[HOME_PATH_MAX];
-    struct store_error error = {""};
-    if (cell)
-        return scrub_files(cell->path, word, snapshots, json);
-    if (resolve_home(word, home, &error) != OK)
-        return complain("%s", error.text);
-    return scrub_files(home, NULL, snapshots, json);
-}
-
 int command_scrub(const struct arguments *arguments)
 {
-    bool wrong, json = option_given(arguments, "--json");
+    const bool json = option_given(arguments, "--json");
     const char *word = arguments->words[0];
-    struct cell_home *cell = cell_meant(arguments, &wrong);
-    if (wrong)
+    struct volume_ref ref;
+    if (volume_resolve(arguments, word, RESOLVE_LOCAL, &ref) != EXIT_DONE)
         return EXIT_FAILED;
     struct report report = {.json = json, .bar = !json && on_terminal(), .problems = json_array()};
     bool snapshots = option_given(arguments, "--snapshots");
     int code = snapshots || option_given(arguments, "--files")
-                   ? list_files(cell, word, snapshots, json)
-               : cell ? scrub_volume(cell, word, &report)
-                      : scrub_home(word, &report);
+                   ? scrub_files(ref.cell ? ref.cell->path : ref.home, ref.cell ? &ref.id : NULL,
+                                 snapshots, json)
+               : ref.cell ? scrub_volume(ref.cell, volume_key(&ref.id), &report)
+                          : scrub_home(ref.home, &report);
     if (report.unrepaired && !json)
         say_hint("to list the files that cannot be read: pactfs scrub --files %s\n",
                  word ? shell_word(word) : "");
-    free(cell);
+    volume_ref_free(&ref);
     json_decref(report.problems);
     return code;
 }

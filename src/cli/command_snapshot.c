@@ -239,9 +239,9 @@ static int show(const struct arguments *arguments, struct errand *errand, const 
 
 /* --- where mkdir takes a snapshot --- */
 
-static enum err set_in_cell(const struct cell_home *home, const char *volume, const char *value)
+static enum err set_in_cell(const struct volume_ref *volume, const char *value)
 {
-    struct errand *errand = snapshot_errand(home, volume);
+    struct errand *errand = volume_errand(volume);
     if (!errand)
         return ERR_FAILED;
     struct fs_op *op = &errand_request(errand)->op;
@@ -253,9 +253,9 @@ static enum err set_in_cell(const struct cell_home *home, const char *volume, co
     return err != OK ? err : closed;
 }
 
-static int say_setting(const struct arguments *arguments, const char *value, enum err err)
+static int say_setting(const struct arguments *arguments, const char *volume, const char *value,
+                       enum err err)
 {
-    const char *volume = arguments->words[0];
     if (err == ERR_FAILED)
         return EXIT_FAILED;
     if (err == ERR_NOTSUP)
@@ -281,20 +281,24 @@ static int change_setting(const struct arguments *arguments, const char *value)
 {
     const char *volume = arguments->words[0];
     char dir[HOME_PATH_MAX];
+    struct volume_ref ref;
     if (arguments->word_count != 1 ||
         (strcmp(value, "root") != 0 && strcmp(value, "anywhere") != 0)) {
         complain("write it like this: pactfs snapshot VOLUME --mkdir root|anywhere");
         return EXIT_USAGE;
     }
-    if (mounts_local_volume(arguments, volume, dir)) {
-        if (!dir[0])
-            return complain("%s is not mounted; mount it first", volume);
-        bool set = setxattr(dir, FS_SNAPSHOTS_SETTING, value, strlen(value), 0) == 0;
-        return say_setting(arguments, value, set ? OK : err_from_errno(errno));
-    }
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    int code = home ? say_setting(arguments, value, set_in_cell(home, volume, value)) : EXIT_FAILED;
-    free(home);
+    int code = volume_resolve(arguments, volume, RESOLVE_LOCAL, &ref);
+    if (code != EXIT_DONE)
+        return code;
+    if (ref.cell)
+        code = say_setting(arguments, ref.id.name, value, set_in_cell(&ref, value));
+    else if (!volume_ref_dir(&ref, dir))
+        code = complain("%s is not mounted; mount it first", volume);
+    else if (setxattr(dir, FS_SNAPSHOTS_SETTING, value, strlen(value), 0) != 0)
+        code = say_setting(arguments, volume, value, err_from_errno(errno));
+    else
+        code = say_setting(arguments, volume, value, OK);
+    volume_ref_free(&ref);
     return code;
 }
 
@@ -313,16 +317,12 @@ static int missing(void)
     return EXIT_USAGE;
 }
 
-/* True, with the way to do it: it is a volume of this machine alone. */
-static bool is_local(const struct arguments *arguments, const char *word)
+static int refuse_local(const struct volume_ref *volume, const char *word)
 {
     char dir[HOME_PATH_MAX];
-    if (!mounts_local_volume(arguments, word, dir))
-        return false;
-    complain("%s is a volume of this machine alone, whose snapshots are directories: mkdir "
-             "%s/.snapshots/NAME takes one, rmdir deletes it, and ls lists them",
-             word, dir[0] ? shell_word(dir) : "DIR");
-    return true;
+    return complain("%s is a volume of this machine alone, whose snapshots are directories: mkdir "
+                    "%s/.snapshots/NAME takes one, rmdir deletes it, and ls lists them",
+                    word, volume_ref_dir(volume, dir) ? shell_word(dir) : "DIR");
 }
 
 int command_snapshot(const struct arguments *arguments)
@@ -342,16 +342,19 @@ int command_snapshot(const struct arguments *arguments)
     count -= verb.name != NULL;
     if (count != verb.words)
         return missing();
-    if (is_local(arguments, words[0]))
+    struct volume_ref volume;
+    if (volume_resolve(arguments, words[0], RESOLVE_LOCAL, &volume) != EXIT_DONE)
         return EXIT_FAILED;
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    if (home && verb.run == take)
-        mounts_note_seen(home->path, words[0]);
-    struct errand *errand = home ? snapshot_errand(home, words[0]) : NULL;
-    int code = errand ? verb.run(arguments, errand, words) : EXIT_FAILED;
+    if (!volume.cell)
+        return refuse_local(&volume, words[0]);
+    if (verb.run == take)
+        mounts_note_seen(volume.home, &volume.id);
+    struct errand *errand = volume_errand(&volume);
+    const char *const named[] = {volume.id.name, words[1]};
+    int code = errand ? verb.run(arguments, errand, named) : EXIT_FAILED;
     enum err err = errand_close(errand);
     if (code == EXIT_DONE && err != OK)
         code = complain("it is not known whether that is on the disks: %s", err_text(err));
-    free(home);
+    volume_ref_free(&volume);
     return code;
 }

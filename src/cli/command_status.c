@@ -1,20 +1,27 @@
 /* SPDX-License-Identifier: MIT
  *
- * command_status.c: status and explain, of a running volume and of one at rest. People also name
- * the directory where they see a volume.
+ * command_status.c: status and explain, of a running volume and of one at rest; explain also of a
+ * contract that no volume has yet.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/resolve.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
-#include "io/fuse/mount.h"
+#include "cli/volume.h"
+#include "core/contract/keys.h"
+#include "core/contract/pages.h"
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/json_name.h"
+#include "io/whole_file.h"
+#include "node/client/connection.h"
 #include "node/explained.h"
 #include "node/volume_health.h"
 
@@ -69,83 +76,42 @@ static void print_status(const json_t *status)
                answer_number(store, "problems"), shell_word(home));
 }
 
-static int status_at_rest(const struct arguments *arguments, const char *home, enum home_kind kind)
+static int status_at_rest(const struct arguments *arguments, const char *home)
 {
-    bool volume = kind == HOME_VOLUME;
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b, s:b, s:o, s:b}", "ok", 1, "running", 0, "home", json_name(home),
-                             "volume", volume));
-    else if (volume)
-        printf("the volume in %s is not running. Start it with: pactfs up %s\n", home,
-               shell_word(home));
+                             "volume", 1));
     else
-        printf("there is no volume in %s. Make and start one with: pactfs up %s\n", home,
+        printf("the volume in %s is not running. Start it with: pactfs up %s\n", home,
                shell_word(home));
     return EXIT_STOPPED;
 }
 
-/* --- what is mounted there --- */
-
-struct seen {
-    struct cell_home *cell; /* NULL: the volume is that of `home`, on this machine alone */
+/* Scripts ask this of a home that is yet to be made, so the exit code is that of a stopped one. */
+static int status_of_nothing(const struct arguments *arguments, const struct store_error *why)
+{
     char home[HOME_PATH_MAX];
-    struct mount_entry mount; /* of a cell's */
-};
-
-/* Before all processes are asked what they have mounted. */
-static bool is_cell_home(const char *path)
-{
-    struct cell_home *cell = mount_is_point(path) ? NULL : cell_home_at(path);
-    bool is = cell != NULL;
-    free(cell);
-    return is;
-}
-
-/* Is `word` a directory in a mounted volume? */
-static bool is_seen(const struct arguments *arguments, const char *word, struct seen *seen)
-{
-    char dir[HOME_PATH_MAX], path[HOME_PATH_MAX];
     struct store_error error;
-    seen->cell = NULL;
-    if (!word || is_volume_home(word) || resolve_path(word, path, &error) != OK ||
-        is_cell_home(path))
-        return false;
-    snprintf(dir, sizeof dir, "%s", path);
-    if (mounts_above(arguments, dir, seen->home, &seen->mount))
-        return (seen->cell = cell_home_at(seen->home)) != NULL;
-    return mounts_local_above(path, dir) && mounts_volume_at(dir, seen->home);
-}
-
-/* --- status --- */
-
-/* Frees `home`. */
-static int status_of_cell(const struct arguments *arguments, struct cell_home *home)
-{
-    int code = home ? cell_status(arguments, home) : EXIT_FAILED;
-    free(home);
-    return code;
-}
-
-int command_status(const struct arguments *arguments)
-{
-    char home[HOME_PATH_MAX];
     const char *word =
         arguments->words[0] ? arguments->words[0] : option_value(arguments, "--home");
-    struct store_error error = {""};
-    struct client client;
-    enum home_kind kind;
-    struct seen seen;
-    if (is_seen(arguments, arguments->words[0], &seen)) {
-        if (seen.cell)
-            return status_of_cell(arguments, seen.cell);
-        word = seen.home;
-    }
-    if (resolve_home(word, home, &error) != OK || home_inspect(home, &kind, &error) != OK)
+    if (resolve_home(word, home, &error) != OK)
         return complain("%s", error.text);
-    if (kind == HOME_CELL)
-        return status_of_cell(arguments, cell_home_find(arguments, word));
+    if (option_given(arguments, "--json"))
+        print_json(json_pack("{s:b, s:b, s:o, s:b, s:o}", "ok", 1, "running", 0, "home",
+                             json_name(home), "volume", 0, "error", json_name(why->text)));
+    else if (!word)
+        printf("there is no volume in %s. Make and start one with: pactfs up %s\n", home,
+               shell_word(home));
+    else
+        complain("%s", why->text);
+    return EXIT_STOPPED;
+}
+
+static int status_of_local(const struct arguments *arguments, const char *home)
+{
+    struct client client;
     if (!client_open(&client, home))
-        return status_at_rest(arguments, home, kind);
+        return status_at_rest(arguments, home);
     json_t *status = client_ask(&client, "status", ANSWER_MS);
     client_close(&client);
     int code = EXIT_DONE;
@@ -159,32 +125,41 @@ int command_status(const struct arguments *arguments)
     return code;
 }
 
-/* --- explain --- */
-
-/* Before it is made a volume may have one, to be read first. */
-static bool has_contract(const char *home)
+/* A mount is listed by the home that it was made from, wherever its volume is now. */
+static int status_of_cell(const struct arguments *arguments, const struct volume_ref *ref)
 {
-    char path[HOME_PATH_MAX + 16];
-    snprintf(path, sizeof path, "%s/contract", home);
-    return access(path, F_OK) == 0;
+    struct cell_home *home = cell_home_find(arguments, ref->by_path ? ref->home : ref->cell->path);
+    int code = home ? cell_status(arguments, home) : EXIT_FAILED;
+    free(home);
+    return code;
 }
 
-static int explain_at_rest(const char *home, enum home_kind kind, json_t **out)
+int command_status(const struct arguments *arguments)
 {
-    struct contract contract;
-    struct store_error error = {""};
-    struct explain_state state = home_explain_state();
-    if (kind == HOME_MISSING || (kind == HOME_EMPTY && !has_contract(home)))
-        return complain("there is no PactFS home at %s. Start one with: pactfs up %s", home,
-                        shell_word(home));
-    if (kind == HOME_CELL)
-        return complain("%s is the home of a machine in a cell, whose volumes have a contract "
-                        "each. Say which: pactfs explain --home %s VOLUME",
-                        home, shell_word(home));
-    if (home_contract(home, &contract, &error) != OK)
-        return complain("%s", error.text);
-    *out = explained(&contract, &state, false);
-    return EXIT_DONE;
+    const unsigned flags = RESOLVE_PATH_FIRST | RESOLVE_LOCAL | RESOLVE_CELL_HOME | RESOLVE_OFFLINE;
+    struct volume_ref ref;
+    struct store_error why;
+    enum err err = volume_find(arguments, arguments->words[0], flags, &ref, &why);
+    if (err != OK)
+        return volume_is_absent(err) ? status_of_nothing(arguments, &why)
+                                     : complain_error(&why, err);
+    int code = ref.cell ? status_of_cell(arguments, &ref) : status_of_local(arguments, ref.home);
+    volume_ref_free(&ref);
+    return code;
+}
+
+/* --- explain --- */
+
+/* Before it is made, a local volume may have a contract, to be read first. */
+static bool is_planned_home(const char *word, char home[HOME_PATH_MAX])
+{
+    char path[HOME_PATH_MAX + 16];
+    struct store_error error;
+    enum home_kind kind;
+    if (resolve_home(word, home, &error) != OK || home_inspect(home, &kind, &error) != OK)
+        return false;
+    snprintf(path, sizeof path, "%s/contract", home);
+    return kind == HOME_EMPTY && access(path, F_OK) == 0;
 }
 
 static void print_topics(const json_t *answer)
@@ -207,47 +182,96 @@ static void print_topics(const json_t *answer)
     }
 }
 
-/* Of the one volume of a home. */
-static int explain_home(const char *word, json_t **answer)
+static json_t *explain_home(const char *home)
 {
-    char home[HOME_PATH_MAX];
+    struct contract contract;
     struct store_error error = {""};
+    struct explain_state state = home_explain_state();
     struct client client;
-    enum home_kind kind;
-    if (resolve_home(word, home, &error) != OK || home_inspect(home, &kind, &error) != OK)
-        return complain("%s", error.text);
-    if (!client_open(&client, home))
-        return explain_at_rest(home, kind, answer);
-    *answer = client_ask(&client, "explain", ANSWER_MS);
-    client_close(&client);
+    if (client_open(&client, home)) {
+        json_t *answer = client_ask(&client, "explain", ANSWER_MS);
+        client_close(&client);
+        return answer;
+    }
+    enum err err = home_contract(home, &contract, &error);
+    return err == OK ? explained(&contract, &state, false) : json_refusal(err, error.text);
+}
+
+/* Consumes `answer`. */
+static int print_explained(const struct arguments *arguments, json_t *answer)
+{
+    if (!answer_ok(answer) || option_given(arguments, "--json"))
+        return print_answer(answer);
+    print_topics(answer);
+    json_decref(answer);
     return EXIT_DONE;
+}
+
+/* `source`: a preset or a file, as for volume create. */
+static int explain_contract(const struct arguments *arguments, const char *source)
+{
+    struct contract contract;
+    struct explain_state state = home_explain_state();
+    int code = volume_wished(source, (const char *const[]){NULL}, &contract);
+    if (code != EXIT_DONE)
+        return code;
+    if (contract_traits(&contract)->replicated)
+        state = (struct explain_state){.patience_ms = connection_patience_ns(&contract) / 1000000};
+    return print_explained(arguments, explained(&contract, &state, false));
+}
+
+static bool holds_contract(const char *path, const struct stat *st)
+{
+    struct contract contract;
+    struct contract_fault fault;
+    size_t len = 0;
+    const bool fits = S_ISREG(st->st_mode) && st->st_size <= (off_t)CONTRACT_TEXT_MAX;
+    char *data = fits ? whole_file_read(path, &len) : NULL;
+    const struct bytes text = {(const uint8_t *)data, len};
+    const bool holds = data && !contract_text_empty(text) &&
+                       contract_compose_new(PRESET_STRONG, text, (const char *const[]){NULL},
+                                            &contract, &fault) == OK;
+    free(data);
+    return holds;
+}
+
+/* The volume is explained, but the word names a file too. */
+static void note_file(const char *word, const struct stat *st, const struct volume_ref *ref)
+{
+    if (holds_contract(word, st))
+        fprintf(stderr,
+                "pactfs: this explains the %s. To explain the file as a contract: pactfs explain "
+                "--contract %s\n",
+                ref->by_path ? "mounted volume" : "volume of that name", shell_word(word));
 }
 
 int command_explain(const struct arguments *arguments)
 {
-    const char *word = arguments->words[0];
-    json_t *answer = NULL;
-    int code = EXIT_DONE;
-    struct seen seen;
-    bool wrong;
-    struct cell_home *cell = cell_meant(arguments, &wrong);
-    if (wrong)
-        return EXIT_FAILED;
-    if (cell)
-        answer = cell_explain(cell, word);
-    else if (!is_seen(arguments, word, &seen))
-        code = explain_home(word, &answer);
-    else if ((cell = seen.cell))
-        answer = cell_explain(cell, seen.mount.volume);
-    else
-        code = explain_home(seen.home, &answer);
-    free(cell);
-    if (code == EXIT_DONE && !answer_ok(answer))
-        code = complain_answer(answer);
-    else if (code == EXIT_DONE && option_given(arguments, "--json"))
-        print_json(json_incref(answer));
-    else if (code == EXIT_DONE)
-        print_topics(answer);
-    json_decref(answer);
-    return code;
+    const char *word = arguments->words[0], *source = option_value(arguments, "--contract");
+    char home[HOME_PATH_MAX];
+    struct volume_ref ref;
+    struct store_error why;
+    struct stat st;
+    if (source && word) {
+        complain("name a volume or --contract, not both");
+        return EXIT_USAGE;
+    }
+    if (source)
+        return explain_contract(arguments, source);
+    enum err err = volume_find(arguments, word, RESOLVE_LOCAL, &ref, &why);
+    const bool at_point = err == OK && ref.by_path && strcmp(ref.path, ref.origin.point) == 0;
+    const bool is_file = word && !at_point && stat(word, &st) == 0 && !S_ISDIR(st.st_mode);
+    if (err != OK && is_file)
+        return explain_contract(arguments, word);
+    if (volume_is_absent(err) &&
+        is_planned_home(word ? word : option_value(arguments, "--home"), home))
+        return print_explained(arguments, explain_home(home));
+    if (err != OK)
+        return complain_error(&why, err);
+    if (is_file)
+        note_file(word, &st, &ref);
+    json_t *answer =
+        ref.cell ? cell_explain(ref.cell, volume_key(&ref.id)) : explain_home(ref.home);
+    volume_ref_free(&ref);
+    return print_explained(arguments, answer);
 }

@@ -12,6 +12,7 @@
 #include "admin/cell_client.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/paths_now.h"
@@ -31,58 +32,50 @@
 
 /* What the command is about. */
 struct subject {
-    char home[HOME_PATH_MAX], volume[RECORD_NAME_MAX];
+    struct volume_ref ref;
+    const char *volume;       /* its name */
+    char home[HOME_PATH_MAX]; /* that has its mount and hoard */
     struct mount_entry entry;
     bool mounted; /* and its process runs */
 };
 
 /* --- which volume --- */
 
-static void note_mount(void *ctx, const struct mount_entry *entry)
+static const char *key_of(const struct subject *subject)
 {
-    struct subject *subject = ctx;
-    if (subject->mounted || !entry->runs || entry->at[0] ||
-        strcmp(entry->volume, subject->volume) != 0)
-        return;
-    subject->entry = *entry;
-    subject->mounted = true;
+    return volume_key(&subject->ref.id);
 }
 
-/* A directory in a mount. False: it is none. */
-static bool find_by_dir(const struct arguments *arguments, struct subject *subject)
+/* A hoard outlasts its volume's name. If the name's present volume has none, --off means the one
+ * that --list shows under the name; hints then give its UUID. */
+static void prefer_hoard(struct subject *subject)
 {
-    char dir[HOME_PATH_MAX];
-    struct store_error error;
-    const char *word = arguments->words[0];
-    if (!strchr(word, '/') && strcmp(word, ".") != 0 && strcmp(word, "..") != 0)
-        return false;
-    if (resolve_path(word, dir, &error) != OK ||
-        !mounts_above(arguments, dir, subject->home, &subject->entry))
-        return false;
-    subject->mounted = subject->entry.runs;
-    snprintf(subject->volume, sizeof subject->volume, "%s", subject->entry.volume);
-    return true;
+    struct volume_id *id = &subject->ref.id;
+    struct copy_home copy;
+    const bool hoarded = copy_home_find(subject->home, key_of(subject), &copy);
+    copy_home_free(&copy);
+    if (hoarded || !id->by_name || !copy_home_find(subject->home, id->name, &copy))
+        return;
+    *id = volume_id_of(copy.known);
+    memcpy(id->name, id->uuid, sizeof id->uuid);
+    copy_home_free(&copy);
 }
 
 static int find(const struct arguments *arguments, struct subject *subject)
 {
-    const char *word = arguments->words[0];
-    if (find_by_dir(arguments, subject)) {
-        hint_home(subject->home, false);
-        return subject->entry.at[0] ? complain("%s shows the volume as it was", subject->entry.dir)
-                                    : EXIT_DONE;
-    }
-    if (!record_name_sound(word))
-        return complain("no volume of a cell is mounted at %s; pactfs status lists the mounts",
-                        word);
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    if (!home)
-        return EXIT_FAILED;
-    snprintf(subject->home, sizeof subject->home, "%s", home->path);
-    snprintf(subject->volume, sizeof subject->volume, "%s", word);
-    mounts_each(home->path, note_mount, subject);
-    free(home);
-    return EXIT_DONE;
+    struct volume_ref *ref = &subject->ref;
+    int code = volume_resolve(arguments, arguments->words[0], RESOLVE_OFFLINE, ref);
+    if (code != EXIT_DONE)
+        return code;
+    subject->volume = ref->id.name;
+    memcpy(subject->home, ref->home, sizeof subject->home);
+    if (option_given(arguments, "--off"))
+        prefer_hoard(subject);
+    subject->entry = ref->mount;
+    subject->mounted = ref->by_path ? ref->mount.runs
+                                    : volume_ref_mount(ref, true, subject->home, &subject->entry);
+    hint_home(subject->home, false);
+    return ref->mount.at[0] ? complain("%s shows the volume as it was", ref->mount.dir) : EXIT_DONE;
 }
 
 static json_t *ask(const struct subject *subject, const char *request, bool force, int timeout_ms)
@@ -119,15 +112,11 @@ static int check_room(const struct subject *subject, uint64_t size)
 
 static int look_at_volume(const struct subject *subject, uint64_t *size)
 {
-    struct cell_home *home = cell_home_at(subject->home);
-    if (!home)
-        return complain("%s is not the home of a machine in a cell", subject->home);
-    json_t *volume =
-        cell_ask(home, cell_request("volume-show", "volume", subject->volume), CELL_ASK_MS);
+    json_t *volume = cell_ask(subject->ref.cell,
+                              cell_request("volume-show", "volume", key_of(subject)), CELL_ASK_MS);
     int code = answer_ok(volume) ? EXIT_DONE : complain_answer(volume);
     *size = answer_number(volume, "live_bytes");
     json_decref(volume);
-    free(home);
     return code;
 }
 
@@ -262,7 +251,7 @@ static int remove_copy(const struct arguments *arguments, const struct subject *
     struct copy_home copy;
     struct store_error error = {""};
     int code;
-    if (!copy_home_find(subject->home, subject->volume, &copy))
+    if (!copy_home_find(subject->home, key_of(subject), &copy))
         return complain("this machine does not hoard '%s'; pactfs take --list says what it has",
                         subject->volume);
     enum err err = copy_home_lock(&copy, "pactfs take --off", &error);
@@ -280,7 +269,7 @@ static int remove_copy(const struct arguments *arguments, const struct subject *
 static uint32_t number_of(const struct subject *subject)
 {
     struct copy_home copy;
-    bool there = copy_home_find(subject->home, subject->volume, &copy);
+    bool there = copy_home_find(subject->home, key_of(subject), &copy);
     uint32_t number = there ? (uint32_t)json_get_integer(copy.known, "machine") : 0;
     copy_home_free(&copy);
     return number;
@@ -320,7 +309,7 @@ static int give_up(const struct arguments *arguments, const struct subject *subj
         code = complain_answer(answer);
     json_decref(answer);
     if (code == EXIT_DONE)
-        travellers_leave(subject->home, subject->volume, number);
+        travellers_leave(&subject->ref, number);
     if (code == EXIT_DONE && option_given(arguments, "--json"))
         print_json(json_pack("{s:b, s:s}", "ok", 1, "volume", subject->volume));
     else if (code == EXIT_DONE)
@@ -333,7 +322,7 @@ static int say_lost(const struct arguments *arguments, const struct subject *sub
 {
     json_t *told = subject->mounted ? ask(subject, "tentative", false, TAKE_MS) : NULL;
     bool unused = !told || refusal_code(told) == ERR_NOENT;
-    int code = take_lost_say(subject->home, subject->volume, unused ? NULL : told,
+    int code = take_lost_say(subject->home, &subject->ref.id, unused ? NULL : told,
                              option_given(arguments, "--json"));
     json_decref(told);
     return code;
@@ -410,11 +399,12 @@ int command_take(const struct arguments *arguments)
         return EXIT_USAGE;
     }
     int code = find(arguments, &subject);
-    if (code != EXIT_DONE)
-        return code;
-    if (dry)
-        return say_lost(arguments, &subject);
-    if (off && arguments->words[1])
-        return drop(arguments, &subject);
-    return off ? give_up(arguments, &subject) : take(arguments, &subject);
+    if (code == EXIT_DONE && dry)
+        code = say_lost(arguments, &subject);
+    else if (code == EXIT_DONE && off && arguments->words[1])
+        code = drop(arguments, &subject);
+    else if (code == EXIT_DONE)
+        code = off ? give_up(arguments, &subject) : take(arguments, &subject);
+    volume_ref_free(&subject.ref);
+    return code;
 }

@@ -194,10 +194,10 @@ static json_t *as_json(const struct trash *trash, const char *volume)
     return json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", volume, "removed", list);
 }
 
-static void say_way_back(const struct trash *trash, const struct cell_home *home,
-                         const char *volume)
+static void say_way_back(const struct trash *trash, const struct volume_ref *ref)
 {
-    char dir[HOME_PATH_MAX] = "DIR", before[TIME_TEXT_MAX], path[HOME_PATH_MAX + 4096];
+    const char *volume = ref->id.name;
+    char dir[HOME_PATH_MAX], before[TIME_TEXT_MAX], path[HOME_PATH_MAX + 4096];
     if (!trash->count && trash->lack.text[0]) {
         puts(trash->lack.text);
         return;
@@ -210,8 +210,7 @@ static void say_way_back(const struct trash *trash, const struct cell_home *home
     }
     if (trash->more)
         say_hint("\nThese are the latest %u; there are older ones.\n", LIST_MOST);
-    mounts_dir_of(home->path, volume, dir);
-    snprintf(path, sizeof path, "%s%s", dir, trash->all[0].path);
+    snprintf(path, sizeof path, "%s%s", volume_ref_dir(ref, dir) ? dir : "DIR", trash->all[0].path);
     say_hint("\nThe first comes back with: pactfs restore %s --at %s\n", shell_word(path),
              moment_before(&trash->all[0], before));
 }
@@ -239,16 +238,10 @@ static void trash_free(struct trash *trash)
     free(trash->dirs);
 }
 
-int command_trash(const struct arguments *arguments)
+static int list_trash(const struct arguments *arguments, const struct volume_ref *ref)
 {
-    const char *volume = arguments->words[0];
-    char dir[HOME_PATH_MAX];
-    if (mounts_local_volume(arguments, volume, dir))
-        return complain("%s is a volume of this machine alone, which keeps nothing that was "
-                        "removed but in snapshots: ls %s/.snapshots",
-                        volume, dir[0] ? shell_word(dir) : "DIR");
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    struct trash trash = {.paths.errand = home ? snapshot_errand(home, volume) : NULL};
+    const char *volume = ref->id.name;
+    struct trash trash = {.paths.errand = volume_errand(ref)};
     int code = trash.paths.errand ? EXIT_DONE : EXIT_FAILED;
     enum err err = trash.paths.errand ? read_all(&trash) : OK;
     if (trash.paths.errand)
@@ -270,9 +263,23 @@ int command_trash(const struct arguments *arguments)
     } else if (code == EXIT_DONE) {
         if (trash.count)
             print_all(&trash);
-        say_way_back(&trash, home, volume);
+        say_way_back(&trash, ref);
     }
     trash_free(&trash);
-    free(home);
+    return code;
+}
+
+int command_trash(const struct arguments *arguments)
+{
+    char dir[HOME_PATH_MAX];
+    struct volume_ref ref;
+    int code = volume_resolve(arguments, arguments->words[0], RESOLVE_LOCAL, &ref);
+    if (code == EXIT_DONE && ref.cell)
+        code = list_trash(arguments, &ref);
+    else if (code == EXIT_DONE)
+        code = complain("%s is a volume of this machine alone, which keeps nothing that was "
+                        "removed but in snapshots: ls %s/.snapshots",
+                        arguments->words[0], volume_ref_dir(&ref, dir) ? shell_word(dir) : "DIR");
+    volume_ref_free(&ref);
     return code;
 }

@@ -21,15 +21,15 @@
 #include <unistd.h>
 
 #include "admin/mounts.h"
+#include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
 #include "io/os/process.h"
 #include "node/mount/mounting.h"
 
 #define RETRY_MOST   1000000u
-#define ALONE_AFTER  3u                   /* attempts */
-#define INSIDE       "PACTFS_TRANSACTION" /* set for the command: where */
-#define EXIT_TIMEOUT 124                  /* as timeout(1) */
+#define ALONE_AFTER  3u  /* attempts */
+#define EXIT_TIMEOUT 124 /* as timeout(1) */
 
 struct attempt {
     struct mounting_options options;
@@ -99,7 +99,7 @@ _Noreturn static void carry_out(struct attempt *attempt)
     attempt->options.transaction = transaction;
     if (!enter_namespace(transaction->end->text))
         _exit(EXIT_FAILED);
-    setenv(INSIDE, attempt->options.dir, 1);
+    setenv(TRANSACTION_VARIABLE, attempt->options.dir, 1);
     be_silent(transaction);
     _exit(mounting_run(&attempt->options));
 }
@@ -212,7 +212,7 @@ static bool lies_in(const char *inner, const char *outer)
 /* 0: they may be in one transaction, or are one and the same. */
 static int compare_places(const struct mounting_place *a, const struct mounting_place *b)
 {
-    if (strcmp(a->dir, b->dir) != 0 && strcmp(a->volume, b->volume) == 0)
+    if (strcmp(a->dir, b->dir) != 0 && strcmp(volume_key(&a->volume), volume_key(&b->volume)) == 0)
         return complain("%s and %s are mounts of the same volume; name one of them", a->dir,
                         b->dir);
     if (lies_in(a->dir, b->dir) || lies_in(b->dir, a->dir))
@@ -221,23 +221,44 @@ static int compare_places(const struct mounting_place *a, const struct mounting_
     return EXIT_DONE;
 }
 
-static int add_place(const struct arguments *arguments, const char *word, struct places *places)
+/* The mount that the transaction's view covers: the one that was named, also if it is a bind mount.
+ * The command's paths through any other would bypass the transaction. */
+static int choose_mount(const struct volume_ref *ref, const char *word,
+                        struct mounting_place *place)
 {
-    char home[HOME_PATH_MAX];
-    struct store_error error = {""};
-    struct mount_entry entry;
-    if (places->count > MOUNTING_OTHERS)
-        return complain("a transaction may go over %u volumes at most", MOUNTING_OTHERS + 1);
-    struct mounting_place *place = &places->items[places->count];
-    if (resolve_path(word, place->dir, &error) != OK)
-        return complain("%s", error.text);
-    if (!mounts_above(arguments, place->dir, home, &entry)) {
+    place->volume = ref->id;
+    if (ref->mount.at[0])
+        return complain("%s shows the volume as it was; nothing can be changed there",
+                        ref->through.point);
+    if (ref->through.root[0])
+        return complain("%s shows only the directory %s of '%s', and a transaction covers a mount "
+                        "of the whole volume. Name such a mount, and use the paths below it",
+                        ref->through.point, ref->through.root, ref->id.name);
+    if (ref->by_path && ref->cell)
+        memcpy(place->dir, ref->through.point, sizeof place->dir);
+    else if (!ref->cell || !volume_ref_dir(ref, place->dir)) {
         complain("no volume of a cell is mounted at %s; pactfs status lists the mounts", word);
         return EXIT_STOPPED;
     }
-    if (entry.at[0])
-        return complain("%s shows the volume as it was; nothing can be changed there", entry.dir);
-    snprintf(place->volume, sizeof place->volume, "%s", entry.volume);
+    return EXIT_DONE;
+}
+
+static int add_place(const struct arguments *arguments, const char *word, struct places *places)
+{
+    const unsigned flags = RESOLVE_PATH_FIRST | RESOLVE_LOCAL | RESOLVE_OFFLINE;
+    char home[HOME_PATH_MAX];
+    struct volume_ref ref;
+    if (places->count > MOUNTING_OTHERS)
+        return complain("a transaction may go over %u volumes at most", MOUNTING_OTHERS + 1);
+    struct mounting_place *place = &places->items[places->count];
+    if (volume_resolve(arguments, word, flags, &ref) != EXIT_DONE)
+        return EXIT_STOPPED;
+    const int chosen = choose_mount(&ref, word, place);
+    if (chosen == EXIT_DONE)
+        memcpy(home, ref.cell->path, sizeof home);
+    volume_ref_free(&ref);
+    if (chosen != EXIT_DONE)
+        return chosen;
     if (places->count == 0)
         memcpy(places->home, home, sizeof home);
     else if (strcmp(home, places->home) != 0)
@@ -264,10 +285,10 @@ int command_txn(const struct arguments *arguments)
         complain("which command? As in: pactfs txn %s -- COMMAND", arguments->words[0]);
         return EXIT_USAGE;
     }
-    if (getenv(INSIDE))
+    if (getenv(TRANSACTION_VARIABLE))
         return complain("this is inside a transaction already, on %s; all that its command does "
                         "belongs to it",
-                        getenv(INSIDE));
+                        getenv(TRANSACTION_VARIABLE));
     if (!getcwd(cwd, sizeof cwd))
         return complain("the current directory cannot be named: %s", strerror(errno));
     for (uint32_t i = 0; arguments->words[i]; i++) {

@@ -31,8 +31,8 @@
 
 struct past_file {
     struct errand *errand;
-    char home[HOME_PATH_MAX], path[HOME_PATH_MAX];
-    struct mount_entry mount;
+    struct volume_ref volume;
+    char path[HOME_PATH_MAX];
     const char *name;  /* the last part of `path` */
     uint64_t dir, ino; /* where it is, and which */
     uint64_t from;     /* the time of the state from which on it is looked for; 0: now */
@@ -139,27 +139,18 @@ static int find_file(struct past_file *file)
 
 static int open_file(const struct arguments *arguments, struct past_file *file)
 {
-    char dir[HOME_PATH_MAX];
-    int code = named_path(arguments->words[0], file->path);
+    struct volume_ref *volume = &file->volume;
+    int code = volume_resolve(arguments, arguments->words[0], RESOLVE_FILE | RESOLVE_LOCAL, volume);
     if (code != EXIT_DONE)
         return code;
-    snprintf(dir, sizeof dir, "%s", file->path);
-    if (!mounts_above(arguments, dir, file->home, &file->mount)) {
-        if (mounts_local_above(file->path, dir))
-            return complain("%s is in a volume of this machine alone, which keeps no versions but "
-                            "in snapshots: ls %s/.snapshots",
-                            file->path, shell_word(dir));
-        return complain("%s is in no mounted volume of PactFS; pactfs status lists the mounts",
-                        file->path);
-    }
-    if (strcmp(file->mount.dir, file->path) == 0)
+    memcpy(file->path, volume->path, sizeof file->path);
+    if (!volume->cell)
+        return complain("%s is in a volume of this machine alone, which keeps no versions but "
+                        "in snapshots: ls %s/.snapshots",
+                        file->path, shell_word(volume->origin.point));
+    if (!volume->inside[0])
         return complain("%s is a whole volume; name a file in it", file->path);
-    struct cell_home *home = cell_home_at(file->home);
-    if (home)
-        file->errand = snapshot_errand(home, file->mount.volume);
-    else
-        complain("%s is no home of a cell", file->home);
-    free(home);
+    file->errand = volume_errand(volume);
     return file->errand ? find_file(file) : EXIT_FAILED;
 }
 
@@ -208,13 +199,13 @@ static int refused(const struct past_file *file, enum err err)
     if (err == ERR_NOTSUP)
         return complain("'%s' does not list versions: its primary is on a node with an earlier "
                         "version of PactFS. Upgrade it; see: pactfs nodes",
-                        file->mount.volume);
+                        file->volume.id.name);
     if (err == ERR_STALE || err == ERR_NOENT)
         return complain(
             "'%s' does not list versions: its contract may keep none; see: pactfs explain %s",
-            file->mount.volume, file->mount.volume);
-    return complain("the volume '%s' does not say which versions there are: %s", file->mount.volume,
-                    err_text(err));
+            file->volume.id.name, file->volume.id.name);
+    return complain("the volume '%s' does not say which versions there are: %s",
+                    file->volume.id.name, err_text(err));
 }
 
 /* --- the list --- */
@@ -271,7 +262,7 @@ static void say_list(const struct past_file *file, const struct file_version *al
     const char *path = shell_word(file->path);
     if (!count) {
         say_hint("no version of %s is kept. Whether '%s' keeps any says: pactfs explain %s\n", path,
-                 file->mount.volume, file->mount.volume);
+                 file->volume.id.name, file->volume.id.name);
         return;
     }
     print_all(all, count);
@@ -301,7 +292,7 @@ static int list(const struct arguments *arguments, const struct past_file *file)
         for (uint32_t i = 0; i < count; i++)
             json_array_append_new(versions, as_json(&all[i]));
         print_json(json_pack("{s:b, s:s, s:o, s:b, s:o, s:b}", "ok", 1, "volume",
-                             file->mount.volume, "path", json_name(file->path), "removed",
+                             file->volume.id.name, "path", json_name(file->path), "removed",
                              file->gone, "versions", versions, "more", !at.end));
     } else if (err == OK) {
         say_list(file, all, count, !at.end);
@@ -419,7 +410,7 @@ static int not_read(const struct past_file *file, const char *version, enum err 
     if (err == ERR_SNAPSHOT_GONE || err == ERR_STALE || err == ERR_NOENT)
         return complain("the volume '%s' does not have version %s of %s any more; these it has: "
                         "pactfs versions %s",
-                        file->mount.volume, version, file->path, shell_word(file->path));
+                        file->volume.id.name, version, file->path, shell_word(file->path));
     return complain("version %s of %s cannot be read: %s", version, file->path, err_text(err));
 }
 
@@ -577,7 +568,7 @@ static int restore(const struct arguments *arguments, const struct past_file *fi
     if (err != OK)
         return b.unread ? not_read(file, text, err) : not_brought(file, text, err);
     if (option_given(arguments, "--json"))
-        print_json(json_pack("{s:b, s:s, s:o, s:s, s:I}", "ok", 1, "volume", file->mount.volume,
+        print_json(json_pack("{s:b, s:s, s:o, s:s, s:I}", "ok", 1, "volume", file->volume.id.name,
                              "path", json_name(file->path), "restored", text, "number",
                              (json_int_t)b.number));
     else if (b.number && strspn(text, "0123456789") == strlen(text))
@@ -613,5 +604,6 @@ int command_versions(const struct arguments *arguments)
         code = shown ? show(&file, shown, &version) : restore(arguments, &file, restored, &version);
     if (errand_close(file.errand) != OK && code == EXIT_DONE && restored)
         code = complain("it is not known whether all of %s is on the disks", file.path);
+    volume_ref_free(&file.volume);
     return code;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * command_volume.c: pactfs volume create, list, show, set, label, delete, restore, move.
+ * command_volume.c: pactfs volume create, list, show, set, label, rename, delete, restore, move.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -12,6 +12,7 @@
 
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
@@ -27,6 +28,7 @@
 #include "core/membership/view.h"
 #include "io/json.h"
 #include "io/whole_file.h"
+#include "node/client/trust.h"
 
 #define CREATE_MS 60000
 
@@ -221,13 +223,19 @@ static void print_created(const json_t *answer, const struct volume_wish *wish, 
              wish->name, wish->name);
 }
 
+static int refuse_name(const char *name)
+{
+    return complain(
+        "'%s' cannot be the name of a volume: letters, digits, '-', '_' and '.', at most "
+        "%u, not beginning with '-' or '.'",
+        name, RECORD_NAME_MAX - 1);
+}
+
 static int volume_create(const struct cell_home *home, const struct volume_wish *wish)
 {
     char text[CONTRACT_PRINT_MAX];
     if (!record_name_sound(wish->name))
-        return complain("'%s' cannot be the name of a volume: letters, digits, '-', '_' and '.', "
-                        "at most %u, not beginning with '-' or '.'",
-                        wish->name, RECORD_NAME_MAX - 1);
+        return refuse_name(wish->name);
     int code = wished_contract(wish, text);
     if (code != EXIT_DONE)
         return code;
@@ -361,11 +369,16 @@ static enum operation_state show_health(void *ctx, const json_t *answer)
 static int watch(const struct cell_home *home, const char *name, bool json)
 {
     struct volume_health last = {.text = ""};
-    const struct operation repair = {.request =
-                                         with_health(cell_request("volume-show", "volume", name)),
-                                     .judge = show_health,
-                                     .ctx = &last,
-                                     .quiet = true};
+    json_t *first = cell_ask(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);
+    if (!answer_ok(first))
+        return print_answer(first);
+    const struct volume_id id = volume_id_of(first);
+    json_decref(first);
+    const struct operation repair = {
+        .request = with_health(cell_request("volume-show", "volume", id.uuid)),
+        .judge = show_health,
+        .ctx = &last,
+        .quiet = true};
     json_t *answer = cell_await(home, &repair);
     if (answer_ok(answer))
         volume_health_put(answer, answer);
@@ -417,9 +430,10 @@ static bool add_on(const struct arguments *arguments, const struct cell_home *ho
 }
 
 /* Consumes `answer`. */
-static int preview_change(const struct arguments *arguments, json_t *answer, const char *was,
+static int preview_change(const struct arguments *arguments, json_t *answer, const json_t *volume,
                           const struct contract *after)
 {
+    const char *was = answer_text(volume, "contract");
     struct contract before;
     struct contract_fault fault;
     if (contract_parse(bytes_from(was), &before, &fault) != OK)
@@ -430,7 +444,7 @@ static int preview_change(const struct arguments *arguments, json_t *answer, con
     for (unsigned i = 0; i < KEPT_PERIODS; i++)
         snapshots |= after->snapshots[i] < before.snapshots[i];
     return dry_run_report(
-        arguments, answer, "change the contract of '%s'%s%s%s%s", arguments->words[1],
+        arguments, answer, "change the contract of '%s'%s%s%s%s", answer_text(volume, "name"),
         versions ? "; delete versions beyond the new retention" : "",
         snapshots ? "; delete scheduled snapshots beyond the new number" : "",
         after->replicas < before.replicas ? "; remove replicas" : "",
@@ -438,22 +452,22 @@ static int preview_change(const struct arguments *arguments, json_t *answer, con
 }
 
 static int send_change(const struct arguments *arguments, const struct cell_home *home,
-                       const char *was, const struct contract *after)
+                       const json_t *volume, const struct contract *after)
 {
     char text[CONTRACT_PRINT_MAX];
-    const char *name = arguments->words[1];
+    const char *name = answer_text(volume, "name"), *was = answer_text(volume, "contract");
     contract_print_portable(after, text, sizeof text);
     struct cell_work work = {.line = option_given(arguments, "--json") ? NULL : print_progress,
                              .timeout_ms = CREATE_MS};
-    json_t *request = json_pack("{s:s, s:s, s:s, s:s}", "request", "volume-set", "volume", name,
-                                "contract", text, "was", was);
+    json_t *request = json_pack("{s:s, s:s, s:s, s:s}", "request", "volume-set", "volume",
+                                answer_text(volume, "uuid"), "contract", text, "was", was);
     if (!add_on(arguments, home, request)) {
         json_decref(request);
         return EXIT_FAILED;
     }
     json_t *answer = cell_ask_work(home, dry_run_request(arguments, request), &work);
     if (dry_run(arguments))
-        return preview_change(arguments, answer, was, after);
+        return preview_change(arguments, answer, volume, after);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     say_hint(
@@ -529,9 +543,36 @@ static int do_set(const struct arguments *arguments, const struct cell_home *hom
     if (code == EXIT_DONE && contract_traits(&before)->byzantine && option_given(arguments, "--on"))
         code = replace(arguments, home, volume);
     else if (code == EXIT_DONE)
-        code = send_change(arguments, home, answer_text(volume, "contract"), &after);
+        code = send_change(arguments, home, volume, &after);
     json_decref(volume);
     return code;
+}
+
+/* --- rename --- */
+
+static int do_rename(const struct arguments *arguments, const struct cell_home *home)
+{
+    const char *name = arguments->words[2];
+    struct store_error error;
+    if (!record_name_sound(name))
+        return refuse_name(name);
+    json_t *request = cell_request("volume-rename", "volume", arguments->words[1]);
+    json_object_set_new(request, "name", json_string(name));
+    json_t *answer = cell_ask(home, dry_run_request(arguments, request), CREATE_MS);
+    char was[RECORD_NAME_MAX];
+    snprintf(was, sizeof was, "%s", answer_text(answer, "old_name"));
+    if (dry_run(arguments))
+        return dry_run_report(arguments, answer, "rename '%s' to '%s'", was, name);
+    if (answer_ok(answer) && trust_rename(&(struct trust){.home = home->path, .name = name},
+                                          answer_text(answer, "uuid"), &error) != OK)
+        complain("%s", error.text);
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    printf("volume '%s' is now '%s'. Its mounts keep running; change the name in /etc/fstab and in "
+           "scripts\n",
+           was, name);
+    json_decref(answer);
+    return EXIT_DONE;
 }
 
 /* --- delete, restore --- */
@@ -558,23 +599,25 @@ static bool may_delete(const struct arguments *arguments, const json_t *volume)
     char question[256], bytes[32];
     snprintf(question, sizeof question,
              "Delete the volume '%.64s', with %s of data? Its mounts get errors from then on.",
-             arguments->words[1],
+             answer_text(volume, "name"),
              print_bytes(answer_number(volume, "live_bytes"), bytes, sizeof bytes));
     return volume_confirmed(arguments, "deleting", question);
 }
 
 static int do_delete(const struct arguments *arguments, const struct cell_home *home)
 {
-    const char *name = arguments->words[1];
     char until[64] = "";
-    json_t *volume = cell_ask(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);
+    json_t *volume =
+        cell_ask(home, cell_request("volume-show", "volume", arguments->words[1]), CELL_ASK_MS);
+    const struct volume_id id = volume_id_of(volume);
+    const char *name = id.name;
     int code = answer_ok(volume) ? EXIT_DONE : complain_answer(volume);
     if (code == EXIT_DONE && !dry_run(arguments) && !may_delete(arguments, volume))
         code = EXIT_FAILED;
     json_decref(volume);
     if (code != EXIT_DONE)
         return code;
-    json_t *request = cell_request("volume-delete", "volume", name);
+    json_t *request = cell_request("volume-delete", "volume", id.uuid);
     if (option_given(arguments, "--force"))
         json_object_set_new(request, "force", json_true());
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), CREATE_MS);
@@ -599,6 +642,9 @@ static int do_restore(const struct arguments *arguments, const struct cell_home 
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     const char *now = answer_text(answer, "name");
+    uint8_t uuid[16];
+    if (now[0] && record_uuid(name, uuid))
+        name = now;
     if (now[0] && strcmp(now, name) != 0)
         printf("volume '%s' is back, as '%s'\n", name, now);
     else
@@ -653,6 +699,7 @@ static const struct verb {
      {"--on", "--dry-run"},
      do_set},
     {"label", "volume label NAME [KEY=VALUE|KEY-]...", 2, WORDS_MAX, {NULL}, do_label},
+    {"rename", "volume rename NAME NEW-NAME", 3, 3, {"--dry-run"}, do_rename},
     {"delete",
      "volume delete NAME [--yes] [--force]",
      2,
@@ -704,6 +751,23 @@ static bool options_fit(const struct arguments *arguments, const struct verb *ve
     return true;
 }
 
+/* The verb gets a name as it was typed, and the UUID for any other word. A verb that erases never
+ * takes a bare word for a directory: run twice, it would hit the volume that it runs in. */
+static int run_on_volume(const struct arguments *arguments, const struct verb *verb)
+{
+    const bool erases = verb->run == do_delete || verb->run == do_purge;
+    struct arguments resolved = *arguments;
+    struct volume_ref ref;
+    int code = volume_resolve(arguments, arguments->words[1],
+                              RESOLVE_ANY_STATE | (erases ? RESOLVE_NAME_ONLY : 0), &ref);
+    if (code != EXIT_DONE)
+        return code;
+    resolved.words[1] = volume_key(&ref.id);
+    code = verb->run(&resolved, ref.cell);
+    volume_ref_free(&ref);
+    return code;
+}
+
 int command_volume(const struct arguments *arguments)
 {
     const struct verb *verb = find_verb(arguments->words[0]);
@@ -719,6 +783,8 @@ int command_volume(const struct arguments *arguments)
                  verb->form);
         return EXIT_USAGE;
     }
+    if (verb->run != do_create && verb->run != do_list)
+        return run_on_volume(arguments, verb);
     struct cell_home *home = cell_home_find(arguments, NULL);
     int code = home ? verb->run(arguments, home) : EXIT_FAILED;
     free(home);

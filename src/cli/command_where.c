@@ -7,14 +7,17 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
+#include "admin/resolve.h"
 #include "cli/cli.h"
 #include "core/base/assert.h"
 #include "core/base/text.h"
 #include "core/migration/migration.h"
 #include "io/json.h"
+#include "io/json_name.h"
 #include "io/os/clock.h"
 #include "node/discovery/homes.h"
 #include "node/discovery/pointer.h"
@@ -353,6 +356,39 @@ static int only_hints(struct looking *looking, const struct store_error *why)
 
 /* --- */
 
+static int print_local(const struct looking *looking, const struct volume_ref *ref)
+{
+    if (option_given(looking->arguments, "--json"))
+        print_json(json_pack("{s:b, s:b, s:o}", "ok", 1, "local", 1, "home", json_name(ref->home)));
+    else
+        printf("volume  local\nhome    %s\n", ref->home);
+    return EXIT_DONE;
+}
+
+/* False: the word is to be looked up as a name, step by step. */
+static bool look_by_path(struct looking *looking, int *code)
+{
+    const char *word = looking->arguments->words[0];
+    struct volume_ref ref;
+    struct store_error why;
+    const bool is_name = volume_place_read(word, &looking->place, &why) == OK;
+    if (word[0] != '/' && access(word, F_OK) != 0)
+        return false;
+    enum err err =
+        volume_find(looking->arguments, word, RESOLVE_LOCAL | RESOLVE_ANY_STATE, &ref, &why);
+    const bool is_path = err == OK ? ref.by_path || !ref.cell : !is_name;
+    if (is_path && err != OK) {
+        *code = complain_error(&why, err);
+    } else if (is_path && ref.cell) {
+        snprintf(looking->place.volume, sizeof looking->place.volume, "%s", volume_key(&ref.id));
+        *code = look_in(looking, ref.cell);
+    } else if (is_path) {
+        *code = print_local(looking, &ref);
+    }
+    volume_ref_free(&ref);
+    return is_path;
+}
+
 static int look(struct looking *looking)
 {
     char usual[HOME_PATH_MAX], path[HOME_PATH_MAX];
@@ -392,7 +428,9 @@ int command_where(const struct arguments *arguments)
                               .cell = "",
                               .begun_ms = monotonic_ms(),
                               .patience_ms = CELL_ASK_MS};
-    int code = look(&looking);
+    int code;
+    if (!look_by_path(&looking, &code))
+        code = look(&looking);
     json_decref(looking.steps);
     json_decref(looking.chain);
     text_free(&looking.hints);

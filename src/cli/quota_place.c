@@ -14,49 +14,47 @@
 #include "admin/cell_client.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/snapshot.h"
 #include "core/registry/records.h"
 
 /* --- which --- */
 
-/* Where it is mounted, or a way to it without a mount. */
-static int find_volume(const struct arguments *arguments, const char *word,
-                       struct quota_place *place)
+/* Where it is mounted, or else a session with it. */
+static int reach(const struct volume_ref *volume, const char *word, struct quota_place *place)
 {
-    struct cell_home *home = cell_home_look(arguments);
-    struct store_error error = {""};
-    if (home)
-        mounts_dir_of(home->path, word, place->path);
-    if (home && !place->path[0] && record_name_sound(word))
-        place->errand = errand_open(home->path, word, &error);
-    free(home);
-    if (place->errand)
-        snprintf(place->path, sizeof place->path, "%s", word);
-    if (place->path[0])
+    if (volume->by_path)
+        memcpy(place->path, volume->path, sizeof place->path);
+    if (volume->by_path || volume_ref_dir(volume, place->path))
         return EXIT_DONE;
-    return error.text[0] ? complain("'%s' is no directory here; and as a volume: %s", word,
-                                    hint_sentence(error.text))
-                         : complain("'%s' is neither a directory nor a volume that this machine "
-                                    "knows",
-                                    word);
+    if (!volume->cell)
+        return complain("the volume in %s is not mounted. Mount it with: pactfs up %s", word,
+                        shell_word(word));
+    snprintf(place->path, sizeof place->path, "%s", volume->id.name);
+    place->whole = true;
+    place->errand = volume_errand(volume);
+    return place->errand ? EXIT_DONE : EXIT_FAILED;
+}
+
+/* A path in a mount is asked through that mount, so it may be another user's. */
+static int find(const struct arguments *arguments, const char *word, struct quota_place *place)
+{
+    const unsigned flags = RESOLVE_PATH_FIRST | RESOLVE_LOCAL | RESOLVE_OFFLINE;
+    struct store_error why;
+    enum err err = volume_find(arguments, word, flags, &place->volume, &why);
+    if (err == OK)
+        return reach(&place->volume, word, place);
+    return err == ERR_ACCES && place->volume.by_path && place->volume.path[0]
+               ? reach(&place->volume, word, place)
+               : complain_error(&why, err);
 }
 
 int quota_place_find(const struct arguments *arguments, const char *word, struct quota_place *place)
 {
     struct stat st;
-    struct store_error error = {""};
-    *place = (struct quota_place){.arguments = arguments};
-    if (mounts_volume_of(word, place->path)) {
-        if (!place->path[0])
-            return complain("the volume in %s is not mounted. Mount it with: pactfs up %s", word,
-                            shell_word(word));
-    } else if (!strchr(word, '/') && stat(word, &st) != 0) {
-        int code = find_volume(arguments, word, place);
-        place->whole = place->errand != NULL;
-        if (code != EXIT_DONE || place->errand)
-            return code;
-    } else if (resolve_path(word, place->path, &error) != OK) {
-        return complain("%s", error.text);
-    }
+    *place = (struct quota_place){.errand = NULL};
+    int code = find(arguments, word, place);
+    if (code != EXIT_DONE || place->errand)
+        return code;
     if (stat(place->path, &st) != 0)
         return complain("%s cannot be looked at: %s", word, strerror(errno));
     place->whole = st.st_ino == FS_ROOT_INO;
@@ -67,6 +65,7 @@ int quota_place_close(struct quota_place *place, int code)
 {
     enum err err = errand_close(place->errand);
     place->errand = NULL;
+    volume_ref_free(&place->volume);
     return code == EXIT_DONE && err != OK
                ? complain("it is not known whether that is on the disks: %s", err_text(err))
                : code;
@@ -74,14 +73,11 @@ int quota_place_close(struct quota_place *place, int code)
 
 enum err quota_place_offers(const struct quota_place *place, struct store_error *why)
 {
-    char dir[HOME_PATH_MAX], home[HOME_PATH_MAX];
-    struct mount_entry entry;
+    const struct volume_ref *volume = &place->volume;
     if (place->errand)
         return errand_offers(place->errand, FEATURE_QUOTAS, why);
-    snprintf(dir, sizeof dir, "%s", place->path);
-    struct errand *errand = mounts_above(place->arguments, dir, home, &entry)
-                                ? errand_open_within(home, entry.volume, 0, why)
-                                : NULL;
+    struct errand *errand =
+        volume->cell ? errand_reach(volume->cell->path, &volume->id, 0, why) : NULL;
     enum err err = errand ? errand_offers(errand, FEATURE_QUOTAS, why) : OK;
     errand_close(errand);
     return err;

@@ -8,17 +8,18 @@
 
 #include <sys/types.h>
 
+#include "admin/resolve.h"
 #include "cli/cli.h"
 #include "node/client/errand.h"
 
 struct quota_place {
     char path[HOME_PATH_MAX]; /* in a mount; with an errand the volume's name */
     struct errand *errand;    /* to a volume that is not mounted here, or NULL */
-    const struct arguments *arguments;
+    struct volume_ref volume;
     bool whole; /* it is the uppermost directory of its volume */
 };
 
-/* `word` is a directory, or the name of a volume. An exit code, after saying what is wrong. */
+/* `word` is a directory, or names a volume. An exit code, after saying what is wrong. */
 int quota_place_find(const struct arguments *arguments, const char *word,
                      struct quota_place *place);
 /* An exit code: `code`, or that of not knowing whether a change is on the disks. */

@@ -212,7 +212,7 @@ static int conclude(const struct scan *scan)
     return scan->unreadable ? EXIT_DAMAGE : complete ? EXIT_DONE : EXIT_FAILED;
 }
 
-int scrub_files(const char *home, const char *volume, bool snapshots, bool json)
+int scrub_files(const char *home, const struct volume_id *volume, bool snapshots, bool json)
 {
     struct scan *scan = zalloc(sizeof *scan);
     uint64_t at;

@@ -8,8 +8,10 @@
 
 #include <stdbool.h>
 
+#include "node/client/volume_id.h"
+
 /* Lists the paths that cannot be read, in `volume` of the cell of `home`, or with NULL in the
  * running local volume of `home`. `snapshots`: also in each of those. Returns the exit code. */
-int scrub_files(const char *home, const char *volume, bool snapshots, bool json);
+int scrub_files(const char *home, const struct volume_id *volume, bool snapshots, bool json);
 
 #endif

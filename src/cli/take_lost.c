@@ -59,14 +59,15 @@ static int say(const char *volume, const json_t *changes, bool more, bool json)
     return EXIT_DONE;
 }
 
-int take_lost_say(const char *home, const char *volume, const json_t *told, bool json)
+int take_lost_say(const char *home, const struct volume_id *id, const json_t *told, bool json)
 {
+    const char *volume = id->name;
     struct copy_home copy;
     if (told)
         return answer_ok(told) ? say(volume, json_object_get(told, "changes"),
                                      json_get_true(told, "more"), json)
                                : complain_answer(told);
-    if (!copy_home_find(home, volume, &copy))
+    if (!copy_home_find(home, volume_key(id), &copy))
         return complain("this machine does not hoard '%s'; pactfs take --list says what it has",
                         volume);
     bool settled = copy_home_settled(&copy), certain = copy.left > 0;

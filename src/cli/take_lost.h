@@ -8,8 +8,10 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "node/client/volume_id.h"
+
 /* Prints it, and changes nothing. `told`: what the mount's process answers to "tentative"; NULL: no
  * process uses the copy. Returns the exit code. */
-int take_lost_say(const char *home, const char *volume, const json_t *told, bool json);
+int take_lost_say(const char *home, const struct volume_id *id, const json_t *told, bool json);
 
 #endif

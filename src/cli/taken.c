@@ -9,6 +9,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
+#include "admin/resolve.h"
 #include "cli/take_paths.h"
 #include "io/json.h"
 #include "node/mount/copy_home.h"
@@ -34,23 +35,21 @@ json_t *taken_ask(const char *home, const struct mount_entry *entry)
 /* --- with the mounts of the home --- */
 
 struct search {
-    const char *home, *name, *uuid;
+    const char *home;
+    struct volume_id volume;
     json_t *copy;
 };
 
 static void look(void *ctx, const struct mount_entry *entry)
 {
     struct search *search = ctx;
-    if (!search->copy && !entry->at[0] &&
-        (strcmp(entry->volume, search->name) == 0 || strcmp(entry->volume, search->uuid) == 0))
+    if (!search->copy && !entry->at[0] && mounts_shows(entry, &search->volume))
         search->copy = taken_ask(search->home, entry);
 }
 
 static json_t *describe(const char *home, const struct copy_home *copy)
 {
-    struct search search = {.home = home,
-                            .name = answer_text(copy->known, "name"),
-                            .uuid = answer_text(copy->known, "uuid")};
+    struct search search = {.home = home, .volume = volume_id_of(copy->known)};
     mounts_each(home, look, &search);
     json_t *taken = search.copy;
     if (!taken) {
@@ -61,8 +60,8 @@ static json_t *describe(const char *home, const struct copy_home *copy)
     }
     if (json_object_get(copy->known, "paths"))
         json_object_set(taken, "paths", json_object_get(copy->known, "paths"));
-    json_object_set_new(taken, "volume", json_string(search.name));
-    json_object_set_new(taken, "uuid", json_string(search.uuid));
+    json_object_set_new(taken, "volume", json_string(search.volume.name));
+    json_object_set_new(taken, "uuid", json_string(search.volume.uuid));
     return taken;
 }
 

@@ -29,6 +29,7 @@ struct traveller_found {
 };
 
 struct travellers {
+    char volume[RECORD_NAME_MAX];
     struct errand *errand;
     struct traveller_found *all;
     uint32_t count, room;
@@ -82,10 +83,14 @@ static enum err dismiss(struct errand *errand, uint32_t number, bool own)
 /* With the volume of the first word, and its machines. False after saying what is wrong. */
 static bool begin(const struct arguments *arguments, struct travellers *t)
 {
-    const char *volume = arguments->words[0];
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    *t = (struct travellers){.errand = home ? snapshot_errand(home, volume) : NULL};
-    free(home);
+    const char *volume = t->volume;
+    struct volume_ref ref;
+    *t = (struct travellers){.errand = NULL};
+    if (volume_resolve(arguments, arguments->words[0], 0, &ref) != EXIT_DONE)
+        return false;
+    memcpy(t->volume, ref.id.name, sizeof t->volume);
+    t->errand = volume_errand(&ref);
+    volume_ref_free(&ref);
     enum err err = t->errand ? read_all(t) : OK;
     if (err != OK && errand_refuses(t->errand, FEATURE_OFFLINE))
         return false;
@@ -151,7 +156,7 @@ static uint32_t count_there(const struct travellers *t)
 int travellers_list(const struct arguments *arguments)
 {
     struct travellers t;
-    const char *volume = arguments->words[0];
+    const char *volume = t.volume;
     bool good = begin(arguments, &t);
     if (good && option_given(arguments, "--json")) {
         print_json(
@@ -176,9 +181,10 @@ static bool is_meant(const struct traveller_found *one, const char *word)
     return !one->gone && (strcmp(one->name, word) == 0 || strcmp(number, word) == 0);
 }
 
-static int say_dismissed(const struct arguments *arguments, enum err err, uint32_t count)
+static int say_dismissed(const struct arguments *arguments, const char *volume, enum err err,
+                         uint32_t count)
 {
-    const char *volume = arguments->words[0], *word = option_value(arguments, "--gone");
+    const char *word = option_value(arguments, "--gone");
     if (err == ERR_PERM)
         return complain("only root may say that the copy of another machine is gone");
     if (err != OK)
@@ -216,22 +222,21 @@ int travellers_dismiss(const struct arguments *arguments)
         count++;
     }
     enum err ended = end(&t);
-    return say_dismissed(arguments, err == OK ? ended : err, count);
+    return say_dismissed(arguments, t.volume, err == OK ? ended : err, count);
 }
 
-void travellers_leave(const char *path, const char *volume, uint32_t number)
+void travellers_leave(const struct volume_ref *volume, uint32_t number)
 {
     struct store_error error;
     struct errand *errand = NULL;
-    struct cell_home *home = number ? cell_home_at(path) : NULL;
-    if (!home)
+    if (!number)
         return;
-    json_t *there = cell_ask(home, cell_request("volume-show", "volume", volume), LOOK_MS);
+    json_t *there = cell_ask(
+        volume->cell, cell_request("volume-show", "volume", volume_key(&volume->id)), LOOK_MS);
     if (answer_ok(there))
-        errand = errand_open_within(path, volume, 0, &error);
+        errand = errand_reach(volume->cell->path, &volume->id, 0, &error);
     if (errand)
         (void)dismiss(errand, number, true);
     errand_close(errand);
     json_decref(there);
-    free(home);
 }

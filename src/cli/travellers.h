@@ -6,6 +6,7 @@
 #ifndef PACTFS_CLI_TRAVELLERS_H
 #define PACTFS_CLI_TRAVELLERS_H
 
+#include "admin/resolve.h"
 #include "cli/cli.h"
 
 /* pactfs take --machines VOLUME */
@@ -14,6 +15,6 @@ int travellers_list(const struct arguments *arguments);
 int travellers_dismiss(const struct arguments *arguments);
 /* The copy of this home with that number was removed. Says nothing: where the cell is out of reach,
  * the volume remembers for longer. */
-void travellers_leave(const char *home, const char *volume, uint32_t number);
+void travellers_leave(const struct volume_ref *volume, uint32_t number);
 
 #endif

@@ -65,7 +65,7 @@ static int refused(const char *volume, enum err err)
 
 static int say_list(const struct arguments *arguments, const struct conflicts *c)
 {
-    const char *volume = arguments->words[0];
+    const char *volume = errand_volume(c->errand);
     if (option_given(arguments, "--json")) {
         print_json(
             json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", volume, "conflicts", as_json(c)));
@@ -124,13 +124,13 @@ int command_conflicts(const struct arguments *arguments)
 {
     if (!is_sound(arguments))
         return EXIT_USAGE;
-    const char *volume = arguments->words[0];
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    struct conflicts c = {.errand = home ? snapshot_errand(home, volume) : NULL,
-                          .cell = home ? &home->file : NULL};
+    struct volume_ref volume;
+    if (volume_resolve(arguments, arguments->words[0], 0, &volume) != EXIT_DONE)
+        return EXIT_FAILED;
+    struct conflicts c = {.errand = volume_errand(&volume), .cell = &volume.cell->file};
     int code = EXIT_FAILED;
     if (!c.errand) {
-        free(home);
+        volume_ref_free(&volume);
         return EXIT_FAILED;
     }
     enum err err = conflicts_read(&c);
@@ -141,8 +141,8 @@ int command_conflicts(const struct arguments *arguments)
     if (err == OK)
         err = closed;
     if (err != OK)
-        code = said ? EXIT_FAILED : refused(volume, err);
+        code = said ? EXIT_FAILED : refused(volume.id.name, err);
     conflicts_free(&c);
-    free(home);
+    volume_ref_free(&volume);
     return code;
 }

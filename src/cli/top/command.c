@@ -26,8 +26,8 @@ static int nothing_runs(const struct subject *subject)
 {
     if (subject->dir[0])
         complain("no PactFS process answers for %s", subject->dir);
-    else if (subject->volume[0])
-        complain("'%s' is not mounted on this machine", subject->volume);
+    else if (subject->volume.name[0])
+        complain("'%s' is not mounted on this machine", subject->volume.name);
     else
         complain("nothing is running for %s. Start it with: pactfs up %s", subject->home,
                  shell_word(subject->home));

@@ -23,8 +23,8 @@ static void ask(void *ctx, struct client *client)
 /* The node of a named volume's primary is asked wherever it is. */
 static json_t *ask_primary(const struct subject *subject, json_t *volumes)
 {
-    json_t *answer =
-        cell_ask(subject->cell, cell_request("top", "volume", subject->volume), CELL_ASK_MS);
+    json_t *answer = cell_ask(
+        subject->cell, cell_request("top", "volume", volume_key(&subject->volume)), CELL_ASK_MS);
     if (!answer_ok(answer))
         return answer;
     add(volumes, answer);
@@ -36,7 +36,7 @@ json_t *top_look(const struct subject *subject, json_t **refusal, unsigned *wait
     json_t *volumes = json_array(), *one;
     size_t i;
     subject_each(subject, ask, volumes);
-    *refusal = subject->volume[0] ? ask_primary(subject, volumes) : NULL;
+    *refusal = subject->volume.name[0] ? ask_primary(subject, volumes) : NULL;
     *wait_ms = 0;
     json_array_foreach(volumes, i, one)
     {

@@ -12,13 +12,14 @@
 #define PACTFS_CLI_TOP_TOP_H
 
 #include "admin/cell_client.h"
+#include "node/client/volume_id.h"
 
 /* What a command is about: all of a home, one volume, or what is mounted at `dir`. */
 struct subject {
     char home[HOME_PATH_MAX];
-    char dir[HOME_PATH_MAX];    /* or "" */
-    char volume[HOME_PATH_MAX]; /* name of a cell's, or "" */
-    struct cell_home *cell;     /* NULL: the home is of one volume */
+    char dir[HOME_PATH_MAX]; /* or "" */
+    struct volume_id volume; /* of a cell; or without a name */
+    struct cell_home *cell;  /* NULL: the home is of one volume */
 };
 /* By words[0] and --home. EXIT_DONE, or after saying what is wrong; then there is nothing to
  * free. */

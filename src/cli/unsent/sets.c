@@ -144,7 +144,8 @@ struct set *set_read(const char *home, const struct unsent_name *name, int fd)
     qsort(set->changes, set->count, sizeof *set->changes, by_time);
     for (uint32_t i = 0; i < set->count; i++)
         note_change(set, &set->changes[i]);
-    mounts_dir_of(home, name->volume, set->mount);
+    const struct volume_id volume = unsent_file_volume(fd, name);
+    mounts_dir_of(home, &volume, set->mount);
     if (set->mount[0])
         search(set);
     return set;

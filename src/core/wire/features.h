@@ -49,6 +49,7 @@ enum wire_scope {
     X(SHARED_CHUNKS, 4, REPLICAS, "cannot read chunks that files share")               \
     X(SUSPENSION, 4, REPLICAS, "cannot suspend the session of a silent client")        \
     X(REVISED_MERGES, 4, REPLICAS, "merges large files and journals by older rules")   \
+    X(RENAME, 4, CELL, "cannot rename a volume")                                       \
     X(PREFETCH, 4, PEER, "cannot use prefetched leases")                               \
     X(HANDOVER, 4, PEER, "cannot hand a mount over to another process")                \
     X(CHUNK_IMPORT, 4, CELL, "cannot move chunks between cells")                       \

@@ -24,6 +24,8 @@ bool mounted_still(const char *dir, const struct mounted *mounted);
 /* True while a mount of this process is at its directory, on top or not: `umount -l` takes it away,
  * and programs may go on using it. */
 bool mounted_is(const struct mount *mount);
+/* Its device number, as in stat(2) and the mount table. */
+uint64_t mounted_device(const struct mount *mount);
 
 /* umount2 with these flags; what a user has mounted, fusermount3 unmounts for that user. 0 or an
  * errno. */

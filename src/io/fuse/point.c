@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/sysmacros.h>
 #undef BLOCK_SIZE /* ours is meant */
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -144,6 +145,11 @@ static bool is_same(const struct point *wanted, const struct point *point)
 {
     return point->major == wanted->major && point->minor == wanted->minor &&
            is_there(wanted, point);
+}
+
+uint64_t mounted_device(const struct mount *mount)
+{
+    return makedev(mount->major, mount->minor);
 }
 
 bool mounted_is(const struct mount *mount)

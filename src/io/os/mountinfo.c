@@ -49,6 +49,7 @@ bool mount_entry_parse(char *line, struct mount_entry *entry)
                                   .parent = strtoul(mount[1], NULL, 10),
                                   .major = major,
                                   .minor = (uint32_t)strtoul(colon + 1, NULL, 10),
+                                  .root = unescape(mount[3]),
                                   .dir = unescape(mount[4]),
                                   .options = mount[5],
                                   .type = fs[0],

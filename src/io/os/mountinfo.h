@@ -10,10 +10,11 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* The strings point into the line that was parsed; `dir` and `source` are unescaped. */
+/* The strings point into the line that was parsed; `root`, `dir` and `source` are unescaped. */
 struct mount_entry {
     unsigned long id, parent;
     uint32_t major, minor;
+    const char *root;                       /* the file system's directory that is shown */
     const char *dir, *options;              /* of this mount */
     const char *type, *source, *fs_options; /* of its file system */
     bool shared;                            /* mounts below it propagate to its peers */

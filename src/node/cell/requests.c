@@ -186,6 +186,8 @@ static const struct row rows[] = {
     {{"volume-set", SINCE_0_1, REQUEST_DRY_RUN,
       {NEEDS(TEXT, "volume"), NEEDS(TEXT, "contract"), MAY(TEXT, "was"), MAY(LIST, "on")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_set},
+    {{"volume-rename", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), NEEDS(TEXT, "name")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_rename},
     {{"volume-delete", SINCE_0_1, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), MAY(FLAG, "force")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_delete},
     {{"volume-purge", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
@@ -365,7 +367,9 @@ static const char *unknown_volume(const struct ask *ask)
 {
     const char *name = json_get_string(ask->json, "volume");
     const struct cell_volume *volume = name ? volume_named(ask->cell, name) : NULL;
-    return name && record_name_sound(name) && (!volume || volume->record.deleted) ? name : NULL;
+    if (volume && (!volume->record.deleted || strcmp(volume->record.name, name) != 0))
+        return NULL;
+    return name && record_name_sound(name) ? name : NULL;
 }
 
 static void name_checked(struct registry_read *read)
@@ -385,8 +389,10 @@ static bool check_name(struct ask *ask)
     const char *name = unknown_volume(ask);
     if (!name || ask->name.state != NAME_UNCHECKED || !knows(cell) || registry_trouble(cell)[0])
         return false;
+    uint8_t uuid[16];
+    const char *kind = record_uuid(name, uuid) ? "volume" : "name";
     ask->name.read = (struct registry_read){
-        .key = record_key_text(ask->name.key, "name", name), .done = name_checked, .ctx = ask};
+        .key = record_key_text(ask->name.key, kind, name), .done = name_checked, .ctx = ask};
     cell->registry->ops->read(cell->registry, &ask->name.read);
     return true;
 }

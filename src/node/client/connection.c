@@ -209,7 +209,8 @@ static enum err believe(struct connection *connection, const json_t *answer)
 {
     struct store_error none = {""};
     struct trust trust = {.home = connection->home,
-                          .name = connection->volume,
+                          .name =
+                              connection->by_uuid ? forward_volume(connection) : connection->volume,
                           .contract = &connection->contract,
                           .said = answer};
     if (connection->judged && !connection->guest &&
@@ -233,6 +234,8 @@ static void found(struct connection *connection, const json_t *answer)
     if (json_get_true(answer, "ok") && location_take(connection, answer)) {
         enum err err = believe(connection, answer);
         if (err == OK)
+            location_take_name(connection, answer);
+        if (err == OK)
             begin(connection);
         else
             connection->ready(connection->events.ctx, err);
@@ -252,6 +255,13 @@ static void found(struct connection *connection, const json_t *answer)
 }
 
 /* --- life --- */
+
+void connection_aim(struct connection *connection, const struct volume_id *volume)
+{
+    snprintf(connection->volume, sizeof connection->volume, "%s", volume->name);
+    snprintf(connection->forward.volume, sizeof connection->forward.volume, "%s", volume->uuid);
+    connection->by_uuid = volume->uuid[0] && !volume->by_name;
+}
 
 enum err connection_open(struct connection *connection)
 {

@@ -30,6 +30,7 @@
 #include "node/cell_file.h"
 #include "node/client/deletion.h"
 #include "node/client/forward.h"
+#include "node/client/volume_id.h"
 #include "node/home.h"
 
 #define CONNECTION_FIND_MS 1800u /* the nodes are given to say where the volume is */
@@ -97,7 +98,8 @@ struct connection {
     struct net *net;
     struct arena arena;
     struct question question;
-    char volume[RECORD_NAME_MAX];
+    char volume[RECORD_NAME_MAX]; /* as asked for; then its present name, as the cell says */
+    bool by_uuid;                 /* the caller has named it by its UUID, or by a mount */
     uint8_t uuid[16];
     struct contract contract;
     json_t *told; /* what the nodes said of the volume last; NULL: nothing yet */
@@ -125,6 +127,8 @@ struct connection {
     void *closed_ctx;
 };
 
+/* Sets `volume`, before connection_open. If the UUID is known, no other volume is reached. */
+void connection_aim(struct connection *connection, const struct volume_id *volume);
 /* Reads what this machine knows of its cell, and chooses the certificate. An error with a sentence
  * in connection->error; then only connection_close may follow. */
 enum err connection_open(struct connection *connection);
@@ -175,6 +179,8 @@ void location_stop(struct connection *connection);
 bool location_take(struct connection *connection, const json_t *answer);
 /* The same of what was said another time: where the nodes are is known better by now. */
 bool location_remember(struct connection *connection, const json_t *known);
+/* The volume may have been renamed. */
+void location_take_name(struct connection *connection, const json_t *answer);
 /* A node says that these have joined or moved. */
 void location_add_nodes(struct connection *connection, const json_t *nodes);
 /* Why nobody answered, in a sentence, into connection->error. */

@@ -14,7 +14,6 @@
 #include "node/client/connection.h"
 
 #define TICK_MS     100u
-#define PATIENCE_S  30u /* people wait no longer for an answer */
 #define GROUPS_MOST 1024
 
 struct errand {
@@ -36,7 +35,7 @@ static void on_tick(uv_timer_t *timer)
     location_tick(connection, now);
     if (connection->stack.remote && errand->ready)
         connection_tick(connection, now);
-    if (errand->asked_ns && now - errand->asked_ns > PATIENCE_S * UINT64_C(1000000000))
+    if (errand->asked_ns && now - errand->asked_ns > ERRAND_PATIENCE_MS * UINT64_C(1000000))
         connection_give_up(connection);
 }
 
@@ -133,8 +132,8 @@ enum err errand_close(struct errand *errand)
     return err;
 }
 
-struct errand *errand_open_within(const char *home, const char *name, uint32_t outage_ms,
-                                  struct store_error *error)
+struct errand *errand_reach(const char *home, const struct volume_id *volume, uint32_t outage_ms,
+                            struct store_error *error)
 {
     struct errand *errand = zalloc(sizeof *errand);
     struct connection *connection = &errand->connection;
@@ -148,7 +147,7 @@ struct errand *errand_open_within(const char *home, const char *name, uint32_t o
     connection->ready = ready;
     connection->outage_ns = outage_ms * UINT64_C(1000000);
     connection->events = (struct remote_options){.ctx = errand};
-    snprintf(connection->volume, sizeof connection->volume, "%s", name);
+    connection_aim(connection, volume);
     request_begin(&errand->request);
     errand->begun = connection_open(connection);
     if (errand->begun == OK)
@@ -164,5 +163,12 @@ struct errand *errand_open_within(const char *home, const char *name, uint32_t o
 
 struct errand *errand_open(const char *home, const char *name, struct store_error *error)
 {
-    return errand_open_within(home, name, PATIENCE_S * 1000, error);
+    struct volume_id volume = {.by_name = true};
+    snprintf(volume.name, sizeof volume.name, "%s", name);
+    return errand_reach(home, &volume, ERRAND_PATIENCE_MS, error);
+}
+
+const char *errand_volume(const struct errand *errand)
+{
+    return errand->connection.volume;
 }

@@ -9,15 +9,21 @@
 #include "core/contract/traits.h"
 #include "core/replica/request.h"
 #include "core/store/store.h"
+#include "node/client/volume_id.h"
+
+#define ERRAND_PATIENCE_MS 30000u /* people wait no longer for an answer */
 
 struct errand;
 
-/* A session with the volume `name`, as the user who runs the process. `home`: absolute, of this
- * machine in the cell. NULL after half a minute without a primary: `error` says why. */
+/* A session with the volume, as the user who runs the process. `home`: absolute, of this machine in
+ * the cell. NULL after `outage_ms` without a primary (0: one attempt of some seconds): `error` says
+ * why. */
+struct errand *errand_reach(const char *home, const struct volume_id *volume, uint32_t outage_ms,
+                            struct store_error *error);
+/* The same by a name or UUID, within ERRAND_PATIENCE_MS. */
 struct errand *errand_open(const char *home, const char *name, struct store_error *error);
-/* The same with another limit; 0: one attempt of some seconds. */
-struct errand *errand_open_within(const char *home, const char *name, uint32_t outage_ms,
-                                  struct store_error *error);
+/* The volume's present name. */
+const char *errand_volume(const struct errand *errand);
 /* As contract_offers, of the errand's volume. */
 enum err errand_offers(const struct errand *errand, enum feature feature, struct store_error *why);
 /* To be filled with an operation; its cred is set. Until the next one, or the end. */

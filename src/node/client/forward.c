@@ -70,7 +70,8 @@ static void remember(const struct connection *connection, const struct ring_loca
         strcmp(connection->forward.home, connection->home) == 0 ? NULL : pointer;
     char uuid[RECORD_NAME_MAX];
     pointer_volume(pointer, connection->volume, uuid);
-    pointer_remember(connection->home, connection->volume, kept);
+    if (!connection->by_uuid || connection->stack.remote) /* else the name may be in use again */
+        pointer_remember(connection->home, connection->volume, kept);
     pointer_remember(connection->home, uuid, kept);
 }
 

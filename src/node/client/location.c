@@ -381,6 +381,17 @@ bool location_take(struct connection *connection, const json_t *answer)
     return true;
 }
 
+/* Later questions are by UUID: the old name may soon be another volume's. */
+void location_take_name(struct connection *connection, const json_t *answer)
+{
+    const char *name = json_get_string(answer, "name");
+    if (!name || !record_name_sound(name) || strcmp(name, connection->volume) == 0)
+        return;
+    record_uuid_print(connection->uuid, connection->forward.volume);
+    snprintf(connection->volume, sizeof connection->volume, "%s", name);
+    connection->by_uuid = true;
+}
+
 /* --- following it --- */
 
 /* What is left where the least is left, of the replicas. */
@@ -420,6 +431,7 @@ static void found_again(struct connection *connection, const json_t *answer)
         memcpy(connection->uuid, uuid, sizeof uuid);
         return;
     }
+    location_take_name(connection, answer);
     remote_nodes(connection->stack.remote, connection->replicas, connection->replica_count);
     json_t *request = json_pack("{s:s}", "request", "nodes");
     if (connection->file->node == 0) /* a node keeps the file of its own home */

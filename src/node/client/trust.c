@@ -109,6 +109,32 @@ static enum err refuse_other(const struct trust *trust, const char *uuid, const 
                    uuid, trust->home);
 }
 
+/* A name under which the volume was noted, perhaps before a rename; or NULL. */
+static const char *noted_name(json_t *all, const char *uuid)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach(all, name, value)
+    {
+        if (uuid && json_is_string(value) && strcmp(json_string_value(value), uuid) == 0)
+            return name;
+    }
+    return NULL;
+}
+
+enum err trust_rename(const struct trust *trust, const char *uuid, struct store_error *error)
+{
+    json_t *all = noted(trust, error);
+    bool known = false;
+    if (!all)
+        return ERR_DECODE;
+    for (const char *old; (old = noted_name(all, uuid)); known = true)
+        json_object_del(all, old);
+    enum err err = known ? note(trust, all, uuid, error) : OK;
+    json_decref(all);
+    return err;
+}
+
 enum err trust_check(const struct trust *trust, struct charter *out, struct store_error *error)
 {
     bool may_lie = contract_traits(trust->contract)->byzantine;
@@ -117,6 +143,8 @@ enum err trust_check(const struct trust *trust, struct charter *out, struct stor
     if (!all)
         return ERR_DECODE;
     const char *known = json_get_string(all, trust->name);
+    if (!known && noted_name(all, uuid) && (!may_lie || strcmp(trust->name, uuid) == 0))
+        known = uuid;
     enum err err = OK;
     if (known && (!may_lie || !uuid || strcmp(known, uuid) != 0))
         err = refuse_other(trust, uuid ? uuid : "none", known, error);

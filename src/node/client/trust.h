@@ -31,5 +31,7 @@ struct trust {
     struct signer *owner; /* by trust_owner; NULL: there is none */
 };
 enum err trust_check(const struct trust *trust, struct charter *out, struct store_error *error);
+/* This machine has renamed the volume to trust->name. Only `home` and `name` are read. */
+enum err trust_rename(const struct trust *trust, const char *uuid, struct store_error *error);
 
 #endif

@@ -86,6 +86,10 @@ static void status(struct mounting *mounting, struct control_peer *peer, const j
         json_number(mount.renewed), "inodes", json_number(agent.inodes), "bytes_read",
         json_number(mount.bytes_read), "bytes_written", json_number(mount.bytes_written), "up_ms",
         json_number((now - mounting->started_ns) / 1000000), "trouble", trouble(mounting));
+    char uuid[VOLUME_UUID_TEXT];
+    record_uuid_print(mounting->connection.uuid, uuid);
+    if (mounting->ready)
+        json_object_set_new(json, "uuid", json_string(uuid));
     json_object_set_new(json, "kernel_requests", json_number(mount.messages));
     json_object_set_new(json, "direct_bytes_read", json_number(remote.direct_read));
     json_object_set_new(json, "direct_bytes_written", json_number(remote.direct_written));

@@ -404,7 +404,7 @@ bool copy_host_find(struct mounting *mounting)
     const struct connection *connection = &mounting->connection;
     return !mounting->options->transaction && !mounting->options->at_ns && !unfit(mounting) &&
            connection->certificate &&
-           copy_home_find(connection->home, connection->volume, &mounting->copy.home);
+           copy_home_find(connection->home, forward_volume(connection), &mounting->copy.home);
 }
 
 void copy_host_begin(struct mounting *mounting)

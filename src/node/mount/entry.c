@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "io/fuse/mounted.h"
+#include "io/json.h"
 #include "io/nofollow.h"
 #include "node/mount/mounting_private.h"
 #include "node/mount/time_text.h"
@@ -85,6 +87,18 @@ enum err entry_open(struct mounting *mounting)
     return OK;
 }
 
+static void add_identity(const struct mounting *mounting, json_t *json)
+{
+    char uuid[VOLUME_UUID_TEXT];
+    memcpy(uuid, mounting->options->volume.uuid, sizeof uuid);
+    if (mounting->ready) {
+        record_uuid_print(mounting->connection.uuid, uuid);
+        json_object_set_new(json, "device", json_number(mounted_device(mounting->mount)));
+        json_object_set_new(json, "cell_home", json_string(mounting->connection.forward.home));
+    }
+    json_object_set_new(json, "uuid", json_string(uuid));
+}
+
 enum err entry_write(const struct mounting *mounting)
 {
     const struct entry *entry = &mounting->entry;
@@ -98,6 +112,7 @@ enum err entry_write(const struct mounting *mounting)
                             json_string(name ? name : time_print(mounting->options->at_ns, at)));
     if (mounting->options->committed)
         json_object_set_new(json, "committed", json_true());
+    add_identity(mounting, json);
     char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
     int fd =
         openat(entry->folder, fresh, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -111,6 +126,15 @@ enum err entry_write(const struct mounting *mounting)
     free(text);
     json_decref(json);
     return err;
+}
+
+void entry_update(struct mounting *mounting)
+{
+    const char *name = mounting->connection.volume, *home = mounting->connection.forward.home;
+    const uint64_t sum = checksum64(home, strlen(home), checksum32(name, strlen(name)));
+    if (mounting->entry.folder >= 0 && mounting->mount && sum != mounting->entry.written &&
+        entry_write(mounting) == OK)
+        mounting->entry.written = sum;
 }
 
 /* The log begins anew when it has grown too long. */

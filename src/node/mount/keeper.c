@@ -57,6 +57,7 @@ struct state {
     char program[PATH_MAX]; /* with KEEPER_PLANNED */
     uint32_t words_size;
     char words[WORDS_BYTES];
+    struct volume_id volume; /* last: the state of an older program ends before it */
 };
 
 struct keeper {
@@ -114,6 +115,7 @@ static bool receive(struct keeper *keeper)
     if (!text)
         return false;
     const int fd = (int)strtol(text, &rest, 10);
+    (void)posix_fallocate(fd, 0, sizeof(struct state)); /* if it fails, `volume` reads as zero */
     *keeper = (struct keeper){.state = map_state(fd), .link = (int)strtol(rest, NULL, 10)};
     unsetenv(VARIABLE);
     if (!keeper->state || keeper->state->layout != LEDGER_LAYOUT) {
@@ -310,6 +312,11 @@ struct keeper *keeper_inherit(void)
     keeper.outdated = keeper.state->notes.cause == KEEPER_PLANNED; /* KP3 */
     watch_faults(keeper.state);
     return memcpy(zalloc(sizeof keeper), &keeper, sizeof keeper);
+}
+
+struct volume_id *keeper_volume(struct keeper *keeper)
+{
+    return &keeper->state->volume;
 }
 
 struct keeper_notes *keeper_notes(struct keeper *keeper)

@@ -14,6 +14,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "node/client/volume_id.h"
+
 #define KEEPER_TITLE "pactfs-keeper"
 
 struct keeper;
@@ -46,6 +48,9 @@ struct keeper *keeper_inherit(void);
 void keeper_free(struct keeper *keeper);
 
 struct keeper_notes *keeper_notes(struct keeper *keeper);
+/* The mounted volume, for the next process: the name on the command line may be another's by then.
+ * Zero until it is set, which a process of an older program has not done. */
+struct volume_id *keeper_volume(struct keeper *keeper);
 /* Keeps a duplicate of `fd`, unless that is -1 or it has such a file. */
 void keeper_hold(struct keeper *keeper, enum kept_file which, int fd);
 /* Stays the keeper's; -1: none. KEPT_LIFELINE is there from the start: see io/fuse/resume.h. */

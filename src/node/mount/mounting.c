@@ -493,6 +493,7 @@ static void on_tick(uv_timer_t *timer)
         return;
     connection_tick(&mounting->connection, now);
     sharing_follow(mounting);
+    entry_update(mounting);
     entry_rotate(&mounting->entry);
 }
 
@@ -611,6 +612,7 @@ bool mounting_mount(struct mounting *mounting)
     remote_status(mounting->connection.stack.remote, &status);
     mounting->ready = true;
     restarts_mounted(mounting);
+    entry_update(mounting);
     if (mounting->options->inherited)
         (void)listen_to_commands(mounting);
     journal("'%s' is mounted at %s: %s", mounting->connection.volume, mounting->options->dir,
@@ -699,8 +701,8 @@ static void open_journal(struct mounting *mounting)
     if (connection->isolated || connection->guest)
         return;
     const struct keeper *inherited = mounting->options->inherited;
-    unsent_file_open(&mounting->journal, connection->home, connection->volume, inherited != NULL,
-                     inherited ? dup(keeper_file(inherited, KEPT_JOURNAL)) : -1);
+    unsent_file_open(&mounting->journal, connection->home, &mounting->options->volume,
+                     inherited != NULL, inherited ? dup(keeper_file(inherited, KEPT_JOURNAL)) : -1);
     connection->events.journal = &mounting->journal.region;
     connection->kept_key = kept_key;
 }
@@ -767,8 +769,7 @@ static void prepare_connection(struct mounting *mounting, const struct mounting_
     mounting->connection.knows = knows;
     if (options->at_ns) /* what it knows may be long gone */
         mounting->connection.events.holds = mounting->connection.knows = NULL;
-    snprintf(mounting->connection.volume, sizeof mounting->connection.volume, "%s",
-             options->volume);
+    connection_aim(&mounting->connection, &options->volume);
 }
 
 int mounting_run(const struct mounting_options *options)

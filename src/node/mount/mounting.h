@@ -5,6 +5,8 @@
  *
  *     HOME/mounts/ID           {"volume": name, "dir": mount point, "pid": n}, and "at": a time,
  *                              when it shows the volume as it was
+ *                              once mounted also "uuid", "device", and "cell_home": the home in
+ *                              the cell where the volume is now
  *     HOME/mounts/ID.control   where this process is asked (io/control): status, umount
  *     HOME/mounts/ID.log       what it had to say, when in the background; 4 MiB at most
  *
@@ -18,10 +20,13 @@
 
 #include "core/base/err.h"
 #include "core/registry/records.h"
+#include "node/client/volume_id.h"
 
 #define MOUNTING_STOP_MS 20000u /* a stop that takes longer, once unmounted, ends the process */
 
 #define MOUNTING_OTHERS 15u /* volumes of one transaction, beside the first */
+
+#define TRANSACTION_VARIABLE "PACTFS_TRANSACTION" /* set for its command: the mount point */
 
 /* What became of a transaction. */
 enum mounting_outcome {
@@ -47,8 +52,8 @@ struct mounting_end {
 
 /* A volume, and where it is mounted. */
 struct mounting_place {
-    char volume[RECORD_NAME_MAX]; /* name */
-    char dir[4096];               /* absolute */
+    struct volume_id volume;
+    char dir[4096]; /* absolute */
 };
 
 /* A command whose changes take effect together or not at all; see transaction.h. The process is in
@@ -68,11 +73,11 @@ struct mounting_transaction {
 struct keeper;
 
 struct mounting_options {
-    const char *home;   /* absolute; of a cell, with a client's or administrator's certificate */
-    const char *volume; /* name */
-    const char *dir;    /* absolute; an existing, empty directory */
-    bool allow_other;   /* as in mount_options; root's mounts are for all users anyway */
-    bool background;    /* stdout and stderr become HOME/mounts/ID.log */
+    const char *home; /* absolute; of a cell, with a client's or administrator's certificate */
+    struct volume_id volume;
+    const char *dir;  /* absolute; an existing, empty directory */
+    bool allow_other; /* as in mount_options; root's mounts are for all users anyway */
+    bool background;  /* stdout and stderr become HOME/mounts/ID.log */
     const struct mounting_transaction *transaction; /* or NULL: a mount for everybody */
     uint64_t at_ns; /* not 0: shows the volume as it was then, nanoseconds since 1970; read-only */
     uint64_t at_state;    /* beside at_ns: names that state (core/client/moment.h); 0: at_ns does */

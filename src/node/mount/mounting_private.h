@@ -54,6 +54,7 @@ struct entry {
     int folder; /* HOME/mounts; -1: none */
     char id[64];
     bool background;
+    uint64_t written; /* a checksum of what can change in the file, as of entry_update */
 };
 
 struct mounting;
@@ -110,6 +111,8 @@ void mounting_recalled(struct mounting *mounting, const uint64_t *inos, uint32_t
 
 enum err entry_open(struct mounting *mounting);
 enum err entry_write(const struct mounting *mounting);
+/* Once mounted: writes it again if the volume's name or cell has changed. */
+void entry_update(struct mounting *mounting);
 void entry_rotate(const struct entry *entry);
 void entry_remove(struct entry *entry);
 

@@ -60,7 +60,7 @@ static void prepare(struct other_volumes *all, const struct mounting_place *plac
                                             .isolated = true,
                                             .ready = reached,
                                             .events = {.ctx = other}};
-    snprintf(other->connection.volume, sizeof other->connection.volume, "%s", place->volume);
+    connection_aim(&other->connection, &place->volume);
 }
 
 static bool begin(struct other_volume *other)

@@ -140,6 +140,9 @@ void restarts_mounted(struct mounting *mounting)
     struct keeper *keeper = restarts->keeper;
     if (!keeper)
         return;
+    struct volume_id *volume = keeper_volume(keeper);
+    memcpy(volume->name, mounting->connection.volume, sizeof volume->name);
+    record_uuid_print(mounting->connection.uuid, volume->uuid);
     if (mounting->options->inherited)
         resume(mounting);
     else

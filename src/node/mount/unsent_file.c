@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
@@ -26,6 +27,8 @@
 #define SPARED         (UINT64_C(8) << 20)
 #define SPARED_TO_GROW (UINT64_C(64) << 20)
 #define FULL_NS        UINT64_C(1000000000)
+
+#define KEPT_ATTRIBUTE "user.pactfs.volume" /* 16 bytes */
 
 /* --- names and locks --- */
 
@@ -68,6 +71,28 @@ uint8_t *unsent_file_read(int fd, size_t *len)
     return NULL;
 }
 
+struct volume_id unsent_file_volume(int fd, const struct unsent_name *name)
+{
+    struct volume_id id = {.by_name = false};
+    uint8_t uuid[16];
+    size_t len = 0;
+    uint8_t *all = name->is_journal ? unsent_file_read(fd, &len) : NULL;
+    snprintf(id.name, sizeof id.name, "%.63s", name->volume);
+    if (all ? unsent_volume((struct bytes){all, len}, uuid)
+            : fgetxattr(fd, KEPT_ATTRIBUTE, uuid, sizeof uuid) == (ssize_t)sizeof uuid)
+        record_uuid_print(uuid, id.uuid);
+    free(all);
+    return id;
+}
+
+/* Where the home's file system has no extended attributes, the name has to do. */
+static void mark_kept(const struct unsent_file *file, int fd)
+{
+    uint8_t uuid[16];
+    if (unsent_volume((struct bytes){file->map, file->region.size}, uuid))
+        (void)fsetxattr(fd, KEPT_ATTRIBUTE, uuid, sizeof uuid, 0);
+}
+
 static uint32_t random_number(void)
 {
     uint32_t number = 0;
@@ -102,6 +127,11 @@ void unsent_file_keep(const struct unsent_file *file, const char *name)
 {
     char kept[sizeof file->name];
     snprintf(kept, sizeof kept, "%s.%08x.kept", file->volume, random_number());
+    const int fd = openat(file->folder, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0) {
+        mark_kept(file, fd);
+        close(fd);
+    }
     if (renameat(file->folder, name, file->folder, kept) == 0)
         journal_error("unpublished changes to a file are kept in the home; see: pactfs unsent");
 }
@@ -145,8 +175,10 @@ static bool keep(struct unsent_region *region, const struct kept_change *kept, s
     if (!leaves_free(file, SPARED))
         return false;
     int fd = unsent_file_lock(file->folder, file->kept_name, O_APPEND);
-    if (fd < 0 && (fd = create(file, false)) >= 0)
+    if (fd < 0 && (fd = create(file, false)) >= 0) {
+        mark_kept(file, fd);
         journal_error("changes that could not be made are kept in the home; see: pactfs unsent");
+    }
     bool written =
         fd >= 0 && writev(fd, parts, 3) == (ssize_t)(sizeof *kept + unsent_padded(data.len));
     if (fd >= 0)
@@ -235,6 +267,19 @@ static bool is_same_file(int folder, const char *name, int fd)
            named.st_ino == open.st_ino && named.st_dev == open.st_dev;
 }
 
+/* A renamed volume's journal has the old name, and so has that of a namesake. */
+static bool is_of_volume(const struct unsent_file *file, const char *entry,
+                         const struct unsent_name *name)
+{
+    const int fd = openat(file->folder, entry, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    const struct volume_id id = unsent_file_volume(fd, name);
+    close(fd);
+    return file->uuid[0] && id.uuid[0] ? strcmp(id.uuid, file->uuid) == 0
+                                       : strcmp(name->volume, file->volume) == 0;
+}
+
 /* Takes the journal that `lock` is of; or, without one, the fullest whose mount is gone. */
 static void find(struct unsent_file *file, const char *path, int lock)
 {
@@ -243,8 +288,8 @@ static void find(struct unsent_file *file, const char *path, int lock)
     int most = -1;
     for (const struct dirent *one; dir && (one = readdir(dir));) {
         if (!unsent_name_parse(one->d_name, &parsed) || !parsed.is_journal ||
-            (lock >= 0 ? !is_same_file(file->folder, one->d_name, lock)
-                       : strcmp(parsed.volume, file->volume) != 0))
+            (lock >= 0 && !is_same_file(file->folder, one->d_name, lock)) ||
+            (lock < 0 && !is_of_volume(file, one->d_name, &parsed)))
             continue;
         int fd = lock >= 0 ? fcntl(lock, F_DUPFD_CLOEXEC, 3)
                            : unsent_file_lock(file->folder, one->d_name, 0);
@@ -307,15 +352,16 @@ static void let_go(struct unsent_file *file, bool ends)
     file->lock = -1;
 }
 
-void unsent_file_open(struct unsent_file *file, const char *home, const char *volume, bool restarts,
-                      int lock)
+void unsent_file_open(struct unsent_file *file, const char *home, const struct volume_id *volume,
+                      bool restarts, int lock)
 {
     const char *path = file->path;
     bool created;
     *file = (struct unsent_file){
         .region = {.restarts = restarts, .write = write_region, .grow = grow_region, .keep = keep},
         .lock = -1};
-    snprintf(file->volume, sizeof file->volume, "%s", volume);
+    snprintf(file->volume, sizeof file->volume, "%s", volume->name);
+    memcpy(file->uuid, volume->uuid, sizeof file->uuid);
     snprintf(file->path, sizeof file->path, "%s/" UNSENT_FOLDER, home);
     file->folder = open_named_directory(path, &created);
     if (file->folder >= 0 && (!restarts || lock >= 0))

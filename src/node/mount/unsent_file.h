@@ -17,6 +17,7 @@
 #define PACTFS_NODE_MOUNT_UNSENT_FILE_H
 
 #include "core/client/journal/unsent.h"
+#include "node/client/volume_id.h"
 #include "node/home.h"
 
 #define UNSENT_FOLDER "unsent"
@@ -35,13 +36,14 @@ struct unsent_file {
     uint8_t *map;
     char path[HOME_PATH_MAX + 16]; /* of the folder */
     char volume[128], name[256], kept_name[256];
+    char uuid[VOLUME_UUID_TEXT]; /* of the volume; empty: not known when it was opened */
     uint64_t full_until_ns;
 };
 
 /* At most one in a process. `lock`: that of the last process, if it `restarts`; else -1. Without
  * room the region has no size, as the log says. */
-void unsent_file_open(struct unsent_file *file, const char *home, const char *volume, bool restarts,
-                      int lock);
+void unsent_file_open(struct unsent_file *file, const char *home, const struct volume_id *volume,
+                      bool restarts, int lock);
 /* The mount's key for PBFT, made at the first call; the caller's, by signer_free. NULL: there is no
  * journal, or no room for the key. */
 struct signer *unsent_file_key(const struct unsent_file *file);
@@ -56,6 +58,9 @@ void unsent_file_close(struct unsent_file *file, bool ends);
 
 /* False: it is not the name of such a file. */
 bool unsent_name_parse(const char *name, struct unsent_name *out);
+/* The volume of an open file. Its UUID, which outlasts the name, is a journal's own, and an
+ * extended attribute of a file of kept changes; without either it stays empty. */
+struct volume_id unsent_file_volume(int fd, const struct unsent_name *name);
 /* Opens and locks one; -1 with errno. EAGAIN: it is in use. */
 int unsent_file_lock(int folder, const char *name, int flags);
 /* All of an open file; the caller's, by free. NULL: it cannot be read. */

@@ -215,6 +215,13 @@ bool unsent_is_readable(struct bytes region)
     return head_of(region).format == 0 || head_of(region).format == FORMAT;
 }
 
+bool unsent_volume(struct bytes region, uint8_t volume[16])
+{
+    const struct head head = head_of(region);
+    memcpy(volume, head.volume, sizeof head.volume);
+    return head.format == FORMAT;
+}
+
 /* False: it is damaged. A free one is not copied. */
 static bool read_entry(struct bytes region, uint32_t index, struct unsent_entry *entry)
 {

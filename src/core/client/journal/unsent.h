@@ -96,6 +96,8 @@ uint32_t unsent_each(struct bytes region,
                      void *ctx);
 /* False: it is of another format, and must be left alone. */
 bool unsent_is_readable(struct bytes region);
+/* The UUID of its volume. False: it has none yet. */
+bool unsent_volume(struct bytes region, uint8_t volume[16]);
 
 /* Could a change with so much data be added? Entries are left for all calls under way. */
 bool unsent_has_room(struct unsent *journal, size_t size);

@@ -30,6 +30,8 @@ struct cell_volume *volume_named(const struct cell *cell, const char *text)
 {
     uint8_t uuid[16];
     struct cell_volume *deleted = NULL;
+    if (record_uuid(text, uuid) && volume_of(cell, uuid)) /* before a name that looks like one */
+        return volume_of(cell, uuid);
     for (struct cell_volume *v = cell->volumes; v; v = v->next) {
         if (!v->revision || strcmp(v->record.name, text) != 0)
             continue;
@@ -38,8 +40,6 @@ struct cell_volume *volume_named(const struct cell *cell, const char *text)
         if (!deleted || v->record.deleted > deleted->record.deleted)
             deleted = v;
     }
-    if (!deleted && record_uuid(text, uuid))
-        deleted = volume_of(cell, uuid);
     return deleted;
 }
 
