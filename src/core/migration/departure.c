@@ -224,6 +224,7 @@ static void copy(struct departure *d, struct replica_manager *rm)
 {
     bool copied = all(d, has_copied), close = copied && all(d, is_close);
     if (close && now_of(d) >= d->next_freeze && !d->swapping &&
+        (!d->options.may_switch || d->options.may_switch(d->options.ctx)) &&
         export_freeze(rm, d->record.other.cell)) {
         enter(d, DEPARTURE_FREEZING);
     } else if (copied && !close) {
@@ -246,7 +247,7 @@ static void freeze(struct departure *d, struct replica_manager *rm, enum export_
     }
     uint64_t waited = now_of(d) - d->since;
     if (stage == EXPORT_BLOCKED)
-        give_up(d, rm, "a transaction was being committed");
+        give_up(d, rm, "a transaction did not end in time");
     else if (export_has_old_mount(rm))
         give_up(d, rm, "a mount of release 0.3 cannot follow chunks; upgrade or unmount it");
     else if (stage == EXPORT_QUIESCING && waited > d->timing.failover)

@@ -19,6 +19,8 @@ struct departure_options {
     struct registry *registry;
     /* The volume's replica manager on this node and its timeouts; NULL: none runs now. */
     struct replica_manager *(*manager)(void *ctx, struct timing *timing);
+    /* Could the volume's clients follow? Asked again and again before a freeze. May be NULL. */
+    bool (*may_switch)(void *ctx);
     void (*say)(void *ctx, const char *line);
     void *ctx;
 };

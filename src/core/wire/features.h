@@ -55,6 +55,7 @@ enum wire_scope {
     X(CHUNK_IMPORT, 4, CELL, "cannot move chunks between cells")                       \
     X(RETURN_TO_LOG, 4, CELL, "cannot return a volume to data = log")                  \
     X(S3_SECRETS, 4, CELL, "can use neither encryption nor session tokens")            \
+    X(PLANNED_MOVES, 4, PEER, "cannot tell whether a move would break its mounts")     \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

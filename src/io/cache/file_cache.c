@@ -8,6 +8,7 @@
 
 #include "core/base/assert.h"
 #include "core/fs/inode.h"
+#include "core/txn/repeatable.h"
 #include "io/cache/private.h"
 
 #define TRIM_NS  UINT64_C(2000000000) /* between two looks at the disk */
@@ -265,7 +266,8 @@ static bool execute(struct executor *executor, struct request *request)
 {
     struct file_cache *cache = OWNER(executor, struct file_cache, executor);
     const struct fs_op *op = &request->op;
-    struct writing *writing = op->txn ? writing_find(cache, op->txn) : NULL;
+    bool probes = op->code == FS_GETATTR && (op->flags & FS_GETATTR_PROBE);
+    struct writing *writing = op->txn && !probes ? writing_find(cache, op->txn) : NULL;
     if (!writing && (op->code != FS_READ || op->flags || op->length > FS_IO_MAX))
         return executor->inner->ops->execute(executor->inner, request);
     struct call_frame frame = {.outer = cache->frames, .request = request};

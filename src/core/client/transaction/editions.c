@@ -18,7 +18,7 @@
  *   E4  A transaction is begun for an edition when it is first written, or when another machine is
  *       about to change a file that is open here: that one waits until it is held.
  *   E5  Live editions are looked at from time to time: so the agent's leases are used often enough
- *       to last, and after a failover there are new ones.
+ *       to last, and after a failover there are new ones. So are held ones, which are then revived.
  *   E6  The result of every read of a live edition says which version it is from. E1 rests on that,
  *       not on E4 or E5: when a machine was out of reach, there is an error, and no mixture.
  *
@@ -26,6 +26,8 @@
  *       another, if the file is as it was then. Else the edition is lost, and programs are told.
  *   E8  The primary refuses to begin a transaction after `failover` of waiting for a prepared one,
  *       such as a large file's. Nothing has happened then, so the edition asks again.
+ *   E9  Changes are forgotten, to bound memory, only after the primary has been told. A planned
+ *       move then waits for the transaction (core/txn/repeatable.h).
  *
  * A snapshot for each file that is opened would need no leases, but a transaction at the primary
  * for each; most files are closed before anybody changes them.
@@ -273,6 +275,7 @@ void edition_hold(struct edition *e)
     e->state = EDITION_HOLDING;
     e->refusals = 0;
     isolated_init(&e->isolated, e->all->options.inner, transaction.txn);
+    e->repeatable = e->isolated.repeatable = true;
     isolated_begin(&e->isolated, false, begun, e);
 }
 
@@ -309,7 +312,7 @@ static bool may_pass(struct edition *e, const struct request *request)
     case EDITION_LIVE:
         return fs_only_reads(&request->op);
     case EDITION_HELD:
-        return !e->publishing;
+        return !e->publishing && !revive_needs_pin(e, request);
     default:
         return e->state == EDITION_LOST;
     }
@@ -468,6 +471,9 @@ static void prepare(struct edition *e)
     else if (e->state == EDITION_HELD && e->busy == 0 && !e->publishing && !e->compared &&
              changes_volume(e, e->first))
         compare(e);
+    else if (e->state == EDITION_HELD && !changes_volume(e, e->first) &&
+             revive_needs_pin(e, e->first))
+        probe_begin(e, true);
 }
 
 /* It may have been opened again meanwhile. */
@@ -605,9 +611,12 @@ static void tick(struct env_timer *timer)
     struct editions *all = OWNER(timer, struct editions, timer);
     struct edition *e;
     all->ticking = false;
-    RB_FOREACH(e, edition_tree, &all->tree)
-    if (e->state == EDITION_LIVE && e->opens && !e->busy)
-        edition_settle(e);
+    for (e = edition_after(all, NULL); e; e = edition_after(all, e)) {
+        if (e->state == EDITION_LIVE && e->opens && !e->busy)
+            edition_settle(e);
+        else if (e->state == EDITION_HELD && e->opens && !e->publishing)
+            probe_begin(e, false);
+    }
     wake(all);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * editions_private.h: what editions.c, recalls.c, publish.c, revive.c and edition_log.c share.
+ * editions_private.h: what the files of editions share.
  */
 #ifndef PACTFS_AGENT_EDITIONS_PRIVATE_H
 #define PACTFS_AGENT_EDITIONS_PRIVATE_H
@@ -62,6 +62,8 @@ struct edition {
     bool read;              /* something of the version that was opened was read, or has stayed */
     bool anew;              /* before that, it was emptied */
     bool dropped;           /* changes were lost with it: who publishes is told */
+    bool repeatable;        /* as far as the primary knows, its transaction is: E9 */
+    bool probing;           /* `own` is a probe, and counts as busy */
     enum err err;
     struct fs_attr attr; /* as the file is here */
     struct fs_attr base; /* as it was when the transaction began */
@@ -141,12 +143,17 @@ void recalls_answer(struct editions *all);
 
 /* revive.c: the request has changed something in the transaction. */
 void revive_note(struct edition *e, const struct request *request);
+/* E9: must the transaction be pinned before this request? */
+bool revive_needs_pin(const struct edition *e, const struct request *request);
 /* Nothing is under way in the transaction that is gone. */
 void revive_begin(struct edition *e);
 /* The transaction has begun, and shows the file as `attr`. */
 void revive_found(struct edition *e, const struct fs_attr *attr);
 /* Does the next thing again that was changed, if there is any left. */
 void revive_redo(struct edition *e);
+
+/* probe.c. It is held; nothing happens if it is not repeatable, or asks already. */
+void probe_begin(struct edition *e, bool pins);
 
 /* publish.c: nothing is under way, and somebody waits for it to be published. */
 void publish_begin(struct edition *e);

@@ -10,6 +10,7 @@
 #include "core/base/grow.h"
 #include "core/fs/inode.h"
 #include "core/lock/attribute.h"
+#include "core/txn/repeatable.h"
 
 #define NOTHING ((struct bytes){NULL, 0})
 
@@ -198,7 +199,8 @@ void isolated_begin(struct isolated *isolated, bool alone, void (*done)(void *ct
                     void *ctx)
 {
     set_done(isolated, done, ctx);
-    uint32_t flags = alone ? FS_BEGIN_ALONE : 0;
+    uint32_t flags =
+        (alone ? FS_BEGIN_ALONE : 0) | (isolated->repeatable ? FS_BEGIN_REPEATABLE : 0);
     ask(isolated, FS_BEGIN, isolated->began ? flags | FS_BEGIN_JOINT : flags, isolated->volumes);
 }
 

@@ -28,6 +28,7 @@ struct isolated {
     struct bytes volumes; /* then: all of them, 16 bytes each */
     enum err broken;      /* why it cannot commit any more, or OK */
     bool used, changed;
+    bool repeatable;       /* in, for isolated_begin: core/txn/repeatable.h */
     bool locks;            /* it holds one outside: I4 */
     bool parted;           /* it has committed, and may be undone yet (request.h) */
     uint32_t commit_flags; /* FS_COMMIT_* */

@@ -3,6 +3,7 @@ core_sources += files(
   'editions.c',
   'isolated.c',
   'joint.c',
+  'probe.c',
   'publish.c',
   'recalls.c',
   'redo.c',

@@ -11,9 +11,15 @@ void revive_note(struct edition *e, const struct request *request)
 {
     const size_t before = e->redo.bytes, used = e->all->redo_bytes;
     e->revivals = 0;
-    redo_note(&e->redo, &request->op, used < REDO_BYTES ? REDO_BYTES - used : 0);
+    const size_t room = used < REDO_BYTES ? REDO_BYTES - used : 0;
+    redo_note(&e->redo, &request->op, e->repeatable ? SIZE_MAX : room); /* E9 */
     e->all->redo_bytes += e->redo.bytes - before;
     edition_log_change(e, request);
+}
+
+bool revive_needs_pin(const struct edition *e, const struct request *request)
+{
+    return e->repeatable && e->all->redo_bytes >= REDO_BYTES && !fs_only_reads(&request->op);
 }
 
 static void redone(struct request *request)

@@ -189,7 +189,7 @@ static bool may_answer_from(const struct clients *c, const struct grant *grant)
 {
     const struct session *session = grant->session;
     uint64_t now = now_ns(c), asked = now - grant->since;
-    if (now < session->promised_until)
+    if (now < session->promised_until || planned_move_protects(c, session))
         return true;
     bool alive = now - session->heard < c->timing.suspect + grace(c) ||
                  asked < c->timing.heartbeat + grace(c);

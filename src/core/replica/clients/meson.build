@@ -16,6 +16,7 @@ core_sources += files(
   'keeping.c',
   'lease_ahead.c',
   'extras.c',
+  'planned_move.c',
   'prefetch.c',
   'time_slices.c',
   'lease_supply.c',

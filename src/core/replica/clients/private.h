@@ -15,6 +15,7 @@
  *   limits             counting.c
  *   transactions       transaction.c; schedule.c: isolation; spill.c: large ones; snapshot_read.c
  *   several volumes    prepared.c: commit; deadlock.c; elsewhere.c: messages to other volumes
+ *   planned moves      planned_move.c
  *   what schemes add   extension.h
  */
 #ifndef PACTFS_REPLICA_CLIENTS_PRIVATE_H
@@ -34,6 +35,7 @@
 #include "core/replica/clients/lessees.h"
 #include "core/replica/clients/locks.h"
 #include "core/replica/clients/paths.h"
+#include "core/replica/clients/planned_move.h"
 #include "core/replica/clients/prepared.h"
 #include "core/replica/clients/serve.h"
 #include "core/replica/clients/server.h"
@@ -83,6 +85,7 @@ struct clients {
         char told[KEPT_NAME_MAX]; /* of this one was said that it cannot be */
     } keeping;
     struct trim trim;
+    struct planned_move planned;
     struct schedule schedule;
     struct preparations preparations;
     struct guests guests;
@@ -150,7 +153,8 @@ static inline bool has_least(const struct clients *c)
 /* Another replica is to lead, and what was promised has ended: nothing new is begun. */
 static inline bool is_draining(const struct clients *c)
 {
-    return c->group->yields && now_ns(c) >= c->leases.until;
+    return c->group->yields && now_ns(c) >= c->leases.until &&
+           (c->planned.phase != PLANNED_WINDING_DOWN || c->group->stopping);
 }
 
 #endif

@@ -44,6 +44,7 @@
 #include "core/replica/quota_probe.h"
 #include "core/replica/reconcile/replay.h"
 #include "core/replica/reconcile/trace.h"
+#include "core/txn/repeatable.h"
 
 /* Of a record, for each change: its key, length and stamps; and a checksum for each page. */
 #define ENTRY_BYTES 64u
@@ -188,6 +189,8 @@ struct transaction *transaction_make(struct clients *c, uint64_t session, const 
     t->session = session;
     t->id = op->txn;
     t->view = c->group->view.number;
+    t->began_ns = now_ns(c);
+    t->repeat.state = op->flags & FS_BEGIN_REPEATABLE ? REPEAT_POSSIBLE : REPEAT_NEVER;
     t->at = store_last_stamp(c->store);
     ws_init(&t->ws);
     note_place(t, op);
@@ -273,6 +276,8 @@ static bool begins_later(struct call *call)
     if (op->code != FS_BEGIN || transaction_of(c, call->session, op->txn))
         return false;
     if (c->host && c->host->waits(c->hosting, call))
+        return true;
+    if (planned_move_bars(c) && !(op->flags & FS_BEGIN_REPEATABLE))
         return true;
     if (must_doubt(c)) {
         call->doubt_since = call->doubt_since ? call->doubt_since : now_ns(c);
@@ -435,9 +440,21 @@ static void count_bytes(struct transaction *t)
     t->broken = ERR_LIMIT;
 }
 
+static void note_repeat(struct repeat *repeat, const struct request *request)
+{
+    const struct fs_attr *attr = &request->result.attr;
+    if (repeat->state != REPEAT_POSSIBLE || request->op.code != FS_GETATTR)
+        return;
+    if (request->op.flags & FS_GETATTR_PIN)
+        repeat->state = REPEAT_PINNED;
+    else if (!repeat->ino && request->err == OK)
+        *repeat = (struct repeat){REPEAT_POSSIBLE, attr->ino, attr->size, attr->mtime};
+}
+
 static void finish(struct transaction *t, struct call *call)
 {
     struct request *request = &call->request;
+    note_repeat(&t->repeat, request);
     t->waits_since = 0;
     t->barred = false;
     if (request->err == OK && request->op.code == FS_GETATTR &&

@@ -27,6 +27,12 @@ struct transaction {
     struct clients *clients;
     uint64_t session, id;
     uint64_t view; /* the number of the one in which it began */
+    uint64_t began_ns;
+    struct repeat { /* core/txn/repeatable.h */
+        enum { REPEAT_NEVER, REPEAT_POSSIBLE, REPEAT_PINNED } state;
+        uint64_t ino, size; /* the file as it was opened; ino 0: not known yet */
+        int64_t mtime;
+    } repeat;
     struct stamp at;
     struct store_pin pin;
     enum contract_isolate isolate;

@@ -2,6 +2,7 @@
  *
  * export.c: see export.h.
  */
+#include "core/replica/clients/planned_move.h"
 #include "core/replica/primary_backup/private.h"
 #include "core/store/chunked.h"
 
@@ -37,8 +38,10 @@ void export_unthrottle(struct replica_manager *rm)
 
 void export_reset(struct primary *p)
 {
-    if (p->export.stage != EXPORT_SERVING)
+    if (p->export.stage != EXPORT_SERVING) {
         p->group.yields = p->group.yielded = false;
+        planned_move_end(p->clients);
+    }
     p->export.stage = EXPORT_SERVING;
     p->export.throttled = false;
 }
@@ -48,7 +51,8 @@ bool export_freeze(struct replica_manager *rm, const uint8_t cell[16])
 {
     struct primary *p = exporter(rm);
     if (!lease_serves(p) || p->group.yields || p->group.stopping ||
-        now_ns(p) - p->reign_began < p->timing.failover)
+        now_ns(p) - p->reign_began < p->timing.failover ||
+        !planned_move_begin(p->clients, SUCCESSOR_LACKS_VERSIONS))
         return false;
     INVARIANT(p->export.stage == EXPORT_SERVING);
     p->export.stage = EXPORT_QUIESCING;
@@ -73,8 +77,11 @@ static bool is_quiet(const struct primary *p)
 enum export_stage export_step(struct replica_manager *rm, struct export_point *out)
 {
     struct primary *p = exporter(rm);
-    bool quiet = p->export.stage == EXPORT_QUIESCING && is_quiet(p);
-    bool blocked = quiet && clients_have_prepared(p->clients);
+    bool unleased = p->export.stage == EXPORT_QUIESCING &&
+                    (now_ns(p) >= clients_leased_until(p->clients) || MUTANT(move_within_leases));
+    enum planned_phase planned = unleased ? planned_move_step(p->clients) : PLANNED_NONE;
+    bool quiet = planned == PLANNED_CLEAR && is_quiet(p);
+    bool blocked = planned == PLANNED_BLOCKED || (quiet && clients_have_prepared(p->clients));
     if (quiet && !blocked && chunks_mark_departure(p, p->export.cell)) {
         p->export.stage = EXPORT_FROZEN;
         p->export.stamp = p->group.committed;

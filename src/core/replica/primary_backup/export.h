@@ -21,7 +21,7 @@ enum export_stage {
     EXPORT_SERVING,
     EXPORT_QUIESCING, /* requests end and leases run out, as before a hand-over */
     EXPORT_FROZEN,
-    EXPORT_BLOCKED, /* quiet, but a transaction is prepared; only a thaw lets it end */
+    EXPORT_BLOCKED, /* a transaction is prepared, or open; only a thaw lets it end */
     EXPORT_UNABLE,  /* not the primary, or it may not answer now */
 };
 

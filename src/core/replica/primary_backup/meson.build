@@ -8,6 +8,7 @@ core_sources += files(
   'join.c',
   'lease.c',
   'look.c',
+  'planned.c',
   'primary.c',
   'reader.c',
   'room.c',

@@ -52,6 +52,7 @@
 
 #include "core/contract/sessions.h"
 #include "core/contract/traits.h"
+#include "core/replica/clients/planned_move.h"
 #include "core/replica/lineage.h"
 #include "core/replica/primary_backup/active/aftermath.h"
 #include "core/replica/primary_backup/active/hosted.h"
@@ -303,7 +304,7 @@ static void moved(struct primary *p, uint32_t from, const struct message *m)
     /* Nothing is owed by whoever handed it over. */
     if (m->kind == MESSAGE_TAKE_OVER && m->take_over.leases_ended && p->part == PART_PRIMARY &&
         p->group.reign_from == m->take_over.view.number)
-        clients_inherit_no_leases(p->clients);
+        planned_move_arrived(p->clients);
 }
 
 static void resigned(struct primary *p, uint32_t from, const struct message *m)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/membership/away.h"
+#include "core/replica/clients/planned_move.h"
 #include "core/replica/primary_backup/private.h"
 
 #define LAPSE_INOS (UINT64_C(1) << 48) /* more than sessions were given in what is lost */
@@ -147,6 +148,8 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
         become_primary(p);
     else
         become_follower(p, view_has(view, p->self));
+    if (founds && view->number == p->export.founded && p->part == PART_PRIMARY)
+        planned_move_arrived(p->clients);
     if ((looking || p->durability.forgot) && !founds && view->primary == p->self &&
         p->group.whole) {
         MARK(primary_restarted);
@@ -508,6 +511,7 @@ static void handed(struct primary *p, enum err err)
 {
     void (*done)(void *ctx, enum err err) = p->handing.done;
     p->group.yields = p->group.yielded = false;
+    planned_move_end(p->clients);
     p->handing.done = NULL;
     if (done)
         done(p->handing.ctx, err);
@@ -540,10 +544,18 @@ void hand_over_tick(struct primary *p)
     }
     if (now_ns(p) < clients_leased_until(p->clients) && !MUTANT(hand_over_within_promises))
         return;
+    bool may_wait = !p->proposal.active && !p->group.yielded && !p->group.stopping;
+    enum planned_phase planned = may_wait ? planned_move_step(p->clients) : PLANNED_NONE;
+    if (planned == PLANNED_BLOCKED) {
+        handed(p, ERR_HELD);
+        return;
+    }
     if (since_promises(p, p->handing.since) > p->timing.failover && !p->proposal.active) {
         handed(p, ERR_TIMEOUT);
         return;
     }
+    if (planned == PLANNED_WINDING_DOWN)
+        return;
     uint32_t to = p->part == PART_PRIMARY && p->settled ? successor(p) : 0;
     if (p->proposal.active || clients_execute(p->clients) || clients_wait(p->clients) || !to)
         return;
