@@ -310,7 +310,7 @@ static int list(const struct arguments *arguments, const struct cell_home *home,
         int code = json_is_false(json_object_get(answer, "current"))
                        ? complain("the registry is out of reach, so the map might be incomplete; "
                                   "see: pactfs status")
-                       : labels_print_ldif(arguments, home, json_object_get(answer, "volumes"));
+                       : labels_print_ldif(arguments, home, answer);
         json_decref(answer);
         return code;
     }

@@ -237,8 +237,9 @@ static int print_plan(struct ldap_plan *plan, const json_t *volumes)
 }
 
 int labels_print_ldif(const struct arguments *arguments, const struct cell_home *home,
-                      const json_t *volumes)
+                      json_t *answer)
 {
+    json_t *volumes = json_object_get(answer, "volumes");
     struct ldap_settings settings = {.starttls = false};
     struct store_error error = {""};
     char plain[RECORD_NAME_MAX];
@@ -246,6 +247,7 @@ int labels_print_ldif(const struct arguments *arguments, const struct cell_home 
     enum err err = find_map(arguments, home, cell, &settings, &error);
     if (err != OK)
         return complain_error(&error, err);
+    json_array_extend(volumes, json_object_get(answer, "moved"));
     return print_plan(&(struct ldap_plan){.map = &settings.map, .cell = cell}, volumes);
 }
 

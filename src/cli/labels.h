@@ -37,8 +37,8 @@ bool labels_any(const json_t *rows);
 /* "a=1,b=2" of a volume or node, which is also a selector; returns the string in `out`. */
 const char *labels_text(const json_t *row, struct text *out);
 
-/* pactfs volume list --ldif */
+/* pactfs volume list --ldif. `answer` is that of volume-list, and is changed. */
 int labels_print_ldif(const struct arguments *arguments, const struct cell_home *home,
-                      const json_t *volumes);
+                      json_t *answer);
 
 #endif

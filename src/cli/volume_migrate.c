@@ -20,11 +20,13 @@
 #include "cli/volume_move.h"
 #include "core/base/assert.h"
 #include "core/registry/invitation.h"
+#include "io/control/refusal.h"
 #include "io/json.h"
 #include "node/cell/migration/migration.h"
 #include "node/discovery/ring_peer.h"
 
 #define REQUEST_MS 20000
+#define SHOWN_MAX  512u
 #define POLL_MS    100
 #define SILENT_S   60u /* without an answer, or without a new cell, the command gives up watching */
 #define BAR        "####################"
@@ -61,7 +63,7 @@ int volume_print_code(const struct arguments *arguments, json_t *answer)
         return print_answer(answer);
     printf("%s\n", answer_text(answer, "code"));
     if (isatty(STDOUT_FILENO))
-        printf("\nGood for one volume. In the cell that has it:\n\n"
+        printf("\nThe code admits one volume. Run this in the cell that has it:\n\n"
                "  pactfs volume move NAME --to CODE\n");
     json_decref(answer);
     return EXIT_DONE;
@@ -130,32 +132,59 @@ static json_t *check_cells(struct moving *moving)
     return answer_ok(moving->place) ? NULL : json_incref(moving->place);
 }
 
+/* A primary of release 0.3 asks only the clients that have a session. */
+static json_t *check_sessionless(const struct moving *moving)
+{
+    struct contract contract;
+    json_t *volume = ask_source(moving, "volume-show", json_object());
+    if (!answer_ok(volume))
+        return volume;
+    bool known = volume_contract(volume, &contract) && contract.server == SERVER_STATEFUL &&
+                 contract.guests == GUESTS_NONE;
+    json_decref(volume);
+    return known ? NULL
+                 : json_refusal(ERR_NOTSUP,
+                                "The volume's primary runs release 0.3, which cannot list guests "
+                                "or the mounts of a stateless volume. Upgrade it; or unmount "
+                                "everywhere, and add --force.");
+}
+
+static json_t *refuse_stranded(const struct moving *moving, json_t *stranded, bool unsafe)
+{
+    for (size_t i = 0; i < json_array_size(stranded) && !moving->json; i++) {
+        const json_t *client = json_array_get(stranded, i);
+        complain("%s: %s", answer_text(client, "machine"), answer_text(client, "why"));
+    }
+    json_t *refusal = refusal_new(
+        ERR_BUSY, "'%s' was not moved: these machines use it, and could not follow it. %s",
+        moving->name,
+        unsafe ? "Deal with them, and repeat the command."
+               : "Deal with them, and repeat the command. With --force the volume moves anyway, "
+                 "and their programs wait.");
+    json_object_set(refusal, "stranded", stranded);
+    return refusal;
+}
+
 static json_t *check_clients(const struct moving *moving)
 {
-    if (option_given(moving->arguments, "--force"))
-        return NULL;
-    json_t *answer = ask_source(moving, "migration-poll", json_copy(moving->place));
-    const json_t *stranded = json_object_get(answer, "stranded");
+    bool force = option_given(moving->arguments, "--force"), unsafe = false;
+    json_t *request = json_copy(moving->place);
+    json_object_set_new(request, "force", json_boolean(force));
+    json_t *answer = ask_source(moving, "migration-poll", request), *refusal = NULL;
+    json_t *stranded = json_object_get(answer, "stranded");
     if (!answer_ok(answer))
         return answer;
-    struct text text = {0};
-    text_add(&text, "These machines use '%s', and could not follow it.", moving->name);
-    for (size_t i = 0; i < json_array_size(stranded); i++) {
-        const json_t *client = json_array_get(stranded, i);
-        if (!moving->json)
-            complain("%s: %s", answer_text(client, "machine"), answer_text(client, "why"));
-    }
-    text_add(&text, " Let them join the new cell, or unmount there. With --force the volume moves "
-                    "anyway, and their programs wait.");
-    json_t *refusal = json_array_size(stranded) ? json_refusal(ERR_BUSY, text.data) : NULL;
-    if (refusal)
-        json_object_set(refusal, "stranded", json_object_get(answer, "stranded"));
-    text_free(&text);
+    for (size_t i = 0; i < json_array_size(stranded); i++)
+        unsafe = unsafe || json_get_true(json_array_get(stranded, i), "unsafe");
+    if (unsafe || (!force && json_array_size(stranded)))
+        refusal = refuse_stranded(moving, stranded, unsafe);
+    else if (!force && !json_get_true(answer, "complete"))
+        refusal = check_sessionless(moving);
     json_decref(answer);
     return refusal;
 }
 
-/* The new cell has not taken it: the old one must not wait for it. */
+/* Cancels the move, and adds the outcome to `refusal`. */
 static json_t *take_back(const struct moving *moving, json_t *refusal)
 {
     json_t *answer = ask_source(moving, "migration-cancel", json_object());
@@ -174,6 +203,8 @@ static json_t *begin(struct moving *moving)
 {
     json_t *request = json_copy(moving->place);
     json_object_set(request, "revision", json_object_get(moving->offer, "revision"));
+    json_object_set_new(request, "prove",
+                        json_boolean(!option_given(moving->arguments, "--force")));
     json_t *begun = ask_source(moving, "migration-begin", request);
     if (!answer_ok(begun))
         return begun;
@@ -188,19 +219,20 @@ static json_t *begin(struct moving *moving)
 
 /* --- watching --- */
 
-static void show_progress(const json_t *state, char last[32])
+static void show_progress(const json_t *state, char last[SHOWN_MAX])
 {
-    char line[600], done[32], total[32];
+    char line[SHOWN_MAX + 100], done[32], total[32];
     uint64_t bytes = answer_number(state, "bytes"), all = answer_number(state, "live_bytes");
-    const char *phase = answer_text(state, json_get_true(state, "stalled") ? "text" : "phase");
+    bool held = json_get_true(state, "stalled") || json_object_get(state, "blocked");
+    const char *phase = answer_text(state, held ? "text" : "phase");
     int width = (int)strlen(BAR), full = all ? (int)(bytes * (uint64_t)width / all) : width;
-    snprintf(line, sizeof line, "[%-*.*s] %s: %s of %s", width, full, BAR, phase,
+    snprintf(line, sizeof line, "[%-*.*s] %.500s: %s of %s", width, full, BAR, phase,
              print_bytes(bytes, done, sizeof done), print_bytes(all, total, sizeof total));
     if (isatty(STDERR_FILENO))
         backup_progress(line);
-    else if (strncmp(phase, last, 31) != 0)
+    else if (strncmp(phase, last, SHOWN_MAX - 1) != 0)
         fprintf(stderr, "%s\n", phase);
-    snprintf(last, 32, "%s", phase);
+    snprintf(last, SHOWN_MAX, "%s", phase);
 }
 
 /* `state`: the last one that was seen, or NULL. */
@@ -247,12 +279,31 @@ static json_t *outcome(const struct moving *moving, const char *phase, const jso
     return answer;
 }
 
+static json_t *give_up(const struct moving *moving, const json_t *state)
+{
+    json_t *blocked = json_object_get(state, "blocked");
+    json_t *refusal = take_back(
+        moving, refusal_new(ERR_BUSY, "The move was given up while it waited for %s. %s",
+                            answer_text(blocked, "text"), answer_text(blocked, "remedy")));
+    json_t *whereabouts = outcome(moving, "cancelled", state);
+    json_object_update_missing(refusal, whereabouts);
+    json_object_set(refusal, "blocked", blocked);
+    json_decref(whereabouts);
+    return refusal;
+}
+
+static bool is_overdue(const json_t *state)
+{
+    return json_get_true(json_object_get(state, "blocked"), "overdue");
+}
+
 static json_t *watch(const struct moving *moving)
 {
-    char phase[32] = "", shown[32] = "";
+    char phase[32] = "", shown[SHOWN_MAX] = "";
     json_t *last = NULL;
     struct wait wait = {.interval_ms = POLL_MS, .silence_ms = SILENT_S * UINT64_C(1000)};
-    while (strcmp(phase, "done") != 0 && strcmp(phase, "cancelled") != 0 && wait_next(&wait)) {
+    while (strcmp(phase, "done") != 0 && strcmp(phase, "cancelled") != 0 && !is_overdue(last) &&
+           wait_next(&wait)) {
         json_t *answer = ask_source(moving, "migration-state", json_object());
         const json_t *state = json_object_get(answer, "migration");
         uint64_t ticket = answer_number(state, "ticket");
@@ -264,14 +315,15 @@ static json_t *watch(const struct moving *moving)
             json_decref(last);
             last = json_incref(json_object_get(answer, "migration"));
         }
-        if (out && ticket == moving->ticket && !json_get_true(state, "stalled"))
+        if (out && ticket == moving->ticket &&
+            (!json_get_true(state, "stalled") || json_object_get(state, "blocked")))
             wait_heard(&wait);
         if (ticket == moving->ticket && json_object_get(state, "bytes") && !moving->json)
             show_progress(state, shown);
         json_decref(answer);
     }
     backup_progress(NULL);
-    json_t *result = outcome(moving, phase, last);
+    json_t *result = is_overdue(last) ? give_up(moving, last) : outcome(moving, phase, last);
     json_decref(last);
     return result;
 }

@@ -19,6 +19,7 @@
 
 #define REQUEST_MS      60000
 #define HAND_OVER_TRIES 4u
+#define BLOCKED_MS      500u /* between two attempts while a machine holds the primary up */
 #define BAR             "####################"
 
 /* --- progress --- */
@@ -39,14 +40,15 @@ static void draw_bar(const json_t *move)
 
 void volume_move_progress(const json_t *move)
 {
-    static char last[32];
+    static char last[256];
     char words[256];
-    const char *phase = answer_text(move, "phase");
+    const char *phase =
+        answer_text(move, json_object_get(move, "waits_for") ? "waits_for" : "phase");
     if (!move)
         backup_progress(NULL);
     else if (isatty(STDERR_FILENO))
         draw_bar(move);
-    else if (strcmp(phase, last) != 0)
+    else if (strncmp(phase, last, sizeof last - 1) != 0)
         fprintf(stderr, "%s\n", volume_move_phase(move, words, sizeof words));
     snprintf(last, sizeof last, "%s", phase);
 }
@@ -58,6 +60,7 @@ struct watch {
     const char *name, *uuid;
     const json_t *move; /* as it was recorded */
     uint64_t revision;  /* reports of older records do not show it yet */
+    json_t *blocked;    /* what it waited for when it was last seen running, or NULL */
     bool json;
 };
 
@@ -69,12 +72,16 @@ static bool same_move(const json_t *a, const json_t *b)
 
 static enum operation_state judge_move(void *ctx, const json_t *volume)
 {
-    const struct watch *watch = ctx;
+    struct watch *watch = ctx;
     const json_t *move = json_object_get(volume, "move");
     if (answer_number(volume, "revision") < watch->revision)
         return OPERATION_SILENT;
     if (!same_move(move, watch->move))
         return OPERATION_ENDED;
+    if (strcmp(answer_text(move, "phase"), "cancelling") != 0) {
+        json_decref(watch->blocked);
+        watch->blocked = json_incref(json_object_get(volume, "blocked"));
+    }
     if (!watch->json)
         volume_move_progress(move);
     return OPERATION_RUNS;
@@ -130,11 +137,16 @@ static int print_outcome(const struct watch *watch, const json_t *volume, bool c
     enum err err = OK;
     if (answer_number(volume, "deleted"))
         err = err_say(&why, ERR_NO_VOLUME, "'%s' was deleted during the move.", watch->name);
+    else if (!moved && !cancels && watch->blocked)
+        err = err_say(&why, ERR_CONFLICT,
+                      "The move was given up while it waited for %.200s. %s The replicas of '%s' "
+                      "are on %s. To try again: pactfs volume move %s %s",
+                      answer_text(watch->blocked, "text"), answer_text(watch->blocked, "remedy"),
+                      watch->name, text_string(&where), watch->name, json_string_value(to));
     else if (!moved && !cancels)
         err = err_say(&why, ERR_CONFLICT,
                       "The move was cancelled, or given up because %s was lost or the volume's "
-                      "placement changed. The "
-                      "replicas of '%s' are on %s.",
+                      "placement changed. The replicas of '%s' are on %s.",
                       json_string_value(to), watch->name, text_string(&where));
     json_t *answer = err == OK ? json_pack("{s:b}", "ok", 1) : json_refusal(err, why.text);
     json_object_update(answer, result);
@@ -186,21 +198,40 @@ static int relocate(const struct arguments *arguments, const struct cell_home *h
     int code =
         answer_ok(end) ? print_outcome(&watch, end, cancels) : print_answer(json_incref(end));
     json_decref(end);
+    json_decref(watch.blocked);
     json_decref(answer);
     return code;
 }
 
 /* --- the command --- */
 
-/* The primary gives up after `failover`, because programs wait meanwhile; so it is asked again. */
-static json_t *ask_hand_over(const struct cell_home *home, const char *name, json_t *to)
+static void show_blocked(const json_t *blocked)
 {
-    for (uint32_t tries = 1;; tries++) {
+    json_t *move =
+        json_pack("{s:s, s:s}", "phase", "waiting", "waits_for", answer_text(blocked, "text"));
+    volume_move_progress(move);
+    json_decref(move);
+}
+
+/* The primary gives up after `failover`, because programs wait meanwhile; so it is asked again. It
+ * also says when a machine has held it up for too long. */
+static json_t *ask_hand_over(const struct cell_home *home, const char *name, json_t *to, bool quiet)
+{
+    for (uint32_t timeouts = 0;;) {
         json_t *request =
             json_pack("{s:s, s:s, s:O}", "request", "volume-move", "volume", name, "to", to);
         json_t *answer = cell_ask(home, request, REQUEST_MS);
-        if (tries == HAND_OVER_TRIES || refusal_code(answer) != ERR_TIMEOUT)
+        const json_t *blocked = json_object_get(answer, "blocked");
+        bool again = blocked ? !json_get_true(blocked, "overdue")
+                             : refusal_code(answer) == ERR_TIMEOUT && ++timeouts < HAND_OVER_TRIES;
+        if (!again) {
+            volume_move_progress(NULL);
             return answer;
+        }
+        if (blocked && !quiet)
+            show_blocked(blocked);
+        if (blocked)
+            wait_pause(BLOCKED_MS);
         json_decref(answer);
     }
 }
@@ -211,7 +242,7 @@ static int hand_over(const struct arguments *arguments, const struct cell_home *
     if (dry_run(arguments))
         return dry_run_report(arguments, NULL, "make %s the primary of '%s'", arguments->words[2],
                               name);
-    json_t *answer = ask_hand_over(home, name, to);
+    json_t *answer = ask_hand_over(home, name, to, option_given(arguments, "--json"));
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     printf("the primary of '%s' is on %s now\n", name, arguments->words[2]);
@@ -282,7 +313,7 @@ int volume_move(const struct arguments *arguments, const struct cell_home *home)
         return EXIT_USAGE;
     }
     if (!cancels && !arguments->words[2]) {
-        complain("something is missing: pactfs volume move NAME NODE");
+        complain("name the node to move to: pactfs volume move NAME NODE");
         return EXIT_USAGE;
     }
     json_t *volume = cell_ask(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);

@@ -299,6 +299,10 @@ void volume_print(const json_t *volume)
     if (answer_text(volume, "cause")[0])
         printf("cause     %s\n", answer_text(volume, "cause"));
     print_move(json_object_get(volume, "move"));
+    if (json_object_get(volume, "blocked") && !json_object_get(volume, "move") &&
+        !json_object_get(volume, "migration"))
+        printf("move      of the primary, waiting for %s\n",
+               answer_text(json_object_get(volume, "blocked"), "text"));
     if (json_object_get(volume, "migration"))
         printf("move      %s\n", answer_text(json_object_get(volume, "migration"), "text"));
     if (json_object_get(json_object_get(volume, "migration"), "remedy"))

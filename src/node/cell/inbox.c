@@ -147,6 +147,7 @@ void inbox_lost(void *ctx, uint32_t peer)
     asks_lost(cell, peer);
     calls_lost(cell, peer);
     hosts_lost(cell, peer);
+    migration_lost(cell, peer);
 }
 
 bool inbox_revoked(void *ctx, uint64_t serial)

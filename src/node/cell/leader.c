@@ -9,7 +9,9 @@
 #include <string.h>
 
 #include "core/membership/away.h"
+#include "io/control/refusal.h"
 #include "io/json.h"
+#include "node/cell/calls.h"
 #include "node/cell/chunks/drain.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/machines/clock.h"
@@ -221,6 +223,8 @@ struct leave {
     uint32_t node, told;
     bool told_trouble;
     uint64_t until_ns;
+    bool asking;      /* the node, what its primaries wait for; then `ask` may become NULL */
+    json_t *blockers; /* its last answer: volumes/blockers.h */
 };
 
 static enum err leave_make(struct edit *edit)
@@ -241,7 +245,59 @@ static void answer_leave(struct leave *leave, json_t *answer)
     env->ops->timer_stop(env, &leave->timer);
     ask_finish(leave->ask, answer);
     LIST_REMOVE(leave, link);
-    free(leave);
+    json_decref(leave->blockers);
+    leave->ask = NULL;
+    if (!leave->asking)
+        free(leave);
+}
+
+static void blockers_told(void *ctx, enum err err, json_t *answer)
+{
+    struct leave *leave = ctx;
+    leave->asking = false;
+    if (!leave->ask) {
+        free(leave);
+        return;
+    }
+    const json_t *blocked = err == OK ? json_object_get(answer, "blocked") : NULL;
+    bool sound = json_get_string(blocked, "text") && json_get_string(blocked, "remedy") &&
+                 json_get_string(answer, "volume");
+    json_decref(leave->blockers);
+    leave->blockers = sound ? json_incref(answer) : NULL;
+}
+
+static void ask_for_blockers(struct leave *leave)
+{
+    if (leave->asking || !node_alive(leave->ask->cell, leave->node))
+        return;
+    leave->asking = true;
+    call_node(leave->ask->cell, leave->node,
+              &(struct call_options){.json = json_pack("{s:s}", "request", "move-blockers"),
+                                     .timeout_ms = CELL_ANSWER_MS,
+                                     .done = blockers_told,
+                                     .ctx = leave});
+}
+
+static json_t *leave_progress(const struct leave *leave, const struct drained *drained)
+{
+    json_t *progress = drain_progress(drained);
+    const json_t *blocked = json_object_get(leave->blockers, "blocked");
+    if (blocked)
+        json_object_set_new(progress, "waits_for",
+                            json_sprintf("the primary of '%s' cannot move yet because of %s",
+                                         json_get_string(leave->blockers, "volume"),
+                                         json_get_string(blocked, "text")));
+    return progress;
+}
+
+static json_t *leave_overdue(const struct leave *leave)
+{
+    const json_t *blocked = json_object_get(leave->blockers, "blocked");
+    return refusal_new(ERR_CONFLICT,
+                       "The node has not left: the primary of '%s' cannot move because of %s. %s "
+                       "Keep the node running, and then repeat: pactfs leave %u",
+                       json_get_string(leave->blockers, "volume"), json_get_string(blocked, "text"),
+                       json_get_string(blocked, "remedy"), leave->node);
 }
 
 void leave_over(struct cell *cell)
@@ -295,9 +351,11 @@ static void watch_leaving(struct env_timer *timer)
     if (!cell_node(cell, leave->node)) {
         answer_leave(leave,
                      json_pack("{s:b, s:b, s:i}", "ok", 1, "left", 1, "replicas", (int)left));
+    } else if (json_get_true(json_object_get(leave->blockers, "blocked"), "overdue")) {
+        answer_leave(leave, leave_overdue(leave));
     } else if (cell_now(cell) >= leave->until_ns) {
         answer_leave(leave, json_pack("{s:b, s:b, s:i, s:o}", "ok", 1, "left", 0, "replicas",
-                                      (int)left, "progress", drain_progress(&drained)));
+                                      (int)left, "progress", leave_progress(leave, &drained)));
     } else {
         if (!cell->farewell && !cell->stopping && leaves_unreplaced(cell, leave->node) &&
             spares_chunks(cell, &drained))
@@ -306,8 +364,10 @@ static void watch_leaving(struct env_timer *timer)
             ask_progress(leave->ask, json_pack("{s:{s:s, s:i}}", "progress", "text",
                                                "replicas are moved elsewhere", "left", (int)left));
         leave->told = left;
-        if (drained.bytes_most || drained.waits_for[0])
-            ask_progress(leave->ask, json_pack("{s:o}", "progress", drain_progress(&drained)));
+        if (drained.bytes_most || drained.waits_for[0] || leave->blockers)
+            ask_progress(leave->ask,
+                         json_pack("{s:o}", "progress", leave_progress(leave, &drained)));
+        ask_for_blockers(leave);
         if (left == 0 && cell->farewell_trouble[0] && !leave->told_trouble) {
             leave->told_trouble = true;
             ask_progress(leave->ask,

@@ -8,7 +8,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'chunks/disks.c', 'chunks/drain.c', 'chunks/hold.c', 'chunks/label.c', 'chunks/report.c', 'chunks/scrub.c',
   'chunks/returning.c',
   'health/evidence.c', 'health/home_disk.c',
-  'migration/import.c', 'migration/origin.c',
+  'migration/clearance.c', 'migration/import.c', 'migration/intercept.c', 'migration/origin.c', 'volumes/admit.c', 'volumes/blockers.c',
   'migration/link.c', 'migration/moves.c', 'migration/poll.c', 'migration/report.c', 'migration/source.c', 'migration/target.c', 'migration/upkeep.c', 'ring/publish.c',
   'quarantined.c', 'registry/refill.c', 'registry/rescue.c', 'registry/writeback.c', 'volumes/clone.c', 'volumes/guard.c', 'volumes/unregistered.c',
   'chunks/contents.c', 'chunks/generation.c', 'chunks/look.c', 's3/complete.c', 's3/kept.c',

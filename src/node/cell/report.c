@@ -320,6 +320,8 @@ void request_volume_list(struct ask *ask)
     }
     json_t *answer =
         json_pack("{s:b, s:o, s:b}", "ok", 1, "volumes", volumes, "current", cell->volumes_known);
+    if (ask->role != GATE_GUEST && !(after && after[0]))
+        ldap_report_moved(cell, selector, answer);
     if (i < count)
         json_object_set_new(answer, "next", json_string(list[i - 1].key));
     free(list);

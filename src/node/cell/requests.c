@@ -26,6 +26,7 @@
 #include "node/cell/registry/manager.h"
 #include "node/cell/ring/ring.h"
 #include "node/cell/s3/s3.h"
+#include "node/cell/volumes/blockers.h"
 #include "node/cell/volumes/guard.h"
 #include "node/cell/volumes/log_repair.h"
 #include "node/cell/volumes/relocate.h"
@@ -198,6 +199,8 @@ static const struct row rows[] = {
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_move},
     {{"hand-over", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), NEEDS(NODE, "to")}},
      GATE_NODE, AT_ONCE, request_hand_over},
+    {{"move-blockers", SINCE_0_4, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_NODE, AT_ONCE, request_move_blockers},
     {{"volume-relocate", SINCE_0_3, REQUEST_DRY_RUN,
       {NEEDS(TEXT, "volume"), MAY(NODE, "to"), MAY(NODE, "from"), MAY(FLAG, "cancel")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_relocate},
@@ -301,14 +304,20 @@ static const struct row rows[] = {
     {{"migration-offer", SINCE_0_3, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_migration_offer},
     {{"migration-poll", SINCE_0_3, REQUEST_REPEATABLE,
-      {NEEDS(TEXT, "volume"), MAY(OBJECT, "target"), MAY(UNUSED, "replicas"), MAY(UNUSED, "ok")}},
+      {NEEDS(TEXT, "volume"), MAY(OBJECT, "target"), MAY(FLAG, "force"), MAY(UNUSED, "replicas"),
+       MAY(UNUSED, "ok")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_migration_poll},
+    {{"migration-poll-here", SINCE_0_4, REQUEST_REPEATABLE,
+      {NEEDS(OBJECT, "target"), MAY(FLAG, "force")}},
+     GATE_NODE, AT_ONCE, request_migration_poll_here},
+    {{"migration-access", SINCE_0_4, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_CLIENT, AFTER_REGISTRY, request_migration_access},
     {{"migration-follows", SINCE_0_3, REQUEST_REPEATABLE,
       {NEEDS(NUMBER, "poll"), MAY(FLAG, "can"), MAY(TEXT, "why")}},
      GATE_CLIENT, AT_ONCE, request_migration_follows},
     {{"migration-begin", SINCE_0_3, REQUEST_ONCE,
       {NEEDS(TEXT, "volume"), MAY(OBJECT, "target"), MAY(LIST, "replicas"),
-       MAY(NUMBER, "revision"), MAY(UNUSED, "ok")}},
+       MAY(NUMBER, "revision"), MAY(FLAG, "prove"), MAY(UNUSED, "ok")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_migration_begin},
     {{"migration-state", SINCE_0_3, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
      GATE_CLIENT, AFTER_REGISTRY, request_migration_state},

@@ -89,6 +89,7 @@ enum err certificate_choose(struct connection *connection)
     connection->guest = err == OK && identity.role == ROLE_GUEST;
     connection->judged = connection->guest || (err == OK && identity.role == ROLE_CLIENT &&
                                                identity.uid != IDENTITY_UID_ANY);
+    connection->uid = connection->judged && !connection->guest ? identity.uid : IDENTITY_UID_ANY;
     connection->certificate_read = changed_at(connection);
     return err;
 }

@@ -15,6 +15,7 @@
 #include "io/json.h"
 #include "io/tls/signer.h"
 #include "node/cell/machines/discovery.h"
+#include "node/client/proof.h"
 #include "node/client/seen_file.h"
 #include "node/client/trust.h"
 #include "node/journal.h"
@@ -44,7 +45,7 @@ static void called(struct connection *connection, uint32_t from, const struct me
     if (json_object_get(call, "new_nodes"))
         location_add_nodes(connection, json_object_get(call, "new_nodes"));
     else
-        forward_asked(connection, from, message);
+        proof_asked(connection, from, message);
     json_decref(call);
 }
 
@@ -330,6 +331,7 @@ enum err connection_switch(struct connection *connection, struct connection *oth
     connection->certificate_read = other->certificate_read;
     connection->guest = other->guest;
     connection->judged = other->judged;
+    connection->uid = other->uid;
     connection->renew_ns = connection->found_ns = 0;
     return OK;
 }
@@ -371,6 +373,7 @@ struct joint_part *connection_join(const struct connection *connection, struct j
 void connection_tick(struct connection *connection, uint64_t now)
 {
     location_follow(connection, now);
+    proof_tick(connection);
     deletion_tick(connection, now);
     seen_file_write(connection, now);
     certificate_tick(connection, now);

@@ -10,6 +10,7 @@
  *   trust.h         what of it is believed, where replicas may lie
  *   deletion.c      the volume is deleted, and restored
  *   forward.h       it has moved to another cell
+ *   proof.h         could it follow there?
  *   seen_file.c     what was seen of volumes whose replicas answer alone
  */
 #ifndef PACTFS_NODE_CLIENT_CONNECTION_H
@@ -67,6 +68,7 @@ struct connection {
     bool quiet; /* nothing is written to the journal */
     /* As in remote_options: keeps nothing (neither leases nor changes). */
     bool isolated;
+    bool resumes; /* it continues the mount of an earlier process */
     /* The cell, or the replicas, may only be starting: so long they are looked for before `ready`
      * hears of it. Whenever nobody serves the volume, `waits` may run, with a sentence. */
     uint64_t patience_ns;
@@ -91,6 +93,7 @@ struct connection {
     char tls[HOME_PATH_MAX + 8];
     bool guest; /* the cell does not know this machine: it only reads, and keeps no session there */
     bool judged; /* it is bound to a user: the cell does not believe this machine's kernel */
+    int64_t uid; /* that user; else IDENTITY_UID_ANY */
     const char *certificate;  /* "client" or "admin" */
     int64_t certificate_read; /* when its file was changed, as of the last reading */
     struct cell_file *file;

@@ -12,9 +12,10 @@
 #include "core/client/routing/relocate.h"
 #include "core/migration/migration.h"
 #include "io/json.h"
-#include "io/json_name.h"
 #include "node/client/connection.h"
+#include "node/client/proof.h"
 
+#define WORDS_MAX 48u
 #define EAGER_NS  UINT64_C(5000000000) /* so long after a move, the nodes are asked at each tick */
 #define AGAIN_NS  UINT64_C(1000000000)
 #define SEARCH_NS UINT64_C(10000000000) /* between two, while the cell does not answer */
@@ -37,10 +38,32 @@ static bool leads_on(const struct connection *connection, const struct ring_loca
            migration_follows(passed, pointer);
 }
 
-/* A connection that has only read the files of the pointer's cell; NULL with a sentence. A session
- * goes on only with the same rights, because the mount was set up for those. */
-static struct connection *open_in(const struct connection *connection,
-                                  const struct ring_location *pointer, struct store_error *why)
+static const char *identity_words(const struct connection *connection, char out[WORDS_MAX])
+{
+    if (connection->guest)
+        return "a guest";
+    snprintf(out, WORDS_MAX, "user %lld", (long long)connection->uid);
+    return connection->judged ? out : "a client for all users";
+}
+
+static enum err check_identity(const struct connection *connection, const struct connection *other,
+                               const char *cell, struct store_error *why)
+{
+    char was[WORDS_MAX], would[WORDS_MAX], option[WORDS_MAX] = "--client";
+    if (other->guest == connection->guest && other->uid == connection->uid)
+        return OK;
+    if (connection->guest)
+        snprintf(option, sizeof option, "--guest");
+    else if (connection->judged)
+        snprintf(option, sizeof option, "--client --uid %lld", (long long)connection->uid);
+    return err_say(why, ERR_PERM,
+                   "this machine has mounted the volume as %s, and has joined the cell '%s' as %s. "
+                   "Run pactfs invite %s there, and here: pactfs join CODE NEW-HOME",
+                   identity_words(connection, was), cell, identity_words(other, would), option);
+}
+
+struct connection *forward_open(const struct connection *connection,
+                                const struct ring_location *pointer, struct store_error *why)
 {
     char home[HOME_PATH_MAX];
     if (pointer_home(pointer, connection->home, home, why) != OK)
@@ -51,12 +74,8 @@ static struct connection *open_in(const struct connection *connection,
     enum err err = connection_open(other);
     other->home = NULL;
     *why = other->error;
-    if (err == OK && connection->stack.remote &&
-        (other->guest != connection->guest || other->judged != connection->judged))
-        err = err_say(why, ERR_PERM,
-                      "this machine has joined the cell '%s' with other rights than it mounted the "
-                      "volume with (invite --uid or --guest). Let it join with the same",
-                      pointer->name);
+    if (err == OK && (connection->stack.remote || connection->resumes))
+        err = check_identity(connection, other, pointer->name, why);
     if (err == OK)
         return other;
     connection_free(other);
@@ -94,7 +113,7 @@ static bool follow(struct connection *connection, const struct ring_location *po
     struct forward *forward = &connection->forward;
     struct store_error why = {""};
     char trouble[sizeof forward->trouble];
-    struct connection *other = open_in(connection, pointer, &why);
+    struct connection *other = forward_open(connection, pointer, &why);
     bool followed = other && connection_switch(connection, other, &why) == OK;
     if (other)
         connection_free(other);
@@ -107,6 +126,7 @@ static bool follow(struct connection *connection, const struct ring_location *po
         memcpy(forward->trouble, trouble, sizeof trouble);
         return false;
     }
+    proof_stop(connection); /* its askers are in the old cell */
     forward->followed = pointer->number;
     forward->followed_ns = now_of(connection);
     forward->away_ns = 0;
@@ -187,34 +207,10 @@ bool forward_due(struct connection *connection, uint64_t now)
     return true;
 }
 
-void forward_asked(struct connection *connection, uint32_t from, const struct message *message)
-{
-    struct store_error why = {""};
-    struct ring_location pointer;
-    json_t *question =
-        json_loadb((const char *)message->call.text.data, message->call.text.len, 0, NULL);
-    bool valid = pointer_read(json_object_get(question, "can_follow"), &pointer);
-    json_decref(question);
-    if (!valid)
-        return;
-    struct connection *other = open_in(connection, &pointer, &why);
-    json_t *answer = json_pack("{s:s, s:I, s:b, s:o}", "request", "migration-follows", "poll",
-                               (json_int_t)message->serial, "can", other != NULL, "why",
-                               json_name(other ? "" : why.text));
-    char *text = allocated(json_dumps(answer, JSON_COMPACT));
-    const struct message call = {.kind = MESSAGE_CALL, .call.text = bytes_from(text)};
-    /* If it is lost, the move is refused, and can be tried again. */
-    (void)wire_send(connection->net, from, &call, NULL, 0, &connection->arena);
-    free(text);
-    json_decref(answer);
-    if (other)
-        connection_free(other);
-    free(other);
-}
-
 void forward_stop(struct connection *connection)
 {
     struct forward *forward = &connection->forward;
+    proof_stop(connection);
     if (forward->search)
         pointer_search_end(forward->search, &forward->next);
     forward->search = NULL;

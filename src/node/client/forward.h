@@ -2,7 +2,7 @@
  *
  * forward.h: a connection follows its volume to another cell, with this machine's own certificate
  * of that cell (node/discovery/pointer.h). Programs notice no more than a failover. If the machine
- * has not joined the new cell, their calls wait until it has.
+ * has not joined the new cell, or with another identity, their calls wait until it has.
  */
 #ifndef PACTFS_NODE_CLIENT_FORWARD_H
 #define PACTFS_NODE_CLIENT_FORWARD_H
@@ -11,6 +11,7 @@
 #include "node/discovery/pointer.h"
 
 struct connection;
+struct proof;
 
 struct forward {
     char home[HOME_PATH_MAX];     /* this machine's, in the cell that is asked now */
@@ -24,6 +25,7 @@ struct forward {
     uint64_t searched_ns;          /* when the last one began; 0: never */
     uint64_t away_ns, asked_ns;    /* since when the view is away; the last question for that */
     char trouble[700];             /* why the volume cannot be followed, or "" */
+    struct proof *proof;           /* proof.h; NULL: none is under way */
 };
 
 /* What the current cell is asked for. */
@@ -38,8 +40,10 @@ enum forward_step { FORWARD_IDLE, FORWARD_WAITS, FORWARD_FOLLOWED, FORWARD_FAILE
 enum forward_step forward_tick(struct connection *connection);
 /* Has a replica said that the volume is in another cell, so that the nodes should be asked now? */
 bool forward_due(struct connection *connection, uint64_t now);
-/* A node's CALL: before a move it asks whether this machine could follow. */
-void forward_asked(struct connection *connection, uint32_t from, const struct message *message);
+/* A connection that has only read the files of the pointer's cell; the caller's. NULL, with a
+ * sentence: this machine has no home there, or a running client would become another user. */
+struct connection *forward_open(const struct connection *connection,
+                                const struct ring_location *pointer, struct store_error *why);
 void forward_stop(struct connection *connection);
 
 #endif

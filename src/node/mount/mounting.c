@@ -755,6 +755,7 @@ static void prepare_connection(struct mounting *mounting, const struct mounting_
     mounting->connection.home = options->home;
     mounting->connection.loop = &mounting->loop;
     mounting->connection.isolated = options->transaction || options->at_ns;
+    mounting->connection.resumes = options->inherited != NULL;
     mounting->connection.ready = reached;
     mounting->connection.patience_ns = options->patience_ns;
     mounting->connection.waits = waits;

@@ -30,10 +30,15 @@ static const char *labels_at(const struct cell *cell, const char *key)
     return labels_valid(value) ? (const char *)value.data : "";
 }
 
-const char *labels_of_volume(const struct cell *cell, const struct cell_volume *volume)
+const char *labels_of_uuid(const struct cell *cell, const uint8_t uuid[16])
 {
     char key[REGISTRY_KEY_MAX + 1];
-    return labels_at(cell, record_key_uuid(key, "label/volume", volume->record.identity.uuid));
+    return labels_at(cell, record_key_uuid(key, "label/volume", uuid));
+}
+
+const char *labels_of_volume(const struct cell *cell, const struct cell_volume *volume)
+{
+    return labels_of_uuid(cell, volume->record.identity.uuid);
 }
 
 const char *labels_of_node(const struct cell *cell, uint32_t number)

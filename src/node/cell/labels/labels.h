@@ -35,6 +35,7 @@ void labels_begin(struct cell *cell);
 void labels_end(struct cell *cell);
 /* Label sets; valid until control returns to the loop. */
 const char *labels_of_volume(const struct cell *cell, const struct cell_volume *volume);
+const char *labels_of_uuid(const struct cell *cell, const uint8_t uuid[16]); /* of a volume */
 const char *labels_of_node(const struct cell *cell, uint32_t number);
 json_t *labels_json(const char *labels); /* {KEY: VALUE, ...} */
 /* The request's "where", or "" without one. NULL: the request has been failed. */

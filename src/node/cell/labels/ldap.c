@@ -11,11 +11,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/grow.h"
 #include "core/labels/ldap_settings.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "io/whole_file.h"
 #include "node/cell/labels/labels.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/registry/manager.h"
 #include "node/discovery/helper.h"
 #include "node/discovery/homes.h"
@@ -75,7 +77,7 @@ static void set_trouble(struct ldap_sync *sync, const char *sentence)
 static bool may_write(const struct cell *cell)
 {
     const struct cell_node *self = cell_node((struct cell *)(uintptr_t)cell, cell->file.node);
-    return leads_cell(cell) && self && self->seen && cell->volumes_known &&
+    return leads_cell(cell) && self && self->seen && cell->volumes_known && migration_known(cell) &&
            cell->labels->mirror.current && !registry_trouble(cell)[0];
 }
 
@@ -88,20 +90,65 @@ static uint64_t version_of(const struct cell *cell)
     return sum;
 }
 
+struct entries {
+    const struct cell *cell;
+    const char *selector;
+    struct ldap_volume *volumes;
+    uint32_t count, room;
+};
+
+static void add_entry(struct entries *entries, const char *name, const uint8_t uuid[16],
+                      int64_t created)
+{
+    const char *labels = labels_of_uuid(entries->cell, uuid);
+    if (!selector_matches(entries->selector, labels))
+        return;
+    entries->volumes =
+        grow(entries->volumes, entries->count, &entries->room, sizeof *entries->volumes);
+    entries->volumes[entries->count++] = (struct ldap_volume){name, labels, created};
+}
+
+/* A volume that has moved to another cell is mounted by its old name, so it keeps its entry. */
+static void add_moved(void *ctx, const struct migration *record)
+{
+    struct entries *entries = ctx;
+    const struct cell_volume *volume = volume_of(entries->cell, record->other.subject);
+    bool recorded = volume && volume->revision;
+    if (!recorded || volume->record.deleted)
+        add_entry(entries, record->name, record->other.subject,
+                  recorded ? volume->record.created : record->changed);
+}
+
+void ldap_report_moved(const struct cell *cell, const char *selector, json_t *answer)
+{
+    struct entries entries = {.cell = cell, .selector = selector};
+    migration_each_forwarded(cell, add_moved, &entries);
+    json_t *list = entries.count ? json_array() : NULL;
+    for (uint32_t i = 0; i < entries.count; i++) {
+        const struct ldap_volume *one = &entries.volumes[i];
+        json_array_append_new(list, json_pack("{s:s, s:o, s:o}", "name", one->name, "labels",
+                                              labels_json(one->labels), "created",
+                                              json_number((uint64_t)one->created / 1000000000u)));
+    }
+    if (list)
+        json_object_set_new(answer, "moved", list);
+    free(entries.volumes);
+}
+
 static void make_plan(struct ldap_sync *sync, const struct bytes *found, struct text *ldif)
 {
     const struct cell *cell = sync->cell;
     char name[RECORD_NAME_MAX];
+    struct entries entries = {.cell = cell, .selector = sync->settings.where};
+    for (const struct cell_volume *v = cell->volumes; v; v = v->next)
+        if (v->revision && !v->record.deleted)
+            add_entry(&entries, v->record.name, v->record.identity.uuid, v->record.created);
+    migration_each_forwarded(cell, add_moved, &entries);
     struct ldap_plan plan = {.map = &sync->settings.map,
                              .cell =
                                  cell_name_plain(cell->file.name, name) ? name : cell->file.name,
-                             .volumes = zarray(cell->volume_count, sizeof *plan.volumes)};
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
-        const char *labels = labels_of_volume(cell, v);
-        if (v->revision && !v->record.deleted && selector_matches(sync->settings.where, labels))
-            plan.volumes[plan.count++] =
-                (struct ldap_volume){v->record.name, labels, v->record.created};
-    }
+                             .volumes = entries.volumes,
+                             .count = entries.count};
     ldap_map_plan(&plan, found);
     free(plan.volumes);
     sync->version = version_of(cell);

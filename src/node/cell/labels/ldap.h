@@ -21,5 +21,8 @@ void ldap_sync_end(struct ldap_sync *sync);
 
 /* Adds "ldap": {"map", "leader", "current", "entries", "trouble"}, if the home has the file. */
 void ldap_sync_report(const struct ldap_sync *sync, json_t *status);
+/* Adds "moved" to the answer of volume-list, if volumes that match the selector have left for
+ * another cell and keep their entries: [{"name", "labels", "created"}]. */
+void ldap_report_moved(const struct cell *cell, const char *selector, json_t *answer);
 
 #endif

@@ -8,6 +8,7 @@
 #include "io/json.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/maintenance.h"
+#include "node/cell/migration/migration.h"
 
 static const struct mirror_entry *selector_entry(const struct cell *cell, const uint8_t uuid[16])
 {
@@ -172,6 +173,9 @@ static bool is_orphan(struct cell *cell, const char *key, char owner[REGISTRY_KE
     }
     if (!record_uuid(last, uuid))
         return false;
+    if (strncmp(key, "label/volume/", strlen("label/volume/")) == 0 &&
+        migration_left_for(cell, uuid))
+        return false; /* they select its entry of the automount map */
     record_key_uuid(owner, "volume", uuid);
     return !volume_of(cell, uuid);
 }
@@ -220,7 +224,8 @@ static enum err upkeep_make(struct edit *edit)
          v = v->next)
         follow(edit, v);
     /* Looking for orphans walks the volumes for each key, so only when their number changed. */
-    if (edit->write_count == 0 && cell->labels->owners != cell->volume_count + cell->node_count) {
+    if (edit->write_count == 0 && migration_known(cell) &&
+        cell->labels->owners != cell->volume_count + cell->node_count) {
         delete_orphans(edit);
         if (edit->write_count == 0)
             cell->labels->owners = cell->volume_count + cell->node_count;

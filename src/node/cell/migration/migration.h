@@ -4,9 +4,10 @@
  *
  *     moves.c    the registry's records, and the protocol's objects for them
  *     link.c     a target node's connection to the source
- *     source.c   requests in the old cell       poll.c     can the volume's clients follow?
- *     target.c   requests in the new cell       report.c   what is said about a move
- *     origin.c   chunks in the old cell         import.c   chunks in the new cell
+ *     source.c   requests in the old cell       target.c     requests in the new cell
+ *     origin.c   chunks in the old cell         import.c     chunks in the new cell
+ *     poll.c     can a node's clients follow?   clearance.c  can those of all nodes?
+ *     report.c   the state of a move            intercept.c  other requests for such a volume
  *     upkeep.c   the leader retires what has left, and publishes pointers in the ring
  *
  * The command carries the first words between the cells: migration-offer and migration-poll in the
@@ -21,6 +22,8 @@
  *        long as a deleted volume's after that, or until a purge. It keeps the pointer for good.
  *   MN4  Until then the volume has no primary in the source, and is not deleted there. So no chunk
  *        is collected or moved, and no node or disk counts as drained.
+ *   MN5  The primary freezes only after each connected client has just proved that it can follow
+ *        as the same user. A forced move waits only for clients that might become another user.
  */
 #ifndef PACTFS_NODE_CELL_MIGRATION_H
 #define PACTFS_NODE_CELL_MIGRATION_H
@@ -40,6 +43,9 @@ void migration_tick(struct cell *cell);
 /* MN2. True: the message came with a target's certificate, and has been dealt with. */
 bool migration_inbox(struct cell *cell, uint32_t from, const struct identity *identity,
                      const struct message *message);
+
+/* The peer's connection has ended. */
+void migration_lost(struct cell *cell, uint32_t peer);
 
 /* What has to fill this node's store of the volume instead of a replica manager; or NULL. It lives
  * until the store has been released. */
@@ -62,6 +68,11 @@ bool migration_intercepts(struct ask *ask, const char *name, const struct cell_v
 void migration_report(const struct cell *cell, const struct cell_volume *volume, json_t *line);
 /* Adds the names of volumes that have left, which go on being mounted under them. */
 void migration_names(const struct cell *cell, json_t *names);
+/* Has the registry told this node of all moves? */
+bool migration_known(const struct cell *cell);
+/* Calls `each` for every volume that has left, and whose name still leads to it. */
+void migration_each_forwarded(const struct cell *cell,
+                              void (*each)(void *ctx, const struct migration *record), void *ctx);
 /* Part of a rescue with the view `next`, by which a person says that the other cell is lost for
  * good. A source withdraws its pointer; a target takes what has arrived, and renumbers `next`. */
 void migration_rescue(struct edit *edit, const struct cell_volume *volume, struct view *next);
@@ -70,6 +81,8 @@ void migration_code_digest(const uint8_t secret[16], char out[65]);
 
 void request_migration_offer(struct ask *ask);
 void request_migration_poll(struct ask *ask);
+void request_migration_poll_here(struct ask *ask);
+void request_migration_access(struct ask *ask);
 void request_migration_follows(struct ask *ask);
 void request_migration_begin(struct ask *ask);
 void request_migration_state(struct ask *ask);

@@ -76,6 +76,11 @@ struct move *move_named(const struct cell *cell, const char *name, const struct 
     return last;
 }
 
+bool migration_known(const struct cell *cell)
+{
+    return cell->migration && cell->migration->known;
+}
+
 const char *migration_left_for(const struct cell *cell, const uint8_t uuid[16])
 {
     const struct move *move = move_of(cell, uuid);
@@ -139,7 +144,8 @@ bool move_possible(struct ask *ask)
 {
     const struct cell *cell = ask->cell;
     if (!cell->migration->known || !cell->volumes_known || !cell->views_known) {
-        ask_fail(ask, ERR_REGISTRY, "The registry of the cell '%s' is out of reach.",
+        ask_fail(ask, ERR_REGISTRY,
+                 "The registry of the cell '%s' is out of reach. See: pactfs status",
                  cell->file.name);
         return false;
     }
@@ -167,6 +173,11 @@ static struct replica_manager *manager_of(void *ctx, struct timing *timing)
     return host_manager(volume);
 }
 
+static bool may_switch(void *ctx)
+{
+    return clearance_given(ctx);
+}
+
 static void departure_says(void *ctx, const char *line)
 {
     const struct move *move = ctx;
@@ -191,6 +202,7 @@ static void take_out(struct move *move, const struct migration *record, uint64_t
                                                                     .net = &cell->versions.net,
                                                                     .registry = cell->registry,
                                                                     .manager = manager_of,
+                                                                    .may_switch = may_switch,
                                                                     .say = departure_says,
                                                                     .ctx = move},
                                         record, revision);
@@ -205,8 +217,10 @@ bool migration_inbox(struct cell *cell, uint32_t from, const struct identity *id
     uint8_t uuid[16];
     if (!identity || identity->role != ROLE_CLIENT ||
         strncmp(identity->name, MIGRATION_SUBJECT, prefix) != 0 ||
-        !record_uuid(identity->name + prefix, uuid))
+        !record_uuid(identity->name + prefix, uuid)) {
+        poll_note_client(cell, from, identity, message);
         return false;
+    }
     struct move *move = move_of(cell, uuid);
     if (move_lends_chunks(move) && identity->serial == move->out.serial &&
         origin_deliver(move, from, message))
@@ -287,6 +301,15 @@ static bool is_key(const char *key, const char *kind, uint8_t uuid[16])
     return strncmp(key, kind, len) == 0 && key[len] == '/' && record_uuid(key + len + 1, uuid);
 }
 
+static uint64_t ticket_in(struct bytes value)
+{
+    json_t *json =
+        value.data ? json_loadb((const char *)value.data, value.len, JSON_DECODE_ANY, NULL) : NULL;
+    uint64_t ticket = (uint64_t)json_integer_value(json);
+    json_decref(json);
+    return ticket;
+}
+
 static void changed(struct registry_watch *watch, const struct registry_item *item)
 {
     struct cell *cell = watch->ctx;
@@ -294,6 +317,10 @@ static void changed(struct registry_watch *watch, const struct registry_item *it
     uint8_t uuid[16];
     bool out = is_key(item->key, MIGRATION_OUT, uuid);
     bool link = is_key(item->key, MIGRATION_LINK, uuid);
+    if (is_key(item->key, MIGRATION_PROOF, uuid)) {
+        move_need(cell, uuid)->proof_ticket = ticket_in(item->value);
+        return;
+    }
     if (!out && !link && !is_key(item->key, MIGRATION_IN, uuid))
         return;
     struct move *move = move_need(cell, uuid);
@@ -342,6 +369,7 @@ void migration_begin(struct cell *cell)
 /* All stores are closed by now. */
 void migration_end(struct cell *cell)
 {
+    hash_free(&cell->migration->clients);
     cell->registry->ops->unwatch(cell->registry, &cell->migration->watch);
     for (struct move *move = cell->migration->moves; move; move = move->next) {
         origin_end(move);

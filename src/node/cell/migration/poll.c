@@ -1,117 +1,216 @@
 /* SPDX-License-Identifier: MIT
  *
- * poll.c: before a move, the primary asks each client that has a session whether it could follow to
- * the new cell (node/client/forward.h).
+ * poll.c: a node asks its clients of one volume to prove their access in the new cell
+ * (node/client/proof.h). Stateless servers and guests have no sessions, so the node notes which
+ * volume each connection greets; every client does that once in each `failover`.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/replica/primary_backup/export.h"
+#include "core/base/grow.h"
 #include "io/json.h"
 #include "node/cell/migration/private.h"
+#include "node/discovery/pointer.h"
 
-#define POLL_NS (2000 * CELL_MS)
+#define POLL_NS (5000 * CELL_MS) /* longer than a client takes to give up */
+#define WHY_MAX 1024u
+
+/* --- who uses which volume --- */
+
+struct volume_client {
+    uint32_t peer, version;
+    uint8_t uuid[16];
+};
+
+static const struct hash_shape shape = {sizeof(uint32_t), sizeof(struct volume_client)};
+
+void poll_note_client(struct cell *cell, uint32_t from, const struct identity *identity,
+                      const struct message *message)
+{
+    bool fresh = false;
+    if ((message->kind != MESSAGE_OPEN && message->kind != MESSAGE_RENEW) || !cell->migration ||
+        !identity || !identity->role || identity->role == ROLE_NODE)
+        return;
+    if (identity->role == ROLE_GUEST) {
+        const struct cell_volume *volume = volume_of(cell, message->volume);
+        if (!volume || !volume_shown(volume, GATE_GUEST))
+            return;
+    }
+    struct volume_client *client = hash_add(&cell->migration->clients, shape, &from, &fresh);
+    client->version = message->version;
+    memcpy(client->uuid, message->volume, sizeof client->uuid);
+    struct move *move = fresh ? move_of(cell, message->volume) : NULL;
+    if (move)
+        move->clearance.arrivals++;
+}
+
+/* --- a poll --- */
 
 struct poll {
     struct poll *next;
     struct ask *ask;
     struct env_timer timer;
     uint64_t serial;
-    char *question;
-    json_t *clients; /* by peer: {"machine", "why"}, until it has said that it can follow */
-    json_t *too_old; /* the peers among them that will ignore the question */
-    size_t waiting;
+    json_t *stranded;
+    uint32_t *awaited, awaited_count, awaited_room; /* peers */
 };
 
-static const char *peer_key(uint32_t peer, char out[16])
+static void add_stranded(struct poll *poll, uint32_t peer, const char *why, bool unsafe)
 {
-    snprintf(out, 16, "%u", peer);
-    return out;
+    const struct identity *who = transport_who(poll->ask->cell->transport, peer);
+    if (who)
+        json_array_append_new(poll->stranded,
+                              json_pack("{s:s, s:s, s:o*}", "machine", who->name, "why", why,
+                                        "unsafe", unsafe ? json_true() : NULL));
 }
 
 static void finish(struct env_timer *timer)
 {
     struct poll *poll = OWNER(timer, struct poll, timer);
-    struct cell *cell = poll->ask->cell;
-    struct poll **link = &cell->migration->polls;
-    json_t *stranded = json_array(), *client;
-    const char *key;
+    struct poll **link = &poll->ask->cell->migration->polls;
     while (*link != poll)
         link = &(*link)->next;
     *link = poll->next;
-    json_object_foreach(poll->clients, key, client)
-    {
-        bool answered = json_object_get(client, "why") != NULL;
-        const char *why = json_object_get(poll->too_old, key)
-                              ? "it runs an older version of PactFS, which cannot follow"
-                              : "it does not answer";
-        if (!answered)
-            json_object_set_new(client, "why", json_string(why));
-        if (answered || transport_who(cell->transport, (uint32_t)strtoul(key, NULL, 10)))
-            json_array_append(stranded, client); /* unless it has unmounted meanwhile */
-    }
-    ask_finish(poll->ask, json_pack("{s:b, s:o}", "ok", 1, "stranded", stranded));
-    json_decref(poll->clients);
-    json_decref(poll->too_old);
-    free(poll->question);
+    for (uint32_t i = 0; i < poll->awaited_count; i++)
+        add_stranded(poll, poll->awaited[i], "it does not answer. Wake it, or unmount there",
+                     false);
+    ask_finish(poll->ask, json_pack("{s:b, s:o}", "ok", 1, "stranded", poll->stranded));
+    free(poll->awaited);
     free(poll);
 }
 
-static void ask_client(void *ctx, uint32_t peer, uint32_t version)
+/* False: the poll was not waiting for that peer. */
+static bool stop_awaiting(struct poll *poll, uint32_t peer)
 {
-    struct poll *poll = ctx;
-    struct cell *cell = poll->ask->cell;
-    const struct identity *who = transport_who(cell->transport, peer);
-    char key[16];
-    if (!who || who->role == ROLE_NODE || json_object_get(poll->clients, peer_key(peer, key)))
-        return;
-    json_object_set_new(poll->clients, key, json_pack("{s:s}", "machine", who->name));
-    poll->waiting++;
-    if (!wire_has(version, WIRE_FEATURE_MIGRATION))
-        json_object_set_new(poll->too_old, key, json_true());
-    cell_send(cell, peer,
-              &(struct message){.kind = MESSAGE_CALL,
-                                .serial = poll->serial,
-                                .call.text = bytes_from(poll->question)});
+    struct env *env = poll->ask->cell->env;
+    for (uint32_t i = 0; i < poll->awaited_count; i++) {
+        if (poll->awaited[i] != peer)
+            continue;
+        poll->awaited[i] = poll->awaited[--poll->awaited_count];
+        if (poll->awaited_count == 0)
+            env->ops->timer_start(env, &poll->timer, 0);
+        return true;
+    }
+    return false;
 }
 
-void request_migration_poll(struct ask *ask)
+void migration_lost(struct cell *cell, uint32_t peer)
+{
+    if (!cell->migration || !hash_find(&cell->migration->clients, shape, &peer))
+        return;
+    hash_remove(&cell->migration->clients, shape, &peer);
+    for (struct poll *poll = cell->migration->polls; poll; poll = poll->next)
+        stop_awaiting(poll, peer); /* it has unmounted */
+}
+
+static bool is_bound(const struct identity *who)
+{
+    return who->role == ROLE_CLIENT && who->uid != IDENTITY_UID_ANY;
+}
+
+/* The groups of a bound client in this cell, as a set that json_equal compares; else null. */
+static json_t *groups_of(const struct cell *cell, const struct identity *who)
+{
+    if (!is_bound(who))
+        return json_null();
+    const struct gate_user *user = user_of(cell, who->uid);
+    uint32_t gid = user ? user->gid : (uint32_t)who->uid;
+    json_t *groups = json_object();
+    for (uint32_t i = 0; user && i < user->group_count; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "%u", user->groups[i]);
+        if (user->groups[i] != gid)
+            json_object_set_new(groups, key, json_true());
+    }
+    return json_pack("{s:o, s:o}", "gid", json_number(gid), "groups", groups);
+}
+
+static void send_question(struct poll *poll, uint32_t peer, const struct identity *who)
+{
+    struct cell *cell = poll->ask->cell;
+    json_t *question =
+        json_pack("{s:O, s:o}", "can_follow", json_object_get(poll->ask->json, "target"), "user",
+                  groups_of(cell, who));
+    char *text = allocated(json_dumps(question, JSON_COMPACT));
+    poll->awaited =
+        grow(poll->awaited, poll->awaited_count, &poll->awaited_room, sizeof *poll->awaited);
+    poll->awaited[poll->awaited_count++] = peer;
+    cell_send(cell, peer,
+              &(struct message){
+                  .kind = MESSAGE_CALL, .serial = poll->serial, .call.text = bytes_from(text)});
+    free(text);
+    json_decref(question);
+}
+
+/* Release 0.3 follows with whatever user the new cell's certificate names. */
+static void examine(struct poll *poll, const struct volume_client *client)
+{
+    const struct identity *who = transport_who(poll->ask->cell->transport, client->peer);
+    bool follows = wire_has(client->version, WIRE_FEATURE_MIGRATION);
+    if (!who)
+        return;
+    if (follows && is_bound(who) && !wire_has(client->version, WIRE_FEATURE_PLANNED_MOVES))
+        add_stranded(poll, client->peer,
+                     "its mount is bound to a user and runs release 0.3, which could continue as "
+                     "another user. Upgrade PactFS there, or unmount",
+                     true);
+    else if (json_get_true(poll->ask->json, "force"))
+        return;
+    else if (!follows)
+        add_stranded(poll, client->peer,
+                     "it runs an older version of PactFS, which cannot follow. Upgrade it, or "
+                     "unmount there",
+                     false);
+    else if (who->role == ROLE_GUEST)
+        add_stranded(poll, client->peer,
+                     "it is a guest, and guests do not follow. Unmount there, and after the move "
+                     "join with a code of the new cell: pactfs invite --guest",
+                     false);
+    else
+        send_question(poll, client->peer, who);
+}
+
+void request_migration_poll_here(struct ask *ask)
 {
     struct cell *cell = ask->cell;
-    const struct cell_volume *volume = move_at_primary(ask);
-    if (!volume)
+    const struct hash_table *table = &cell->migration->clients;
+    const struct volume_client *clients = table->entries;
+    struct ring_location target;
+    if (!pointer_read(json_object_get(ask->json, "target"), &target)) {
+        ask_fail(ask, ERR_USAGE, "The request does not describe the new cell.");
         return;
+    }
     struct poll *poll = zalloc(sizeof *poll);
-    json_t *question = json_pack("{s:O?}", "can_follow", json_object_get(ask->json, "target"));
     poll->ask = ask;
     poll->serial = cell->env->ops->random(cell->env) >> 1;
-    poll->question = allocated(json_dumps(question, JSON_COMPACT));
-    poll->clients = json_object();
-    poll->too_old = json_object();
+    poll->stranded = json_array();
     poll->next = cell->migration->polls;
     cell->migration->polls = poll;
-    json_decref(question);
-    export_clients(host_manager(volume), ask_client, poll);
+    for (uint32_t i = 0; i < table->count; i++)
+        if (memcmp(clients[i].uuid, target.subject, sizeof target.subject) == 0)
+            examine(poll, &clients[i]);
     poll->timer.fire = finish;
-    cell->env->ops->timer_start(cell->env, &poll->timer, poll->waiting ? POLL_NS : 0);
+    cell->env->ops->timer_start(cell->env, &poll->timer, poll->awaited_count ? POLL_NS : 0);
 }
 
 void request_migration_follows(struct ask *ask)
 {
-    struct cell *cell = ask->cell;
-    struct poll *poll = cell->migration->polls;
+    struct poll *poll = ask->cell->migration->polls;
     const char *why = json_get_string(ask->json, "why");
-    char key[16];
     while (poll && poll->serial != (uint64_t)json_get_integer(ask->json, "poll"))
         poll = poll->next;
-    json_t *client = poll ? json_object_get(poll->clients, peer_key(ask->peer, key)) : NULL;
-    if (client && why && !json_object_get(client, "why")) {
-        if (json_get_true(ask->json, "can"))
-            json_object_del(poll->clients, key);
-        else
-            json_object_set_new(client, "why", json_string(strlen(why) < 1024 ? why : "?"));
-        if (--poll->waiting == 0)
-            cell->env->ops->timer_start(cell->env, &poll->timer, 0);
-    }
+    if (poll && why && stop_awaiting(poll, ask->peer) && !json_get_true(ask->json, "can"))
+        add_stranded(poll, ask->peer, strlen(why) < WHY_MAX ? why : "?", false);
     ask_done(ask);
+}
+
+/* --- in the new cell --- */
+
+void request_migration_access(struct ask *ask)
+{
+    const struct identity *who =
+        ask->control ? NULL : transport_who(ask->cell->transport, ask->peer);
+    ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "user",
+                              who ? groups_of(ask->cell, who) : json_null()));
 }

@@ -5,6 +5,7 @@
 #ifndef PACTFS_NODE_CELL_MIGRATION_PRIVATE_H
 #define PACTFS_NODE_CELL_MIGRATION_PRIVATE_H
 
+#include "core/base/hash_table.h"
 #include "core/chunk/overview.h"
 #include "core/migration/departure.h"
 #include "node/cell/cell_private.h"
@@ -12,13 +13,26 @@
 #include "node/cell/registry/edit.h"
 
 /* {"serial", "ca", "certificate", "key", "nodes"}: how the target reaches the source. */
-#define MIGRATION_LINK    "migration/link"
-#define MIGRATION_SUBJECT "migration." /* and the volume's UUID: the name in that certificate */
-#define MIGRATION_ASK_MS  5000u
-#define ORIGIN_NODES      "{\"request\":\"migration-nodes\"}" /* the target's only call */
+#define MIGRATION_LINK       "migration/link"
+#define MIGRATION_SUBJECT    "migration." /* and the volume's UUID: the name in that certificate */
+#define MIGRATION_ASK_MS     5000u
+#define MIGRATION_STALLED_NS (10000 * CELL_MS)
+/* The ticket of a move that was not forced, in decimal. Nodes of release 0.3 ignore it. */
+#define MIGRATION_PROOF "migration/proof"
+#define ORIGIN_NODES    "{\"request\":\"migration-nodes\"}" /* the target's only call */
 
 struct link;
 struct poll;
+
+/* Whether the clients could follow, as the primary has last found: clearance.c. */
+struct clearance {
+    uint64_t ticket; /* of the move */
+    bool asking;
+    uint32_t arrivals; /* new clients of this node since the question */
+    uint64_t answered_ns;
+    uint64_t refused_since; /* 0: all could */
+    json_t *stranded;       /* [{"machine", "why"}] */
+};
 
 /* What the registry has about one volume's moves. Rows stay until the node ends. */
 struct move {
@@ -33,14 +47,17 @@ struct move {
     uint64_t published_by, published;      /* the ring's member, and the state that it was given */
     LIST_HEAD(, object_read) object_reads; /* origin.c */
     uint32_t object_read_count;
+    uint64_t proof_ticket; /* MIGRATION_PROOF, or 0 */
+    struct clearance clearance;
 };
 
 struct cell_migration {
     struct registry_watch watch;
     struct move *moves;
     struct poll *polls;
-    bool known;   /* the watch has caught up once */
-    bool editing; /* upkeep.c */
+    struct hash_table clients; /* poll.c */
+    bool known;                /* the watch has caught up once */
+    bool editing;              /* upkeep.c */
 };
 
 /* moves.c. NULL: there is none. */
@@ -86,6 +103,18 @@ void import_answer_if_fits(struct ask *ask, const struct contract *contract, jso
 
 /* report.c */
 json_t *move_json(const struct move *move);
+/* Has `record` been in its state for MIGRATION_STALLED_NS? */
+bool move_is_overdue(const struct move *move, const struct migration *record);
+bool move_is_importing(const struct move *move);
+bool move_source_is_silent(const struct move *move);
+
+/* poll.c: any message of a peer. */
+void poll_note_client(struct cell *cell, uint32_t from, const struct identity *identity,
+                      const struct message *message);
+
+/* clearance.c, at the primary of a move that copies. False: not yet; it asks the clients. */
+bool clearance_given(struct move *move);
+json_t *clearance_blockers(const struct move *move, const struct cell_volume *volume); /* or NULL */
 
 /* source.c: the volume of a request that only its primary can answer. NULL: the request has been
  * forwarded, or failed. */

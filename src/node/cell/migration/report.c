@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT
  *
- * report.c: what a node says about a move between cells, and the requests that it refuses for one.
+ * report.c: the state of a move between cells, as a node reports it.
  *
  *     {"direction": "out" | "in", "cell": the other one, "phase", "text": a sentence, "ticket",
  *      "stalled"?, "bytes"?, "live_bytes"?, "replicas", "heard"?, "remedy"?: sentences,
- *      "loses"?: what its last resort costs, "taken_back"?}
+ *      "loses"?: what its last resort costs, "taken_back"?, "blocked"?: volumes/blockers.h}
  *
  * Phases: waiting, copying, draining, freezing, deciding, decided, done, cancelled; arriving.
  * With chunks, `importing` takes the place of `decided`, in both cells.
@@ -14,15 +14,12 @@
 
 #include "io/json.h"
 #include "io/json_name.h"
-#include "node/cell/chunks/returning.h"
 #include "node/cell/migration/private.h"
 #include "node/cell/report.h"
+#include "node/cell/volumes/blockers.h"
 #include "node/cell/volumes/host.h"
-#include "node/discovery/pointer.h"
 
-#define STALLED_NS (10000 * CELL_MS)
-#define RESCUE_MS  15000u
-#define LEFT_MAX   48u
+#define LEFT_MAX 48u
 
 static json_t *line_of(const struct migration *record, const char *direction, const char *phase)
 {
@@ -31,9 +28,9 @@ static json_t *line_of(const struct migration *record, const char *direction, co
                      "replicas", json_number(record->count));
 }
 
-static bool is_overdue(const struct move *move, const struct migration *record)
+bool move_is_overdue(const struct move *move, const struct migration *record)
 {
-    return cell_wall(move->cell) - record->changed > (int64_t)STALLED_NS;
+    return cell_wall(move->cell) - record->changed > (int64_t)MIGRATION_STALLED_NS;
 }
 
 static json_t *copying_json(const struct move *move)
@@ -50,6 +47,12 @@ static json_t *copying_json(const struct move *move)
     }
     departure_progress(move->departure, &now);
     json_t *line = line_of(&move->out, "out", phases[now.phase]);
+    json_t *blocked = clearance_blockers(move, volume);
+    blocked = blocked ? blocked : blockers_json(move->cell, volume);
+    if (blocked) {
+        json_object_set_new(line, "blocked", blocked);
+        now.obstacle = json_get_string(blocked, "text");
+    }
     unsigned percent = now.live_bytes ? (unsigned)(now.bytes * 100 / now.live_bytes) : 0;
     bool waits = now.phase == DEPARTURE_WAITING;
     if (waits)
@@ -68,15 +71,15 @@ static json_t *copying_json(const struct move *move)
     json_object_set_new(line, "live_bytes", json_number(now.live_bytes));
     json_object_set_new(line, "heard", json_number(now.heard));
     json_object_set_new(line, "stalled",
-                        json_boolean((waits || now.obstacle) && is_overdue(move, &move->out)));
+                        json_boolean((waits || now.obstacle) && move_is_overdue(move, &move->out)));
     return line;
 }
 
 static json_t *arriving_json(const struct move *move)
 {
     json_t *line = line_of(&move->in, "in", "arriving");
-    bool silent = move->link && is_overdue(move, &move->in) &&
-                  arrival_silence(link_arrival(move->link)) > STALLED_NS;
+    bool silent = move->link && move_is_overdue(move, &move->in) &&
+                  arrival_silence(link_arrival(move->link)) > MIGRATION_STALLED_NS;
     char text[600];
     snprintf(text, sizeof text, "arriving from the cell '%s'%s%.300s", move->in.other.name,
              silent ? ", which does not answer. " : "", silent ? link_trouble(move->link) : "");
@@ -139,14 +142,15 @@ static void add_obstacle(json_t *line, enum import_obstacle obstacle, const char
 static json_t *lending_json(const struct move *move)
 {
     struct departure_import now = departure_import(move->departure);
-    json_t *line = import_line(&move->out, "out", now.last, now.idle_ns > STALLED_NS);
+    json_t *line = import_line(&move->out, "out", now.last, now.idle_ns > MIGRATION_STALLED_NS);
     char left[LEFT_MAX];
-    json_object_set_new(line, "text",
-                        json_sprintf("moved to the cell '%s', which %sstill needs %s from here",
-                                     move->out.other.name,
-                                     now.silent_ns > STALLED_NS ? "is not heard, and " : "",
-                                     chunks_left(now.last, left)));
-    if (now.silent_ns <= STALLED_NS) {
+    json_object_set_new(
+        line, "text",
+        json_sprintf("moved to the cell '%s', which %sstill needs %s from here",
+                     move->out.other.name,
+                     now.silent_ns > MIGRATION_STALLED_NS ? "does not answer, and " : "",
+                     chunks_left(now.last, left)));
+    if (now.silent_ns <= MIGRATION_STALLED_NS) {
         add_obstacle(line, now.last.obstacle, move->out.name, move->out.other.name);
         return line;
     }
@@ -161,14 +165,14 @@ static json_t *lending_json(const struct move *move)
     return line;
 }
 
-static bool is_importing(const struct move *move)
+bool move_is_importing(const struct move *move)
 {
     return move_imports(move) && import_progress(move).stage != IMPORT_NONE;
 }
 
-static bool is_source_silent(const struct move *move)
+bool move_source_is_silent(const struct move *move)
 {
-    return move->link && arrival_silence(link_arrival(move->link)) > STALLED_NS;
+    return move->link && arrival_silence(link_arrival(move->link)) > MIGRATION_STALLED_NS;
 }
 
 static bool is_taken_back(const struct move *move)
@@ -194,7 +198,7 @@ static json_t *taken_back_json(const struct move *move)
 static json_t *importing_json(const struct move *move)
 {
     struct migration_import now = import_progress(move);
-    bool silent = is_source_silent(move);
+    bool silent = move_source_is_silent(move);
     json_t *line = import_line(&move->in, "in", now, silent);
     char left[LEFT_MAX];
     json_object_set_new(line, "text",
@@ -222,7 +226,7 @@ json_t *move_json(const struct move *move)
         return copying_json(move);
     if (move_lends_chunks(move))
         return lending_json(move);
-    if (is_importing(move))
+    if (move_is_importing(move))
         return importing_json(move);
     if (is_taken_back(move))
         return taken_back_json(move);
@@ -240,7 +244,8 @@ json_t *move_json(const struct move *move)
         json_sprintf("%s %s the cell '%s'%s", cancelled ? "cancelled move" : "moved",
                      left ? "to" : "from", record->other.name,
                      unconfirmed ? ", which has not confirmed that it serves" : ""));
-    json_object_set_new(line, "stalled", json_boolean(unconfirmed && is_overdue(move, record)));
+    json_object_set_new(line, "stalled",
+                        json_boolean(unconfirmed && move_is_overdue(move, record)));
     return line;
 }
 
@@ -248,8 +253,8 @@ void migration_report(const struct cell *cell, const struct cell_volume *volume,
 {
     const struct move *move = move_of(cell, volume->record.identity.uuid);
     if ((move_in(move) || move_out(move)) &&
-        (view_is_away(&volume->view) || migration_departs(cell, volume) || is_importing(move) ||
-         is_taken_back(move)))
+        (view_is_away(&volume->view) || migration_departs(cell, volume) ||
+         move_is_importing(move) || is_taken_back(move)))
         json_object_set_new(line, "migration", move_json(move));
     if (!view_is_away(&volume->view))
         return;
@@ -261,150 +266,22 @@ void migration_report(const struct cell *cell, const struct cell_volume *volume,
     }
 }
 
+void migration_each_forwarded(const struct cell *cell,
+                              void (*each)(void *ctx, const struct migration *record), void *ctx)
+{
+    for (const struct move *move = cell->migration->moves; move; move = move->next)
+        if (move_forwards(move) &&
+            move_named(cell, move->out.name, volume_named(cell, move->out.name)) == move)
+            each(ctx, &move->out);
+}
+
+static void add_name(void *names, const struct migration *record)
+{
+    if (record->mount != MOUNT_EXPLICIT && record->mount <= MOUNT_BOOT)
+        json_object_set_new(names, record->name, json_string(contract_mount_name(record->mount)));
+}
+
 void migration_names(const struct cell *cell, json_t *names)
 {
-    for (const struct move *move = cell->migration->moves; move; move = move->next) {
-        const struct cell_volume *volume = volume_named(cell, move->out.name);
-        if (move_forwards(move) && move_named(cell, move->out.name, volume) == move &&
-            move->out.mount != MOUNT_EXPLICIT && move->out.mount <= MOUNT_BOOT)
-            json_object_set_new(names, move->out.name,
-                                json_string(contract_mount_name(move->out.mount)));
-    }
-}
-
-/* --- refusals --- */
-
-static bool is_request(const struct ask *ask, const char *name)
-{
-    return strcmp(ask->request, name) == 0;
-}
-
-/* Is the other cell known to be there, so that a rescue would make two that serve? Of a target's
- * nodes, only those with a replica can tell. */
-static bool is_in_touch(const struct move *move)
-{
-    if (move_lends_chunks(move))
-        return departure_import(move->departure).silent_ns <= STALLED_NS;
-    if (!move_arrives(move))
-        return move->out.state == MIGRATION_DONE || !is_overdue(move, &move->out);
-    return !move->link || !is_overdue(move, &move->in) ||
-           arrival_silence(link_arrival(move->link)) <= STALLED_NS;
-}
-
-static uint32_t running_replica(const struct move *move)
-{
-    uint32_t at = 0;
-    while (at + 1 < move->in.count && !node_alive(move->cell, move->in.replicas[at]))
-        at++;
-    return move->in.replicas[at];
-}
-
-static void refuse_elsewhere(struct ask *ask, const char *name, const struct move *move)
-{
-    json_t *state = move_in(move) || move_out(move) ? move_json(move) : NULL;
-    char text[1024];
-    if (move_arrives(move))
-        snprintf(text, sizeof text, "The volume '%s' is not here yet: it is %s", move->in.name,
-                 json_get_string(state, "text"));
-    else if (move_forwards(move) && json_object_get(state, "remedy"))
-        snprintf(text, sizeof text, "The volume '%s' has %s. %s", move->out.name,
-                 json_get_string(state, "text"), json_get_string(state, "remedy"));
-    else if (move_forwards(move))
-        snprintf(text, sizeof text, "The volume '%s' has %s. See: pactfs where %s", move->out.name,
-                 json_get_string(state, "text"), move->out.name);
-    else
-        snprintf(text, sizeof text, "The volume '%s' is in another cell.", name);
-    /* Clients take NO_VOLUME for final, and fail their programs' calls. */
-    json_t *answer = json_refusal(ERR_MOVED, text);
-    json_object_set_new(answer, "migration", state ? state : json_object());
-    if (move_forwards(move))
-        json_object_set_new(answer, "moved", pointer_json(&move->out.other));
-    ask_finish(ask, answer);
-}
-
-/* A target that imports has acknowledged writes, so its silence alone does not permit a rescue. */
-static bool may_rescue(const struct ask *ask, const struct move *move)
-{
-    return !is_in_touch(move) && (!move_lends_chunks(move) || json_get_true(ask->json, "force"));
-}
-
-/* MN3 */
-static bool may_purge(const struct move *move, const struct cell_volume *volume)
-{
-    return volume && volume->record.deleted && move->out.state == MIGRATION_DONE &&
-           !move_arrives(move);
-}
-
-static bool sets_unsafe_contract(const struct ask *ask, const struct cell_volume *volume)
-{
-    const char *text = json_get_string(ask->json, "contract");
-    struct contract after;
-    struct contract_fault fault;
-    return is_request(ask, "volume-set") && text &&
-           contract_parse(bytes_from(text), &after, &fault) == OK &&
-           ((after.data != DATA_CHUNKS && !cell_returns(volume)) || migration_refuses(&after));
-}
-
-/* A deleted volume would never release the source. The primary knows best how the import stands. */
-static bool import_intercepts(struct ask *ask, const struct move *move,
-                              const struct cell_volume *volume)
-{
-    const char *name = volume->record.name, *source = move->in.other.name;
-    bool deletes = is_request(ask, "volume-delete");
-    bool answers = move->link && !is_source_silent(move);
-    uint32_t primary = volume->view.primary;
-    if (volume->record.deleted || (!deletes && !sets_unsafe_contract(ask, volume)))
-        return false;
-    if (primary != ask->cell->file.node && node_alive(ask->cell, primary))
-        ask_forward(ask, primary, RESCUE_MS);
-    else if (deletes ? answers : is_importing(move))
-        ask_fail(ask, ERR_BUSY,
-                 "The volume '%s' still imports chunks from the cell '%s', so it cannot %s yet. "
-                 "See: pactfs volume show %s",
-                 name, source, deletes ? "be deleted" : "get this contract", name);
-    else if (deletes && !json_get_true(ask->json, "force"))
-        ask_fail(ask, ERR_BUSY,
-                 "The volume '%s' still imports chunks from the cell '%s', which is not heard. "
-                 "Start that cell. Only if it is lost for good: pactfs volume delete %s --force",
-                 name, source, name);
-    else
-        return false;
-    return true;
-}
-
-bool migration_intercepts(struct ask *ask, const char *name, const struct cell_volume *volume)
-{
-    const struct cell *cell = ask->cell;
-    if (!cell->migration || is_request(ask, "volume-state") || ask->role == GATE_GUEST)
-        return false;
-    if (!cell->migration->known && (!volume || volume->record.deleted) && cell->volumes_known) {
-        ask_fail(ask, ERR_REGISTRY, "This node has not heard from its registry yet.");
-        return true;
-    }
-    const struct move *move = move_named(cell, name, volume);
-    bool forwards = move_forwards(move), arrives = move_arrives(move);
-    if ((forwards || arrives) && is_request(ask, "volume-rescue") && may_rescue(ask, move))
-        return false;
-    if (forwards && is_request(ask, "volume-purge") && may_purge(move, volume))
-        return false;
-    if (arrives && is_request(ask, "volume-rescue") && !move->link && volume) {
-        ask_forward(ask, running_replica(move), RESCUE_MS);
-        return true;
-    }
-    if (forwards || arrives || (volume && view_is_away(&volume->view))) {
-        refuse_elsewhere(ask, name, move);
-        return true;
-    }
-    if (volume && move_imports(move) && import_intercepts(ask, move, volume))
-        return true;
-    if (!volume || !migration_departs(cell, volume) ||
-        !(is_request(ask, "volume-set") || is_request(ask, "volume-delete") ||
-          is_request(ask, "volume-relocate") || is_request(ask, "migration-offer") ||
-          is_request(ask, "migration-begin")))
-        return false;
-    ask_fail(ask, ERR_BUSY,
-             "The volume '%s' is moving to the cell '%s'. Wait for that, or: pactfs volume move %s "
-             "--cancel",
-             volume->record.name, move->out.other.name, volume->record.name);
-    return true;
+    migration_each_forwarded(cell, add_name, names);
 }

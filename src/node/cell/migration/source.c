@@ -30,8 +30,8 @@ static struct cell_volume *movable(struct ask *ask)
                                     : "its contract was written by a newer version";
     if (volume->record.deleted)
         ask_fail(ask, ERR_NO_VOLUME,
-                 "The volume '%s' was deleted. It can be had back with: pactfs volume restore %s",
-                 name, name);
+                 "The volume '%s' was deleted. To restore it: pactfs volume restore %s", name,
+                 name);
     else if (why)
         ask_fail(ask, ERR_NOTSUP,
                  "The volume '%s' cannot move to another cell: %s. Create a "
@@ -43,8 +43,8 @@ static struct cell_volume *movable(struct ask *ask)
                  "move %s --cancel",
                  name, name);
     else if (!volume->view.number)
-        ask_fail(ask, ERR_NO_VIEW, "Nobody serves '%s' yet; see: pactfs volume show %s", name,
-                 name);
+        ask_fail(ask, ERR_NO_VIEW, "The volume '%s' has no primary yet; see: pactfs volume show %s",
+                 name, name);
     else
         return volume;
     return NULL;
@@ -56,7 +56,7 @@ struct cell_volume *move_at_primary(struct ask *ask)
     if (!volume)
         return NULL;
     if (volume->view.primary != ask->cell->file.node)
-        ask_forward(ask, volume->view.primary, MIGRATION_ASK_MS);
+        ask_forward(ask, volume->view.primary, 2 * MIGRATION_ASK_MS); /* a poll takes longest */
     else if (!host_manager(volume))
         ask_fail(ask, ERR_NO_VIEW, "The primary of '%s' does not run; see: pactfs volume show %s",
                  volume->record.name, volume->record.name);
@@ -103,7 +103,7 @@ static enum err begin_make(struct edit *edit)
     struct migration *record = &beginning->record;
     const struct cell_volume *volume = volume_of(edit->cell, record->other.subject);
     const struct migration *last = move_out(move_of(edit->cell, record->other.subject));
-    char key[REGISTRY_KEY_MAX + 1];
+    char key[REGISTRY_KEY_MAX + 1], ticket[24];
     if (!volume || view_is_away(&volume->view) || (last && last->state == MIGRATION_COPYING) ||
         volume->revision != (uint64_t)json_get_integer(beginning->ask->json, "revision"))
         return err_say(&beginning->why, ERR_CONFLICT,
@@ -114,6 +114,9 @@ static enum err begin_make(struct edit *edit)
     edit_expect(edit, record_key_uuid(key, "volume", record->other.subject), volume->revision);
     edit_expect(edit, record_key_uuid(key, "view", record->other.subject), volume->view_revision);
     move_store(edit, MIGRATION_OUT, record);
+    snprintf(ticket, sizeof ticket, "%llu", (unsigned long long)record->ticket);
+    if (json_get_true(beginning->ask->json, "prove"))
+        edit_put_text(edit, record_key_uuid(key, MIGRATION_PROOF, record->other.subject), ticket);
     return OK;
 }
 
@@ -190,8 +193,10 @@ void request_migration_begin(struct ask *ask)
         if (certificate_authority_node(cell))
             ask_forward(ask, certificate_authority_node(cell), 2 * MIGRATION_ASK_MS);
         else
-            ask_fail(ask, ERR_UNREACHABLE,
-                     "No node that holds the key of the cell's authority runs.");
+            ask_fail(
+                ask, ERR_UNREACHABLE,
+                "The move needs a node with the key of the cell's certificate authority, and none "
+                "runs. See: pactfs nodes");
         return;
     }
     struct beginning *beginning = edit_new_awaited(sizeof *beginning, cell, begin_make, begun);

@@ -9,16 +9,14 @@
 #include "core/registry/invitation.h"
 #include "io/json.h"
 #include "node/cell/machines/certificates.h"
-#include "node/cell/maintenance.h"
 #include "node/cell/migration/private.h"
 #include "node/cell/s3/s3.h"
-#include "node/cell/volumes/cold.h"
+#include "node/cell/volumes/admit.h"
 #include "node/cell/volumes/places.h"
 #include "node/discovery/pointer.h"
 #include "node/discovery/ring_peer.h"
 
-#define ROOM_EXTRA   (UINT64_C(64) << 20) /* bytes, beside the volume and a quarter for its log */
-#define VIEWS_UNSEEN (UINT64_C(1) << 20)  /* more than other cells have made */
+#define VIEWS_UNSEEN (UINT64_C(1) << 20) /* more than other cells have made */
 
 void migration_code_digest(const uint8_t secret[16], char out[65])
 {
@@ -89,82 +87,60 @@ static enum err read_offer(struct admission *admission)
     return OK;
 }
 
-static enum err check_names(struct admission *admission)
-{
-    const struct cell *cell = admission->edit.cell;
-    const char *name = admission->volume.name;
-    const struct cell_volume *same = volume_of(cell, admission->volume.identity.uuid);
-    const struct cell_volume *namesake = volume_named(cell, name);
-    if (memcmp(admission->record.other.cell, cell->file.uuid, sizeof cell->file.uuid) == 0)
-        return err_say(&admission->why, ERR_USAGE,
-                       "The code is of the cell that has the volume. Run pactfs invite --volume in "
-                       "the cell that shall receive it.");
-    if (move_arrives(move_of(cell, admission->volume.identity.uuid)))
-        return err_say(&admission->why, ERR_BUSY,
-                       "The cell '%s' is still receiving '%s' from an earlier move. Try again in a "
-                       "moment, or see there: pactfs volume show %s",
-                       cell->file.name, name, name);
-    if ((same && same->revision && !view_is_away(&same->view)) ||
-        (namesake && namesake != same && !namesake->record.deleted))
-        return err_say(&admission->why, ERR_EXIST,
-                       "The cell '%s' has a volume '%s' already. Delete that one, or move it away.",
-                       cell->file.name, name);
-    if (!same && cell->volume_count >= CELL_VOLUMES_MAX)
-        return err_say(&admission->why, ERR_LIMIT,
-                       "The cell '%s' has %u volumes, the most of this version.", cell->file.name,
-                       CELL_VOLUMES_MAX);
-    return OK;
-}
-
-/* `edit` NULL: nothing is to change. */
-static enum err check_chunks(struct admission *admission, struct edit *edit)
+/* What only a volume with a past has to pass. `edit` NULL: nothing is to change. */
+static enum err check_history(struct admission *admission, struct edit *edit,
+                              struct store_error *why)
 {
     struct cell *cell = admission->edit.cell;
-    const struct placement_on anywhere = {.count = 0};
-    struct store_error why;
-    enum err err = OK;
-    if (cell_s3_purges(cell, edit, admission->volume.identity.uuid))
-        err = err_say(&why, ERR_BUSY,
-                      "The objects of the volume's last stay are being deleted. Try "
-                      "again when the S3 stores have done that.");
-    else if (admission->contract.data != DATA_CHUNKS)
-        return OK;
-    if (err == OK)
-        err = places_all_have(cell, WIRE_FEATURE_CHUNK_IMPORT, &why);
-    if (err == OK)
-        err = places_have_racks(cell, &admission->contract, &anywhere, &why);
-    if (err == OK)
-        err = cold_possible(cell, &admission->contract, &anywhere, &why);
-    return err == OK ? OK
-                     : err_say(&admission->why, err, "In the cell '%s': %.400s", cell->file.name,
-                               why.text);
+    const uint8_t *uuid = admission->volume.identity.uuid;
+    const char *name = admission->volume.name;
+    const struct cell_volume *same = volume_of(cell, uuid);
+    if (memcmp(admission->record.other.cell, cell->file.uuid, sizeof cell->file.uuid) == 0)
+        return err_say(why, ERR_USAGE,
+                       "The code is from the cell that has the volume. Run pactfs invite --volume "
+                       "in the new cell.");
+    if (move_arrives(move_of(cell, uuid)))
+        return err_say(why, ERR_BUSY,
+                       "An earlier move of '%s' has not ended. Try again in a moment, or see "
+                       "there: pactfs volume show %s",
+                       name, name);
+    if (same && same->revision && !view_is_away(&same->view))
+        return err_say(why, ERR_EXIST,
+                       "This volume exists there too, as '%s', after a rescue. Delete and purge "
+                       "it there first.",
+                       same->record.name);
+    if (cell_s3_purges(cell, edit, uuid))
+        return err_say(why, ERR_BUSY,
+                       "The volume's earlier S3 objects are still being deleted. Try again later.");
+    return admission->contract.data == DATA_CHUNKS
+               ? places_all_have(cell, WIRE_FEATURE_CHUNK_IMPORT, why)
+               : OK;
 }
 
-static enum err place(struct admission *admission, struct view *chosen)
+/* A move never lowers the number of replicas. `edit` as above. */
+static enum err check_volume(struct admission *admission, struct edit *edit, struct view *chosen)
 {
-    const struct cell *cell = admission->edit.cell;
-    struct placement_node nodes[CELL_NODES_MAX];
-    uint64_t bytes = (uint64_t)json_get_integer(admission->offer, "bytes");
-    uint32_t wanted = admission->contract.replicas, running = 0;
-    struct placement p = {.nodes = nodes, .wanted = wanted, .room = bytes + bytes / 4 + ROOM_EXTRA};
-    p.node_count = nodes_for_placement(cell, &admission->contract, nodes);
-    for (uint32_t i = 0; i < p.node_count; i++)
-        running += nodes[i].alive && !nodes[i].leaving;
-    placement_begin(&p);
-    if (running < wanted)
-        return err_say(&admission->why, ERR_NO_VIEW,
-                       "The volume '%s' has %u replicas, and the cell '%s' has %u running node%s. "
-                       "Let more machines join it, or first: pactfs volume set %s replicas=%u",
-                       admission->volume.name, wanted, cell->file.name, running,
-                       running == 1 ? "" : "s", admission->volume.name, running);
-    if (p.count < wanted)
-        return err_say(&admission->why, ERR_NOSPC,
-                       "The volume '%s' needs %llu MiB of free space on each of %u nodes, and in "
-                       "the cell '%s' only %u have that.",
-                       admission->volume.name, (unsigned long long)(p.room >> 20), wanted,
-                       cell->file.name, p.count);
-    for (uint32_t i = 0; i < p.count; i++)
-        view_add(chosen, p.replicas[i]); /* sorts them */
+    struct cell *cell = admission->edit.cell;
+    const struct applicant applicant = {.name = admission->volume.name,
+                                        .uuid = admission->volume.identity.uuid,
+                                        .contract = &admission->contract,
+                                        .on = &(struct placement_on){.count = 0},
+                                        .bytes =
+                                            (uint64_t)json_get_integer(admission->offer, "bytes"),
+                                        .needs_all_replicas = true};
+    struct placement_on replicas;
+    struct store_error why;
+    enum err err = check_history(admission, edit, &why);
+    if (err == OK)
+        err = admit_volume(cell, &applicant, &replicas, &why);
+    if (err != OK)
+        return err_say(&admission->why, err, "In the cell '%s': %.400s%s", cell->file.name,
+                       why.text,
+                       err == ERR_EXIST && !volume_of(cell, applicant.uuid)
+                           ? " Rename one of them: pactfs volume rename OLD NEW"
+                           : "");
+    for (uint32_t i = 0; i < replicas.count; i++)
+        view_add(chosen, replicas.nodes[i]); /* sorts them */
     return OK;
 }
 
@@ -212,9 +188,7 @@ static enum err admit_make(struct edit *edit)
     struct admission *admission = (struct admission *)edit;
     const uint8_t *uuid = admission->volume.identity.uuid;
     char key[REGISTRY_KEY_MAX + 1];
-    enum err err = check_names(admission);
-    if (err == OK)
-        err = check_chunks(admission, edit);
+    enum err err = check_volume(admission, edit, &(struct view){.count = 0});
     if (err != OK)
         return err;
     char *credentials =
@@ -257,7 +231,7 @@ static enum err check_code(struct admission *admission, const struct registry_re
     admission->invite_revision = read->items[0].revision;
     if (admission->invite.used)
         return err_say(&admission->why, ERR_PERM,
-                       "The code was used already, and is good for one move. Get another in the "
+                       "The code was used already, and admits only one volume. Get another in the "
                        "cell '%s': pactfs invite --volume",
                        cell->file.name);
     return OK;
@@ -276,11 +250,7 @@ static void code_read(struct registry_read *read)
     if (err == OK)
         err = read_offer(admission);
     if (err == OK)
-        err = check_names(admission);
-    if (err == OK)
-        err = check_chunks(admission, NULL);
-    if (err == OK)
-        err = checks ? place(admission, &chosen) : read_move(admission);
+        err = checks ? check_volume(admission, NULL, &chosen) : read_move(admission);
     if (err != OK)
         admitted(&admission->edit, err);
     else if (checks)

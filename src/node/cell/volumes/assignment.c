@@ -8,9 +8,11 @@
 
 #include "core/contract/traits.h"
 #include "core/membership/move.h"
+#include "io/json.h"
 #include "node/cell/health/home_disk.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
+#include "node/cell/volumes/blockers.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
 #include "node/cell/volumes/relocate.h"
@@ -134,7 +136,7 @@ static void handed_over(void *ctx, enum err err)
     struct cell_volume *volume = volume_of(handing->cell, handing->uuid);
     if (volume)
         volume->moving = false;
-    if (volume && err != OK)
+    if (volume && err != OK && err != ERR_HELD)
         journal_error("volume %s: the primary's part could not be handed over: %s",
                       volume->record.name, err_text(err));
     free(handing);
@@ -146,7 +148,18 @@ static void hand_over(struct cell *cell, struct cell_volume *volume, uint32_t to
     handing->cell = cell;
     memcpy(handing->uuid, volume->record.identity.uuid, sizeof handing->uuid);
     volume->moving = true;
-    host_hand_over(volume->host, to, handed_over, handing);
+    host_hand_over(volume->host, to, SUCCESSOR_LACKS_VERSIONS, handed_over, handing);
+}
+
+static bool is_overdue(const struct cell *cell, const struct cell_volume *volume)
+{
+    json_t *blocked = blockers_json(cell, volume);
+    bool overdue = json_get_true(blocked, "overdue");
+    if (overdue)
+        journal("volume %s: its move is given up; it has waited too long for %s",
+                volume->record.name, json_get_string(blocked, "text"));
+    json_decref(blocked);
+    return overdue;
 }
 
 static uint32_t lost_ones(const struct cell *cell, const struct cell_volume *volume)
@@ -197,6 +210,8 @@ static void step(struct cell *cell, struct cell_volume *volume, const struct pla
                           .count = volume->record.replica_count};
     memcpy(p.replicas, volume->record.replicas, sizeof p.replicas);
     struct replica_move move = volume->record.move;
+    if (move.to && !move.cancelled && is_overdue(cell, volume))
+        move.cancelled = true;
     enum placement_step next = move.to ? move_next(&p, nodes, &move) : placement_next(&p);
     if (next == PLACEMENT_CHANGE)
         change(cell, volume, &p, &move);

@@ -10,6 +10,7 @@
 #define PACTFS_NODE_CELL_HOST_H
 
 #include "core/metrics/activity.h"
+#include "core/replica/clients/planned_move.h"
 #include "core/replica/lineage.h"
 #include "core/replica/pbft/charter.h"
 #include "node/cell/cell_private.h"
@@ -116,8 +117,9 @@ struct host *host_new(struct cell *cell, struct cell_volume *volume);
 /* The store of an arriving replica has failed: it is closed, and opened again after a while. */
 void host_arrival_failed(struct host *host, enum err err);
 enum host_contents host_contents(const struct host *host); /* of one that has a manager */
-/* rm_hand_over, of a replica that runs. */
-void host_hand_over(struct host *host, uint32_t to, rm_done *done, void *ctx);
+/* planned_hand_over, of a replica that runs. */
+void host_hand_over(struct host *host, uint32_t to, enum successor_history successor, rm_done *done,
+                    void *ctx);
 /* clean.c: the cleaner leaves as much of the log as other replicas may ask for. Now and then. */
 void host_keep_log(struct host *host);
 

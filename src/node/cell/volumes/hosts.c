@@ -30,6 +30,7 @@
 #include "core/contract/traits.h"
 #include "core/replica/pbft/liar.h"
 #include "core/replica/primary_backup/export.h"
+#include "core/replica/primary_backup/planned.h"
 #include "core/store/replicate.h"
 #include "core/store/salvage.h"
 #include "core/store/start.h"
@@ -581,12 +582,13 @@ static void handed_over(void *ctx, enum err err)
     asked.done(asked.ctx, err);
 }
 
-void host_hand_over(struct host *host, uint32_t to, rm_done *done, void *ctx)
+void host_hand_over(struct host *host, uint32_t to, enum successor_history successor, rm_done *done,
+                    void *ctx)
 {
     struct hand_over *asked = allocated(malloc(sizeof *asked));
     *asked = (struct hand_over){host, done, ctx};
     host->hand_overs++; /* VL2 */
-    rm_hand_over(host_manager(host->volume), to, handed_over, asked);
+    planned_hand_over(host_manager(host->volume), to, successor, handed_over, asked);
 }
 
 /* --- what the registry says --- */

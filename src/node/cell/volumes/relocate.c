@@ -16,6 +16,7 @@
 #include "node/cell/calls.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/edit.h"
+#include "node/cell/volumes/blockers.h"
 
 #define ANNOUNCE_NS INT64_C(70000000000) /* FOLLOW_NS of node/client/location.c, and a margin */
 
@@ -99,19 +100,25 @@ void relocate_report(struct cell *cell, const struct places_view *view, json_t *
     const struct cell_volume *volume = view->volume;
     const struct replica_move *move = &volume->record.move;
     json_object_set_new(report, "revision", json_number(volume->revision));
+    json_t *blocked = places_knows(view) ? blockers_json(cell, volume) : NULL;
+    const json_t *blocker = json_array_get(json_object_get(blocked, "machines"), 0);
+    if (blocked)
+        json_object_set_new(report, "blocked", blocked);
     if (!move->to || volume->record.deleted)
         return;
     uint32_t waits_for = move->cancelled ? 0 : awaited(cell, view);
     uint64_t unannounced =
         places_there(view, move->to) && !move->cancelled ? relocate_unannounced_ns(cell, view) : 0;
     json_t *json = move_json(cell, move,
-                             waits_for                         ? "waiting"
+                             waits_for || blocker              ? "waiting"
                              : !volume_names(volume, move->to) ? "starting"
                              : unannounced                     ? "announcing"
                              : places_there(view, move->to)    ? "switching"
                                                                : "copying");
     if (waits_for)
         json_object_set_new(json, "waits_for", json_string(name_of(cell, waits_for)));
+    else if (blocker)
+        json_object_set_new(json, "waits_for", json_string(json_get_string(blocked, "text")));
     else if (unannounced)
         json_object_set_new(json, "left_ms", json_number(unannounced / CELL_MS));
     else if (!move->cancelled)
@@ -174,8 +181,8 @@ static enum err check_target(struct cell *cell, const struct cell_volume *volume
                        name, node, name);
     if (replicas_of(cell, to) >= CELL_HOSTS_MAX)
         return err_say(why, ERR_LIMIT,
-                       "Node %s has %u replicas, the most of this version. Name another node.",
-                       node, CELL_HOSTS_MAX);
+                       "Node %s has %u replicas, which is the maximum. Name another node.", node,
+                       CELL_HOSTS_MAX);
     return OK;
 }
 
@@ -200,12 +207,12 @@ static enum err check_count(const struct cell_volume *volume, struct store_error
     uint32_t wanted = volume->contract.replicas;
     if (record->replica_count < wanted)
         return err_say(why, ERR_NO_VIEW,
-                       "'%s' has %u of its %u replicas, so it can spare none. The cell gives it "
-                       "the others when it has nodes for them; see: pactfs volume show %s",
+                       "'%s' has only %u of its %u replicas, so none can move. Start or add "
+                       "nodes; see: pactfs volume show %s",
                        record->name, record->replica_count, wanted, record->name);
     if (record->replica_count == GROUP_MAX)
         return err_say(why, ERR_LIMIT,
-                       "'%s' has %u replicas, the most of this version, and a move needs one more "
+                       "'%s' has %u replicas, which is the maximum, and a move needs one more "
                        "for a while. Lower the number first: pactfs volume set %s replicas=%u",
                        record->name, GROUP_MAX, record->name, GROUP_MAX - 1);
     return OK;
@@ -329,7 +336,7 @@ static bool is_movable(struct ask *ask, const struct cell_volume *volume)
     const char *name = volume->record.name;
     struct store_error why;
     if (volume->record.deleted)
-        ask_fail(ask, ERR_NO_VOLUME, "'%s' is deleted. To have it back: pactfs volume restore %s",
+        ask_fail(ask, ERR_NO_VOLUME, "'%s' is deleted. To restore it: pactfs volume restore %s",
                  name, name);
     else if (!volume->sound)
         ask_fail(ask, ERR_NOTSUP, "A newer version of PactFS wrote the contract of '%s'.", name);

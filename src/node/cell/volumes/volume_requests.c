@@ -10,6 +10,7 @@
 #include "core/contract/pages.h"
 #include "core/contract/returning.h"
 #include "core/contract/traits.h"
+#include "io/control/refusal.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
 #include "node/cell/calls.h"
@@ -21,6 +22,8 @@
 #include "node/cell/registry/edit.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
+#include "node/cell/volumes/admit.h"
+#include "node/cell/volumes/blockers.h"
 #include "node/cell/volumes/cold.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
@@ -31,7 +34,6 @@
 #define CREATE_STEP  (100 * CELL_MS)
 #define BEGINS_NS    INT64_C(10000000000) /* within this a machine that has joined runs */
 #define HAND_OVER_MS 15000u
-#define ROOM_LEAST   (UINT64_C(64) << 20) /* bytes on the disk of a node that gets a replica */
 
 /* What an administrator asks of a volume: an edit of its record that knows who asked. */
 struct order {
@@ -160,47 +162,25 @@ static bool named_nodes(struct ask *ask, const json_t *list, struct placement_on
 
 static bool choose(struct order *order)
 {
-    struct placement_node nodes[CELL_NODES_MAX];
     struct ask *ask = order->ask;
-    const struct contract *contract = &order->contract;
-    struct record_volume *record = &order->record;
-    struct placement_on *on = &order->on;
-    struct placement p = {.nodes = nodes, .room = ROOM_LEAST};
+    const json_t *named = json_object_get(ask->json, "replicas");
+    const struct applicant applicant = {
+        .name = order->name, .uuid = order->uuid, .contract = &order->contract, .on = &order->on};
+    struct placement_on replicas;
     struct store_error why;
-    if (!named_nodes(ask, json_object_get(ask->json, "replicas"), on))
+    if (!named_nodes(ask, named, &order->on))
         return false;
-    order->selector = selector_in(json_object_get(ask->json, "replicas"));
-    const struct place_wish wish = {order->selector, contract, NULL};
-    enum err err = wish.selector ? place_choose(ask->cell, &wish, on, &why) : OK;
+    order->selector = selector_in(named);
+    const struct place_wish wish = {order->selector, &order->contract, NULL};
+    enum err err = wish.selector ? place_choose(ask->cell, &wish, &order->on, &why) : OK;
     if (err == OK)
-        err = places_sound(ask->cell, contract, on, &why);
-    if (err == OK)
-        err = places_have_racks(ask->cell, contract, on, &why);
-    if (err == OK)
-        err = cold_possible(ask->cell, contract, on, &why);
+        err = admit_volume(ask->cell, &applicant, &replicas, &why);
     if (err != OK) {
         ask_fail(ask, err, "%s", why.text);
         return false;
     }
-    p.node_count = nodes_for_placement(ask->cell, contract, nodes);
-    p.wanted = placement_keep(on, nodes, p.node_count, contract->replicas);
-    if (on->count && on->count <= contract->replicas) {
-        p.count = on->count; /* also those that are away just now */
-        memcpy(p.replicas, on->nodes, sizeof *on->nodes * on->count);
-    } else {
-        placement_begin(&p);
-    }
-    if (p.count < contract->least || p.count == 0) {
-        ask_fail(ask, ERR_NO_VIEW,
-                 "The contract wants %u replicas, at least %u to write, and %u %s free space. Let "
-                 "more machines join (pactfs invite), or ask for fewer replicas.",
-                 contract->replicas, contract->least, p.count,
-                 p.count == 1 ? "node runs and has" : "nodes run and have");
-        return false;
-    }
-    places_founder_first(ask->cell, contract, &p);
-    record->replica_count = p.count;
-    memcpy(record->replicas, p.replicas, sizeof *p.replicas * p.count);
+    order->record.replica_count = replicas.count;
+    memcpy(order->record.replicas, replicas.nodes, sizeof *replicas.nodes * replicas.count);
     return true;
 }
 
@@ -222,7 +202,7 @@ static bool some_begin(const struct cell *cell, const struct contract *contract)
 static bool all_ready(struct cell *cell, const struct contract *contract)
 {
     struct placement_node nodes[CELL_NODES_MAX];
-    struct placement p = {.nodes = nodes, .room = ROOM_LEAST, .wanted = contract->replicas};
+    struct placement p = {.nodes = nodes, .room = ADMIT_ROOM_LEAST, .wanted = contract->replicas};
     p.node_count = nodes_for_placement(cell, contract, nodes);
     placement_begin(&p);
     return p.count == contract->replicas &&
@@ -305,12 +285,10 @@ static enum err create_make(struct edit *edit)
 {
     struct order *order = (struct order *)edit;
     char key[REGISTRY_KEY_MAX + 1];
-    const struct cell_volume *there = volume_named(edit->cell, order->name);
-    if (there && !there->record.deleted)
-        return refuse(order, ERR_EXIST, "There is a volume '%s' already.", order->name);
-    if (edit->cell->volume_count >= CELL_VOLUMES_MAX)
-        return refuse(order, ERR_LIMIT, "The cell has %u volumes, the most of this version.",
-                      CELL_VOLUMES_MAX);
+    struct store_error why;
+    enum err err = admit_name(edit->cell, order->name, order->uuid, &why);
+    if (err != OK)
+        return refuse(order, err, "%s", why.text);
     key_of(key, "volume", order);
     edit_expect(edit, key, 0);
     edit_put(edit, key, record_encode_volume(&order->record, &edit->arena));
@@ -713,12 +691,32 @@ void request_volume_restore(struct ask *ask)
 
 /* --- move --- */
 
+static void refuse_blocked(struct ask *ask)
+{
+    const struct cell_volume *volume = ask_volume(ask);
+    if (!volume)
+        return;
+    json_t *blocked = blockers_json(ask->cell, volume);
+    if (!blocked) {
+        ask_fail(ask, ERR_TIMEOUT,
+                 "Requests did not end in time, so the primary stays. Try again.");
+        return;
+    }
+    json_t *answer = refusal_new(ERR_BUSY, "The primary of '%s' cannot move now because of %s. %s",
+                                 volume->record.name, json_get_string(blocked, "text"),
+                                 json_get_string(blocked, "remedy"));
+    json_object_set_new(answer, "blocked", blocked);
+    ask_finish(ask, answer);
+}
+
 static void handed_over(void *ctx, enum err err)
 {
     struct ask *ask = ctx;
     struct cell_volume *volume;
     if (err == ERR_NOTSUP)
         ask_fail(ask, ERR_MOVED, "The primary moved meanwhile; ask again.");
+    else if (err == ERR_HELD)
+        refuse_blocked(ask);
     else if (err == ERR_INVAL)
         ask_fail(ask, err, "That node's replica is not in the view now; wait for its repair.");
     else if (err != OK)
@@ -751,7 +749,7 @@ void request_hand_over(struct ask *ask)
                  to->record.number, to->record.name, volume->record.name);
         return;
     }
-    host_hand_over(volume->host, to->record.number, handed_over, ask);
+    host_hand_over(volume->host, to->record.number, SUCCESSOR_HAS_VERSIONS, handed_over, ask);
 }
 
 void request_volume_move(struct ask *ask)
