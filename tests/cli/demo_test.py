@@ -14,7 +14,7 @@ import unittest.mock
 from harness import supervisor, volume
 
 ADVICE = {'strong': 'the primary loses', 'config': 'the sequencer loses',
-          'bft': 'a Byzantine fault; what you read is right'}
+          'bft': 'a Byzantine fault; reads stay correct'}
 WRITE_S = 60  # far beyond what failover promises: here it is about whether, not how soon
 
 
@@ -331,7 +331,7 @@ class Interrupted(Shown):
             child = self.begin(line)
             child.send_signal(signal.SIGINT)
             error = child.communicate(timeout=volume.TIMEOUT)[1]
-            self.assertEqual((child.returncode, error), (1, 'pactfs: interrupted before all was made\n'), line)
+            self.assertEqual((child.returncode, error), (1, 'pactfs: interrupted before the demo was complete\n'), line)
             self.gone()
 
     @supervisor.orphans_may_fail()
@@ -347,7 +347,7 @@ class Interrupted(Shown):
         child = self.begin('node 2')
         child.kill()
         child.wait()
-        self.assertIn('made the cell', self.demo('--mount', self.mount))
+        self.assertIn('created the cell', self.demo('--mount', self.mount))
         self.assertEqual(self.states(), ['running'] * 3)
         self.demo('down')
         self.gone()

@@ -72,7 +72,7 @@ class MultiWriter(demo_test.Shown):
 
     def test_offline(self):
         self.assertIn('cut 2', self.start('offline'))
-        self.assertIn('which works on', self.demo('cut', '2'))
+        self.assertIn('which keeps working', self.demo('cut', '2'))
         self.write(f'{self.other}/file', 'there')
         self.write('file', 'here')
         self.assertEqual(self.contents(self.other), {'file': 'there'})

@@ -103,7 +103,7 @@ class Records(volume.Case):
                 ('load new missing', b'', 1, 'missing cannot be read'),
                 ('load new .', b'', 1, 'Is a directory'),
                 ('load text db', b'', 1, 'is not UTF-8'),
-                ('put text a 1', b'', 1, 'no SQLite database'),
+                ('put text a 1', b'', 1, 'not an SQLite database'),
                 ('put other a 1', b'', 1, "no table 'records'"),
                 ('put . a 1', b'', 1, 'not a regular file'),
                 ('get new a', b'', 1, 'No such file'),

@@ -23,13 +23,13 @@ static const char *reason(enum err err)
 {
     switch (err) {
     case ERR_NOENT:
-        return "there are not two files of it any more";
+        return "one of the two versions is gone";
     case ERR_ISDIR:
         return "they are directories; rename the one that stays";
     case ERR_FBIG:
         return "it is larger than 16 MiB";
     case ERR_ABORTED:
-        return "somebody changed it meanwhile; try again";
+        return "it was changed meanwhile; try again";
     case ERR_ACCES:
     case ERR_PERM:
         return "you may not read and write both versions";

@@ -34,9 +34,9 @@ static const char *merge_lines(enum merge_rule rule, const struct pair *pair, st
     static const char *const why[] = {
         [MERGE_DONE] = NULL,
         [MERGE_CONFLICT] = "both machines changed the same lines",
-        [MERGE_NO_ANCESTOR] = "the volume no longer has the version from which both began; "
-                              "'--merge union' needs none",
-        [MERGE_NO_TEXT] = "it is no text",
+        [MERGE_NO_ANCESTOR] =
+            "the volume no longer has their common ancestor; '--merge union' needs none",
+        [MERGE_NO_TEXT] = "it is not text",
     };
     struct merge merge = {.ancestor = bytes_of(&pair->texts[MERGED_BEFORE]),
                           .known = pair->known,
@@ -138,11 +138,11 @@ static const char *run_command(const char *command, const struct pair *pair, str
     } else {
         int status = run(command, &w);
         if (status == -1 || !WIFEXITED(status))
-            answer = "the command was ended before it was done";
+            answer = "the command was killed before it finished";
         else if (WEXITSTATUS(status) != 0)
             answer = why;
         else if (!read_file(w.paths[RESULT], out))
-            answer = "what the command wrote could not be read";
+            answer = "the command's output could not be read";
         snprintf(why, sizeof why, "the command ended with exit code %d", WEXITSTATUS(status));
     }
     clear_away(&w);

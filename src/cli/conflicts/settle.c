@@ -108,8 +108,8 @@ static void note(struct settling *s, const struct conflict *one, const char *goe
 static const char *no_choice(enum version stays, bool folder, const struct fs_attr *named)
 {
     if (stays == VERSION_NEITHER)
-        return "it is not known that just one of its versions is by that machine; the machines "
-               "that stayed connected are called 'others'";
+        return "its versions cannot be told apart by that machine; the machines that stayed "
+               "connected are called 'others'";
     if (stays == VERSION_NAMED && !named)
         return "it is the only version that is left";
     if (folder || (stays == VERSION_BESIDE && named && S_ISDIR(named->mode)))
@@ -142,7 +142,7 @@ static enum err choose(struct conflicts *c, const struct conflict *one, struct s
     bool several = stays == VERSION_BESIDE && has_sibling(c, one, s);
     const struct fs_attr *named = look_up(c, one->dir, bytes_from(one->first));
     const char *why = several
-                          ? "that machine has several copies of the file; name just one"
+                          ? "that machine has several conflict copies of the file; name just one"
                           : no_choice(stays, folder && (named || stays == VERSION_NAMED), named);
     const char *goes = stays == VERSION_NAMED ? one->path : named ? text_string(&file) : NULL;
     enum err err = why || s->dry ? OK : keep_one(c, one, stays);

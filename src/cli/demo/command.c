@@ -58,8 +58,8 @@ static int check_size(const struct demo *demo, const struct contract *contract)
         return complain("this contract has one replica, on one machine that mounts it once; leave "
                         "--nodes and --mounts out");
     if (demo->node_count < contract->least)
-        return complain("changes would wait for ever: the contract wants them on %u replicas "
-                        "(min-replicas = %u), and --nodes %u has no place for so many",
+        return complain("writes would wait for ever: the contract needs %u replicas (min-replicas "
+                        "= %u), and --nodes %u is too few",
                         contract->least, contract->least, demo->node_count);
     return EXIT_DONE;
 }
@@ -138,16 +138,15 @@ static void advise_on_nodes(const struct advice *advice)
     if (sight_goes_on(demo, advice->sight, node, true, &why))
         printf("         %s kill %u     # %s loses power, and then:\n"
                "         echo still here > %s; cat %s\n"
-               "         %s status     # %swhat is missing\n"
+               "         %s status     # %sthe failed replica\n"
                "         %s heal       # it comes back, and catches up\n",
-               at, node + 1, which, file, file, at, primary ? "who took over, " : "", at);
+               at, node + 1, which, file, file, at, primary ? "the new primary, and " : "", at);
     else
         printf("         %s kill %u     # %s loses power, and changes wait\n"
-               "         %s heal       # it comes back, and they go on\n",
+               "         %s heal       # it comes back, and they continue\n",
                at, node + 1, which, at);
     if (traits->byzantine)
-        printf("         %s corrupt %u  # a Byzantine fault; what you read is right\n", at,
-               node + 1);
+        printf("         %s corrupt %u  # a Byzantine fault; reads stay correct\n", at, node + 1);
     if (count >= DEMO_NODES)
         printf("         %s cut %u; %s stop %u; %s heal\n", at, (node + 1) % count + 1, at,
                (node + 2) % count + 1, at);
@@ -168,9 +167,9 @@ static void advise_to_part(const struct advice *advice)
     const char *at = advice->at, *file = shell_word(advice->file);
     char other[HOME_PATH_MAX + 24];
     snprintf(other, sizeof other, "%s/file", advice->demo->mounts[1].dir);
-    printf("         %s cut 2     # the machine of the second mount is alone, and works on:\n"
+    printf("         %s cut 2     # partitions the second mount's machine, which keeps working:\n"
            "         echo there > %s; echo here > %s\n"
-           "         %s heal      # both get what the other did\n"
+           "         %s heal      # both sides exchange their changes\n"
            "         %s conflicts --home %s " DEMO_VOLUME "\n"
            "         %s kill 3    # a machine loses power; heal brings it back\n",
            at, shell_word(other), file, at, shell_word(advice->program),
@@ -208,8 +207,8 @@ static void print_next(const struct arguments *arguments, const struct demo *dem
     else
         advise_on_nodes(&advice);
     if (!demo->alone)
-        printf("         %s web --home %s     # a link to all this in a browser\n",
-               shell_word(arguments->program), shell_word(demo->nodes[0].home));
+        printf("         %s web --home %s     # the dashboard\n", shell_word(arguments->program),
+               shell_word(demo->nodes[0].home));
     printf("         %s explain %s%s%s\n"
            "  end:   %s down\n",
            shell_word(arguments->program), demo->alone ? "" : "--home ",
@@ -228,7 +227,7 @@ static int heal(struct demo *demo)
         struct demo_node *node = &demo->nodes[i];
         enum demo_life life = demo_life(&node->process);
         if (life == DEMO_STOPPED && demo_signal(&node->process, SIGCONT)) {
-            printf("node %u goes on\n", i + 1);
+            printf("node %u resumes\n", i + 1);
             code = demo_wake(demo, i);
         }
         if (life == DEMO_GONE) {
@@ -243,7 +242,7 @@ static int heal(struct demo *demo)
         if (code == EXIT_DONE && node->lies) {
             code = demo_corrupt(demo, i, false);
             if (code == EXIT_DONE)
-                printf("node %u says the truth again\n", i + 1);
+                printf("node %u is no longer Byzantine\n", i + 1);
         }
     }
     if (code == EXIT_DONE)
@@ -407,8 +406,8 @@ static const struct {
     const char *says;
 } blows[] = {
     {"kill", SIGKILL, DEMO_GONE, "is killed; pactfs demo heal starts it again"},
-    {"stop", SIGSTOP, DEMO_STOPPED, "stands still; pactfs demo cont, or heal, lets it go on"},
-    {"cont", SIGCONT, DEMO_RUNS, "goes on"},
+    {"stop", SIGSTOP, DEMO_STOPPED, "is frozen; pactfs demo cont, or heal, resumes it"},
+    {"cont", SIGCONT, DEMO_RUNS, "resumes"},
 };
 
 /* Says it when that is more than may be lost. */
@@ -422,8 +421,8 @@ static void foretell(const struct demo *demo, const char *verb, unsigned node)
     else if (strcmp(verb, "cont") != 0) {
         struct sight sight = sight_look(demo);
         if (!sight_goes_on(demo, &sight, node, killed, &why))
-            say_hint("that is more than the volume can lose: %s. What it cannot do waits until "
-                     "pactfs demo heal\n",
+            say_hint("that is more than the volume tolerates: %s. Blocked calls wait until pactfs "
+                     "demo heal\n",
                      text_string(&why));
         sight_free(&sight);
     }
@@ -445,7 +444,7 @@ static int spoil(struct demo *demo, unsigned node, const struct demo_cable *cabl
 {
     struct demo_cable bad = *cable;
     if (demo->alone)
-        return complain("node 1 is alone: it has no cable to others");
+        return complain("node 1 is the only node, so it has no network to others");
     bad.nodes_only = copies_go_on(demo);
     if (!cable->late_ms)
         demo_await_hoard(demo, node);
@@ -456,10 +455,10 @@ static int spoil(struct demo *demo, unsigned node, const struct demo_cable *cabl
         printf("node %u answers %u ms late", node + 1, cable->late_ms);
     else if (cable->deaf && cable->mute)
         printf("node %u is partitioned from all others%s", node + 1,
-               bad.nodes_only ? " but its own machine, which works on" : "");
+               bad.nodes_only ? " but its own machine, which keeps working" : "");
     else
         printf("node %u %s", node + 1,
-               cable->deaf ? "hears nobody, and is heard" : "is heard by nobody, and hears");
+               cable->deaf ? "receives nothing, but can send" : "can send nothing, but receives");
     say_hint("; pactfs demo heal connects it as before\n");
     return code;
 }
@@ -478,7 +477,7 @@ static bool take_cable(const struct arguments *arguments, struct demo_cable *cab
     }
     unsigned long late = ms && ms[0] >= '0' && ms[0] <= '9' ? strtoul(ms, &end, 10) : 0;
     if (!end || *end || late < 1 || late > LATE_MAX_MS) {
-        complain("say by how many milliseconds, 1 to %u, as in: pactfs demo slow 2 300",
+        complain("give the delay in milliseconds, 1 to %u, as in: pactfs demo slow 2 300",
                  LATE_MAX_MS);
         return false;
     }
@@ -489,11 +488,11 @@ static bool take_cable(const struct arguments *arguments, struct demo_cable *cab
 static int corrupt(struct demo *demo, unsigned node)
 {
     if (demo->alone)
-        return complain("node 1 is alone: no other replica could detect its fault");
+        return complain("node 1 is the only node: no other replica could detect its fault");
     int code = demo_corrupt(demo, node, true);
     if (code == EXIT_DONE)
-        say_hint("node %u is Byzantine from now on, until pactfs demo heal; this finds it out: "
-                 "pactfs agree " DEMO_VOLUME " --home %s\n",
+        say_hint("node %u is Byzantine from now on, until pactfs demo heal; to detect it: pactfs "
+                 "agree " DEMO_VOLUME " --home %s\n",
                  node + 1, shell_word(demo->nodes[node ? 0 : 1].home));
     return code;
 }
@@ -517,7 +516,7 @@ static int hurt(const struct arguments *arguments, struct demo *demo, unsigned n
         if (strcmp(blows[i].verb, verb) != 0)
             continue;
         if (!demo_signal(process, blows[i].number) || !demo_wait(process, blows[i].then, LIFE_MS))
-            return complain("node %u does not obey", node + 1);
+            return complain("node %u refuses the request", node + 1);
         say_hint("node %u %s\n", node + 1, blows[i].says);
         if (blows[i].then == DEMO_RUNS)
             return demo_wake(demo, node);
@@ -561,7 +560,7 @@ static unsigned which_node(const struct arguments *arguments, const struct demo 
     if (count == 1)
         complain("there is one node: pactfs demo %s 1%s", verb, more);
     else
-        complain("say which node, 1 to %u, as in: pactfs demo %s 2%s", count, verb, more);
+        complain("name a node, 1 to %u, as in: pactfs demo %s 2%s", count, verb, more);
     return DEMO_NODES_MAX;
 }
 

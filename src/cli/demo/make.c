@@ -442,7 +442,7 @@ static int make_nodes(struct demo *demo, uint64_t began)
             code = demo_start_node(demo, i);
         if (code == EXIT_DONE && !interrupted)
             step(began, "node %u, '%s', %s and listens on %s", i + 1, demo_name(i),
-                 i ? "has joined" : "made the cell", demo->nodes[i].address);
+                 i ? "has joined" : "created the cell", demo->nodes[i].address);
     }
     return code;
 }
@@ -468,7 +468,7 @@ static int make_cell(struct demo *demo, const struct contract *contract, uint64_
     if (code == EXIT_DONE && !interrupted)
         code = make_volume(demo, contract);
     if (code == EXIT_DONE && !interrupted) {
-        step(began, "volume '%s' is made: contract %s, %u of %u replicas", DEMO_VOLUME,
+        step(began, "volume '%s' is created: contract %s, %u of %u replicas", DEMO_VOLUME,
              contract_name(contract), wanted, contract->replicas);
         code = demo_mount(demo);
     }
@@ -492,7 +492,7 @@ int demo_make(struct demo *demo, const struct contract *contract)
         return complain("%s cannot be written", demo->dir);
     int code = demo->alone ? make_alone(demo, contract, began) : make_cell(demo, contract, began);
     if (interrupted)
-        return complain("interrupted before all was made");
+        return complain("interrupted before the demo was complete");
     demo->whole = code == EXIT_DONE;
     demo_save(demo);
     return code;

@@ -105,7 +105,7 @@ int demo_start_node(struct demo *demo, unsigned node)
     } else if (answer) {
         code = complain_answer(answer);
     } else {
-        code = complain("node %u ended before it was usable; look at %s/log", node + 1,
+        code = complain("node %u exited during start-up; see %s/log", node + 1,
                         demo->nodes[node].home);
     }
     json_decref(answer);

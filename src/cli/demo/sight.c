@@ -114,7 +114,7 @@ bool sight_goes_on(const struct demo *demo, const struct sight *sight, unsigned 
         text_add(why, "%u of %u replicas %s left, and changes need %u", rest.copies,
                  contract.replicas, rest.copies == 1 ? "is" : "are", contract.least);
     else if (rest.lost && !votes && !contract_is_lazy(&contract) && 2 * rest.voters <= rest.members)
-        text_add(why, "%u of %u members of the registry %s left, too few to agree on who goes on",
+        text_add(why, "%u of %u members of the registry %s left, too few for a failover",
                  rest.voters, rest.members, rest.voters == 1 ? "is" : "are");
     return why->len == 0;
 }

@@ -147,7 +147,7 @@ bool demo_lock(const struct demo *demo)
     for (struct wait wait = {.interval_ms = STEP_MS, .deadline_ms = LOCK_MS}; wait_next(&wait);)
         if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) == 0)
             return true;
-    complain("another pactfs demo is at work in %s; wait until it is done", demo->dir);
+    complain("another pactfs demo command is running in %s; wait until it is done", demo->dir);
     close(fd);
     return false;
 }

@@ -37,8 +37,8 @@ static int choose_request(const struct arguments *arguments, struct group_reques
                                       .keep_bytes = GROUP_KEEP_DEFAULT,
                                       .buffer_bytes = GROUP_BUFFER_DEFAULT};
     if (!record_name_sound(name)) {
-        complain("'%s' is no name for a group: use 1 to 63 letters, digits, '-', '_' and '.', and "
-                 "begin with a letter or a digit",
+        complain("'%s' is not a valid group name: use 1 to 63 letters, digits, '-', '_' and '.', "
+                 "and begin with a letter or a digit",
                  name);
         return EXIT_USAGE;
     }
@@ -176,10 +176,10 @@ static int run_program(char *const *words, struct relay *relay, const struct gro
     enum cast_order order = relay->link.joined.order;
     pid_t pid = 0;
     if (order == CAST_FIFO || order == CAST_CAUSAL)
-        complain("the order %s is not total: the copies of %s agree only if its inputs commute",
+        complain("the order %s is not total: the replicas of %s agree only if its inputs commute",
                  group_order_name(order), words[0]);
     if (!request->history && relay->link.joined.first_view > 1)
-        complain("with --no-history this copy of %s lacks the messages from before its join",
+        complain("with --no-history this replica of %s lacks the messages from before its join",
                  words[0]);
     if (start_program(words, relay, &pid) != EXIT_DONE)
         return EXIT_FAILED;

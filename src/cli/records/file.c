@@ -116,7 +116,7 @@ int records_failed(const struct records *file)
         return complain("%s is in WAL mode, and open on another machine; close it there",
                         file->name);
     case SQLITE_NOTADB:
-        return complain("%s is not a record file: it is no SQLite database", file->name);
+        return complain("%s is not a record file: it is not an SQLite database", file->name);
     case SQLITE_CANTOPEN:
     case SQLITE_IOERR:
         return complain("%s: %s", file->name, number ? strerror(number) : sqlite3_errmsg(file->db));
@@ -201,7 +201,8 @@ static int commit(struct records *file)
     bool unknown = sqlite3_errcode(file->db) == SQLITE_IOERR;
     int code = records_failed(file);
     if (unknown)
-        complain("it is not known whether all of the change has happened, or nothing");
+        complain(
+            "it is not known whether the change was committed; it happened wholly or not at all");
     return unknown ? EXIT_UNKNOWN : code;
 }
 

@@ -197,8 +197,7 @@ static void print_running(const json_t *volume)
     const char *awaits = answer_text(volume, "awaits");
     if (answer_number(volume, "oldest_us") < HANGS_US)
         return;
-    printf("  %llu without an answer yet, the oldest for %s%s%s\n",
-           answer_number(volume, "running"),
+    printf("  %llu in progress, the oldest for %s%s%s\n", answer_number(volume, "running"),
            print_time((double)answer_number(volume, "oldest_us"), time),
            awaits[0] ? "; most wait for " : "", awaits);
 }
@@ -218,10 +217,10 @@ static void print_volume(const json_t *volume, const struct top_view *view, unsi
         return;
     }
     if (operations == 0) {
-        printf("  nothing was asked in %.1f s\n", seconds);
+        printf("  no operations in %.1f s\n", seconds);
         return;
     }
-    printf("  %.1f operations/s: half within %s, 99 of 100 within %s, the slowest %s\n",
+    printf("  %.1f operations/s; latency: median %s, 99th percentile %s, maximum %s\n",
            (double)operations / seconds,
            print_time((double)answer_number(volume, "median_us"), half),
            print_time((double)answer_number(volume, "slow_us"), slow),
