@@ -201,7 +201,7 @@ static json_t *ask_far(const struct cell_home *home, json_t *request, const stru
         return json;
     }
     if (err == OK)
-        return json_refusal(ERR_DECODE, "a node gave an answer that is not understood.");
+        return json_refusal(ERR_DECODE, "a node sent an invalid answer.");
     size_t used = strlen(error.text);
     if (err == ERR_UNREACHABLE)
         snprintf(error.text + used, sizeof error.text - used,
@@ -226,9 +226,9 @@ static json_t *ask_others(const struct cell_home *home, json_t *request,
         json_decref(request);
         return home->file.node
                    ? cell_not_running(home)
-                   : json_refusal(ERR_CERTIFICATE,
-                                  "this home has no certificate to ask the cell with; join "
-                                  "the cell anew with: pactfs join");
+                   : json_refusal(
+                         ERR_CERTIFICATE,
+                         "this home has no certificate; join the cell again with: pactfs join");
     }
     return ask_far(home, request, work);
 }
@@ -243,8 +243,8 @@ static json_t *ask_nearest(const struct cell_home *home, json_t *request,
         client_close(&client);
         return answer ? answer
                       : json_refusal(ERR_TIMEOUT,
-                                     "the node of this home did not answer in time, ended, or is "
-                                     "not yours to ask; its log is in the home.");
+                                     "the node of this home did not answer in time, has exited, or "
+                                     "belongs to another user; its log is in the home.");
     }
     if (home->file.node && spec && spec->traits & REQUEST_LOCAL) {
         json_decref(request);
@@ -398,7 +398,7 @@ uint32_t cell_node_number(const json_t *nodes, const char *word)
             names[count++] = name;
     }
     names[count] = NULL;
-    complain_unknown("node '", word, names, "pactfs nodes lists those of the cell");
+    complain_unknown("node '", word, names, "pactfs nodes lists the cell's nodes");
     return 0;
 }
 

@@ -50,8 +50,8 @@ static enum err resolve_above(const char *path, char out[HOME_PATH_MAX], struct 
     if (path[0] == '/')
         return join("/", path + 1, out, error);
     if (!getcwd(real, sizeof real))
-        return err_say(error, err_from_errno(errno), "the current directory cannot be named: %s.",
-                       strerror(errno));
+        return err_say(error, err_from_errno(errno),
+                       "the current directory cannot be determined: %s.", strerror(errno));
     return join(real, path, out, error);
 }
 
@@ -112,7 +112,7 @@ enum err resolve_home(const char *word, char out[HOME_PATH_MAX], struct store_er
         snprintf(path, sizeof path, "%s/.local/share/pactfs", home);
     else
         return err_say(error, ERR_USAGE,
-                       "there is no default place, because HOME is not set; name a directory.");
+                       "there is no default directory, because HOME is not set; name a directory.");
     return resolve_path(path, out, error);
 }
 
@@ -147,8 +147,8 @@ int make_mount_point(const char *dir, bool *made)
     if (errno == EEXIST)
         return EXIT_DONE;
     if (errno == ENOENT)
-        return complain("the mount point %s cannot be made, because the directory above it does "
-                        "not exist; make that first, or name another",
+        return complain("the mount point %s cannot be created, because its parent does not exist; "
+                        "create that first, or name another",
                         dir);
-    return complain("the mount point %s cannot be made: %s; name another", dir, strerror(errno));
+    return complain("the mount point %s cannot be created: %s; name another", dir, strerror(errno));
 }

@@ -263,7 +263,7 @@ int labels_check_rack(const struct arguments *arguments, bool is_node)
         return EXIT_DONE;
     text_add(&word, "rack=%s", rack);
     if (!is_node)
-        complain("only a node stands in a rack: leave --rack out");
+        complain("only a node has a rack: leave --rack out");
     else if (option_given(arguments, "--no-start"))
         complain("--rack needs a running node: leave it out, and later run: pactfs nodes label "
                  "NODE rack=NAME");

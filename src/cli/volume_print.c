@@ -29,7 +29,7 @@ static void print_contract(const json_t *volume)
     struct contract c;
     char a[DURATION_TEXT_MAX], b[DURATION_TEXT_MAX], kept[KEPT_TEXT_MAX], read[24];
     if (!volume_contract(volume, &c)) {
-        printf("contract  of a newer version\n");
+        printf("contract  written by a newer version\n");
         return;
     }
     snprintf(read, sizeof read, "%s",
@@ -63,11 +63,11 @@ static void print_clients(const json_t *volume)
     if (!json_object_get(volume, "sessions") || !volume_contract(volume, &c))
         return;
     if (c.server == SERVER_STATELESS && !sessions) {
-        printf("clients   nothing is remembered of them (server = stateless)\n");
+        printf("clients   not tracked (server = stateless)\n");
         return;
     }
-    printf("clients   %llu %s", (unsigned long long)sessions,
-           c.server == SERVER_STATELESS ? "remembered for their locks" : "remembered");
+    printf("clients   %llu client session%s%s", (unsigned long long)sessions,
+           sessions == 1 ? "" : "s", c.server == SERVER_STATELESS ? " for locks" : "");
     if (c.access != ACCESS_REMOTE)
         printf(", with leases on %llu files", answer_number(volume, "leases"));
     printf(", %llu locks\n", (unsigned long long)locks);
@@ -85,10 +85,10 @@ static void print_alone(const json_t *volume)
         printf("changes   %llu %s on no other node yet: NOT safe to unplug\n", unsent,
                unsent == 1 ? "is" : "are");
     else
-        printf("changes   safe to unplug: other nodes have all that was done here\n");
+        printf("changes   safe to unplug: other nodes have all changes made here\n");
     if (tentative)
-        printf("          %llu %s tentative: others may get their place before them\n", tentative,
-               tentative == 1 ? "is" : "are");
+        printf("          %llu %s tentative: other changes may still be ordered before them\n",
+               tentative, tentative == 1 ? "is" : "are");
     if (undone)
         say_hint("undone    %llu %s, after a network partition: pactfs conflicts %s\n", undone,
                  undone == 1 ? "transaction" : "transactions", answer_text(volume, "name"));
@@ -189,9 +189,9 @@ static void print_places(const json_t *volume)
             else
                 printf("%snode %llu, which has left", i ? ", " : "", answer_number(one, "node"));
         }
-        say_hint(
-            " and nowhere else; changed with: pactfs volume set %s --on NODE,NODE... (or any)\n",
-            answer_text(volume, "name"));
+        say_hint(" and nowhere else; change that with: pactfs volume set %s --on NODE,NODE... (or "
+                 "any)\n",
+                 answer_text(volume, "name"));
     }
     if (missing && !json_array_size(on))
         say_hint("missing   %llu %s to join for all its replicas: pactfs invite\n", missing,
@@ -261,7 +261,7 @@ static void print_liars(const json_t *volume)
     json_array_foreach(json_object_get(volume, "liars"), i, one)
     {
         printf(
-            "FAULTY    %s %s (change %llu); it is ignored. Look who has access to that machine.\n",
+            "FAULTY    %s %s (change %llu); it is ignored. Check who has access to that machine.\n",
             replica_name(volume, answer_number(one, "node")), answer_text(one, "what"),
             answer_number(one, "place"));
     }
@@ -289,7 +289,7 @@ void volume_print(const json_t *volume)
     char words[1024], a[32], b[32];
     printf("volume    %s (%s)\n", answer_text(volume, "name"), answer_text(volume, "uuid"));
     if (answer_number(volume, "deleted"))
-        say_hint("deleted   it can be had back with: pactfs volume restore %s\n",
+        say_hint("deleted   restore it with: pactfs volume restore %s\n",
                  answer_text(volume, "name"));
     print_contract(volume);
     print_labels(volume);
@@ -324,7 +324,7 @@ void volume_print(const json_t *volume)
         say_hint("hoarded   by this machine: %s\n",
                  taken_words(json_object_get(volume, "taken"), words, sizeof words));
     if (json_is_false(json_object_get(volume, "registry")))
-        printf("registry  OUT OF REACH: the view stands, but cannot change\n");
+        printf("registry  UNREACHABLE: the volume keeps its view, but cannot fail over\n");
     print_liars(volume);
     if (volume_damage(volume))
         say_hint("damage    %llu places; pactfs scrub repairs them\n",

@@ -21,7 +21,7 @@ class Alone(cell.Case):
         a = self.first()
         self.volume('v', replicas=2, text='least = 1\n')
         self.bad(a, 'volume-create', name='v', contract='preset = strong\nreplicas = 2\nleast = 1', says=['already'], code='EXIST')
-        self.bad(a, 'volume-create', name='-v', contract='preset = strong', says=['cannot be the name'])
+        self.bad(a, 'volume-create', name='-v', contract='preset = strong', says=['not a valid volume name'])
         self.bad(a, 'volume-create', name='w', contract='preset = strong\nreplicas = 99', code='CONTRACT')
         self.bad(a, 'volume-create', name='w', contract='preset = local', code='CONTRACT')
         self.bad(a, 'volume-create', name='w', contract='preset = strong', says=['1 node runs', 'invite'], code='NO_VIEW')

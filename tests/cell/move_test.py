@@ -129,7 +129,7 @@ class Moves(Mounting):
         epsilon.end(signal.SIGTERM)
         self.nodes.pop()
         self.wait_for('epsilon is missed', lambda: self.alive(self.gamma) == 4)
-        self.pactfs('volume', 'move', 'work', 'epsilon', code=1, says='does not run')
+        self.pactfs('volume', 'move', 'work', 'epsilon', code=1, says='is not running')
         self.assertFalse([row for row in self.good(self.gamma, 'volume-list')['volumes'] if 'move' in row])
 
     def loaded(self, name):

@@ -263,7 +263,7 @@ class Bad(volume.Case):
 
     def test_mount_point_below_nothing(self):
         self.refused('up', self.home, '--mount', os.path.join(self.top, 'no', 'mnt'),
-                     says=['directory above', 'does not exist'])
+                     says=['its parent', 'does not exist'])
 
     def test_mount_point_is_a_file(self):
         with open(self.mount, 'w', encoding='utf-8') as file:

@@ -158,7 +158,7 @@ static bool parse_sort(const struct arguments *arguments, enum top_sort *sort)
             return true;
         }
     complain_unknown("order '", word, top_sorts,
-                     "there are operations, time, read, written and longest");
+                     "the sort keys are operations, time, read, written and longest");
     return false;
 }
 

@@ -144,7 +144,7 @@ const char *migration_refuses(const struct contract *contract)
     if (!traits->replicated || traits->quorum || traits->byzantine || contract_is_lazy(contract))
         return "its replicas, and not the cell's registry, decide who serves it";
     if (contract->apart)
-        return "offline clients keep changes that only this cell could reintegrate (apart = yes)";
+        return "offline clients keep changes that only this cell could reintegrate (offline = yes)";
     if (contract_reads_alone(contract))
         return "a partitioned replica would go on answering reads (replicate = active, read = one)";
     return NULL;

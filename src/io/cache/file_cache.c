@@ -95,7 +95,7 @@ static void note_failure(struct file_cache *cache, enum err err)
     if (err == OK || err == cache->logged)
         return;
     cache->logged = err;
-    cache_log(cache, "the cache in %.400s takes no more data for now: %s",
+    cache_log(cache, "the cache in %.400s accepts no more data for now: %s",
               disk_path(cache->options.disk), strerror(err_errno(err)));
 }
 

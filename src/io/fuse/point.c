@@ -282,11 +282,10 @@ static enum err check_fuse(const char *dir, struct store_error *error)
     if (geteuid() == 0)
         return OK;
     if (!in_path("fusermount3"))
-        return complain(
-            error, ERR_ACCES,
-            "cannot mount: only root may, or others with the help of fusermount3, which is not "
-            "installed. Install the package fuse3, or run this as root.",
-            dir);
+        return complain(error, ERR_ACCES,
+                        "cannot mount: users other than root need fusermount3, which is not "
+                        "installed. Install the package fuse3, or run this as root.",
+                        dir);
     if (access("/dev/fuse", R_OK | W_OK) < 0)
         return complain(error, ERR_ACCES,
                         "cannot mount: you may not open /dev/fuse. As root: chmod 666 /dev/fuse.",
@@ -303,15 +302,15 @@ enum err point_check(const char *dir, bool hides, struct store_error *error)
     struct point point;
     int problem;
     if (mount_clear_stale(dir) != OK)
-        return complain(
-            error, ERR_ACCES,
-            "a dead file system is still mounted here, and it is not yours to unmount. As "
-            "root: umount -l on this directory.",
-            dir);
+        return complain(error, ERR_ACCES,
+                        "a dead file system of another user is still mounted here. As root: umount "
+                        "-l on this directory.",
+                        dir);
     if (stat(dir, &st) < 0)
         return errno == ENOENT
                    ? complain(error, ERR_NOENT,
-                              "there is no such directory to mount on. Make it with mkdir -p.", dir)
+                              "there is no such directory to mount on. Create it with mkdir -p.",
+                              dir)
                    : complain(error, ERR_ACCES, strerror(errno), dir);
     if (!S_ISDIR(st.st_mode))
         return complain(error, ERR_NOTDIR,

@@ -420,8 +420,8 @@ static void begin_leave(struct ask *ask)
     const struct cell_volume *held = unreplaced ? NULL : held_back(cell, node->record.number);
     if (cell->node_count == 1) {
         ask_fail(ask, ERR_USAGE,
-                 "This is the only node: with it the cell would be gone. Stop it, and remove its "
-                 "home, if that is what you want.");
+                 "This is the cell's only node, so it cannot leave. To delete the cell, stop the "
+                 "node and remove its home.");
         return;
     }
     if (held && trusts_nobody(held)) {
@@ -434,16 +434,16 @@ static void begin_leave(struct ask *ask)
     }
     if (held && held->on.count) {
         ask_fail(ask, ERR_NO_VIEW,
-                 "The replicas of the volume '%s' shall be on certain nodes, %s among them, and "
-                 "without it there are too few. Name others first, or none: pactfs volume set %s "
-                 "--on NODE,NODE... (or any)",
+                 "The replicas of the volume '%s' are pinned to certain nodes, %s among them, and "
+                 "without it there are too few. Name others first, or unpin them: pactfs volume "
+                 "set %s --on NODE,NODE... (or any)",
                  held->record.name, node->record.name, held->record.name);
         return;
     }
     if (held) {
         ask_fail(ask, ERR_NO_VIEW,
-                 "The volume '%s' has %u replicas by its contract, and without %s there are too "
-                 "few nodes. Let another machine join first, or: pactfs volume set %s replicas=%u",
+                 "The volume '%s' needs %u replicas, and without %s there are too few nodes. Add a "
+                 "node first, or: pactfs volume set %s replicas=%u",
                  held->record.name, held->contract.replicas, node->record.name, held->record.name,
                  held->contract.replicas - 1);
         return;

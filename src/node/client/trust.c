@@ -45,9 +45,9 @@ static json_t *noted(const struct trust *trust, struct store_error *error)
         return all;
     json_decref(all);
     err_say(error, ERR_DECODE,
-            "%.250s cannot be read, and says which volumes this machine knows. Put it back from a "
-            "backup; or remove it, and compare the UUIDs of Byzantine fault-tolerant volumes with "
-            "those that pactfs volume show prints elsewhere.",
+            "%.250s, the list of volumes that this machine trusts, cannot be read. Restore it from "
+            "a backup; or remove it, and compare the UUIDs of Byzantine fault-tolerant volumes "
+            "with those that pactfs volume show prints elsewhere.",
             path);
     return NULL;
 }
@@ -75,25 +75,26 @@ static enum err check_charter(const struct trust *trust, const char *uuid, struc
     char print[33];
     size_t len;
     if (!trust->owner)
-        return err_say(error, ERR_PERM,
-                       "Only machines with the key of its owner may use the volume '%s'. Copy "
-                       "tls/owner.key from the home in which the volume was made to %.300s/tls/.",
-                       trust->name, trust->home);
+        return err_say(
+            error, ERR_PERM,
+            "Only machines with the key of its owner may use the volume '%s'. Copy tls/owner.key "
+            "from the home in which the volume was created to %.300s/tls/.",
+            trust->name, trust->home);
     if (!charter_json_read(trust->said, bytes, &len) ||
         charter_decode((struct bytes){bytes, len}, out) != OK)
-        return err_say(error, ERR_DECODE, "The cell gives no first record of the volume '%s'.",
+        return err_say(error, ERR_DECODE, "The cell sends no first record for the volume '%s'.",
                        trust->name);
     charter_uuid(trust->owner, (struct bytes){bytes, len}, digest);
     record_uuid_print(digest, print);
     if (strcmp(print, uuid) != 0 || !charter_authentic(trust->owner, (struct bytes){bytes, len}))
         return err_say(error, ERR_PERM,
-                       "The cell gives another first record than the one that volume %s was made "
-                       "with: a node is faulty, or the registry is damaged.",
+                       "The cell sends another first record than the one that volume %s was "
+                       "created with: a node is faulty, or the registry is damaged.",
                        uuid);
     if (memcmp(out->administrator, trust->owner->key, SIGN_KEY) != 0)
         return err_say(error, ERR_PERM,
                        "The volume '%s' has another owner than the key in %.300s/tls/owner.key. "
-                       "Copy that file from the home in which the volume was made.",
+                       "Copy that file from the home in which the volume was created.",
                        trust->name, trust->home);
     return OK;
 }
@@ -103,8 +104,8 @@ static enum err refuse_other(const struct trust *trust, const char *uuid, const 
 {
     return err_say(error, ERR_PERM,
                    "By the name '%s' this machine knows the volume %s, and the cell gives %s%s. If "
-                   "somebody has made a new volume of that name, remove the line from "
-                   "%.300s/" NOTED "; otherwise the registry is faulty.",
+                   "a new volume of that name was created, remove the line from %.300s/" NOTED
+                   "; otherwise the registry is faulty.",
                    trust->name, known, strcmp(uuid, known) ? "volume " : "another contract for ",
                    uuid, trust->home);
 }

@@ -112,7 +112,7 @@ enum err other_volumes_offer(const struct other_volumes *all, struct store_error
 static void on_unmounted(void *ctx)
 {
     const struct other_volume *other = OWNER(ctx, struct other_volume, connection);
-    journal("%s was unmounted from outside", other->dir);
+    journal("%s was unmounted by another program", other->dir);
     mounting_stop(other->mounting);
 }
 

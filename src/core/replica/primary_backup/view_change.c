@@ -352,9 +352,9 @@ void candidate_begin(struct primary *p)
     for (uint32_t i = 0; i < p->peer_count; i++)
         p->peers[i].flushed = false;
     if (p->group.view.primary == p->self)
-        tell(&p->group, "this node was the primary: a new view is begun");
+        tell(&p->group, "this node was the primary: starting a new view");
     else
-        tell(&p->group, "nothing is heard of node %u, the primary: another view is proposed",
+        tell(&p->group, "failover: the primary, node %u, does not answer; proposing a new view",
              p->group.view.primary);
     candidate_tick(p);
 }
@@ -378,7 +378,7 @@ static struct view next_view(const struct primary *p)
 static void stand_back(struct primary *p, const char *why)
 {
     MARK(candidate_stands_back);
-    tell(&p->group, "%s: others shall propose a view", why);
+    tell(&p->group, "%s: leaving the view change to another replica", why);
     p->part = PART_BACKUP;
     p->stands_back_until = now_ns(p) + 3 * p->timing.suspect;
 }
@@ -629,8 +629,7 @@ static void diverged(struct primary *p, struct peer *peer)
 {
     if (peer->resigned)
         return;
-    tell(&p->group, "node %u has records that no view has: it leaves the view and is repaired",
-         peer->node);
+    tell(&p->group, "node %u has diverged: it leaves the view and is repaired", peer->node);
     peer->resigned = true;
 }
 

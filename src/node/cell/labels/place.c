@@ -87,7 +87,7 @@ enum err place_choose(struct cell *cell, const struct place_wish *wish, struct p
     if (err != OK)
         return err;
     if (!cell->labels->mirror.filled)
-        return err_say(why, ERR_REGISTRY, "This node has not heard from the registry yet.");
+        return err_say(why, ERR_REGISTRY, "This node has not reached the registry yet.");
     uint32_t count = select_nodes(cell, wish, on);
     if (count == 0 || on->count < wish->contract->least)
         return err_say(why, ERR_NO_VIEW,

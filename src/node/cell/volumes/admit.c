@@ -33,8 +33,8 @@ static enum err refuse_few(const struct applicant *applicant, const struct place
         running += p->nodes[i].alive && !p->nodes[i].leaving;
     if (!applicant->needs_all_replicas)
         return err_say(why, ERR_NO_VIEW,
-                       "The contract wants %u replicas, at least %u to write, and %u %s free "
-                       "space. Let more machines join (pactfs invite), or ask for fewer replicas.",
+                       "The contract needs %u replicas, at least %u to write, and %u %s free "
+                       "space. Add nodes (pactfs invite), or ask for fewer replicas.",
                        contract->replicas, contract->least, p->count,
                        p->count == 1 ? "node runs and has" : "nodes run and have");
     if (running < contract->replicas)

@@ -91,7 +91,7 @@ static void assigned(struct edit *edit, enum err err)
     if (volume)
         volume->moving = false;
     if (err != OK && err != ERR_CONFLICT && volume)
-        journal_error("volume %s: its replicas could not be changed: %s", volume->record.name,
+        journal_error("volume %s: cannot change its replicas: %s", volume->record.name,
                       err_text(err));
     free(assignment);
 }
@@ -113,7 +113,7 @@ static void change(struct cell *cell, struct cell_volume *volume, const struct p
         for (uint32_t k = 0; k < p->count; k++)
             stays = stays || p->replicas[k] == volume->record.replicas[i];
         if (!stays)
-            journal("volume %s: the replica of node %u is given up", volume->record.name,
+            journal("volume %s: the replica of node %u is removed", volume->record.name,
                     volume->record.replicas[i]);
     }
     if (volume->record.move.to && !move->to)
@@ -137,8 +137,8 @@ static void handed_over(void *ctx, enum err err)
     if (volume)
         volume->moving = false;
     if (volume && err != OK && err != ERR_HELD)
-        journal_error("volume %s: the primary's part could not be handed over: %s",
-                      volume->record.name, err_text(err));
+        journal_error("volume %s: cannot hand over the primary role: %s", volume->record.name,
+                      err_text(err));
     free(handing);
 }
 

@@ -192,7 +192,7 @@ static void note_failure(void *ctx)
     const struct notice *notice = ctx;
     struct host *host = notice->host;
     struct env *env = host->cell->env;
-    snprintf(host->trouble, sizeof host->trouble, "the replica stopped: %s; it is started again",
+    snprintf(host->trouble, sizeof host->trouble, "the replica stopped: %s; restarting it",
              err_text(notice->err));
     journal_error("volume %s: %s", host->volume->record.name, host->trouble);
     host->failure.fire = failed_now;
@@ -269,7 +269,7 @@ static void find_name(void *ctx)
     struct notice *notice = ctx;
     const struct identity *identity = transport_who(notice->host->cell->transport, notice->who);
     snprintf(notice->name, sizeof notice->name, "%.60s",
-             identity ? identity->name : "(a machine that has gone)");
+             identity ? identity->name : "(a disconnected client)");
 }
 
 static void machine(void *ctx, uint32_t who, char name[ACTIVITY_NAME])
@@ -512,7 +512,7 @@ static void step_again(struct env_timer *timer)
 void host_arrival_failed(struct host *host, enum err err)
 {
     struct env *env = host->cell->env;
-    snprintf(host->trouble, sizeof host->trouble, "the replica stopped: %s; it is started again",
+    snprintf(host->trouble, sizeof host->trouble, "the replica stopped: %s; restarting it",
              err_text(err));
     journal_error("volume %s: %s", host->volume->record.name, host->trouble);
     host->arrival_failed = true;
@@ -548,8 +548,7 @@ static void founded(void *ctx, enum err err)
     struct host *host = ctx;
     host->founding = false;
     if (err != OK && err != ERR_EXIST)
-        journal_error("volume %s: cannot be begun yet: %s", host->volume->record.name,
-                      err_text(err));
+        journal_error("volume %s: cannot start yet: %s", host->volume->record.name, err_text(err));
 }
 
 /* Comes by again until there is a view. */

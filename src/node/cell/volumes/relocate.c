@@ -173,7 +173,7 @@ static enum err check_target(struct cell *cell, const struct cell_volume *volume
         return err_say(why, ERR_INVAL, "Node %s is leaving the cell. Name another node.", node);
     if (!node_alive(cell, to))
         return err_say(why, ERR_UNREACHABLE,
-                       "Node %s does not run. Start it, or name another node.", node);
+                       "Node %s is not running. Start it, or name another node.", node);
     if (!placement_allows(&volume->on, to))
         return err_say(why, ERR_CONTRACT,
                        "The replicas of '%s' are pinned to other nodes than %s. Unpin them first: "

@@ -100,7 +100,7 @@ void request_volume_rename(struct ask *ask)
     if (!volume)
         return;
     if (!record_name_sound(name)) {
-        ask_fail(ask, ERR_USAGE, "'%.80s' cannot be the name of a volume.", name);
+        ask_fail(ask, ERR_USAGE, "'%.80s' is not a valid volume name.", name);
         return;
     }
     struct renaming *renaming = edit_new_awaited(sizeof *renaming, ask->cell, make, done);

@@ -236,11 +236,11 @@ static void begin_charter(struct order *order)
     enum err err = OK;
     if (!owner || !signer_key_read(owner, wish.charter.administrator))
         err = refuse(order, ERR_USAGE,
-                     "The request has no 'owner', the key of who may use the volume.");
+                     "The request has no 'owner', the public key of the volume's owner.");
     else if (record->replica_count < order->contract.replicas)
         err = refuse(order, ERR_NO_VIEW,
-                     "With Byzantine fault tolerance, all %u replicas have to be there from the "
-                     "beginning, and %u %s. Let more machines join: pactfs invite",
+                     "With Byzantine fault tolerance, all %u replicas must exist from the "
+                     "beginning, and %u %s. Add nodes: pactfs invite",
                      order->contract.replicas, record->replica_count,
                      record->replica_count == 1 ? "node runs and has free space"
                                                 : "nodes run and have free space");
@@ -342,7 +342,7 @@ static void creation_surveyed(struct survey *survey)
         created(order, volume_of(survey->cell, order->uuid));
     } else if (is_late(order)) {
         ask_fail(order->ask, ERR_TIMEOUT,
-                 "The volume was made, but its replica on %s is not ready; see: pactfs volume "
+                 "The volume was created, but its replica on %s is not ready; see: pactfs volume "
                  "show %s",
                  unready->record.name, order->name);
         order_free(order);
@@ -368,7 +368,7 @@ static void watch_creation(struct env_timer *timer)
         created(order, volume);
     } else if (late) {
         ask_fail(order->ask, ERR_NO_VIEW,
-                 "The volume was made, but no node serves it yet; see: pactfs volume show %s",
+                 "The volume was created, but no node serves it yet; see: pactfs volume show %s",
                  order->name);
         order_free(order);
     } else {
@@ -405,8 +405,8 @@ static bool take_contract(struct order *order, struct contract *contract)
         return false;
     if (!contract_traits(contract)->replicated) {
         refuse(order, ERR_CONTRACT,
-               "A volume of a cell has preset strong; preset local is for one machine by itself "
-               "(pactfs up).");
+               "preset local is for a single machine (pactfs up); in a cell, use another one, such "
+               "as preset strong.");
         return false;
     }
     char printed[CONTRACT_PRINT_MAX]; /* which nodes of release 0.2 can read: see PAGES_LINE */
@@ -422,7 +422,7 @@ void request_volume_create(struct ask *ask)
         return;
     if (!record_name_sound(name)) {
         ask_fail(ask, ERR_USAGE,
-                 "'%s' cannot be the name of a volume: letters, digits, '-', '_' and '.', not "
+                 "'%s' is not a valid volume name: use letters, digits, '-', '_' and '.', not "
                  "beginning with '-' or '.'.",
                  name);
         return;
@@ -476,8 +476,8 @@ static enum err check_domains(const struct order *order, const struct cell_volum
         return OK;
     if (contract->data == DATA_CHUNKS && on->count && on->count < contract->replicas)
         return err_say(why, ERR_NO_VIEW,
-                       "With data = chunks, each of the %u copies of a chunk needs a node, and the "
-                       "volume would have %u. Name more nodes, or lower replicas.",
+                       "With data = chunks, each of the %u replicas of a chunk needs a node, and "
+                       "the volume would have %u. Name more nodes, or lower replicas.",
                        contract->replicas, on->count);
     return places_have_racks(cell, contract, on, why);
 }
@@ -495,8 +495,9 @@ static enum err set_make(struct edit *edit)
         return err;
     const struct cell_volume *volume = volume_of(edit->cell, order->uuid);
     if (was && strcmp(was, volume->text) != 0)
-        return refuse(order, ERR_CONFLICT,
-                      "The contract was changed by somebody else meanwhile; look at it again.");
+        return refuse(
+            order, ERR_CONFLICT,
+            "Another command has changed the contract meanwhile; check it, and try again.");
     record.contract = bytes_from(order->text);
     err = contract_parse(record.contract, &contract, &fault);
     if (err == OK && volume->sound)
@@ -530,12 +531,12 @@ static enum err set_make(struct edit *edit)
         return refuse(order, err, "%s", why.text);
     if (order->elsewhere && contract_traits(&contract)->byzantine)
         return refuse(order, ERR_CONTRACT,
-                      "Who the replicas are is in the volume's first record, which only its owner "
-                      "can amend. That needs a newer version of the pactfs command.");
+                      "The volume's first record names its replicas, and only its owner can amend "
+                      "it. That needs a newer version of the pactfs command.");
     if (order->elsewhere && order->on.count && order->on.count < contract.least)
         return refuse(
             order, ERR_NO_VIEW,
-            "The contract wants %u replicas to write, and %u %s named: changes would wait.",
+            "The contract needs %u replicas to write, and %u %s named: changes would wait.",
             contract.least, order->on.count, order->on.count == 1 ? "node is" : "nodes are");
     edit_put(edit, key, record_encode_volume(&record, &edit->arena));
     if (order->elsewhere)
@@ -680,7 +681,7 @@ void request_volume_restore(struct ask *ask)
     if (!volume)
         return;
     if (name && !record_name_sound(name)) {
-        ask_fail(ask, ERR_USAGE, "'%.80s' cannot be the name of a volume.", name);
+        ask_fail(ask, ERR_USAGE, "'%.80s' is not a valid volume name.", name);
         return;
     }
     struct order *order = order_new(ask, volume, restore_make, restored);
@@ -714,13 +715,13 @@ static void handed_over(void *ctx, enum err err)
     struct ask *ask = ctx;
     struct cell_volume *volume;
     if (err == ERR_NOTSUP)
-        ask_fail(ask, ERR_MOVED, "The primary moved meanwhile; ask again.");
+        ask_fail(ask, ERR_MOVED, "The primary changed meanwhile; try again.");
     else if (err == ERR_HELD)
         refuse_blocked(ask);
     else if (err == ERR_INVAL)
         ask_fail(ask, err, "That node's replica is not in the view now; wait for its repair.");
     else if (err != OK)
-        ask_fail(ask, err, "The primary's part was not handed over: %s.", err_text(err));
+        ask_fail(ask, err, "The primary role was not handed over: %s.", err_text(err));
     else if ((volume = ask_volume(ask)))
         ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "primary",
                                   json_object_get(ask->json, "to")
@@ -736,8 +737,7 @@ void request_hand_over(struct ask *ask)
         return;
     struct replica_manager *manager = host_manager(volume);
     if (!manager) {
-        ask_fail(ask, ERR_MOVED, "There is no replica of '%s' on this node that runs.",
-                 volume->record.name);
+        ask_fail(ask, ERR_MOVED, "This node has no running replica of '%s'.", volume->record.name);
         return;
     }
     struct places_view view;
