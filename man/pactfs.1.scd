@@ -6,80 +6,9 @@ pactfs - distributed file system with a consistency contract for each volume
 
 # SYNOPSIS
 
-*pactfs* *up* [_HOME_] [*--mount* _DIR_] [*--cache* _SIZE_] [*--allow-other*] [*--rebuild-index*] [*--json*] [*--rescue-registry* [*--dry-run*]] [*--listen* _ADDR_[:_PORT_]] [*--log* _LEVEL_] [*--slow* _TIME_]++
-*pactfs* *down* [_HOME_] [*--force*]++
-*pactfs* *status* [_HOME_] [*--json*]++
-*pactfs* *explain* _VOLUME_|[_HOME_] [*--home* _HOME_] [*--json*]++
-*pactfs* *doctor* [_HOME_|_DISK_]... [*--home* _HOME_] [*--json*]++
-*pactfs* *scrub* _VOLUME_|[_HOME_] [*--files* [*--snapshots*]] [*--home* _HOME_] [*--json*]++
-*pactfs* *mount* [_CELL_/]_VOLUME_ _DIR_ [*--at* _TIME_|_SNAPSHOT_ | *--committed*] [*--cache* _SIZE_] [*--home* _HOME_] [*--allow-other*]++
-*pactfs* *mount* _DIR_ [_HOME_] [*--allow-other*]++
-*pactfs* *mount* *--all* [_DIR_] [*--home* _HOME_]... [*--allow-other*]++
-*pactfs* *umount* _DIR_|[_HOME_] [*--force*] [*--home* _HOME_]++
-*pactfs* *handover* _DIR_|*--all* [*--force*] [*--home* _HOME_]++
-*pactfs* *clean* _VOLUME_|[_HOME_] [*--home* _HOME_] [*--json*]++
-*pactfs* *sync*|*checkpoint* [_HOME_]++
-*pactfs* *serve* [_HOME_] [*--mount* _DIR_|*--last-mount*] [*--cache* _SIZE_] [*--allow-other*] [*--rebuild-index*] [*--log* _LEVEL_] [*--slow* _TIME_]++
-*pactfs* *top* [_VOLUME_|_DIR_|_HOME_] [*--sort* _ORDER_] [*--home* _HOME_] [*--json*]++
-*pactfs* *metrics* [_VOLUME_|_DIR_|_HOME_] [*--home* _HOME_]++
-*pactfs* *log* [_VOLUME_|_DIR_|_HOME_] [*--log* _LEVEL_] [*--slow* _TIME_|*off*] [*--home* _HOME_]++
-*pactfs* *init* [_HOME_] *--listen* _ADDR_[:_PORT_] [*--name* _NODE_] [*--cell* _NAME_] [*--rack* _NAME_] [*--etcd* _URL_[,_URL_]... [*--etcd-tls* _DIR_]] [*--no-start*] [*--json*]++
-*pactfs* *invite* [*--client*|*--administrator*] [*--minutes* _N_|*--days* _N_] [*--uid* _N_] [*--home* _HOME_] [*--json*]++
-*pactfs* *invite* *--guest* [*--days* _N_] [*--name* _NAME_] [*--home* _HOME_] [*--json*]++
-*pactfs* *invite* *--volume* [*--minutes* _N_|*--days* _N_] [*--home* _HOME_] [*--json*]++
-*pactfs* *join* _CODE_|*-* [_HOME_] [*--listen* _ADDR_[:_PORT_]] [*--name* _NAME_] [*--rack* _NAME_] [*--no-start*] [*--json*]++
-*pactfs* *nodes* [_HOST_[:_PORT_]] [*--where* _SELECTOR_] [*--zone*] [*--home* _HOME_] [*--json*]++
-*pactfs* *nodes* *label* _NODE_ [_KEY=VALUE_|_KEY-_]...++
-*pactfs* *disk* [*list*|*add* _DIR_|*remove* _DIR_ [*--dry-run*]] [*--home* _HOME_] [*--json*]++
-*pactfs* *ring* *invite*|*join* _CODE_|*show*|*leave* [*--home* _HOME_] [*--json*]++
-*pactfs* *s3* *add*|*set* _NAME_ *--endpoint* _URL_ *--bucket* _BUCKET_ *--keys* _FILE_|*-* [*--prefix* _FOLDER_] [*--region* _REGION_] [*--encryption-key* _FILE_|*-* | *--no-encryption*] [*--home* _HOME_] [*--json*]++
-*pactfs* *s3* *list*|*key* _NAME_|*remove* _NAME_ [*--force*] [*--dry-run*]++
-*pactfs* *where* [_CELL_/]_VOLUME_|_UUID_ [*--trace*] [*--home* _HOME_] [*--json*]++
-*pactfs* *leave* [_NODE_] [*--dry-run*] [*--home* _HOME_] [*--json*]++
-*pactfs* *quarantine* [*list*]|*mount* _ID_ _DIR_|*purge* _ID_... [*--yes*] [*--dry-run*] [*--home* _HOME_] [*--json*]++
-*pactfs* *volume* *create* _NAME_ [*--contract* _PRESET_|_FILE_] [*--on* _NODE_[,_NODE_]...|_SELECTOR_] [_KEY=VALUE_]...++
-*pactfs* *volume* *list* [*--where* _SELECTOR_] [*--ldif* [*--map* _DN_]]++
-*pactfs* *volume* *label* _NAME_ [_KEY=VALUE_|_KEY-_]...++
-*pactfs* *volume* *show* _NAME_ [*--watch*]|*set* _NAME_ [*--on* _NODE_[,_NODE_]...|_SELECTOR_|*any*] [_KEY=VALUE_]...|*restore* _NAME_++
-*pactfs* *volume* *delete* _NAME_ [*--force*]|*purge* _NAME_ [*--yes*] [*--dry-run*]++
-*pactfs* *volume* *move* _NAME_ _NODE_ [*--from* _NODE_] [*--yes*]|_NAME_ *--to* _CODE_|*-* [*--force*] [*--yes*]|_NAME_ *--cancel*++
-*pactfs* *volume* *rescue* _NAME_ [*--node* _NODE_|*--release*] [*--yes*] [*--force*] [*--dry-run*]++
-*pactfs* *quota* [*set*|*remove*] _DIR_|_VOLUME_ [_SIZE_] [*--files* _N_] [*--user* _NAME_|*--group* _NAME_]++
-*pactfs* *snapshot* _VOLUME_ _NAME_|*list* _VOLUME_|*delete* _VOLUME_ _NAME_ [*--home* _HOME_] [*--json*]++
-*pactfs* *snapshot* _VOLUME_ *--mkdir* *root*|*anywhere*++
-*pactfs* *restore* _PATH_ *--at* _TIME_|_SNAPSHOT_ [*--over*] [*--dry-run*] [*--home* _HOME_]++
-*pactfs* *trash* _VOLUME_ [*--home* _HOME_] [*--json*]++
-*pactfs* *salvage* _DIR_... _MOUNT_ [*--volume* _NAME_] [*--rebuild-index*] [*--json*]++
-*pactfs* *versions* _FILE_ [*--all*|*--show* _VERSION_|*--restore* _VERSION_] [*--home* _HOME_] [*--json*]++
-*pactfs* *unsent* [*--recover* _ID_ _DIR_|*--discard* _ID_] [*--dry-run*] [*--home* _HOME_] [*--json*]++
-*pactfs* *cache* [_VOLUME_] [*--clear*] [*--home* _HOME_] [*--json*]++
-*pactfs* *cache* *--recover* _ID_ _FILE_ [*--force*]|*--discard* _ID_ [*--home* _HOME_] [*--json*]++
-*pactfs* *take* _VOLUME_|_DIR_ [_PATH_...] [*--home* _HOME_] [*--json*]++
-*pactfs* *take* *--off* _VOLUME_|_DIR_ [_PATH_...] [*--force*|*--dry-run*]|*--list* [*--home* _HOME_] [*--json*]++
-*pactfs* *take* *--machines*|*--gone* _MACHINE_ _VOLUME_ [*--home* _HOME_] [*--json*]++
-*pactfs* *conflicts* [*--forget*|*--keep* _WHO_|*--merge* *text*|*union*|_COMMAND_] _VOLUME_ [_PATTERN_]... [*--dry-run*] [*--home* _HOME_] [*--json*]++
-*pactfs* *agree* _VOLUME_ [*--home* _HOME_] [*--json*]++
-*pactfs* *certificates* [*--revoke* _SERIAL_|*--guests*] [*--home* _HOME_] [*--json*]++
-*pactfs* *web* [*--listen* _ADDR_:_PORT_] [*--certificate* _FILE_] [*--token* _FILE_] [*--revoke*] [*--foreground*] [*--home* _HOME_] [*--json*]++
-*pactfs* *demo* [*--contract* _PRESET_|_KEY=VALUE_|_FILE_]... [*--nodes* _N_] [*--mounts* _N_] [*--dir* _DIR_] [*--mount* _DIR_] [*--keep*]++
-*pactfs* *demo* *kill* _N_|*stop* _N_|*cont* _N_|*cut* _N_ [*--deaf*|*--mute*]|*slow* _N_ _MS_|*corrupt* _N_|*heal*|*status*|*down* [*--dir* _DIR_] [*--keep*] [*--json*]++
-*pactfs* *check* _HISTORY_|*-* [*--promise* _WORD_[,_WORD_]] [*--all*] [*--svg* _FILE_] [*--steps* _N_] [*--json*]++
-*pactfs* *record* *--workload* _KIND_ _DIR_... [*--clients* _N_] [*--keys* _N_] [*--operations* _N_] [*--seconds* _S_] [*--seed* _N_] [*--fsync*] [*--sessions*] [*--transactions*] [*--keep*] [*--output* _FILE_]++
-*pactfs* *sim* [_SCENARIO_|_FILE_]... [*--contract* _PRESET_|_KEY=VALUE_|_FILE_]... [*--seeds* _A-B_|*--seed* _N_] [*--minutes* _M_|*--hours* _H_] [*--jobs* _N_] [*--set* _KEY=VALUE_]... [*--transcript*] [*--history* _FILE_] [*--svg* _FILE_] [*--keep-going*] [*--no-shrink*] [*--patience* _SECONDS_] [*--trace*] [*--list*] [*--json*]++
-*pactfs* *backup* _VOLUME_ _TARGET_|*-* [*--keep* _N_] [*--full*] [*--at* _NAME_|_TIME_] [*--key* _FILE_|*--encrypt*] [*--state* _FILE_] [*--dry-run*] [*--home* _HOME_] [*--json*]++
-*pactfs* *backup* *--restore* _TARGET_|*-* _DIR_ [*--at* _TIME_] [*--only* _PATH_] [*--replace*] [*--volume* _NAME_] [*--create* _NAME_|*--files-only*] [*--dry-run*] [*--key* _FILE_|*--encrypt*] [*--json*]++
-*pactfs* *backup* *--list*|*--check* _TARGET_ [*--key* _FILE_|*--encrypt*] [*--json*]++
-*pactfs* *txn* [*--retry* _N_] [*--timeout* _S_] [*--home* _HOME_] _MOUNT_... *--* _COMMAND_...++
-*pactfs* *records* *put*|*get*|*delete* _FILE_ _KEY_ [_VALUE_|*--stdin*|*--raw*] [*--timeout* _S_] [*--json*]++
-*pactfs* *records* *scan* _FILE_ [*--from* _KEY_] [*--to* _KEY_] [*--prefix* _TEXT_] [*--limit* _N_]++
-*pactfs* *records* *load* _FILE_ [_TABLE_] [*--header*|*--no-header*] [*--key* _COLUMN_] [*--separator* _C_] [*--no-quotes*] [*--skip* _N_]++
-*pactfs* *apply* _RULE_ _DIR_ [_WORD_]... [*--home* _HOME_] [*--json*]++
-*pactfs* *run* _QUEUE_ [*--on* _NODE_] [*--near* _PATH_] [*--needs* _LABELS_] [*--with* _FILE_] [*--env* _NAME_[=_VALUE_]] [*--checkpoint* _SIGNAL_|*criu*] [*--detach*] [*--json*] *--* _COMMAND_...++
-*pactfs* *run* *--serve* _QUEUE_ [*--allow* _USERS_] [*--slots* _N_] [*--idle*] [*--idle-after* _TIME_] [*--busy-if* _COMMAND_] [*--bind* _PATH_] [*--checkpoint* *criu*] [*--home* _HOME_]++
-*pactfs* *jobs* _QUEUE_ [*--why*|*--log*|*--wait*|*--cancel*|*--move* [*--on* _NODE_]|*--remove*] [_JOB_] [*--json*]++
-*pactfs* *group* _NAME_ [*--order* _ORDER_] [*--members* _N_] [*--follow*] [*--no-history*] [*--keep* _SIZE_] [*--buffer* _SIZE_] [*--force*] [*--home* _HOME_] [*--json*|*--* _COMMAND_...]++
-*pactfs* *token* _PATH_ [*--wait* _TOKEN_ [*--timeout* _S_]] [*--json*]++
-*pactfs* *help* [_COMMAND_]++
+*pactfs* _NOUN_ _VERB_ [_ARGUMENT_]... [_OPTION_]...++
+*pactfs* _COMMAND_ [_ARGUMENT_]... [_OPTION_]...++
+*pactfs* *help* [_NOUN_ [_VERB_] | _COMMAND_]++
 *pactfs* *--version*
 
 # DESCRIPTION
@@ -92,316 +21,1386 @@ _$XDG_DATA_HOME/pactfs_ or _~/.local/share/pactfs_.
 
 _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '10m ago' (ms, s, m, h, d), or @ and a Unix time.
 
+A _SELECTOR_ matches labels: the conditions _KEY=VALUE_, _KEY!=VALUE_, _KEY_ and _!KEY_, separated by commas, must all hold.
+
+A noun can be singular or plural. *ls* means *list*, *add* means *create*, *info* and *describe* mean *show*, and *remove* and *rm*
+mean *delete*.
+
 # COMMON OPTIONS
 
+Options can stand anywhere, and *--* ends them. Every command takes the first three.
+
 *--home* _HOME_
-	The home, for commands whose arguments are names.
+	The home. It has no effect on *job* (except *job serve*), *records*, *salvage*, *sim*, *record* and *check*, which work on
+	paths. For *demo* it is the same as *--dir*.
 
 *--json*
-	Print exactly one JSON document, also after an error. *backup* to *-* and *versions --show* ignore it.
-	*group* prints one object for each event.
+	Print exactly one JSON document, also after an error. Where standard output carries data or a program's output, it stays as it
+	is: *backup create* to *-*, *version show*, *txn*, and *record* without *--output*. *group* prints one object for each event.
+
+*--help*
+	Show the arguments, options and examples.
 
 *--dry-run*
 	Of a command that deletes, overwrites, revokes or unmounts: say what it would do, and change nothing.
 
+*--overwrite*
+	Of a command that restores files: replace existing ones.
+
 *--allow-other*
 	Open a mount to other users. Root's mounts always are; other users need _user_allow_other_ in _/etc/fuse.conf_.
 
-*--nosuid*, *--nodev*, *--noexec*
-	Options of *up*, *serve* and *mount*, as in *mount*(8). A guest's mounts are always nosuid and nodev.
+# NOUNS AND VERBS
 
-# STARTING AND MOUNTING
+; begin generated nouns
+## cell
 
-*up*
-	Start the process of _HOME_ in the background, and return when it is usable. In the home of a cell this is the node.
-	Otherwise *up* creates a local volume if there is none, and mounts it at the directory of *--mount*, by default _./mnt_. It
-	succeeds if the process already runs. A failed start removes what it created.
+Create or join a cluster of machines. A cell is a group of machines that share volumes. Its nodes store the replicas.
+See _docs/guides/nodes.md_.
 
-	*--cache* limits the mapped index: at least 8M, by default 64M. *--rebuild-index* rebuilds the index from the whole log, and
-	skips damaged records. *--listen* gives a node a new address. *--rescue-registry* rebuilds a lost registry
-	from this node; see _docs/guides/disaster-recovery.md_.
+*pactfs cell create* [_HOME_] *--listen* _ADDR_[:_PORT_]
+	Create a cell, with this machine as its first node. The same as pactfs init; see below.
 
-*serve*
-	Run the same process in the foreground, until SIGTERM, SIGINT or *pactfs down*. *--last-mount* mounts a local volume where
-	it was last mounted.
+	Also spelled: cell init.
 
-*down*
-	Unmount, write a checkpoint and stop the process, within a minute. It succeeds if nothing runs. If programs use the mount,
-	*down* lists them and refuses. With *--force*, as after a signal, it writes back their changes and stops; they then get errors.
+*pactfs cell invite*
+	Print a code with which another machine joins the cell. The same as pactfs invite; see below.
 
-*mount*
-	Mount a volume of the cell at _DIR_. After _CELL_/_VOLUME_, _DIR_ defaults to _./VOLUME_. With _DIR_ and _HOME_, mount a
-	running local volume.
+*pactfs cell join* _CODE_|- [_HOME_]
+	Add this machine to a cell. The same as pactfs join; see below.
 
-	*--at* mounts a snapshot or an earlier time, read-only. *--committed* mounts only the committed changes of a volume with
-	_replicate = bayou_, read-only. *--all* shows every volume with _mount = auto_ or _boot_ at _DIR_/CELL/VOLUME, by default
-	below _/pactfs_; see _docs/guides/discovery.md_.
+*pactfs cell show* [_VOLUME_|_HOME_]
+	Show what runs on this machine, and its health. The same as pactfs status; see below.
 
-	*--cache* sets the size of the disk cache of a volume with _access = whole-file_, such as 50G. The size is remembered, and is
-	10G at first; 0 mounts without the cache. For *--syncfs*, see *mount.pactfs*(8).
+	Also spelled: cell status.
 
-*umount*
-	Unmount, and leave the volume running. *--force* works as for *down*.
+*pactfs cell doctor* [_HOME_|_DISK_]...
+	Find out what is wrong, and what to do next. The same as pactfs doctor; see below.
 
-*handover*
-	Restart the process of a cell's mount, or of *--all*, with this program. Open files and locks stay. *--force* proceeds even if
-	the volume is unreachable, or programs would get errors.
+*pactfs cell leave* [_NODE_]
+	Remove a node from the cell. The same as pactfs leave; see below.
 
-# CELLS
+## node
 
-*init*
-	Create a cell and its certificate authority, and start the first node. Other machines reach it at _ADDR_, by default on port
-	4700. The nodes run their own *etcd*(1) on the next two ports. *--etcd* uses an existing etcd instead, and *--etcd-tls* names
-	a directory with its _ca.crt_, _client.crt_ and _client.key_. See _docs/guides/nodes.md_.
+List, add, replace and remove the machines that store replicas.
+See _docs/guides/nodes.md_.
 
-*invite*
-	Print a code that admits one machine as a node, within 30 minutes unless *--minutes* or *--days* is given. With *--client*
-	the machine may only mount volumes, and with *--administrator* also manage them. *--uid* binds a client to one user.
+*pactfs node list* [_HOST_[:_PORT_]]
+	List the nodes, with their state and free space. With HOST, it asks the node there and stores its list of addresses. Use that on a machine that was away while all nodes that it knew were replaced. A SELECTOR matches labels, as in rack=b,tier!=cold,gpu,!spare.
 
-	A *--guest* code admits any number of read-only guests, for a year unless *--days* is given. *--name* labels it. See
-	_docs/guides/guests.md_.
+	*--where* _SELECTOR_
+		only the nodes whose labels match
+	*--zone*
+		print DNS records for the nodes
 
-	A *--volume* code admits no machine, but one volume of another cell; see *volume move*.
+*pactfs node show* [_NODE_]
+	Show a node's state, free space, labels and replicas. NODE is a name or a number, and defaults to this machine.
 
-*join*
-	Join the cell that printed _CODE_; *-* reads the code from standard input. The code locates and authenticates the cell. After
-	a failure, repeat the command with the same home. *--rack*, also of *init*, sets the node's label _rack_, for *domain = rack*.
+	Also spelled: node status.
 
-*nodes*
-	List the nodes. With _HOST_, ask that node and store its list of addresses. *--zone* prints DNS records.
+*pactfs node create*
+	Print a code with which another machine joins the cell. The same as pactfs invite; see below.
 
-*where*
-	Print a volume's UUID, cell and replicas. *--trace* shows how the nodes were found.
+	Also spelled: node invite.
 
-*s3*
-	Define S3 stores, to which volumes with *cold = s3(*_NAME_*)* move their old chunks. *add* tries the store first. _FILE_ has the lines
-	*aws\_access\_key\_id* and *aws\_secret\_access\_key*; only nodes get the keys. With an *aws\_session\_token*, every node reads _FILE_
-	for each request. Objects are encrypted, with a new key or that of *--encryption-key*; *key* prints it. *set* changes the parts that are given; without
-	*--force* it refuses a bucket that lacks objects. *remove*
-	refuses a store that has chunks, except with *--force*. See _docs/guides/cold.md_.
+*pactfs node join* _CODE_|- [_HOME_]
+	Add this machine to a cell. The same as pactfs join; see below.
 
-*ring*
-	Store the cell's signed addresses in a Chord ring of cells, so that machines find it without DNS. *invite* prints a code, with
-	which other cells *join*. *show* prints the cell's neighbours. See _docs/guides/ring.md_.
+*pactfs node set* _NODE_ [_LABEL_=_VALUE_|_LABEL_-]...
+	Set, remove and print a node's labels. LABEL- removes a label. Selectors choose nodes by their labels.
 
-*leave*
-	Remove a node, by default this machine's. The cell moves its replicas and chunks, and then revokes its certificates.
+	See docs/guides/labels.md.
 
-*quarantine*
-	List the superseded or unknown data that this node keeps for a week, mount such a replica read-only, or delete entries.
+	Also spelled: node label.
 
-*disk*
-	List the disks of all nodes, or change this node's. *add* stores chunks in _DIR_, too, which needs a file system of its own.
-	It adopts the disk of a lost node, and accepts one that is ahead of a restored home.
-	*remove* first moves them elsewhere. See _docs/guides/chunks.md_.
+*pactfs node replace* _NODE_ _NEW_
+	Replace a dead or retiring node by another one. The new machine must join the cell first; see the example. Volumes that are pinned to NODE are then pinned to NEW instead. NODE is removed as by pactfs node delete, and the cell places its other replicas. A bft volume, or a contract that names NODE as witness or gives it votes, must first be changed with pactfs volume set.
 
-*certificates*
-	List certificates and guest codes. *--guests* lists connected guests. *--revoke* revokes a certificate, or a code with all of
-	its guests.
+	*--dry-run*
+		show what would happen, and change nothing
 
-# VOLUMES
+*pactfs node delete* [_NODE_]
+	Remove a node from the cell. The same as pactfs leave; see below.
 
-*volume create*
-	Create a volume. The contract is a preset, by default *strong*, or a file, followed by single keys. *--on* pins the replicas
-	to these nodes, even after one is lost.
+	Also spelled: node leave.
 
-*volume list*, *volume show*
-	Print the state of volumes. *--watch* continues until all replicas are current.
+*pactfs node start* [_HOME_]
+	Start this machine's node, or create and mount a local volume. The same as pactfs up; see below.
 
-*volume set*
-	Change contract keys. *--on* moves the replicas, and *--on any* lets the cell place them.
+*pactfs node stop* [_HOME_]
+	Stop this machine's node, or unmount and stop a local volume. The same as pactfs down; see below.
 
-*volume label*, *nodes label*
-	Set labels, remove them with _KEY-_, and print them. A _SELECTOR_ matches labels: the conditions _KEY=VALUE_, _KEY!=VALUE_,
-	_KEY_ and _!KEY_, separated by commas, must all hold. *--where* selects what is listed, and *--on* the nodes for replicas.
-	*volume list --ldif* prints an automount map for LDAP, with the _DN_ of *--map*. See _docs/guides/labels.md_.
+## invitation
 
-*volume delete*, *volume restore*, *volume purge*
-	Delete a volume after a confirmation, restore it within a day, or erase a deleted one at once.
-	While it imports chunks, *delete* needs *--force*, which states that the old cell is lost for good.
+Admit nodes, clients and guests to the cell.
+See _docs/guides/nodes.md_.
 
-*volume move*
-	Make _NODE_ the primary. If _NODE_ has no replica, move the primary's replica there, or that of *--from*. Programs get no error.
-	The move continues if the command ends; *--cancel* stops it. See _docs/guides/moving.md_.
+*pactfs invitation create*
+	Print a code with which another machine joins the cell. The same as pactfs invite; see below.
 
-	With *--to*, move the volume to the cell in which *invite --volume* printed _CODE_. Mounts follow if their machines have joined
-	that cell too; *--force* moves it although some have not. See _docs/guides/moving-cells.md_.
+## certificate
 
-*volume rescue*
-	Promote a stale replica after all current ones are lost: the newest, or that of _NODE_. It shows what will be lost, and asks.
-	With *data = chunks* the volume then deletes no chunk until *--release*. See _docs/guides/disaster-recovery.md_.
-	While another cell imports its chunks, it needs *--force*, which states that this other cell is lost or has deleted the volume.
+List and revoke the certificates of machines.
+See _docs/reference/security.md_.
 
-*explain*
-	Print a volume's guarantees.
+*pactfs certificate list*
+	List the cell's certificates and guest codes.
 
-*quota*
-	Show usage and quotas. *quota set* limits a directory tree, a *--user* or a *--group* to _SIZE_ (500M, 10G, 2T) and *--files*.
-	*quota remove* removes a quota. Root and the owner of the volume's root directory may set them. See _docs/guides/quotas.md_.
+	*--guests*
+		instead, list the guests that are connected now
 
-*doctor*
-	Examine a running or dead cell without changing it. Print what is wrong, where the newest data is, the next command, and what
-	that would lose. The exit code is 0 (healthy), 4 (warning), 5 (critical) or 6 (unknown).
+*pactfs certificate revoke* _SERIAL_
+	Make all nodes refuse a certificate from now on. This cannot be undone. The serial of a guest code revokes all guests that joined with it.
 
-*scrub*
-	Verify every checksum while programs run, and list the damage by file and offset. A replicated volume also compares its
-	replicas and repairs them. A stopped local volume also gets a structural check. The exit code is 1 if a replica could not be checked.
-	With *--files*, read every file instead, and list the paths that cannot be read; *--snapshots* includes each snapshot.
+	Also spelled: certificate delete.
 
-*agree*
-	Compare the replicas' digests by Byzantine agreement, and identify a faulty replica. See _docs/guides/byzantine.md_.
+	*--dry-run*
+		show what would happen, and change nothing
 
-*sync*, *clean*, *checkpoint*
-	Sync all data that PactFS has received, which excludes the kernel's page cache; reclaim the space of deleted data; write the
-	index, to shorten the next start. PactFS does all three by itself.
+## volume
 
-# MONITORING
-
-*status*
-	Print what runs, where it is mounted, its usage and its health. _HOME_ may be a directory in a mounted volume.
+Create, change, move and delete a cell's file systems.
+See _docs/guides/contracts.md_.
 
-*web*
-	Print a link to the dashboard on 127.0.0.1, by default on port 4780. The link works once within 10 minutes, and its session
-	lasts 12 hours. *--revoke* ends all links and sessions. *--listen* serves other machines over HTTPS, and *--certificate* names
-	a PEM file with the chain and the key. *--token* names a file with a bearer token for programs. *--foreground* is for service
-	managers. See _docs/guides/monitoring.md_.
-
-*metrics*
-	Print this machine's metrics in Prometheus' text format. See _docs/reference/metrics.md_.
-
-*top*
-	Show the busiest users and files, and their latency. On a terminal it refreshes every two seconds until you press q. _ORDER_
-	is *operations*, *time*, *read*, *written* or *longest*.
-
-*log*
-	Show or set the log level of running processes: *error*, *info* or *debug*. *--slow* logs every operation that takes at least
-	that long, such as 500ms. *up* and *serve* take the same options.
-
-# SNAPSHOTS AND BACKUPS
-
-*snapshot*
-	Take, list or delete a snapshot. Every directory shows it in the hidden _.snapshots/NAME_. *--mkdir* selects the
-	directories in whose _.snapshots_ *mkdir*(1) and *rmdir*(1) take and delete snapshots. See _docs/guides/snapshots.md_.
-
-*restore*
-	Restore _PATH_ in a mounted volume from a snapshot or a time. If _PATH_ exists, the old state is restored as _PATH.SNAPSHOT_
-	or _PATH.TIME_; *--over* rolls it back in place instead.
-
-*trash*
-	List removed files with the *--at* that restores them. The contract must keep versions.
-
-*versions*
-	List the latest 50 versions of _FILE_, or *--all*. *--show* writes one to standard output, and *--restore* makes it current.
-
-*salvage*
-	Mount the newest stopped replica in the homes, data disks or quarantine entries _DIR_ read-only, without changing them.
-	*--volume* chooses among volumes; *--rebuild-index* ignores the stored index. Exit code 4: it is mounted, but incomplete.
-
-*backup*
-	Write a full or incremental backup to the directory _TARGET_. With *-* it writes a full backup to standard output, or an
-	incremental one with *--state*. *--keep* retains the _N_ newest backups, *--full* forces a full one, and *--at* backs up a
-	snapshot or a time. *--key* encrypts with a key file, and *--encrypt* (or *--seal*) with a passphrase.
-
-	*--restore* restores the newest backup into _DIR_, or with *--at* the last one before _TIME_. *--only* selects a path, and
-	*--volume* one of several volumes. Existing files stay unless *--replace* is given. An empty volume also gets the saved
-	contract, quotas and labels, except with *--files-only*; *--create* first creates and mounts it. *--dry-run* lists the existing
-	files, or the backups that *--keep* lets go. *--list* lists the backups, and *--check*
-	verifies them. See _docs/guides/backup.md_.
-
-# TRANSACTIONS AND OFFLINE WORK
-
-*txn*
-	Run _COMMAND_ as a transaction over the volumes at the _MOUNTs_. Its changes take effect atomically if it exits with 0.
-	*--retry* repeats it up to _N_ times after a conflict, and *--timeout* ends it after _S_ seconds. The exit code is that of
-	_COMMAND_, or one of those below. See _docs/guides/transactions.md_.
-
-*unsent*
-	List the changes that a mount has answered and the volume did not take. *--recover* moves them into the new directory _DIR_;
-	*--discard* deletes them. See _docs/guides/mounts.md_.
-
-*cache*
-	List the disk caches of volumes with _access = whole-file_, and the changes that a killed mount or a failed *close*(2) has left
-	unpublished. *--clear* deletes the cached files. *--recover* writes unpublished changes into _FILE_; with *--force*, also if
-	that is not the version that was changed. *--discard* deletes them. See _docs/guides/whole-file.md_.
-
-*take*
-	Hoard a mounted volume with _apart = yes_ for disconnected operation, or only the contents of the _PATHs_. *--off* removes the
-	hoard or a _PATH_. It refuses while there are unsent changes, unless *--force* is given; *--dry-run* lists them. *--list*
-	lists this machine's hoards, *--machines* lists the machines that hoard the volume, and *--gone* declares one lost. See
-	_docs/guides/offline.md_.
-
-*conflicts*
-	List the conflicts between concurrent changes, or act on those that match a _PATTERN_. *--keep* keeps one version: _WHO_ is a
-	machine, *others*, *beside* (the conflict copy) or *named*. *--merge* merges both versions as *text*, as a *union* of lines, or
-	by a _COMMAND_ that gets the named version, the ancestor and the conflict copy. *--forget* clears the list. *--dry-run* only
-	reports, but still runs a _COMMAND_. See _docs/guides/conflicts.md_.
-
-*records*
-	Store and read records by key in _FILE_, an SQLite database that several machines can use at once, also inside *txn*. Each command is
-	one transaction, and waits *--timeout* seconds for a lock. *scan* prints TSV in key order. *load* reads CSV or TSV from _TABLE_ or
-	standard input, and changes nothing after an error. See _docs/guides/records.md_.
-
-*apply*
-	Submit the Lua program _RULE_, with the _WORDs_ as arguments, as an update of _DIR_ in a volume with _replicate = bayou_ or
-	_gossip_. A failing rule has no effect. See _docs/guides/rules.md_.
-
-# COORDINATING PROGRAMS
-
-*run*
-	Put a job into _QUEUE_, a directory in a volume, and pass on its output and exit code when it has ended. *--detach* prints its ID
-	instead. A worker runs it as its owner, in a sandbox without network. *--on* names the machine, *--near* a path whose reads the
-	machine must answer, and *--needs* labels of the node. *--with* copies a file for the job, and *--env* a variable. With
-	*--checkpoint* the job can move: at _SIGNAL_ it saves into *$PACTFS_OUT* and exits with 85, or *criu* saves its processes.
-
-	*--serve* makes the queue, and runs up to *--slots* jobs at a time, of the caller or, for root, of the users of *--allow*. With
-	*--idle* it runs jobs only while no terminal had input for *--idle-after* (5m), and with *--busy-if* only while that command
-	fails. *--bind* shows jobs a further directory or device. See _docs/guides/jobs.md_.
-
-*jobs*
-	List the jobs and workers of _QUEUE_. *--why* says what each worker lacks for a waiting job. *--log* prints a job's output so far,
-	and *--wait* waits for its result. *--cancel* ends it, and *--move* moves it to another worker, on the machine of *--on*.
-	*--remove* deletes a job that has ended, or all of the caller's.
-
-*group*
-	Join the process group _NAME_ on this node, multicast each line of standard input, and print the messages and views. _ORDER_ is
-	*fifo*, *causal*, *sequencer* or *agreed*. The member leaves at the end of its input, unless *--follow* is given. *--members*
-	holds the input back until there are _N_ members. With a _COMMAND_, the messages are its input (active replication). A late
-	member first gets the history, of which each member keeps *--keep* bytes; *--no-history* skips it. A member that falls
-	*--buffer* bytes behind is disconnected. *--force* starts the group anew if no member answers. See _docs/guides/groups.md_.
-
-*token*
-	Print the causality token of the mount that holds _PATH_. With *--wait*, return when this mount includes all that the mount of
-	_TOKEN_ had seen, or fail after _S_ seconds (10). See _docs/guides/tokens.md_.
-
-# TESTING
-
-*demo*
-	Start a cell on this machine, and mount a volume at _./demo_ or at *--mount*. *--contract* takes a preset, a key or a file, and
-	may be repeated. *--nodes* is 1 to 7, and *--mounts* 1 to 4. The homes are in *--dir*, by default _~/.local/share/pactfs-demo_.
-
-	*kill*, *stop* and *cont* kill, pause and resume node _N_. *cut* partitions it; with *--deaf* it only stops receiving, and with
-	*--mute* sending. *slow* delays its messages by _MS_ milliseconds, and *corrupt* makes it Byzantine. *heal* ends all faults.
-	*down* stops the cell and deletes it, unless *--keep* is given.
-
-*record*
-	Run client processes in the _DIRs_, which are mounts of one volume, and write their history to standard output or *--output*.
-	_KIND_ is *register*, *list*, *set*, *counter*, *bank*, *tree* or *locks*. The defaults are 4 *--clients*, 8 *--keys* and
-	10,000 *--operations*; *--seconds* or SIGINT ends the run by time. *--seed* fixes the workload, and *--keep* keeps the files.
-
-	*--fsync* syncs each change. *--sessions* opens and closes a register in each operation, for session semantics.
-	*--transactions* runs 1,000 operations as *pactfs txn* over the volumes of all _DIRs_.
-
-*check*
-	Check a history against consistency models, and print a minimal counterexample for each broken one. The default promises are
-	those in its header; *--promise* names others, *--all* checks all that apply, and *--promises* lists them. *--svg* draws the
-	counterexamples. *--steps* bounds the search, by default at 20,000,000. See _docs/reference/histories.md_.
-
-*sim*
-	Run the named scenarios, or all, in the deterministic simulator with seeds 1 to 100. At the first failure it shrinks the run
-	and prints the command that replays it; *--keep-going* and *--no-shrink* change that. *--minutes* and *--hours* run fresh
-	seeds. *--set* changes a key, as in *--set fault.rot=off*. *--transcript*, *--history* and *--svg* record one run, and *--trace*
-	prints its hash. *--jobs* sets the processes, and *--patience* the processor seconds for a seed (60). *--list* lists the
-	scenarios. *--contract* simulates a volume with that contract, and checks its guarantees. See _docs/internals/simulator.md_.
+*pactfs volume list*
+	List the cell's volumes and their health. A SELECTOR matches labels, as in rack=b,tier!=cold,gpu,!spare.
+
+	*--where* _SELECTOR_
+		only the volumes whose labels match
+	*--ldif*
+		print an automount map for LDAP
+	*--map* _DN_
+		with *--ldif*: the name of that map
+
+*pactfs volume show* _VOLUME_
+	Show a volume's contract, and the state of its replicas.
+
+	Also spelled: volume status.
+
+	*--watch*
+		continue until all replicas are current
+
+*pactfs volume create* _NAME_ [_KEY_=_VALUE_]...
+	Create a volume in the cell. Its contract declares replication and consistency. Each KEY=VALUE overrides one key of it; pactfs contract list shows the presets and keys. Next: pactfs mount NAME DIR
+
+	Pinned replicas stay on their nodes even after one is lost. A selector after *--on* needs = or !.
+
+	*--contract* _PRESET_|_FILE_
+		a preset (default: strong), or a file of KEY = VALUE lines
+	*--on* _NODES_|_SELECTOR_
+		pin the replicas to these nodes, as in alpha,beta or rack=b
+
+*pactfs volume set* _VOLUME_ [_KEY_=_VALUE_]...
+	Change a volume's contract, or the nodes of its replicas. pactfs contract list shows the presets and keys. With the preset bft, *--on* replaces one replica at a time, and needs the owner's key.
+
+	*--on* _NODES_|_SELECTOR_|*any*
+		move the replicas to these nodes; any lets the cell place them
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs volume label* _VOLUME_ [_LABEL_=_VALUE_|_LABEL_-]...
+	Set, remove and print a volume's labels. LABEL- removes a label. A SELECTOR matches labels, as in rack=b,tier!=cold,gpu,!spare.
+
+	See docs/guides/labels.md.
+
+*pactfs volume move* _VOLUME_ [_NODE_]
+	Move a volume to another node or cell while it is in use. NODE becomes the primary. If it has no replica, the primary's replica moves there. The move continues if the command ends.
+
+	To move to another cell, run pactfs invite *--volume* there, and pass its code to *--to*. Mounts follow if their machines have joined that cell too.
+
+	See docs/guides/moving.md and docs/guides/moving-cells.md.
+
+	*--from* _NODE_
+		move this node's replica instead of the primary's
+	*--to* _CODE_|-
+		move to the cell that printed CODE; - reads it from standard input
+	*--force*
+		with *--to*: move although some mounts cannot follow
+	*--cancel*
+		stop a move
+	*--yes*
+		do not ask for confirmation
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs volume delete* _VOLUME_
+	Delete a volume; it can be restored within a day. It asks first. pactfs volume restore undoes it.
+
+	*--yes*
+		do not ask for confirmation
+	*--force*
+		while it imports chunks: declare its old cell permanently lost
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs volume restore* _VOLUME_
+	Bring back a deleted volume. If its name has been taken, it becomes NAME-restored. For files, see pactfs restore and pactfs backup restore.
+
+*pactfs volume purge* _VOLUME_
+	Erase a deleted volume now. This cannot be undone.
+
+	*--yes*
+		do not ask for confirmation
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs volume rescue* _VOLUME_
+	Promote a stale replica after all current ones are lost. It chooses the newest replica, shows what will be lost, and asks first. With data = chunks, the volume then deletes no chunk until *--release*.
+
+	See docs/guides/disaster-recovery.md.
+
+	*--node* _NODE_
+		promote this node's replica
+	*--release*
+		let the rescued volume delete unused chunks again
+	*--force*
+		while another cell imports its chunks: declare that this cell is lost, or has deleted the volume
+	*--yes*
+		do not ask for confirmation
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs volume scrub* [_VOLUME_|_HOME_]
+	Verify every checksum, and repair damage from other replicas. The same as pactfs scrub; see below.
+
+	Also spelled: volume verify.
+
+*pactfs volume clean* [_VOLUME_|_HOME_]
+	Reclaim the space of deleted data now. The same as pactfs clean; see below.
+
+*pactfs volume explain* [_VOLUME_|_HOME_]
+	Describe a volume's guarantees in plain sentences. The same as pactfs explain; see below.
+
+*pactfs volume top* [_VOLUME_|_HOME_]
+	Find out why a volume is slow: latency, and the busiest users and files. The same as pactfs top; see below.
+
+## contract
+
+Look up the guarantees that a volume can declare. pactfs volume create and pactfs volume set give a volume its contract.
+See _docs/reference/contract-keys.md_.
+
+*pactfs contract list*
+	List the presets and keys that a contract can have. pactfs(5) describes them in full.
+
+*pactfs contract show* [_VOLUME_|_HOME_]
+	Describe a volume's guarantees in plain sentences. The same as pactfs explain; see below.
+
+	Also spelled: contract explain.
+
+## mount
+
+List, create and remove this machine's mounts.
+See _docs/guides/mounts.md_.
+
+*pactfs mount list*
+	List the volumes that are mounted on this machine. With *--home*, it lists only the mounts that were made from that home. pactfs status shows their health.
+
+*pactfs mount create* [_VOLUME_] [_DIR_]
+	Mount a volume at a directory. The same as pactfs mount; see below.
+
+*pactfs mount delete* [_MOUNT_|_HOME_]
+	Unmount a volume; its data stays. The same as pactfs umount; see below.
+
+*pactfs mount handover* [_MOUNT_]
+	Upgrade a mount to this version of pactfs, without unmounting. The same as pactfs handover; see below.
+
+## quota
+
+Limit the space of directories, users and groups.
+See _docs/guides/quotas.md_.
+
+*pactfs quota show* _DIR_|_VOLUME_
+	Show usage and quotas. For a directory, it shows the quota that applies to it, and your own. A VOLUME need not be mounted.
+
+	Also spelled: quota list.
+
+	*--user* _USER_
+		all files of this user in the volume
+	*--group* _GROUP_
+		all files of this group in the volume
+
+*pactfs quota set* _DIR_|_VOLUME_ [_SIZE_]
+	Set the quota of a directory tree, a user or a group. SIZE is like 500M, 10G or 2T. A call that would exceed a quota fails with EDQUOT. Existing files are counted while the volume stays in use. Root and the owner of the volume's root directory may set quotas.
+
+	Also spelled: quota create.
+
+	*--files* _N_
+		the most files
+	*--user* _USER_
+		all files of this user in the volume
+	*--group* _GROUP_
+		all files of this group in the volume
+
+*pactfs quota delete* _DIR_|_VOLUME_
+	Remove a quota.
+
+	*--user* _USER_
+		all files of this user in the volume
+	*--group* _GROUP_
+		all files of this group in the volume
+
+## snapshot
+
+Keep named, read-only states of a volume.
+See _docs/guides/snapshots.md_.
+
+*pactfs snapshot list* _VOLUME_
+	List a volume's snapshots.
+
+*pactfs snapshot create* _VOLUME_ _NAME_
+	Take a snapshot of a volume. It is instant, whatever the size of the volume. Data that is overwritten or deleted afterwards takes space until you delete the snapshot. Every directory shows it in the hidden .snapshots/NAME.
+
+*pactfs snapshot restore* _PATH_ *--at* _SNAPSHOT_|_TIME_
+	Restore a file or directory from a snapshot or an earlier time. The same as pactfs restore; see below.
+
+*pactfs snapshot set* _VOLUME_ *--mkdir* *root*|*anywhere*
+	Choose where mkdir and rmdir take and delete snapshots. New volumes have root; those made by 0.1 or 0.2 have anywhere.
+
+	*--mkdir* *root*|*anywhere*
+		in the .snapshots of the volume's root only, or of any directory
+
+*pactfs snapshot delete* _VOLUME_ _NAME_
+	Delete a snapshot.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+## version
+
+List, read and restore earlier versions of a file. For the version of the program: pactfs *--version*
+See _docs/guides/snapshots.md_.
+
+*pactfs version list* _FILE_
+	List the earlier versions of a file. FILE is, or was, in a mounted volume. With versions = close in the contract, each close after a write makes a version, with a number, time, size, machine and parent. With versions = write, a version is a state that lasted at least a second, and has a time instead of a number.
+
+	*--all*
+		list all versions, not only the latest 50
+
+*pactfs version show* _FILE_ _VERSION_
+	Write one version of a file to standard output. *--json* does not change that output.
+
+*pactfs version restore* _FILE_ _VERSION_
+	Make an earlier version of a file the current one. The other versions are kept.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+## trash
+
+Find and restore deleted files.
+See _docs/guides/snapshots.md_.
+
+*pactfs trash list* _VOLUME_
+	List deleted files that can be restored. It lists files and directories, latest first, as far back as the contract keeps versions: path, size, time, and the *--at* that restores them. You see your own; root sees all.
+
+*pactfs trash restore* _PATH_ *--at* _SNAPSHOT_|_TIME_
+	Restore a file or directory from a snapshot or an earlier time. The same as pactfs restore; see below.
+
+## backup
+
+Create, verify and restore backups.
+See _docs/guides/backup.md_.
+
+*pactfs backup list* _TARGET_
+	List the backups in a directory.
+
+	*--key* _FILE_
+		the file with the encryption key
+	*--encrypt*
+		ask for a passphrase instead
+
+*pactfs backup create* _VOLUME_ _TARGET_|-
+	Back up a volume, in full or incrementally. TARGET is a directory for backups only: on another disk, or in a mount of another cell's volume. Several volumes can share one. With -, a full backup goes to standard output, whatever *--json* says. VOLUME can also be the home of a local volume.
+
+	*--seal* is the older name of *--encrypt*.
+
+	*--keep* _N_
+		keep the N newest backups; delete older ones if that frees space
+	*--full*
+		make a full backup, although an incremental one is possible
+	*--at* _SNAPSHOT_|_TIME_
+		back up an earlier state
+	*--state* _FILE_
+		with -: record what was sent, so that the next one is incremental
+	*--key* _FILE_
+		the file with the encryption key
+	*--encrypt*
+		ask for a passphrase instead
+	*--dry-run*
+		list the backups that *--keep* would let go
+
+*pactfs backup restore* _TARGET_|- _DIR_
+	Restore files from a backup into a directory. TARGET can also be one backup's file. If DIR is an empty volume, it also gets the saved contract, quotas and labels.
+
+	Exit code 4: an older backup was restored, because a newer one cannot be read.
+
+	*--at* _TIME_
+		the last backup made by then, instead of the newest
+	*--only* _PATH_
+		only this file or directory
+	*--volume* _NAME_
+		which volume, if TARGET has several
+	*--overwrite*, *--replace*
+		overwrite existing files; otherwise they stay
+	*--create* _NAME_
+		first create this volume, and mount it at DIR
+	*--files-only*
+		restore no contract, quotas or labels
+	*--key* _FILE_
+		the file with the encryption key
+	*--encrypt*
+		ask for a passphrase instead
+	*--dry-run*
+		list the files that already exist in DIR
+
+*pactfs backup verify* _TARGET_
+	Read and verify all backups in a directory. Exit code 4: damage was found.
+
+	Also spelled: backup check.
+
+	*--key* _FILE_
+		the file with the encryption key
+	*--encrypt*
+		ask for a passphrase instead
+
+## disk
+
+List, add and remove the disks that hold chunks. Volumes with data = chunks store file contents on them.
+See _docs/guides/chunks.md_.
+
+*pactfs disk list*
+	List the disks of all nodes.
+
+*pactfs disk add* _DIR_
+	Make this node store chunks on another disk too. DIR is a directory on a file system of its own. The command also adopts the disk of a lost node with its chunks, and accepts a disk that is ahead of a restored home.
+
+	Also spelled: disk create.
+
+*pactfs disk delete* _DIR_
+	Move a disk's chunks elsewhere, and stop using it. This also works for a disk that has failed. It continues if the command is interrupted; pactfs disk add stops it.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+## s3
+
+Define S3 stores for cold chunks. A volume with data = chunks and cold = s3(NAME) moves its old chunks to the store NAME.
+See _docs/guides/cold.md_.
+
+*pactfs s3 list*
+	List the cell's S3 stores.
+
+*pactfs s3 create* _NAME_ *--endpoint* _URL_ *--bucket* _BUCKET_ *--keys* _FILE_|-
+	Test an S3 store, and define it for all nodes. Only nodes get the access keys, and no command shows them. If FILE has an aws\_session\_token, every node reads FILE for each request instead. - is standard input.
+
+	*--endpoint* _URL_
+		the S3 service
+	*--bucket* _BUCKET_
+		an existing bucket
+	*--keys* _FILE_|-
+		lines aws\_access\_key\_id = ... and aws\_secret\_access\_key = ...
+	*--prefix* _FOLDER_
+		where the objects go in the bucket
+	*--region* _REGION_
+		the region (default: us-east-1)
+	*--encryption-key* _FILE_|-
+		encrypt with this key instead of a new one
+	*--no-encryption*
+		do not encrypt the objects
+
+*pactfs s3 set* _NAME_
+	Change parts of a store's definition, such as its keys. It first checks that all objects can be found with the new definition.
+
+	*--endpoint* _URL_
+		the S3 service
+	*--bucket* _BUCKET_
+		an existing bucket
+	*--keys* _FILE_|-
+		lines aws\_access\_key\_id = ... and aws\_secret\_access\_key = ...
+	*--prefix* _FOLDER_
+		where the objects go in the bucket
+	*--region* _REGION_
+		the region (default: us-east-1)
+	*--encryption-key* _FILE_|-
+		encrypt with this key instead of a new one
+	*--no-encryption*
+		do not encrypt the objects
+	*--force*
+		skip that check
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs s3 key* _NAME_
+	Print the key with which a store's objects are encrypted.
+
+*pactfs s3 delete* _NAME_
+	Remove a store that holds no chunks.
+
+	*--force*
+		remove it without checking for chunks
+	*--dry-run*
+		show what would happen, and change nothing
+
+## quarantine
+
+Read or delete data that a node has set aside. A node keeps superseded or unknown data until it has run for another week, because that may be the newest or only replica.
+See _docs/guides/disaster-recovery.md_.
+
+*pactfs quarantine list*
+	List this node's quarantined data. The node need not run.
+
+*pactfs quarantine mount* _ID_ _DIR_
+	Mount a quarantined replica read-only. It works like pactfs salvage.
+
+*pactfs quarantine delete* _ID_...
+	Delete quarantined data permanently.
+
+	Also spelled: quarantine purge.
+
+	*--yes*
+		do not ask for confirmation
+	*--dry-run*
+		show what would happen, and change nothing
+
+## hoard
+
+Keep a volume on this machine, for offline work. While the cell is unreachable, programs work on the hoard. Their changes are reintegrated afterwards. The older spelling is pactfs take.
+See _docs/guides/offline.md_.
+
+*pactfs hoard list*
+	List the volumes that this machine hoards.
+
+*pactfs hoard show* _VOLUME_
+	List the machines that hoard a volume.
+
+*pactfs hoard create* _VOLUME_ [_PATH_]...
+	Make a mounted volume available offline. The contract needs offline = yes (preset offline). The command waits until the hoard is complete; if you interrupt it, copying continues. pactfs status says when it is safe to disconnect.
+
+	With PATHs, relative to the volume's root or in the mount, the hoard has all names, but only the contents below these paths and of recently used files. Other files cannot be read offline. Later PATHs are added.
+
+*pactfs hoard delete* _VOLUME_ [_PATH_]...
+	Remove this machine's hoard, or the contents of some paths. It refuses while the hoard has changes that are not reintegrated.
+
+	*--force*
+		discard those changes
+	*--dry-run*
+		list those changes
+
+*pactfs hoard forget* _VOLUME_ _MACHINE_
+	Declare another machine's hoard permanently lost. The volume then stops tracking the changes that this machine has not seen.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+## conflict
+
+Resolve conflicting changes made offline or in a partition. Of two versions of a file, the later one keeps the name, and the other becomes a conflict copy.
+See _docs/guides/conflicts.md_.
+
+*pactfs conflict list* _VOLUME_
+	List conflicts, with time, machine, outcome and path.
+
+*pactfs conflict keep* _VOLUME_ _MACHINE_|*others*|*beside*|*named* _PATTERN_...
+	Keep one version of a file, and delete the other. It keeps the version of MACHINE, of the machines that stayed connected (others), the conflict copy (beside), or the one that has the file's name (named). A PATTERN matches file names, or paths from the volume's root.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs conflict merge* _VOLUME_ *text*|*union*|_COMMAND_ [_PATTERN_]...
+	Merge the two versions of files. A PATTERN matches file names, or paths from the volume's root.
+
+	text: a three-way merge by lines, if no line was changed on both sides.
+
+	union: the same, but it keeps both sides' lines there.
+
+	A COMMAND gets three files as its last arguments: the named version, the common ancestor (empty if it was not kept) and the conflict copy. It writes the result to standard output.
+
+	*--dry-run*
+		change no file; a COMMAND still runs
+
+*pactfs conflict forget* _VOLUME_ [_PATTERN_]...
+	Remove conflicts from the list; the files stay. A PATTERN matches file names, or paths from the volume's root.
+
+	Also spelled: conflict delete.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+## cache
+
+Manage the disk caches of volumes with access = whole-file.
+See _docs/guides/whole-file.md_.
+
+*pactfs cache list* [_VOLUME_]
+	List the disk caches, and unpublished changes in them. A killed mount or a failed close can leave changes unpublished. The command needs neither a mount nor the cell.
+
+	Also spelled: cache show.
+
+*pactfs cache clear* [_VOLUME_]
+	Delete the cached files, but no unpublished changes.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs cache recover* _ID_ _FILE_
+	Write unpublished changes into a file. They are then removed from the cache. FILE is the original in the mount, or a copy made with cp -p. If the whole file was saved, it can be a new file.
+
+	*--overwrite*, *--force*
+		even if FILE is not the version that was changed
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs cache delete* _ID_
+	Delete unpublished changes.
+
+	Also spelled: cache discard.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+## unsent
+
+Recover changes that a mount could not write back. A mount keeps acknowledged changes that the volume did not accept: another machine changed the file, a lock was lost, space ran out, or this machine restarted.
+See _docs/guides/mounts.md_.
+
+*pactfs unsent list*
+	List the unsent changes that this machine has kept.
+
+*pactfs unsent recover* _ID_ _DIR_
+	Move unsent changes into a new directory. DIR/files gets each written file as the mounted volume has it, with the writes applied. DIR/changes lists all changes.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs unsent delete* _ID_
+	Delete unsent changes.
+
+	Also spelled: unsent discard.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+## job
+
+Run commands on other machines; list, move and cancel them.
+See _docs/guides/jobs.md_.
+
+*pactfs job list* _QUEUE_
+	List the jobs and workers of a queue.
+
+	*--why*
+		say what each worker lacks for the jobs that wait
+
+*pactfs job show* _QUEUE_ _JOB_
+	Show the state of a job.
+
+	*--why*
+		say why it waits, or why it has failed
+
+*pactfs job create* _QUEUE_ *--* _COMMAND_...
+	Run a command near its data, or on an idle machine. The same as pactfs run; see below.
+
+	Also spelled: job run, job submit.
+
+*pactfs job log* _QUEUE_ _JOB_
+	Print a job's output so far.
+
+	Also spelled: job logs.
+
+*pactfs job wait* _QUEUE_ _JOB_
+	Wait for a job, and pass on its output and exit code.
+
+*pactfs job move* _QUEUE_ _JOB_
+	Checkpoint a job, and continue it on another worker.
+
+	*--on* _NODE_
+		the machine of that worker
+
+*pactfs job cancel* _QUEUE_ _JOB_
+	End a job that waits or runs.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs job delete* _QUEUE_ [_JOB_]
+	Delete a job that has ended, with its result. Without JOB, it deletes all of your jobs that have ended.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs job serve* _QUEUE_
+	Be a worker: create a queue, and run its jobs. It runs until it gets SIGINT or SIGTERM.
+
+	*--allow* _USERS_
+		whose jobs it runs (default: yours); other users' need root
+	*--slots* _N_
+		how many at a time (default: 1)
+	*--idle*
+		only while no terminal has input; jobs leave when one has
+	*--idle-after* _DURATION_
+		how long the terminals must be idle (default: 5m)
+	*--busy-if* _COMMAND_
+		the machine is busy while this shell command succeeds
+	*--bind* _PATH_
+		show jobs another directory, read-only, or a device
+	*--checkpoint* *criu*
+		accept jobs that criu saves
+
+## records
+
+Store and read records by key, in an indexed file. FILE is an SQLite database with the table records(key, value). Several machines can use it at once, also inside pactfs txn. Each command is one transaction.
+See _docs/guides/records.md_.
+
+*pactfs records scan* _FILE_
+	Print records as TSV, in key order.
+
+	Also spelled: records list.
+
+	*--from* _KEY_
+		the first key
+	*--to* _KEY_
+		the last key, which is included
+	*--prefix* _TEXT_
+		only keys that begin with TEXT
+	*--limit* _N_
+		at most N records
+	*--timeout* _SECONDS_
+		how long to wait for a lock (default: 60)
+
+*pactfs records get* _FILE_ _KEY_
+	Print the value of a key.
+
+	Also spelled: records show.
+
+	*--raw*
+		without a line end
+	*--timeout* _SECONDS_
+		how long to wait for a lock (default: 60)
+
+*pactfs records put* _FILE_ _KEY_ [_VALUE_]
+	Store a value under a key. It creates FILE if necessary.
+
+	Exit code 75: the file stayed locked. 74: it is not known whether the change has committed.
+
+	Also spelled: records set.
+
+	*--stdin*
+		read the value from standard input
+	*--timeout* _SECONDS_
+		how long to wait for a lock (default: 60)
+
+*pactfs records load* _FILE_ [_TABLE_]
+	Load records from CSV or TSV. It reads TABLE or standard input, detects the separator and the encoding, and creates FILE if necessary. After an error nothing has changed.
+
+	Exit code 75: the file stayed locked. 74: it is not known whether the change has committed.
+
+	*--header*
+		the first row names the columns
+	*--no-header*
+		the first row is a record
+	*--key* _COLUMN_
+		the key column (default: one named key, or the first)
+	*--separator* _CHAR_
+		the separator of columns
+	*--no-quotes*
+		quotes are ordinary characters
+	*--skip* _N_
+		skip the first N lines
+	*--timeout* _SECONDS_
+		how long to wait for a lock (default: 60)
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs records delete* _FILE_ _KEY_
+	Delete a record. Exit code 75: the file stayed locked. 74: it is not known whether the change has committed.
+
+	*--timeout* _SECONDS_
+		how long to wait for a lock (default: 60)
+	*--dry-run*
+		show what would happen, and change nothing
+
+## ring
+
+Find cells without DNS, through a Chord ring of cells. The cells of a ring store each other's signed addresses, so that a machine finds its cell after all its addresses have changed. They get no access to each other's volumes.
+See _docs/guides/ring.md_.
+
+*pactfs ring show*
+	Show this cell's neighbours in the ring.
+
+	Also spelled: ring list, ring status.
+
+*pactfs ring invite*
+	Print a code with which another cell joins the ring. The code is valid for 30 minutes. The first one creates the ring.
+
+	Also spelled: ring create.
+
+*pactfs ring join* _CODE_|-
+	Add this cell to a ring. CODE is what pactfs ring invite printed in a member; - reads it from standard input.
+
+*pactfs ring leave*
+	Remove this cell from its ring.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+## demo
+
+Run a cell on this machine, and inject faults.
+See _docs/tutorial/demo.md_.
+
+*pactfs demo create*
+	Start a cell on this machine, to try any contract. The same as pactfs demo; see below.
+
+	Also spelled: demo up.
+
+*pactfs demo status*
+	Show each node's role and state.
+
+	Also spelled: demo show.
+
+	*--dir* _DIR_
+		the nodes' homes (default: ~/.local/share/pactfs-demo)
+
+*pactfs demo kill* _N_
+	Kill node N, as in a power failure.
+
+	*--dir* _DIR_
+		the nodes' homes (default: ~/.local/share/pactfs-demo)
+
+*pactfs demo stop* _N_
+	Freeze node N.
+
+	*--dir* _DIR_
+		the nodes' homes (default: ~/.local/share/pactfs-demo)
+
+*pactfs demo cont* _N_
+	Let a frozen node continue.
+
+	*--dir* _DIR_
+		the nodes' homes (default: ~/.local/share/pactfs-demo)
+
+*pactfs demo cut* _N_
+	Partition node N from the network.
+
+	*--deaf*
+		it only stops receiving
+	*--mute*
+		it only stops sending
+	*--dir* _DIR_
+		the nodes' homes (default: ~/.local/share/pactfs-demo)
+
+*pactfs demo slow* _N_ _MS_
+	Delay the messages of node N by MS milliseconds.
+
+	*--dir* _DIR_
+		the nodes' homes (default: ~/.local/share/pactfs-demo)
+
+*pactfs demo corrupt* _N_
+	Give node N a Byzantine fault.
+
+	*--dir* _DIR_
+		the nodes' homes (default: ~/.local/share/pactfs-demo)
+
+*pactfs demo heal*
+	End all faults.
+
+	*--dir* _DIR_
+		the nodes' homes (default: ~/.local/share/pactfs-demo)
+
+*pactfs demo down*
+	Stop the demo cell, and delete it.
+
+	Also spelled: demo delete.
+
+	*--keep*
+		only stop it
+	*--dir* _DIR_
+		the nodes' homes (default: ~/.local/share/pactfs-demo)
+	*--dry-run*
+		show what would happen, and change nothing
+
+; end generated nouns
+
+# ONE-WORD COMMANDS
+
+; begin generated commands
+*pactfs up* [_HOME_]
+	Start this machine's node, or create and mount a local volume. It runs in the background. If HOME does not belong to a cell, it holds one local volume, which is created if necessary.
+
+	The command returns when the process is usable, and succeeds if it already runs. A failed start removes what it created. The mount point is created if its parent exists. With *--rebuild-index*, a node first asks the other replicas for a damaged record, and keeps a sound index that has snapshots. *--rescue-registry* is for any node of a cell whose registry has permanently lost most of its members, or its data; the other nodes add what they know. See docs/guides/disaster-recovery.md.
+
+	*--mount* _DIR_
+		the mount point of a local volume (default: ./mnt)
+	*--allow-other*
+		open the mount to other users, as root's mounts are
+	*--nosuid*
+		as in mount(8); so are *--nodev* and *--noexec*
+	*--cache* _SIZE_
+		memory for the index (default: 64M; at least 8M)
+	*--rebuild-index*
+		rebuild a damaged index from the log; skips damaged records
+	*--listen* _ADDR_[:_PORT_]
+		give this node a new address
+	*--rescue-registry*
+		rebuild the cell's lost registry from this node
+	*--dry-run*
+		with *--rescue-registry*: only show what it would do
+	*--log* *error*|*info*|*debug*
+		the log level (default: info)
+	*--slow* _DURATION_
+		log operations that take this long, such as 500ms; or off
+
+*pactfs down* [_HOME_]
+	Stop this machine's node, or unmount and stop a local volume. If programs use the mount, it lists them and stops nothing. It succeeds if nothing runs.
+
+	It writes a checkpoint, and ends within a minute. A signal acts like *--force*.
+
+	*--force*
+		stop anyway; the programs' writes are kept, and later calls fail
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs serve* [_HOME_]
+	Run a node or a local volume in the foreground. This is the process that pactfs up starts, for service managers. It logs to standard error, and ends on SIGTERM, SIGINT or pactfs down.
+
+	*--mount* _DIR_
+		the mount point of a local volume
+	*--last-mount*
+		mount a local volume where it was last mounted
+	*--allow-other*
+		open the mount to other users, as root's mounts are
+	*--nosuid*
+		as in mount(8); so are *--nodev* and *--noexec*
+	*--cache* _SIZE_
+		memory for the index (default: 64M; at least 8M)
+	*--rebuild-index*
+		rebuild a damaged index from the log; skips damaged records
+	*--log* *error*|*info*|*debug*
+		the log level (default: info)
+	*--slow* _DURATION_
+		log operations that take this long, such as 500ms; or off
+
+*pactfs sync* [_HOME_]
+	Write all data that a local volume has received to its disk. This excludes data in the kernel's page cache, which fsync flushes. PactFS also does this by itself.
+
+*pactfs checkpoint* [_HOME_]
+	Write the index now, to shorten the next start. PactFS also does this as the log grows, and when it stops.
+
+*pactfs mount* [_VOLUME_] [_DIR_]
+	Mount a volume at a directory. VOLUME is NAME, or CELL/NAME for any cell that this machine has joined. Any number of machines can mount a volume. TIME is like '2026-12-21 09:30', 2026-12-21T09:30:00Z or '10m ago'.
+
+	After CELL/NAME, DIR defaults to ./NAME. The mount survives the failure of replicas. pactfs mount DIR HOME mounts a running local volume, which has one mount; mount *--bind* shows it elsewhere. *--at* with a time needs a contract that keeps versions. The size of *--cache* is remembered; 0 mounts without the cache. For *--syncfs*, see mount.pactfs(8). With *--all*, a volume with mount = auto is mounted on first access, *--home* can be repeated, and pactfs umount DIR unmounts all; see docs/guides/discovery.md. A guest's mounts are always nosuid and nodev.
+
+	*--at* _SNAPSHOT_|_TIME_
+		mount an earlier state, read-only
+	*--committed*
+		read-only, without tentative changes (replicate = bayou)
+	*--cache* _SIZE_
+		the disk cache for access = whole-file (at first: 10G)
+	*--syncfs*
+		make sync(1) flush it; needs root, Linux 6.18 and a loop device
+	*--all*
+		all with mount = auto or boot, at DIR/CELL/NAME (default: /pactfs)
+	*--allow-other*
+		open the mount to other users, as root's mounts are
+	*--nosuid*
+		as in mount(8); so are *--nodev* and *--noexec*
+
+*pactfs umount* [_MOUNT_|_HOME_]
+	Unmount a volume; its data stays. If programs use the mount, it lists them and unmounts nothing.
+
+	Exit code 3: nothing is mounted there, or nothing is running.
+
+	Also spelled: unmount.
+
+	*--force*
+		unmount anyway; the programs' writes are kept, and later calls fail
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs handover* [_MOUNT_]
+	Upgrade a mount to this version of pactfs, without unmounting. It restarts the process that serves a mount of a cell's volume. Open files and locks stay, and calls only wait. If the new process fails, the earlier program takes over again.
+
+	Exit code 3: nothing is mounted there.
+
+	*--all*
+		all such mounts of this user; as root, of this machine
+	*--force*
+		even if the volume is unreachable, or programs would get errors
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs status* [_VOLUME_|_HOME_]
+	Show what runs on this machine, and its health. In a cell it shows this machine's node, the volumes and the mounts. A directory in a mounted volume also works.
+
+	Exit code 3: the node or the local volume is not running.
+
+*pactfs doctor* [_HOME_|_DISK_]...
+	Find out what is wrong, and what to do next. It examines a running or dead cell, and changes nothing. Name all homes and data disks of this machine; other nodes are asked over the network. It prints the problems, where the newest data is, the next command, and what that would lose. It also checks clocks, ports, certificates, versions and free space. For a slow volume, see pactfs top.
+
+	Exit code 0: healthy; 4: warning; 5: critical; 6: unknown.
+
+*pactfs top* [_VOLUME_|_HOME_]
+	Find out why a volume is slow: latency, and the busiest users and files. At a mount it shows programs; at the node of the volume's primary, client machines. Without an argument it shows everything that runs here. A terminal is refreshed every two seconds until you press q; other output is printed once.
+
+	To see what each slow operation waited for: pactfs log VOLUME *--slow* 500ms
+
+	To see replicas that lag or are down: pactfs volume show VOLUME
+
+	*--sort* *operations*|*time*|*read*|*written*|*longest*
+		the order of the rows
+
+*pactfs log* [_VOLUME_|_HOME_]
+	Show or set the log level, and log slow operations. Without options it prints the settings, which last until the process ends. A slow operation is logged with what it waited for.
+
+	The log is the file HOME/log, and HOME/mounts/ID.log for a mount of a cell's volume. pactfs serve logs to standard error or systemd's journal.
+
+	*--log* *error*|*info*|*debug*
+		the log level (default: info)
+	*--slow* _DURATION_
+		log operations that take this long, such as 500ms; or off
+
+*pactfs metrics* [_VOLUME_|_HOME_]
+	Print this machine's metrics for Prometheus. docs/reference/metrics.md lists them.
+
+*pactfs web*
+	Print a link to the cell's dashboard. The link works once, within 10 minutes, and its session lasts 12 hours. The page is served on 127.0.0.1, on port 4780 or another free one. With *--token* or *--foreground*, the command fails if its port is taken.
+
+	The server asks the cell with this machine's certificate, and ends when no link or session is valid. See docs/guides/monitoring.md.
+
+	*--listen* _ADDR_:_PORT_
+		serve other machines too, over HTTPS
+	*--certificate* _FILE_
+		a PEM file with the certificate chain and key for HTTPS
+	*--token* _FILE_
+		accept the bearer token in FILE, as from Prometheus
+	*--foreground*
+		run until stopped, for service managers
+	*--revoke*
+		end all links and sessions
+	*--dry-run*
+		with *--revoke*: only show what it would do
+
+*pactfs explain* [_VOLUME_|_HOME_]
+	Describe a volume's guarantees in plain sentences. It opens with a summary: replication, consistency model, durability, behaviour in a network partition, and faults tolerated. The details and the state of the replicas follow.
+
+*pactfs where* _VOLUME_
+	Locate a volume: its UUID, cell, nodes and addresses. VOLUME can be a UUID, or CELL/NAME with any name of a cell that this machine has joined.
+
+	*--trace*
+		show each lookup, its answer and latency, and if it was accepted
+
+*pactfs scrub* [_VOLUME_|_HOME_]
+	Verify every checksum, and repair damage from other replicas. The volume stays in use. In a cell, all replicas are checked and compared. A stopped local volume is only read, and also gets a structural check.
+
+	Exit code 4: damage was found, and is listed by file and offset. Exit code 1: a replica could not be verified or compared.
+
+	*--files*
+		instead, read every file (also from S3) and list the unreadable ones; repairs nothing
+	*--snapshots*
+		with *--files*: read each snapshot too
+
+*pactfs agree* _VOLUME_
+	Compare the replicas' digests by Byzantine agreement. The replicas exchange digests of the same state, and relay what they have received. This identifies a faulty replica that sends different digests to different peers (equivocation): one of four replicas, or two of seven. The volume stays in use.
+
+	Exit code 4: a replica equivocated, or differs from the majority.
+
+	See docs/guides/byzantine.md.
+
+*pactfs clean* [_VOLUME_|_HOME_]
+	Reclaim the space of deleted data now. PactFS also does this when it is idle. In a cell it cleans all replicas.
+
+*pactfs salvage* _DIR_... _MOUNT_
+	Mount stopped replicas read-only, without a cell. Each DIR is a home, a data disk, a replica's directory or a quarantine entry, and is not changed. The newest replica is mounted, with its chunks and .snapshots; the others supply what it cannot read. Their nodes cannot start until pactfs umount MOUNT.
+
+	Exit code 4: the volume is mounted, but a part of it is known to be missing.
+
+	*--volume* _NAME_
+		the volume's name or UUID, if the directories hold several
+	*--rebuild-index*
+		ignore the stored index; build one in $TMPDIR or /var/tmp
+
+*pactfs init* [_HOME_] *--listen* _ADDR_[:_PORT_]
+	Create a cell, with this machine as its first node. It creates the cell's certificate authority in HOME, and starts the node. Next, add nodes with pactfs cell invite and pactfs cell join; three nodes survive the loss of one. Then: pactfs volume create NAME
+
+	The nodes keep the registry in their own etcd(1), on the two ports after the node's. See docs/guides/nodes.md.
+
+	*--listen* _ADDR_[:_PORT_]
+		where other machines reach this one (default port: 4700)
+	*--name* _NAME_
+		the name of this node
+	*--cell* _NAME_
+		the name of the cell
+	*--rack* _NAME_
+		the node's label rack, by which domain = rack spreads replicas
+	*--etcd* _URL_[,_URL_]...
+		keep the registry in this existing etcd
+	*--etcd-tls* _DIR_
+		a directory with ca.crt, client.crt and client.key for that etcd
+	*--no-start*
+		do not start the node
+
+*pactfs invite*
+	Print a code with which another machine joins the cell. On that machine, run pactfs cell join CODE. It becomes a node unless you give another role. The code works once, within 30 minutes.
+
+	A guest code may be published. It admits any number of machines, by default for a year. Guests can only read, and only volumes with guests = read; see docs/guides/guests.md. Without *--uid*, the cell trusts the user IDs of a client's kernel.
+
+	*--client*
+		the machine may only mount volumes
+	*--uid* _N_
+		with *--client*: it may act as this user only
+	*--administrator*
+		it may mount volumes and administer the cell
+	*--guest*
+		a public code for any number of read-only guests, valid for a year
+	*--name* _NAME_
+		the name of a guest code in pactfs certificate list
+	*--volume*
+		admit one volume of another cell; see pactfs volume move
+	*--minutes* _N_
+		how long the code is valid
+	*--days* _N_
+		the same in days
+
+*pactfs join* _CODE_|- [_HOME_]
+	Add this machine to a cell. CODE is what pactfs cell invite printed on a node; - reads it from standard input. The code locates and authenticates the cell. After a failure, repeat the command with the same code and home.
+
+	*--listen* _ADDR_[:_PORT_]
+		where other machines reach this one; a node needs it
+	*--name* _NAME_
+		the name of this machine
+	*--rack* _NAME_
+		the node's label rack, by which domain = rack spreads replicas
+	*--no-start*
+		do not start the node
+
+*pactfs leave* [_NODE_]
+	Remove a node from the cell. NODE defaults to this machine. The cell moves its replicas and chunks to other nodes, and then revokes its certificates. A dead node is removed even if no other can take its place yet. To put another machine in its place, see pactfs node replace.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs restore* _PATH_ *--at* _SNAPSHOT_|_TIME_
+	Restore a file or directory from a snapshot or an earlier time. PATH is, or was, in a mounted volume. If it still exists, the old state is restored next to it, as PATH.SNAPSHOT or PATH.TIME. TIME is like '2026-12-21 09:30', 2026-12-21T09:30:00Z or '10m ago'. A time needs a contract that keeps versions.
+
+	To find a value for *--at*: pactfs snapshot list VOLUME, or pactfs trash list VOLUME
+
+	To restore from a backup: pactfs backup restore
+
+	Owners, modes, times, attributes and links are restored too. If *--overwrite* is interrupted, run it again.
+
+	*--at* _SNAPSHOT_|_TIME_
+		the state to restore
+	*--overwrite*, *--over*
+		roll PATH back in place, and delete what was added since
+	*--dry-run*
+		list what would be deleted or overwritten
+
+*pactfs txn* _MOUNT_... *--* _COMMAND_...
+	Run a command as a transaction: all of its changes, or none. MOUNT is the mount point of a cell's volume; several volumes of one cell commit together. COMMAND and its children see the files there as they are now, plus their own changes. Exit code 0 commits these atomically. Any other exit code aborts, and is passed on. Standard output is the command's, also with *--json*.
+
+	Exit code 75: aborted by a conflict; it can be retried. 74: it is not known whether the transaction has committed.
+
+	Only the files under the MOUNTs are covered. See docs/guides/transactions.md.
+
+	*--retry* _N_
+		run COMMAND again after a conflict, up to N times
+	*--timeout* _SECONDS_
+		abort after this time, with exit code 124
+
+*pactfs apply* _RULE_ _DIR_ [_WORD_]...
+	Run a Lua script that resolves its own conflicts. This is for volumes that accept changes during a network partition (replicate = bayou or gossip). The script RULE reads and writes files in DIR with your permissions, and gets the WORDs as '...'. If an earlier change arrives later, each replica runs the script again, with the same result everywhere. If it fails, nothing changes, and the exit code is 1.
+
+	See docs/guides/rules.md.
+
+*pactfs group* _NAME_ [*--* _COMMAND_...]
+	Multicast lines in order, or replicate a program. It joins the process group NAME through this machine's node, sends each line of standard input to all members, and prints the messages and views (lists of members). With a COMMAND, the messages are its input, and its output and exit code are passed on.
+
+	Members of two successive views get the same messages between them. The first member chooses the order; sequencer and agreed are total orders. A deterministic COMMAND has the same state on all members (active replication). At the end of its input a member leaves, once all have its lines. A late member first gets the group's history, or is refused. *--json* prints one object for each event, and excludes a COMMAND. See docs/guides/groups.md.
+
+	*--order* *fifo*|*causal*|*sequencer*|*agreed*
+		the order of delivery (default: sequencer)
+	*--members* _N_
+		read no input until the group has N members
+	*--follow*
+		stay a member after the end of the input
+	*--no-history*
+		do not receive the messages from before joining
+	*--keep* _SIZE_
+		the history that this member keeps in memory (default: 64M)
+	*--buffer* _SIZE_
+		disconnect a member that lags by this much (default: 16M)
+	*--force*
+		start the group anew if no member answers for ten seconds
+
+*pactfs token* _PATH_
+	Pass causality from one mount to another (presets edge, calendar). It prints the causality token of the mount that holds PATH, which stands for all that this mount has read and written. Send it to a program on another machine, which passes it to *--wait*. Other users of that mount do not wait.
+
+	Exit code 75: the changes have not arrived in time.
+
+	See docs/guides/tokens.md.
+
+	*--wait* _TOKEN_
+		return when this mount includes the changes of TOKEN
+	*--timeout* _SECONDS_
+		how long to wait (default: 10)
+
+*pactfs run* _QUEUE_ *--* _COMMAND_...
+	Run a command near its data, or on an idle machine. QUEUE is a directory in a volume; pactfs job serve creates it. A worker runs the job as you, in a sandbox without network or standard input. Its output and exit code are passed on.
+
+	Exit code 125: the job was cancelled, or its workers failed three times.
+
+	The job sees the volumes that it names at the same paths. Files in $PACTFS\_OUT join its result. With *--with*, it starts in the directory of the copies. With *--checkpoint*, it saves its state into $PACTFS\_OUT at SIGNAL and exits with 85, or criu saves its processes. See docs/guides/jobs.md.
+
+	*--on* _NODE_
+		only on this machine
+	*--near* _PATH_
+		only on a machine that answers the reads of PATH
+	*--needs* _LABELS_
+		only on a node with these labels
+	*--with* _FILE_
+		copy a file or directory for the job; can be repeated
+	*--env* _NAME_[=_VALUE_]
+		pass an environment variable; can be repeated
+	*--checkpoint* _SIGNAL_|*criu*
+		how the job saves its state, so that it can move
+	*--detach*
+		print the job's ID, and do not wait
+
+*pactfs demo*
+	Start a cell on this machine, to try any contract. It starts one node process for each replica, three at least, and mounts a volume. The verbs below inject faults.
+
+	*--contract* _PRESET_|_KEY_=_VALUE_|_FILE_
+		the contract (default: strong); can be repeated
+	*--nodes* _N_
+		how many nodes, from 1 to 7
+	*--mounts* _N_
+		how many clients, from 1 to 4; the second mounts at ./demo2
+	*--mount* _DIR_
+		the mount point (default: ./demo)
+	*--dir* _DIR_
+		the nodes' homes (default: ~/.local/share/pactfs-demo)
+
+*pactfs sim* [_SCENARIO_|_FILE_]...
+	Test the guarantees in a deterministic simulator. It runs scenarios, by default all, in virtual time. A seed gives the same run on any machine. At the first violation it shrinks the run, prints the command that replays it, and exits with 5.
+
+	An argument with a / or ending in .scn is a file. With *--contract* it runs scenarios that check that contract's guarantees; scenarios that you name run on that contract instead of their own, and keep their checks. See docs/internals/simulator.md.
+
+	*--list*
+		list the scenarios
+	*--contract* _PRESET_|_FILE_|_KEY_=_VALUE_
+		simulate a volume with this contract; can be repeated
+	*--seeds* _A_-_B_
+		the seeds (default: 1-100); *--seed* N runs one
+	*--minutes* _M_
+		run fresh seeds for so long; or *--hours* H
+	*--set* _KEY_=_VALUE_
+		change a line of the scenario, as in fault.rot=off
+	*--jobs* _N_
+		the number of processes
+	*--patience* _SECONDS_
+		the processor time that a seed may take (default: 60)
+	*--keep-going*
+		continue after a failure
+	*--no-shrink*
+		do not shrink a failed run
+	*--transcript*
+		print the events of one run; *--trace* prints its hash
+	*--history* _FILE_
+		write the history of one run; *--svg* FILE draws it
+
+*pactfs record* _DIR_... *--workload* _KIND_
+	Run a workload on directories, and record its history. Client processes work in the DIRs, which are mounts of one volume. KIND is register, list, set, counter, bank, tree or locks. For keys and values, see pactfs records.
+
+	Ctrl-C ends the run early, and writes the history so far. *--sessions* is for volumes with share = session, and needs one DIR for each client. With *--transactions*, for list and bank, the DIRs are in volumes of one cell, the keys are divided between them, and the default is 1,000 operations. A history on standard output is not changed by *--json*.
+
+	*--workload* *register*|*list*|*set*|*counter*|*bank*|*tree*|*locks*
+		the KIND
+	*--clients* _N_
+		how many processes (default: 4)
+	*--keys* _N_
+		how many keys (default: 8)
+	*--operations* _N_
+		how many operations (default: 10,000)
+	*--seconds* _S_
+		end after this time
+	*--seed* _N_
+		fix the workload's random choices
+	*--fsync*
+		call fsync after each change, which then counts as durable
+	*--sessions*
+		open and close a register in each operation
+	*--transactions*
+		run each operation as a pactfs txn over all DIRs
+	*--keep*
+		keep the temporary files
+	*--output* _FILE_
+		write the history there, instead of to standard output
+
+*pactfs check* [_HISTORY_|-]
+	Check a recorded history against consistency models. A promise is a consistency model, an isolation level or durability. For a broken one, it prints the anomaly and a minimal counterexample. It checks the promises in the history's header, or else all that apply. To check a volume's data, use pactfs scrub.
+
+	Exit code 5: a promise is broken; 6: none is, but not all could be decided.
+
+	See docs/reference/histories.md.
+
+	*--promise* _NAME_[,_NAME_]
+		check these promises
+	*--all*
+		check all that apply, whatever the header says
+	*--promises*
+		list promises and anomalies, with their meanings and sources
+	*--svg* _FILE_
+		draw the counterexamples
+	*--steps* _N_
+		bound the search (default: 20,000,000, some seconds)
+
+*pactfs help* [_NOUN_|_COMMAND_] [_VERB_]
+	Show this list, or the help of a noun, verb or command.
+
+; end generated commands
+
+# OLDER SPELLINGS
+
+These lines of earlier versions keep their meaning, and take the options of the verbs that replace them:
+
+; begin generated released
+*pactfs backup* _VOLUME_ _TARGET_|-++
+*pactfs backup* *--restore* _TARGET_|- _DIR_ [*--replace*]++
+*pactfs backup* *--list*|*--check* _TARGET_++
+*pactfs cache* [_VOLUME_] [*--clear*]++
+*pactfs cache* *--recover* _ID_ _FILE_ [*--force*]++
+*pactfs cache* *--discard* _ID_++
+*pactfs certificates* [*--revoke* _SERIAL_|*--guests*]++
+*pactfs conflicts* _VOLUME_++
+*pactfs conflicts* *--forget*|*--keep* _SIDE_|*--merge* _METHOD_ _VOLUME_ [_PATTERN_]...++
+*pactfs disk* [*list*|*add* _DIR_|*remove* _DIR_]++
+*pactfs jobs* _QUEUE_ [*--why*|*--log*|*--wait*|*--cancel*|*--move*|*--remove*] [_JOB_]++
+*pactfs mount* _VOLUME_ _DIR_++
+*pactfs mount* _DIR_ [_HOME_]++
+*pactfs mount* *--all* [_DIR_]++
+*pactfs nodes* [_HOST_[:_PORT_]]++
+*pactfs nodes* *label* _NODE_ [_LABEL_=_VALUE_|_LABEL_-]...++
+*pactfs quarantine* [*list*|*mount* _ID_ _DIR_|*purge* _ID_...]++
+*pactfs quota* _DIR_|_VOLUME_++
+*pactfs quota* *show*|*set*|*remove* _DIR_|_VOLUME_ [_SIZE_]++
+*pactfs records* *put*|*get*|*delete*|*scan*|*load* _FILE_ [_KEY_ [_VALUE_]|_TABLE_]++
+*pactfs ring* [*show*|*invite*|*join* _CODE_|*leave*]++
+*pactfs run* _QUEUE_ *--* _COMMAND_...++
+*pactfs run* *--serve* _QUEUE_++
+*pactfs s3* [*list*|*add* _NAME_|*set* _NAME_|*key* _NAME_|*remove* _NAME_]++
+*pactfs snapshot* _VOLUME_ _NAME_++
+*pactfs snapshot* _VOLUME_ *--mkdir* *root*|*anywhere*++
+*pactfs take* [*--off*] _VOLUME_ [_PATH_]...++
+*pactfs take* *--list*|*--machines* _VOLUME_|*--gone* _MACHINE_ _VOLUME_++
+*pactfs trash* _VOLUME_++
+*pactfs unsent* [*--recover* _ID_ _DIR_|*--discard* _ID_]++
+*pactfs versions* _FILE_ [*--show* _VERSION_|*--restore* _VERSION_]
+; end generated released
+
+Their first argument can look like a verb. If a volume, path or host of that name exists, the word is that name, and a warning is
+printed: with a volume named _list_, *pactfs backup list* _DIR_ makes a backup of it. The other number of the noun always takes a
+verb, as in *pactfs backups list* _DIR_.
 
 # EXIT STATUS
 
@@ -415,7 +1414,7 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 *74* the transaction's outcome is unknown (*txn*)++
 *75* the transaction was aborted, and may be retried (*txn*); the token's changes have not arrived (*token*)++
 *124* the transaction timed out, and had no effect (*txn*)++
-*125* the job was cancelled, or has failed (*run*, *jobs*)
+*125* the job was cancelled, or has failed (*run*, *job wait*)
 
 # FILES
 
@@ -460,10 +1459,10 @@ pactfs scrub ~/vol && pactfs down ~/vol
 A cell of three machines:
 
 ```
-alpha$ pactfs init --listen 10.0.0.1
-alpha$ pactfs invite        # once for each machine
-beta$ pactfs join CODE --listen 10.0.0.2
-gamma$ pactfs join CODE --listen 10.0.0.3
+alpha$ pactfs cell create --listen 10.0.0.1
+alpha$ pactfs cell invite        # once for each machine
+beta$ pactfs cell join CODE --listen 10.0.0.2
+gamma$ pactfs cell join CODE --listen 10.0.0.3
 alpha$ pactfs volume create work
 beta$ pactfs mount work ~/work
 ```
@@ -471,8 +1470,8 @@ beta$ pactfs mount work ~/work
 A snapshot, and a rollback of one directory:
 
 ```
-pactfs snapshot work before-upgrade
-pactfs restore ~/work/thesis --at before-upgrade --over
+pactfs snapshot create work before-upgrade
+pactfs restore ~/work/thesis --at before-upgrade --overwrite
 ```
 
 # SEE ALSO

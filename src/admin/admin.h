@@ -58,10 +58,9 @@ struct arguments {
 
 struct command {
     const char *name, *synopsis;
-    const char *summary; /* NULL: for other commands, and not listed */
-    const char *text;
     const struct option *options; /* that it takes, ended by one without a name; all take --help */
     unsigned least_words, most_words;
+    bool takes_data; /* -5 is an argument, and the last argument may be empty */
     int (*run)(const struct arguments *arguments);
 };
 

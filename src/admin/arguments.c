@@ -136,6 +136,13 @@ static int first_line(const char *text)
     return (int)strcspn(text, "\n");
 }
 
+static bool is_option(const struct command *command, const char *argument)
+{
+    if (argument[0] != '-' || !argument[1])
+        return false;
+    return !command->takes_data || !strchr("0123456789.", argument[1]);
+}
+
 int parse_arguments(const struct command *command, int argc, char **argv,
                     struct arguments *arguments)
 {
@@ -149,11 +156,12 @@ int parse_arguments(const struct command *command, int argc, char **argv,
                 arguments->rest = argv + i + 1;
                 break;
             }
-        } else if (!only_words && argv[i][0] == '-' && argv[i][1]) {
+        } else if (!only_words && is_option(command, argv[i])) {
             int code = take_option(command, argv, &i, arguments);
             if (code != EXIT_DONE)
                 return code;
-        } else if (!argv[i][0]) {
+        } else if (!argv[i][0] &&
+                   !(command->takes_data && arguments->word_count + 1 == command->most_words)) {
             complain("argument %d of 'pactfs %s' is empty; was a variable of the shell not set?",
                      i + 1, command->name);
             return EXIT_USAGE;

@@ -60,10 +60,21 @@ static bool takes(const struct command *command, const char *name)
     return option->name != NULL;
 }
 
-/* For another machine, with a home of its own. */
-static bool is_elsewhere(const char *name)
+static bool begins_with_any(const char *words, const char *const *commands)
 {
-    return strcmp(name, "join") == 0 || (strcmp(name, "invite") == 0 && !invites_here);
+    for (; *commands; commands++)
+        if (strncmp(words, *commands, strlen(*commands)) == 0)
+            return true;
+    return false;
+}
+
+/* For another machine, with a home of its own. */
+static bool is_elsewhere(const char *words)
+{
+    static const char *const joins[] = {"join", "cell join", "node join", NULL};
+    static const char *const invites[] = {"invite", "cell invite", "invitation create",
+                                          "node create", NULL};
+    return begins_with_any(words, joins) || (begins_with_any(words, invites) && !invites_here);
 }
 
 /* What is missing behind the command's name at `word`, of `len` letters. */
@@ -72,7 +83,7 @@ static void add_told(const char *word, size_t len, struct text *text)
     char name[32];
     snprintf(name, sizeof name, "%.*s", (int)len, word);
     const struct command *command = find_named ? find_named(name) : NULL;
-    if (!command || is_elsewhere(name))
+    if (!command || is_elsewhere(word))
         return;
     size_t line = strcspn(word, "\n");
     for (size_t i = 0; i < sizeof told / sizeof *told; i++)

@@ -7,15 +7,9 @@
 
 #include "admin/admin.h"
 
-/* commands/: all of them, with their options and help. */
-struct command_group {
-    const char *heading;            /* or NULL */
-    const struct command *commands; /* ended by one without a name */
-};
-extern const struct command_group command_groups[]; /* ended by one without commands */
+/* line/line.c: a one-word command of commands/table.h, for parse_arguments; or NULL. It is valid
+ * until the next call. */
 const struct command *find_command(const char *name);
-extern const struct command complete_command;   /* for shells: not among them */
-void print_help(const struct command *command); /* help.c; NULL: of the whole */
 
 /* The commands. */
 int command_up(const struct arguments *arguments);
@@ -68,6 +62,9 @@ int command_conflicts(const struct arguments *arguments);
 int command_agent(const struct arguments *arguments);
 int command_demo(const struct arguments *arguments);
 int command_help(const struct arguments *arguments);
+int command_complete(const struct arguments *arguments);
+/* command_complete.c: the presets and keys as JSON, also for scripts/contract_keys.py. */
+int print_contract_table(void);
 
 /* command_cell.c: a code as plain text, from `word` or, for "-", standard input. free() it. */
 char *read_invitation(const char *word);

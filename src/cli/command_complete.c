@@ -12,7 +12,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/mounts.h"
-#include "cli/cli.h"
+#include "cli/line/line.h"
 #include "core/contract/keys.h"
 #include "sim_runner/sim.h"
 
@@ -66,8 +66,7 @@ static void print_presets(void)
         puts(contract_preset_name(preset));
 }
 
-/* For scripts/contract_keys.py, which puts it into the manual. */
-static int print_table(void)
+int print_contract_table(void)
 {
     json_t *presets = json_array(), *keys = json_array();
     char text[CONTRACT_PRINT_MAX];
@@ -87,38 +86,48 @@ static int print_table(void)
     return EXIT_DONE;
 }
 
-static int command_complete(const struct arguments *arguments)
+void complete_names(const char *kind, const char *home_word)
 {
     static const struct {
         const char *word;
         void (*print)(const struct cell_home *home);
     } of_cell[] = {{"volumes", print_volumes}, {"nodes", print_nodes}, {"mounts", print_mounts}};
-    const struct itimerval patience = {.it_value = {.tv_usec = PATIENCE_MS * 1000}};
-    const char *word = arguments->words[0];
-    if (strcmp(word, "contract-table") == 0)
-        return print_table();
-    signal(SIGALRM, give_up);
-    setitimer(ITIMER_REAL, &patience, NULL);
-    if (strcmp(word, "scenarios") == 0)
+    static const struct option home_option = {"--home", "HOME"};
+    const struct arguments arguments = {.command = "complete",
+                                        .given = {{&home_option, home_word}},
+                                        .given_count = home_word != NULL};
+    if (strcmp(kind, "scenarios") == 0)
         print_scenario_names();
-    if (strcmp(word, "keys") == 0)
+    if (strcmp(kind, "keys") == 0)
         print_keys();
-    if (strcmp(word, "presets") == 0)
+    if (strcmp(kind, "presets") == 0)
         print_presets();
+    fflush(stdout); /* before give_up */
     for (size_t i = 0; i < sizeof of_cell / sizeof *of_cell; i++) {
         struct cell_home *home =
-            strcmp(word, of_cell[i].word) == 0 ? cell_home_look(arguments) : NULL;
+            strcmp(kind, of_cell[i].word) == 0 ? cell_home_look(&arguments) : NULL;
         if (home)
             of_cell[i].print(home);
         free(home);
     }
-    return EXIT_DONE;
 }
 
-static const struct option options[] = {{"--home", "~/cell"}, {"--help", NULL}, {NULL, NULL}};
-
-const struct command complete_command = {
-    "complete", "complete volumes|nodes|mounts|scenarios|keys|presets|contract-table [--home HOME]",
-    NULL,       "What the completion of a shell asks: names, one a line.",
-    options,    1,
-    1,          command_complete};
+int command_complete(const struct arguments *arguments)
+{
+    const struct itimerval patience = {.it_value = {.tv_usec = PATIENCE_MS * 1000}};
+    const char *word = arguments->words[0];
+    bool has_line = arguments->rest && arguments->rest[0];
+    if (strcmp(word, "contract-table") == 0)
+        return print_contract_table();
+    if (strcmp(word, "command-table") == 0)
+        return export_table();
+    if (strcmp(word, "meaning") == 0 && has_line)
+        return export_line(arguments->rest);
+    signal(SIGALRM, give_up);
+    setitimer(ITIMER_REAL, &patience, NULL);
+    if (strcmp(word, "line") == 0 && has_line)
+        complete_line(arguments->rest);
+    else
+        complete_names(word, option_value(arguments, "--home"));
+    return EXIT_DONE;
+}

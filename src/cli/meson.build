@@ -36,8 +36,9 @@ cli_sources += files(
   'command_web.c',
   'command_where.c',
   'dir_path.c',
-  'help.c',
   'inode_paths.c',
+  'inventory_mounts.c',
+  'inventory_node.c',
   'labels.c',
   'main.c',
   'paths_now.c',
@@ -61,6 +62,7 @@ subdir('commands')
 subdir('conflicts')
 subdir('demo')
 subdir('group')
+subdir('line')
 subdir('records')
 subdir('run')
 subdir('top')

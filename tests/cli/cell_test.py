@@ -38,11 +38,11 @@ class Cell(volume.Case):
 
     def test_help_names_every_command(self):
         text = self.good('--help')
-        for name in ('init', 'invite', 'join', 'nodes', 'leave', 'volume', 'certificates', 'demo', 'mount'):
+        for name in ('init', 'invite', 'join', 'node', 'leave', 'volume', 'certificate', 'demo', 'mount'):
             self.assertIn(f'pactfs {name} ', text)
             self.assertIn(f'pactfs {name}', self.good('help', name))
         self.assertNotIn('pactfs agent', text)
-        keys = self.good('volume', '--help').split('KEY=VALUE (')[1]
+        keys = self.good('contract', 'list').split('KEY=VALUE (')[1]
         for key in ('replicas', 'access', 'cache', 'versions', 'isolate', 'commit', 'conflict'):
             self.assertRegex(keys, rf'\n \* {key} ')
         self.assertRegex(keys, '\n   failover ')

@@ -252,8 +252,6 @@ class Round(volume.Case):
         overview = self.good('--help')
         commands = [line.split()[1] for line in overview.splitlines() if line.startswith('  pactfs ')]
         for command in commands:
-            if command in ('COMMAND', '--version'):
-                continue
             self.assertIn(f'  pactfs {command}', self.good(command, '--help'))
             self.assertEqual(self.good(command, '--help'), self.good('help', command))
 

@@ -12,6 +12,7 @@ foreach tool : ['clang-tidy', 'shellcheck', 'pyflakes', 'mypy']
 endforeach
 test('linters_test', python, suite: 'linters', args: files('linters_test.py'), timeout: 120)
 # The manual's lists of presets and keys are those of the parser.
+test('commands', python, suite: 'lint', args: [files('../../scripts/commands.py'), pactfs, '--check'])
 test('contract_keys', python, suite: 'lint', args: [files('../../scripts/contract_keys.py'), pactfs, '--check'])
 test('includes', python, suite: 'lint', args: [files('includes.py'), meson.project_source_root()])
 test('deletions', python, suite: 'lint', args: [files('deletions.py'), meson.project_source_root()])

@@ -1,131 +1,86 @@
 /* SPDX-License-Identifier: MIT
  *
- * programs.c: options and help of the commands that coordinate programs on several machines.
+ * programs.c: commands that coordinate programs: transactions, rules, groups and tokens.
  */
-#include "cli/commands/private.h"
+#include "cli/commands/table.h"
+#include "core/rule/rule.h"
 
-static const struct option for_group[] = {{"--order", "agreed"},
-                                          {"--members", "3"},
-                                          {"--follow", NULL},
-                                          {"--no-history", NULL},
-                                          {"--keep", "256M"},
-                                          {"--buffer", "64M"},
-                                          FORCE,
-                                          HOME_OPTION,
-                                          JSON,
-                                          HELP,
-                                          {"--", "COMMAND"},
-                                          END};
-static const struct option for_token[] = {
-    {"--wait", "TOKEN"}, {"--timeout", "60"}, JSON, HELP, END};
-static const struct option for_run[] = {{"--on", "beta"},
-                                        {"--near", "~/work/logs"},
-                                        {"--needs", "gpu=yes"},
-                                        {"--with", "script.py"},
-                                        {"--env", "NAME=VALUE"},
-                                        {"--checkpoint", "USR1"},
-                                        {"--detach", NULL},
-                                        {"--serve", NULL},
-                                        {"--allow", "anna,ben"},
-                                        {"--slots", "2"},
-                                        {"--idle", NULL},
-                                        {"--idle-after", "10m"},
-                                        {"--busy-if", "'pgrep firefox'"},
-                                        {"--bind", "/dev/dri"},
-                                        HOME_OPTION,
-                                        JSON,
-                                        HELP,
-                                        {"--", "COMMAND"},
-                                        END};
-static const struct option for_jobs[] = {{"--why", NULL},
-                                         {"--log", NULL},
-                                         {"--wait", NULL},
-                                         {"--cancel", NULL},
-                                         {"--move", NULL},
-                                         {"--on", "beta"},
-                                         {"--remove", NULL},
-                                         JSON,
-                                         DRY_RUN,
-                                         HELP,
-                                         END};
+static bool always(const struct arguments *arguments)
+{
+    (void)arguments;
+    return true;
+}
 
-const struct command program_commands[] = {
-    {"run",
-     "run QUEUE [--on NODE] [--near PATH] [--needs LABELS] [--with FILE]...\n"
-     "             [--env NAME[=VALUE]]... [--checkpoint SIGNAL|criu] [--detach] [--json]\n"
-     "             -- COMMAND...\n"
-     "       pactfs run --serve QUEUE [--allow USERS] [--slots N] [--idle] [--idle-after TIME]\n"
-     "             [--busy-if COMMAND] [--bind PATH]... [--checkpoint criu] [--home HOME]",
-     "run a command near its data, or on an idle machine",
-     "Puts a job into QUEUE, a directory in a volume, and passes on its output and exit code when\n"
-     "it has ended. A worker runs it as you, in a sandbox without network or standard input. It\n"
-     "sees the volumes that it names at the same paths; files in $PACTFS_OUT join its result.\n"
-     "--on, --near: only on this machine, or on one that answers the reads of PATH.\n"
-     "--needs: only on a node with these labels.\n"
-     "--with: copies a file or directory; the job then starts in the directory of the copies.\n"
-     "--checkpoint: it can move. At SIGNAL it saves into $PACTFS_OUT and exits with 85; with\n"
-     "criu its processes are saved unchanged.\n"
-     "--detach: prints the job's ID, and does not wait.\n"
-     "Exit code 125: the job was cancelled, or its workers failed three times.\n"
-     "\n"
-     "--serve makes the queue, and runs its jobs until it gets SIGINT or SIGTERM.\n"
-     "--allow: whose jobs (your own); other users' need root. --slots: how many at a time (1).\n"
-     "--idle: only while no terminal had input for --idle-after (5m); jobs leave when one has.\n"
-     "--busy-if: likewise, while this shell command succeeds.\n"
-     "--bind: shows jobs a further directory, read-only, or a device.\n"
-     "See docs/guides/jobs.md.\n"
-     "\n"
-     "  pactfs run --serve ~/work/queue --slots 2\n"
-     "  pactfs run ~/work/queue --near ~/work/logs -- grep -r timeout ~/work/logs",
-     for_run, 1, WORDS_MAX - 1, command_run},
-    {"jobs", "jobs QUEUE [--why|--log|--wait|--cancel|--move [--on NODE]|--remove] [JOB] [--json]",
-     "list, explain, cancel and move the jobs of a queue",
-     "Lists the jobs and workers of QUEUE.\n"
-     "--why: says what each worker lacks for a job that waits, or why JOB has failed.\n"
-     "--log: prints its output so far. --wait: passes on its output and exit code at its end.\n"
-     "--move: takes a checkpoint, from which another worker goes on; --on names its machine.\n"
-     "--remove: deletes a job that has ended, with its result; without JOB, all of yours.\n"
-     "See docs/guides/jobs.md.\n"
-     "\n"
-     "  pactfs jobs ~/work/queue --why\n"
-     "  pactfs jobs ~/work/queue --move 1a3c5e7f9012b4d6 --on beta",
-     for_jobs, 1, 2, command_jobs},
-    {"job-init", "job-init UID GID JOB", NULL, "What a worker starts as process 1 of a sandbox.",
-     only_help, 3, 3, command_job_init},
-    {"group",
-     "group NAME [--order fifo|causal|sequencer|agreed] [--members N] [--follow]\n"
-     "             [--no-history] [--keep SIZE] [--buffer SIZE] [--force] [--home HOME]\n"
-     "             [--json | -- COMMAND...]",
-     "ordered multicast, and active replication of a program",
-     "Joins a process group through this machine's node. Each line of standard input goes to all\n"
-     "members. The messages and the views, which list the members, are printed; with --json, one\n"
-     "object on each line. Members of two successive views get the same messages between them.\n"
-     "At the end of its input the member leaves, once all have its lines; --follow stays.\n"
-     "--order: chosen by the first member; sequencer (the default) and agreed are total orders.\n"
-     "--members: reads no input until the group has N members.\n"
-     "COMMAND gets the messages as its input. Its copies on all members then have the same state,\n"
-     "if it is deterministic. Its output and exit code are passed on.\n"
-     "A late member first gets the group's history, or is refused; --no-history skips it.\n"
-     "--keep: how much history this member keeps in memory (64M).\n"
-     "--buffer: a member that falls so far behind is disconnected (16M).\n"
-     "--force: starts the group anew if no member answers for ten seconds.\n"
-     "See docs/guides/groups.md.\n"
-     "\n"
-     "  pactfs group chat --order causal\n"
-     "  pactfs group ledger --follow -- sqlite3\n"
-     "  echo 'create table t(x);' | pactfs group ledger --no-history",
-     for_group, 1, 1, command_group},
-    {"token", "token PATH [--wait TOKEN [--timeout S]] [--json]",
-     "pass causality from one mount to another (edge, calendar)",
-     "Prints the causality token of the mount that holds PATH. It stands for all that this mount\n"
-     "has read and written. Send it to a program on another machine, with the news of a change.\n"
-     "--wait: returns when this mount includes the changes of TOKEN, so that all later reads see\n"
-     "them. Other users of the mount do not wait.\n"
-     "Exit code 75: they have not arrived after --timeout seconds (10).\n"
-     "See docs/guides/tokens.md.\n"
-     "\n"
-     "  pactfs token ~/field\n"
-     "  pactfs token ~/field --wait \"$token\" && cat ~/field/order",
-     for_token, 1, 1, command_token},
+const struct verb program_commands[] = {
+    {.name = "txn",
+     .words = "MOUNT... -- COMMAND...",
+     .summary = "run a command as a transaction: all of its changes, or none",
+     .text = "MOUNT is the mount point of a cell's volume; several volumes of one cell commit "
+             "together. COMMAND and its children see the files there as they are now, plus their "
+             "own changes. Exit code 0 commits these atomically. Any other exit code aborts, and "
+             "is passed on. Standard output is the command's, also with --json.\n"
+             "Exit code 75: aborted by a conflict; it can be retried. 74: it is not known whether "
+             "the transaction has committed.",
+     .details = "Only the files under the MOUNTs are covered. See docs/guides/transactions.md.",
+     .flags = FLAGS(FLAG("--retry", "N", "run COMMAND again after a conflict, up to N times"),
+                    FLAG("--timeout", "SECONDS", "abort after this time, with exit code 124")),
+     .examples = "pactfs txn ~/work -- tar -x -C ~/work/site -f site.tar\n"
+                 "pactfs txn ~/work ~/archive -- mv ~/work/2025 ~/archive/\n"
+                 "pactfs txn --retry 20 ~/work -- sh -c 'n=$(cat n); echo $((n + 1)) > n'",
+     .run = command_txn,
+     .writes_data = always},
+    {.name = "apply",
+     .words = "RULE DIR [WORD]...",
+     .summary = "run a Lua script that resolves its own conflicts",
+     .text = "This is for volumes that accept changes during a network partition (replicate = "
+             "bayou or gossip). The script RULE reads and writes files in DIR with your "
+             "permissions, and gets the WORDs as '...'. If an earlier change arrives later, each "
+             "replica runs the script again, with the same result everywhere. If it fails, nothing "
+             "changes, and the exit code is 1.",
+     .details = "See docs/guides/rules.md.",
+     .examples = "pactfs apply book.lua ~/rooms/monday 9 Anna",
+     .run = command_apply,
+     .most_words = 2 + RULE_WORDS_MAX},
+    {.name = "group",
+     .words = "NAME [-- COMMAND...]",
+     .summary = "multicast lines in order, or replicate a program",
+     .text =
+         "It joins the process group NAME through this machine's node, sends each line of standard "
+         "input to all members, and prints the messages and views (lists of members). With a "
+         "COMMAND, the messages are its input, and its output and exit code are passed on.",
+     .details = "Members of two successive views get the same messages between them. The first "
+                "member chooses the order; sequencer and agreed are total orders. A deterministic "
+                "COMMAND has the same state on all members (active replication). At the end of its "
+                "input a member leaves, once all have its lines. A late member first gets the "
+                "group's history, or is refused. --json prints one object for each event, and "
+                "excludes a COMMAND. See docs/guides/groups.md.",
+     .flags = FLAGS(
+         FLAG("--order", "fifo|causal|sequencer|agreed",
+              "the order of delivery (default: sequencer)"),
+         FLAG("--members", "N", "read no input until the group has N members"),
+         FLAG("--follow", NULL, "stay a member after the end of the input"),
+         FLAG("--no-history", NULL, "do not receive the messages from before joining"),
+         FLAG("--keep", "SIZE", "the history that this member keeps in memory (default: 64M)"),
+         FLAG("--buffer", "SIZE", "disconnect a member that lags by this much (default: 16M)"),
+         FLAG("--force", NULL, "start the group anew if no member answers for ten seconds")),
+     .examples = "pactfs group chat --order causal\n"
+                 "pactfs group ledger --follow -- sqlite3\n"
+                 "echo 'create table t(x);' | pactfs group ledger --no-history",
+     .run = command_group,
+     .writes_data = always},
+    {.name = "token",
+     .words = "PATH",
+     .summary = "pass causality from one mount to another (presets edge, calendar)",
+     .text = "It prints the causality token of the mount that holds PATH, which stands for all "
+             "that this mount has read and written. Send it to a program on another machine, which "
+             "passes it to --wait. Other users of that mount do not wait.\n"
+             "Exit code 75: the changes have not arrived in time.",
+     .details = "See docs/guides/tokens.md.",
+     .flags = FLAGS(FLAG("--wait", "TOKEN", "return when this mount includes the changes of TOKEN"),
+                    FLAG("--timeout", "SECONDS", "how long to wait (default: 10)")),
+     .examples = "pactfs token ~/field\n"
+                 "pactfs token ~/field --wait \"$token\" && cat ~/field/order",
+     .run = command_token,
+     .home = HOME_NOT_NEEDED},
     {.name = NULL},
 };

@@ -125,7 +125,7 @@ static int run_verb(const struct verb *verb, const struct arguments *arguments)
     char spaced[32];
     for (unsigned i = 0; i < arguments->given_count; i++) {
         snprintf(spaced, sizeof spaced, " %s ", arguments->given[i].option->name);
-        if (!strstr(" --timeout --json ", spaced) && !strstr(verb->options, spaced)) {
+        if (!strstr(" --timeout --json --home ", spaced) && !strstr(verb->options, spaced)) {
             complain("there is no option%sfor 'records %s'; see: pactfs records --help", spaced,
                      verb->name);
             return EXIT_USAGE;

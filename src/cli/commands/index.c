@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * index.c: the lists of nouns and commands, and how a word is found in them.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/commands/table.h"
+#include "core/base/assert.h"
+
+extern const struct noun cell_noun, node_noun, invitation_noun, certificate_noun, ring_noun;
+extern const struct noun volume_noun, contract_noun, quota_noun, mount_noun;
+extern const struct noun snapshot_noun, version_noun, trash_noun, backup_noun;
+extern const struct noun disk_noun, s3_noun, quarantine_noun;
+extern const struct noun hoard_noun, conflict_noun, cache_noun, unsent_noun;
+extern const struct noun job_noun, records_noun, demo_noun;
+
+const struct noun *const nouns[] = {
+    &cell_noun,     &node_noun,     &invitation_noun, &certificate_noun,
+    &volume_noun,   &contract_noun, &mount_noun,      &quota_noun,
+    &snapshot_noun, &version_noun,  &trash_noun,      &backup_noun,
+    &disk_noun,     &s3_noun,       &quarantine_noun, &hoard_noun,
+    &conflict_noun, &cache_noun,    &unsent_noun,     &job_noun,
+    &records_noun,  &ring_noun,     &demo_noun,       NULL, /* the end */
+};
+
+extern const struct verb process_commands[], mount_commands[], monitoring_commands[];
+extern const struct verb repair_commands[], cell_commands[], restore_commands[];
+extern const struct verb program_commands[], job_commands[], demo_commands[], testing_commands[];
+extern const struct verb help_commands[];
+
+const struct verb *const plain_commands[] = {
+    process_commands, mount_commands,   monitoring_commands, repair_commands,
+    cell_commands,    restore_commands, program_commands,    job_commands,
+    demo_commands,    testing_commands, help_commands,       NULL, /* the end */
+};
+
+const char *const daily_commands[] = {"status",
+                                      "doctor",
+                                      "top",
+                                      "volume list",
+                                      "volume create",
+                                      "mount",
+                                      "umount",
+                                      "snapshot create",
+                                      "restore",
+                                      "backup create",
+                                      "up",
+                                      "down",
+                                      NULL};
+
+int first_name(const char *names)
+{
+    return (int)strcspn(names, " ");
+}
+
+bool among_names(const char *word, const char *names)
+{
+    size_t wanted = strlen(word);
+    while (names && *names) {
+        size_t len = strcspn(names, " ");
+        if (len == wanted && memcmp(names, word, len) == 0)
+            return true;
+        names += len + strspn(names + len, " ");
+    }
+    return false;
+}
+
+const struct noun *noun_named(const char *word)
+{
+    for (const struct noun *const *noun = nouns; *noun; noun++)
+        if (among_names(word, (*noun)->name))
+            return *noun;
+    return NULL;
+}
+
+static const struct verb *verb_in(const struct verb *verbs, const char *word)
+{
+    for (const struct verb *verb = verbs; verb->name; verb++)
+        if (among_names(word, verb->name))
+            return verb;
+    return NULL;
+}
+
+const struct verb *verb_named(const struct noun *noun, const char *word)
+{
+    static const struct {
+        const char *verb, *others;
+    } synonyms[] = {
+        {"list", "ls"}, {"create", "add"}, {"delete", "remove rm"}, {"show", "info describe"}};
+    const struct verb *verb = verb_in(noun->verbs, word);
+    for (size_t i = 0; !verb && i < sizeof synonyms / sizeof *synonyms; i++)
+        if (among_names(word, synonyms[i].others))
+            verb = verb_in(noun->verbs, synonyms[i].verb);
+    return verb;
+}
+
+const struct verb *plain_named(const char *word)
+{
+    const struct verb *verb = NULL;
+    for (const struct verb *const *list = plain_commands; *list && !verb; list++)
+        verb = verb_in(*list, word);
+    return verb;
+}
+
+const struct released *released_named(const char *word)
+{
+    for (const struct released *released = released_commands; released->form.name; released++)
+        if (strcmp(released->form.name, word) == 0)
+            return released;
+    return NULL;
+}
+
+const struct verb *verb_row(const struct verb *verb)
+{
+    const struct verb *row = verb->same ? plain_named(verb->same) : verb;
+    INVARIANT(row && !row->run != !row->as);
+    return row;
+}
+
+const struct released *verb_target(const struct verb *row)
+{
+    char name[32];
+    if (!row->as)
+        return NULL;
+    snprintf(name, sizeof name, "%.*s", first_name(row->as), row->as);
+    const struct released *released = released_named(name);
+    INVARIANT(released);
+    return released;
+}
+
+bool is_also_noun(const struct verb *plain)
+{
+    const struct released *target = verb_target(plain);
+    return target && target->noun;
+}

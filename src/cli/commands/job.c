@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * job.c: pactfs run and pactfs job.
+ */
+#include "cli/commands/table.h"
+
+const struct verb job_commands[] = {
+    {.name = "run",
+     .words = "QUEUE -- COMMAND...",
+     .summary = "run a command near its data, or on an idle machine",
+     .text = "QUEUE is a directory in a volume; pactfs job serve creates it. A worker runs the job "
+             "as you, in a sandbox without network or standard input. Its output and exit code are "
+             "passed on.\n"
+             "Exit code 125: the job was cancelled, or its workers failed three times.",
+     .details = "The job sees the volumes that it names at the same paths. Files in $PACTFS_OUT "
+                "join its result. With --with, it starts in the directory of the copies. With "
+                "--checkpoint, it saves its state into $PACTFS_OUT at SIGNAL and exits with 85, or "
+                "criu saves its processes. See docs/guides/jobs.md.",
+     .flags = FLAGS(
+         FLAG("--on", "NODE", "only on this machine"),
+         FLAG("--near", "PATH", "only on a machine that answers the reads of PATH"),
+         FLAG("--needs", "LABELS", "only on a node with these labels"),
+         FLAG("--with", "FILE", "copy a file or directory for the job; can be repeated"),
+         FLAG("--env", "NAME[=VALUE]", "pass an environment variable; can be repeated"),
+         FLAG("--checkpoint", "SIGNAL|criu", "how the job saves its state, so that it can move"),
+         FLAG("--detach", NULL, "print the job's ID, and do not wait")),
+     .examples = "pactfs run ~/work/queue --near ~/work/logs -- grep -r timeout ~/work/logs",
+     .as = "run $*"},
+    {.name = "job-init",
+     .words = "UID GID JOB",
+     .text = "A worker starts this as process 1 of a sandbox.",
+     .run = command_job_init,
+     .home = HOME_NOT_NEEDED},
+    {.name = NULL},
+};
+
+static const struct verb verbs[] = {
+    {.name = "list",
+     .words = "QUEUE",
+     .summary = "list the jobs and workers of a queue",
+     .flags = FLAGS(FLAG("--why", NULL, "say what each worker lacks for the jobs that wait")),
+     .examples = "pactfs job list ~/work/queue --why",
+     .as = "jobs $1"},
+    {.name = "show",
+     .words = "QUEUE JOB",
+     .summary = "show the state of a job",
+     .flags = FLAGS(FLAG("--why", NULL, "say why it waits, or why it has failed")),
+     .examples = "pactfs job show ~/work/queue 1a3c5e7f9012b4d6 --why",
+     .as = "jobs $1 $2"},
+    {.name = "create run submit", .same = "run"},
+    {.name = "log logs",
+     .words = "QUEUE JOB",
+     .summary = "print a job's output so far",
+     .examples = "pactfs job log ~/work/queue 1a3c5e7f9012b4d6",
+     .as = "jobs $1 --log $2"},
+    {.name = "wait",
+     .words = "QUEUE JOB",
+     .summary = "wait for a job, and pass on its output and exit code",
+     .examples = "pactfs job wait ~/work/queue 1a3c5e7f9012b4d6",
+     .as = "jobs $1 --wait $2"},
+    {.name = "move",
+     .words = "QUEUE JOB",
+     .summary = "checkpoint a job, and continue it on another worker",
+     .flags = FLAGS(FLAG("--on", "NODE", "the machine of that worker")),
+     .examples = "pactfs job move ~/work/queue 1a3c5e7f9012b4d6 --on beta",
+     .as = "jobs $1 --move $2"},
+    {.name = "cancel",
+     .words = "QUEUE JOB",
+     .summary = "end a job that waits or runs",
+     .flags = FLAGS(DRY_RUN),
+     .examples = "pactfs job cancel ~/work/queue 1a3c5e7f9012b4d6",
+     .as = "jobs $1 --cancel $2"},
+    {.name = "delete",
+     .words = "QUEUE [JOB]",
+     .summary = "delete a job that has ended, with its result",
+     .text = "Without JOB, it deletes all of your jobs that have ended.",
+     .flags = FLAGS(DRY_RUN),
+     .examples = "pactfs job delete ~/work/queue 1a3c5e7f9012b4d6",
+     .as = "jobs $1 --remove $2"},
+    {.name = "serve",
+     .words = "QUEUE",
+     .summary = "be a worker: create a queue, and run its jobs",
+     .text = "It runs until it gets SIGINT or SIGTERM.",
+     .flags = FLAGS(
+         FLAG("--allow", "USERS", "whose jobs it runs (default: yours); other users' need root"),
+         FLAG("--slots", "N", "how many at a time (default: 1)"),
+         FLAG("--idle", NULL, "only while no terminal has input; jobs leave when one has"),
+         FLAG("--idle-after", "DURATION", "how long the terminals must be idle (default: 5m)"),
+         FLAG("--busy-if", "COMMAND", "the machine is busy while this shell command succeeds"),
+         FLAG("--bind", "PATH", "show jobs another directory, read-only, or a device"),
+         FLAG("--checkpoint", "criu", "accept jobs that criu saves")),
+     .examples = "pactfs job serve ~/work/queue --slots 2",
+     .as = "run --serve $1"},
+    {.name = NULL},
+};
+
+const struct noun job_noun = {
+    .name = "job jobs",
+    .summary = "run commands on other machines; list, move and cancel them",
+    .guide = "guides/jobs.md",
+    .verbs = verbs,
+};

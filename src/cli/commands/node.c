@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * node.c: pactfs node.
+ */
+#include "cli/commands/table.h"
+#include "cli/inventory.h"
+
+static const struct verb verbs[] = {
+    {.name = "list",
+     .words = "[HOST[:PORT]]",
+     .summary = "list the nodes, with their state and free space",
+     .text = "With HOST, it asks the node there and stores its list of addresses. Use that on a "
+             "machine that was away while all nodes that it knew were replaced. " SELECTOR_TEXT,
+     .flags = FLAGS(FLAG("--where", "SELECTOR", "only the nodes whose labels match"),
+                    FLAG("--zone", NULL, "print DNS records for the nodes")),
+     .examples = "pactfs node list\n"
+                 "pactfs node list --where rack=b\n"
+                 "pactfs node list --zone >> db.lab.example.org",
+     .as = "nodes $*"},
+    {.name = "show status",
+     .words = "[NODE]",
+     .summary = "show a node's state, free space, labels and replicas",
+     .text = "NODE is a name or a number, and defaults to this machine.",
+     .examples = "pactfs node show beta",
+     .run = node_show},
+    {.name = "create invite", .same = "invite"},
+    {.name = "join", .same = "join"},
+    {.name = "set label",
+     .words = "NODE [LABEL=VALUE|LABEL-]...",
+     .summary = "set, remove and print a node's labels",
+     .text = "LABEL- removes a label. Selectors choose nodes by their labels.",
+     .details = "See docs/guides/labels.md.",
+     .examples = "pactfs node set delta rack=b gpu=yes\n"
+                 "pactfs node set delta gpu-",
+     .as = "nodes label $*"},
+    {.name = "replace",
+     .words = "NODE NEW",
+     .summary = "replace a dead or retiring node by another one",
+     .text = "The new machine must join the cell first; see the example. Volumes that are pinned "
+             "to NODE are then pinned to NEW instead. NODE is removed as by pactfs node delete, "
+             "and the cell places its other replicas. A bft volume, or a contract that names NODE "
+             "as witness or gives it votes, must first be changed with pactfs volume set.",
+     .flags = FLAGS(DRY_RUN),
+     .examples =
+         "pactfs cell invite                                    # on a surviving node\n"
+         "pactfs cell join CODE --listen 10.0.0.4 --name delta  # on the new machine\n"
+         "pactfs node replace gamma delta\n"
+         "pactfs volume show work --watch                       # until all replicas are current",
+     .run = node_replace},
+    {.name = "delete leave", .same = "leave"},
+    {.name = "start", .same = "up"},
+    {.name = "stop", .same = "down"},
+    {.name = NULL},
+};
+
+const struct noun node_noun = {
+    .name = "node nodes",
+    .summary = "list, add, replace and remove the machines that store replicas",
+    .guide = "guides/nodes.md",
+    .verbs = verbs,
+};

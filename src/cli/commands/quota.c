@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * quota.c: pactfs quota.
+ */
+#include "cli/commands/table.h"
+
+#define USER_OR_GROUP                                               \
+    FLAG("--user", "USER", "all files of this user in the volume"), \
+        FLAG("--group", "GROUP", "all files of this group in the volume")
+
+static const struct verb verbs[] = {
+    {.name = "show list",
+     .words = "DIR|VOLUME",
+     .summary = "show usage and quotas",
+     .text = "For a directory, it shows the quota that applies to it, and your own. A VOLUME need "
+             "not be mounted.",
+     .flags = FLAGS(USER_OR_GROUP),
+     .examples = "pactfs quota show work\n"
+                 "pactfs quota show ~/work/films",
+     .as = "quota show $*"},
+    {.name = "set create",
+     .words = "DIR|VOLUME [SIZE]",
+     .summary = "set the quota of a directory tree, a user or a group",
+     .text = "SIZE is like 500M, 10G or 2T. A call that would exceed a quota fails with EDQUOT. "
+             "Existing files are counted while the volume stays in use. Root and the owner of the "
+             "volume's root directory may set quotas.",
+     .flags = FLAGS(FLAG("--files", "N", "the most files"), USER_OR_GROUP),
+     .examples = "pactfs quota set ~/work/films 100G\n"
+                 "pactfs quota set work --user anna 10G --files 100000",
+     .as = "quota set $*"},
+    {.name = "delete",
+     .words = "DIR|VOLUME",
+     .summary = "remove a quota",
+     .flags = FLAGS(USER_OR_GROUP),
+     .examples = "pactfs quota delete ~/work/films",
+     .as = "quota remove $*"},
+    {.name = NULL},
+};
+
+const struct noun quota_noun = {
+    .name = "quota quotas",
+    .summary = "limit the space of directories, users and groups",
+    .guide = "guides/quotas.md",
+    .verbs = verbs,
+};

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * volume.c: pactfs volume.
+ */
+#include "cli/commands/table.h"
+
+#define KEYS_TEXT "pactfs contract list shows the presets and keys."
+
+static const struct verb verbs[] = {
+    {.name = "list",
+     .summary = "list the cell's volumes and their health",
+     .text = SELECTOR_TEXT,
+     .flags = FLAGS(FLAG("--where", "SELECTOR", "only the volumes whose labels match"),
+                    FLAG("--ldif", NULL, "print an automount map for LDAP"),
+                    FLAG("--map", "DN", "with --ldif: the name of that map")),
+     .examples = "pactfs volume list\n"
+                 "pactfs volume list --where project=apollo,tier!=cold",
+     .as = "volume list"},
+    {.name = "show status",
+     .words = "VOLUME",
+     .summary = "show a volume's contract, and the state of its replicas",
+     .flags = FLAGS(FLAG("--watch", NULL, "continue until all replicas are current")),
+     .examples = "pactfs volume show work\n"
+                 "pactfs volume show work --watch",
+     .as = "volume show $*"},
+    {.name = "create",
+     .words = "NAME [KEY=VALUE]...",
+     .summary = "create a volume in the cell",
+     .text = "Its contract declares replication and consistency. Each KEY=VALUE overrides one key "
+             "of it; " KEYS_TEXT " Next: pactfs mount NAME DIR",
+     .details = "Pinned replicas stay on their nodes even after one is lost. A selector after --on "
+                "needs = or !.",
+     .flags = FLAGS(FLAG("--contract", "PRESET|FILE",
+                         "a preset (default: strong), or a file of KEY = VALUE lines"),
+                    FLAG("--on", "NODES|SELECTOR",
+                         "pin the replicas to these nodes, as in alpha,beta or rack=b")),
+     .examples = "pactfs volume create work\n"
+                 "pactfs volume create scratch replicas=2 failover=1s\n"
+                 "pactfs volume create archive --contract ./archive.contract --on alpha,beta",
+     .as = "volume create $*"},
+    {.name = "set",
+     .words = "VOLUME [KEY=VALUE]...",
+     .summary = "change a volume's contract, or the nodes of its replicas",
+     .text = KEYS_TEXT
+     " With the preset bft, --on replaces one replica at a time, and needs the owner's key.",
+     .flags = FLAGS(FLAG("--on", "NODES|SELECTOR|any",
+                         "move the replicas to these nodes; any lets the cell place them"),
+                    DRY_RUN),
+     .examples = "pactfs volume set work replicas=5\n"
+                 "pactfs volume set work --on alpha,beta,delta",
+     .as = "volume set $*"},
+    {.name = "label",
+     .words = "VOLUME [LABEL=VALUE|LABEL-]...",
+     .summary = "set, remove and print a volume's labels",
+     .text = "LABEL- removes a label. " SELECTOR_TEXT,
+     .details = "See docs/guides/labels.md.",
+     .examples = "pactfs volume label work project=apollo",
+     .as = "volume label $*"},
+    {.name = "move",
+     .words = "VOLUME [NODE]",
+     .summary = "move a volume to another node or cell while it is in use",
+     .text = "NODE becomes the primary. If it has no replica, the primary's replica moves there. "
+             "The move continues if the command ends.\n"
+             "To move to another cell, run pactfs invite --volume there, and pass its code to "
+             "--to. Mounts follow if their machines have joined that cell too.",
+     .details = "See docs/guides/moving.md and docs/guides/moving-cells.md.",
+     .flags = FLAGS(FLAG("--from", "NODE", "move this node's replica instead of the primary's"),
+                    FLAG("--to", "CODE|-",
+                         "move to the cell that printed CODE; - reads it from standard input"),
+                    FLAG("--force", NULL, "with --to: move although some mounts cannot follow"),
+                    FLAG("--cancel", NULL, "stop a move"), YES, DRY_RUN),
+     .examples = "pactfs volume move work delta --from alpha\n"
+                 "pactfs volume move work --to PF04G...",
+     .as = "volume move $*"},
+    {.name = "delete",
+     .words = "VOLUME",
+     .summary = "delete a volume; it can be restored within a day",
+     .text = "It asks first. pactfs volume restore undoes it.",
+     .flags = FLAGS(
+         YES,
+         FLAG("--force", NULL, "while it imports chunks: declare its old cell permanently lost"),
+         DRY_RUN),
+     .examples = "pactfs volume delete scratch",
+     .as = "volume delete $*"},
+    {.name = "restore",
+     .words = "VOLUME",
+     .summary = "bring back a deleted volume",
+     .text = "If its name has been taken, it becomes NAME-restored. For files, see pactfs restore "
+             "and pactfs backup restore.",
+     .examples = "pactfs volume restore scratch",
+     .as = "volume restore $*"},
+    {.name = "purge",
+     .words = "VOLUME",
+     .summary = "erase a deleted volume now",
+     .text = "This cannot be undone.",
+     .flags = FLAGS(YES, DRY_RUN),
+     .examples = "pactfs volume purge scratch",
+     .as = "volume purge $*"},
+    {.name = "rescue",
+     .words = "VOLUME",
+     .summary = "promote a stale replica after all current ones are lost",
+     .text = "It chooses the newest replica, shows what will be lost, and asks first. With data = "
+             "chunks, the volume then deletes no chunk until --release.",
+     .details = "See docs/guides/disaster-recovery.md.",
+     .flags = FLAGS(FLAG("--node", "NODE", "promote this node's replica"),
+                    FLAG("--release", NULL, "let the rescued volume delete unused chunks again"),
+                    FLAG("--force", NULL,
+                         "while another cell imports its chunks: declare that this cell is lost, "
+                         "or has deleted the volume"),
+                    YES, DRY_RUN),
+     .examples = "pactfs volume rescue work --dry-run\n"
+                 "pactfs volume rescue work --node beta",
+     .as = "volume rescue $*"},
+    {.name = "scrub verify", .same = "scrub"},
+    {.name = "clean", .same = "clean"},
+    {.name = "explain", .same = "explain"},
+    {.name = "top", .same = "top"},
+    {.name = NULL},
+};
+
+const struct noun volume_noun = {
+    .name = "volume volumes",
+    .summary = "create, change, move and delete a cell's file systems",
+    .guide = "guides/contracts.md",
+    .verbs = verbs,
+};

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * inventory_node.c: pactfs node show, and pactfs node replace.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "admin/cell_client.h"
+#include "admin/dry_run.h"
+#include "cli/inventory.h"
+#include "cli/labels.h"
+#include "cli/line/line.h"
+#include "core/base/assert.h"
+#include "io/json.h"
+
+/* The cell's answers. */
+struct survey {
+    struct cell_home *home;
+    json_t *nodes, *volumes;
+};
+
+static int survey_take(const struct arguments *arguments, struct survey *out)
+{
+    *out = (struct survey){.home = cell_home_find(arguments, NULL)};
+    if (!out->home)
+        return EXIT_FAILED;
+    out->nodes = cell_ask(out->home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
+    if (!answer_ok(out->nodes))
+        return complain_answer(out->nodes);
+    out->volumes = cell_volumes(out->home, CELL_ASK_MS);
+    return answer_ok(out->volumes) ? EXIT_DONE : complain_answer(out->volumes);
+}
+
+static void survey_free(struct survey *survey)
+{
+    json_decref(survey->nodes);
+    json_decref(survey->volumes);
+    free(survey->home);
+}
+
+/* NULL after saying that there is none. */
+static json_t *find_node(const struct survey *survey, const char *word)
+{
+    const json_t *nodes = json_object_get(survey->nodes, "nodes");
+    uint32_t number = cell_node_number(survey->nodes, word);
+    for (size_t i = 0; number && i < json_array_size(nodes); i++)
+        if (answer_number(json_array_get(nodes, i), "number") == number)
+            return json_array_get(nodes, i);
+    return NULL;
+}
+
+/* Is the node in the volume's "replicas", which are numbers, or its "on", which are objects? */
+static bool has_node(const json_t *volume, const char *key, const json_t *node)
+{
+    const json_t *list = json_object_get(volume, key);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *one = json_array_get(list, i);
+        if (json_equal(json_is_object(one) ? json_object_get(one, "node") : one,
+                       json_object_get(node, "number")))
+            return true;
+    }
+    return false;
+}
+
+/* --- show --- */
+
+static json_t *volumes_on(const struct survey *survey, const json_t *node)
+{
+    const json_t *volumes = json_object_get(survey->volumes, "volumes");
+    json_t *found = json_array();
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const json_t *volume = json_array_get(volumes, i);
+        if (!answer_number(volume, "deleted") && has_node(volume, "replicas", node))
+            json_array_append_new(found,
+                                  json_pack("{s:s, s:s, s:b}", "name", answer_text(volume, "name"),
+                                            "uuid", answer_text(volume, "uuid"), "pinned",
+                                            has_node(volume, "on", node)));
+    }
+    return found;
+}
+
+static void print_node(const json_t *node)
+{
+    const json_t *volumes = json_object_get(node, "volumes");
+    struct text labels = {0};
+    char available[32], total[32];
+    printf("node      %s (number %llu)\n", answer_text(node, "name"),
+           answer_number(node, "number"));
+    printf("address   %s\n", answer_text(node, "address"));
+    printf("state     %s%s%s\n", json_get_true(node, "alive") ? "running" : "down",
+           json_get_true(node, "read_only") ? ", its disk refuses writes" : "",
+           json_get_true(node, "leaving") ? ", leaving" : "");
+    printf("registry  %s\n", json_get_true(node, "registry") ? "member" : "not a member");
+    if (answer_text(node, "version")[0])
+        printf("version   %s\n", answer_text(node, "version"));
+    if (answer_number(node, "disk_total"))
+        printf("free      %s of %s\n",
+               print_bytes(answer_number(node, "disk_available"), available, sizeof available),
+               print_bytes(answer_number(node, "disk_total"), total, sizeof total));
+    if (labels_text(node, &labels)[0])
+        printf("labels    %s\n", text_string(&labels));
+    text_free(&labels);
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        printf("replica   %s%s\n", answer_text(json_array_get(volumes, i), "name"),
+               json_get_true(json_array_get(volumes, i), "pinned") ? " (pinned)" : "");
+}
+
+static int show(const struct arguments *arguments, const struct survey *survey)
+{
+    const struct cell_file *file = &survey->home->file;
+    char own[16];
+    if (!arguments->words[0] && !file->node) {
+        complain("this machine is a client; name a node: pactfs node show NODE");
+        return EXIT_USAGE;
+    }
+    snprintf(own, sizeof own, "%u", file->node);
+    json_t *node = find_node(survey, arguments->words[0] ? arguments->words[0] : own);
+    if (!node)
+        return EXIT_FAILED;
+    bool current = !json_is_false(json_object_get(survey->nodes, "current"));
+    json_object_set_new(node, "volumes", volumes_on(survey, node));
+    json_object_set_new(node, "current", json_boolean(current));
+    json_object_set_new(node, "ok", json_true());
+    if (option_given(arguments, "--json")) {
+        print_json(json_incref(node));
+        return EXIT_DONE;
+    }
+    print_node(node);
+    if (!current)
+        printf("The registry is unreachable; this is the last known state.\n");
+    return EXIT_DONE;
+}
+
+int node_show(const struct arguments *arguments)
+{
+    struct survey survey;
+    int code = survey_take(arguments, &survey);
+    if (code == EXIT_DONE)
+        code = show(arguments, &survey);
+    survey_free(&survey);
+    return code;
+}
+
+/* --- replace --- */
+
+struct replacement {
+    const struct arguments *arguments;
+    const struct survey *survey;
+    const json_t *old, *new;
+};
+
+/* Runs another command in the same home. `words` ends with three NULLs. */
+static int run_step(const struct replacement *r, const char **words)
+{
+    struct line *line = allocated(malloc(sizeof *line));
+    unsigned count = 0;
+    while (words[count])
+        count++;
+    words[count] = "--home";
+    words[count + 1] = r->survey->home->path;
+    int code = line_parse((char **)(uintptr_t)words, line);
+    line->arguments.program = r->arguments->program;
+    if (code == EXIT_DONE)
+        code = line->function->run(&line->arguments);
+    free(line);
+    return code;
+}
+
+static bool is_pinned(const json_t *volume, const json_t *node)
+{
+    return !answer_number(volume, "deleted") && has_node(volume, "on", node);
+}
+
+/* Refuses, before anything has changed, a volume for which an administrator has to choose. */
+static int check_volume(const struct replacement *r, const json_t *volume)
+{
+    const char *name = answer_text(volume, "name"), *old = answer_text(r->old, "name");
+    if (json_object_get(volume, "charter"))
+        return complain("the volume '%s' needs its owner's key to replace the replica on %s. "
+                        "First run: pactfs volume set %s --on NODES",
+                        name, old, name);
+    if (has_node(volume, "on", r->new))
+        return complain("the volume '%s' is pinned to both %s and %s. First choose its nodes: "
+                        "pactfs volume set %s --on NODES",
+                        name, old, answer_text(r->new, "name"), name);
+    return EXIT_DONE;
+}
+
+static int repin(const struct replacement *r, const json_t *volume)
+{
+    const json_t *on = json_object_get(volume, "on");
+    const char *name = answer_text(volume, "name");
+    struct text nodes = {0};
+    for (size_t i = 0; i < json_array_size(on); i++) {
+        const json_t *one = json_array_get(on, i);
+        bool is_old = answer_number(one, "node") == answer_number(r->old, "number");
+        text_add(&nodes, "%s%s", i ? "," : "", answer_text(is_old ? r->new : one, "name"));
+    }
+    const char *words[] = {"volume", "set", name, "--on", text_string(&nodes), NULL, NULL, NULL};
+    printf("%s '%s' to %s\n", dry_run(r->arguments) ? "would pin" : "pinning", name,
+           text_string(&nodes));
+    int code = dry_run(r->arguments) ? EXIT_DONE : run_step(r, words);
+    text_free(&nodes);
+    return code;
+}
+
+static int each_pinned(const struct replacement *r,
+                       int (*step)(const struct replacement *r, const json_t *volume))
+{
+    const json_t *volumes = json_object_get(r->survey->volumes, "volumes");
+    int code = EXIT_DONE;
+    for (size_t i = 0; code == EXIT_DONE && i < json_array_size(volumes); i++)
+        if (is_pinned(json_array_get(volumes, i), r->old))
+            code = step(r, json_array_get(volumes, i));
+    return code;
+}
+
+static int replace(struct replacement *r)
+{
+    r->old = find_node(r->survey, r->arguments->words[0]);
+    if (!r->old)
+        return EXIT_FAILED;
+    const char *old = answer_text(r->old, "name");
+    r->new = find_node(r->survey, r->arguments->words[1]);
+    if (!r->new)
+        return complain("the new machine must join first. Run pactfs cell invite here, and "
+                        "pactfs cell join CODE --listen ADDR there");
+    if (r->new == r->old)
+        return complain("%s cannot replace itself; name another node", old);
+    if (!json_get_true(r->new, "alive") || json_get_true(r->new, "leaving"))
+        return complain("%s is down or leaving, so it cannot replace %s; see: pactfs node list",
+                        answer_text(r->new, "name"), old);
+    int code = each_pinned(r, check_volume);
+    if (code == EXIT_DONE)
+        code = each_pinned(r, repin);
+    if (code == EXIT_DONE && dry_run(r->arguments))
+        return dry_run_report(r->arguments, NULL,
+                              "move the replicas of %s, remove it, and revoke its certificates",
+                              old);
+    const char *words[] = {"leave", old, NULL, NULL, NULL};
+    return code == EXIT_DONE ? run_step(r, words) : code;
+}
+
+int node_replace(const struct arguments *arguments)
+{
+    struct survey survey;
+    struct replacement replacement = {.arguments = arguments, .survey = &survey};
+    int code = survey_take(arguments, &survey);
+    if (code == EXIT_DONE)
+        code = replace(&replacement);
+    survey_free(&survey);
+    return code;
+}

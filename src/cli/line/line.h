@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * line.h: from a command line to the function that carries it out.
+ *
+ * Invariants
+ *   L1  A line that worked in a released version means what it did. If its first argument is both
+ *       a verb and the name of something that exists, it is the name, and a warning says so.
+ *   L2  A function gets the same arguments from `NOUN VERB` as from the released spelling.
+ *   L3  Every command takes --home, --json and --help. In a spelling that was not released, a verb
+ *       takes no option of another verb.
+ */
+#ifndef PACTFS_CLI_LINE_LINE_H
+#define PACTFS_CLI_LINE_LINE_H
+
+#include "cli/line/syntax.h"
+
+/* It points into itself and into the words, so it cannot be copied. */
+struct line {
+    const struct noun *noun; /* as typed; either may be NULL */
+    const struct verb *verb;
+    bool asks_help;              /* on these two; then the rest is not set */
+    const struct verb *function; /* the row with `run` */
+    struct arguments arguments;  /* for that */
+    struct syntax typed, target;
+    char template[64];
+};
+
+/* `argv`: the words behind "pactfs", at least one, ended by NULL; they may be reordered. Runs
+ * nothing. EXIT_DONE, or EXIT_USAGE after saying what is wrong. */
+int line_parse(char **argv, struct line *line);
+/* Does standard output get one JSON document? */
+bool line_wants_json(const struct line *line);
+/* For admin/hint.h: the options that the function behind a first word reads. Valid until the next
+ * call. */
+const struct command *line_hinted_command(const char *name);
+
+/* help.c. Both NULL: the overview. */
+void print_help(const struct noun *noun, const struct verb *verb);
+/* suggest.c: these complain, and return EXIT_USAGE. */
+int unknown_command(const char *word);
+int unknown_verb(const struct noun *noun, const char *word); /* NULL or an option: it is missing */
+/* A released line has `word` as a name, although it is a verb of the noun. */
+void warn_of_verb(const struct noun *noun, const char *word);
+
+/* complete.c: prints what can stand for the last of `argv`, as WORD, a tab and a description on
+ * each line. The lines ":files" and ":directories" ask the shell to add those. */
+void complete_line(char **argv);
+/* command_complete.c: prints the names of a kind, such as "volumes". `home` may be NULL. */
+void complete_names(const char *kind, const char *home);
+/* export.c: the table, and the meaning of a line, as JSON. */
+int export_table(void);
+int export_line(char **argv);
+
+#endif

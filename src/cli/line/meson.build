@@ -1,0 +1,1 @@
+cli_sources += files('complete.c', 'export.c', 'help.c', 'line.c', 'suggest.c', 'syntax.c')
