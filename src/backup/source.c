@@ -281,7 +281,7 @@ bool source_revives(const struct source *source)
 
 bool source_is_bound(const struct source *source)
 {
-    return source->of_cell && source->connection.judged;
+    return source->of_cell && (source->connection.judged || source->connection.limited);
 }
 
 void source_poll(void *ctx)

@@ -253,6 +253,10 @@ static void print_status(const json_t *status, bool here)
            here ? "" : "this machine is none, and mounts only; the cell is as seen by node ",
            answer_number(node, "number"), answer_text(node, "name"), answer_text(node, "address"),
            json_get_true(status, "isolated") ? ", PARTITIONED on request" : "");
+    if (json_get_true(status, "restricted")) {
+        say_hint("identity  this machine is a restricted client; see: pactfs grant list\n");
+        return;
+    }
     if (json_get_true(status, "guest")) {
         printf(
             "identity  this machine is a guest: it may read the volumes that are open to guests\n");
@@ -358,7 +362,8 @@ static json_t *status_for_client(const struct cell_home *home)
            *one;
     json_t *volumes = json_object_get(status, "volumes");
     size_t i;
-    if (!answer_ok(status) || !volumes || json_get_true(status, "guest"))
+    if (!answer_ok(status) || !volumes || json_get_true(status, "guest") ||
+        json_get_true(status, "restricted"))
         return status;
     json_t *all = cell_volumes_where(home, NULL, CELL_ASK_MS);
     if (!answer_ok(all)) {

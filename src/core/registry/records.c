@@ -316,11 +316,16 @@ enum err record_decode_volume(struct bytes value, struct arena *arena, struct re
 
 /* --- invitations --- */
 
+/* An older node ignores unknown fields, and would issue an unrestricted certificate. */
+#define INVITED_RESTRICTED 16u
+
 struct bytes record_encode_invite(const struct record_invite *invite, struct arena *arena)
 {
     Pactfs__InviteRecord m = PACTFS__INVITE_RECORD__INIT;
     INVARIANT(role_sound(invite->role) && invite->uid >= -1);
-    m.role = invite->role;
+    INVARIANT(invite->restricted ? invite->role == ROLE_CLIENT : !invite->labels[0]);
+    m.role = invite->restricted ? INVITED_RESTRICTED : invite->role;
+    m.labels = (ProtobufCBinaryData){strlen(invite->labels), (uint8_t *)(uintptr_t)invite->labels};
     m.expires = invite->expires;
     m.uid = invite->uid;
     m.used = invite->used;
@@ -333,9 +338,18 @@ enum err record_decode_invite(struct bytes value, struct record_invite *out)
     enum err err = ERR_DECODE;
     arena_init(&arena);
     const Pactfs__InviteRecord *m = unpacked(&pactfs__invite_record__descriptor, value, &arena);
-    if (m && role_sound(m->role) && m->uid >= -1) {
-        *out = (struct record_invite){
-            .role = m->role, .expires = m->expires, .uid = m->uid, .used = m->used};
+    const bool restricted = m && m->role == INVITED_RESTRICTED;
+    const struct bytes labels = restricted && m->labels.len
+                                    ? (struct bytes){m->labels.data, m->labels.len}
+                                    : bytes_from("");
+    if (m && (restricted || role_sound(m->role)) && m->uid >= -1 &&
+        labels.len < sizeof out->labels && labels_valid(labels)) {
+        *out = (struct record_invite){.role = restricted ? ROLE_CLIENT : m->role,
+                                      .expires = m->expires,
+                                      .uid = m->uid,
+                                      .used = m->used,
+                                      .restricted = restricted};
+        memcpy(out->labels, labels.data, labels.len);
         err = OK;
     }
     arena_free(&arena);

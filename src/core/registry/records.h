@@ -10,6 +10,7 @@
  *     view/UUID               its current view
  *     on/UUID                 the nodes that shall have its copies, when somebody named them: "1,4"
  *     label/...               labels of volumes and nodes, and placement by them
+ *     access/...              restricted clients and their grants (node/cell/access/access.h)
  *     ring/...                the cell's membership in a ring of cells
  *     s3/...                  S3 stores with their keys (node/cell/s3/s3.h)
  *     name/NAME               the UUID of the volume of that name
@@ -27,6 +28,7 @@
 
 #include "core/base/arena.h"
 #include "core/base/err.h"
+#include "core/labels/labels.h"
 #include "core/membership/move.h"
 #include "core/membership/view.h"
 #include "core/store/store.h"
@@ -80,6 +82,8 @@ struct record_invite {
     int64_t expires;
     int32_t uid; /* clients: acts as this user only; -1: as any (root's machine) */
     bool used;
+    bool restricted;                  /* clients: reaches only what it is granted */
+    char labels[LABELS_TEXT_MAX + 1]; /* of a restricted client: a label set */
 };
 
 /* Keys; `key` holds REGISTRY_KEY_MAX + 1 bytes; returns it. */

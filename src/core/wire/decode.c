@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/wire/private.h"
+#include "core/wire/scopes.h"
 
 /* --- memory --- */
 
@@ -124,6 +125,7 @@ static bool unpack_parts(const Pactfs__Wire__Message *head, struct arena *arena,
     out->head = wire_bytes(head->head);
     out->text = wire_bytes(head->text);
     out->body = wire_bytes(head->body);
+    out->scopes = wire_bytes(head->scopes);
     if (out->kind == MESSAGE_REQUEST &&
         (!head->op || !wire_unpack_op(head->op, out->payload, &out->op)))
         return false;
@@ -161,5 +163,7 @@ enum err wire_decode(struct bytes bytes, struct arena *arena, struct message *ou
         return ERR_DECODE;
     wire_message_of(&fields, out);
     bool stray_payload = out->payload.len != fields.payload.len;
+    if (!scopes_valid(out->scopes))
+        return ERR_DECODE;
     return stray_payload || out->body.len > WIRE_BODY_MAX ? ERR_DECODE : OK;
 }

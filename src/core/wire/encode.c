@@ -121,6 +121,7 @@ static void pack_parts(const struct wire_head *message, struct packing *p, struc
     head->head = wire_binary(message->head);
     head->text = wire_binary(message->text);
     head->body = wire_binary(message->body);
+    head->scopes = wire_binary(message->scopes);
 }
 
 #if WIRE_VERSION > WIRE_CURRENT

@@ -38,7 +38,7 @@ LAYOUT(moved, CLIENT, SAME(serial), AS(moved.view, view));
 LAYOUT(open, CLIENT, SAME(serial), AS(open.writes_back, behind.able));
 LAYOUT(renew, CLIENT, AS(renew.sent_ns, serial), AS(renew.caches, caches),
        AS(renew.epoch, lease.epoch), AS(renew.behind, behind), AS(renew.numbers_end, numbers.to),
-       AS(renew.resume, resume));
+       AS(renew.resume, resume), SAME(scopes));
 LAYOUT(opened, CLIENT, SAME(serial), AS(terms.view, view), AS(terms.space.total, space.total),
        AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
        AS(terms.direct_least, count), AS(terms.numbers, numbers));
@@ -49,7 +49,7 @@ LAYOUT(renewed, CLIENT, AS(terms.view, view), AS(terms.space.total, space.total)
 LAYOUT(request, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(request.op, op),
        AS(request.seen, last), AS(request.caches, caches), AS(request.durable, durable),
        AS(request.epoch, lease.epoch), AS(request.behind, behind), AS(request.resume, resume),
-       AS(request.written, written));
+       AS(request.written, written), SAME(scopes));
 LAYOUT(reply, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(reply.result, result),
        AS(reply.stamp, stamp), AS(reply.seen, last), AS(reply.before, before),
        AS(reply.parted, parted), AS(reply.lease, lease), AS(reply.inos, inos),
@@ -59,7 +59,8 @@ LAYOUT(holds, CLIENT, SAME(serial), AS(holds.inos, inos), AS(holds.ino_count, in
 LAYOUT(recall, CLIENT, SAME(serial), AS(recall.epoch, lease.epoch), AS(recall.inos, inos),
        AS(recall.ino_count, ino_count));
 LAYOUT(claim, CLIENT, SAME(serial), AS(claim.delegated_ino, from.ino),
-       AS(claim.lock_number, from.sub), AS(claim.locks, locks), AS(claim.lock_count, lock_count));
+       AS(claim.lock_number, from.sub), AS(claim.locks, locks), AS(claim.lock_count, lock_count),
+       SAME(scopes));
 LAYOUT(granted, CLIENT, AS(granted.wait, serial));
 LAYOUT(heartbeat, AS(heartbeat.view, view), AS(heartbeat.sent_ns, serial),
        AS(heartbeat.committed, stamp), AS(heartbeat.last, last), AS(heartbeat.life, life),

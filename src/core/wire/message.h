@@ -62,6 +62,7 @@ struct message {
     uint32_t slot;
     uint64_t serial; /* pairs an answer with its question */
     struct message_visit visit;
+    struct bytes scopes;  /* scopes.h: set by the node that admits it; empty: no limits */
     struct bytes body;    /* encoded by the scheme, or by core/chunk */
     struct bytes payload; /* decode: what is behind the head. For encode see wire_encode. */
 

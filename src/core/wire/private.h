@@ -61,7 +61,7 @@ struct wire_head {
     const struct message_leaf *leaves;
     const struct message_name *names;
     uint32_t ino_count, lock_count, leaf_count, name_count;
-    struct bytes head, text, body, payload;
+    struct bytes head, text, body, payload, scopes;
 };
 
 struct wire_place {

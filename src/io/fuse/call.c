@@ -17,6 +17,7 @@
 #include "io/fuse/databases.h"
 #include "io/fuse/handles.h"
 #include "io/fuse/private.h"
+#include "io/fuse/restricted.h"
 #include "io/os/clock.h"
 
 #define NS_PER_S INT64_C(1000000000)
@@ -171,6 +172,7 @@ void call_run(struct call *call, void (*reply)(struct call *call))
         return;
     }
     caller_complete(call);
+    restricted_name_caller(call);
     if (!call->mount->options.shared || !kernel_delay(&call->kernel))
         call_submit(call);
 }

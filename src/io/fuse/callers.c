@@ -153,7 +153,7 @@ void callers_init(struct mount *mount, const struct fuse_init_in *in, struct fus
 {
     const struct mount_options *options = &mount->options;
     if (!(in->flags & FUSE_INIT_EXT) || !(in->flags2 & INIT2_ALLOW_IDMAP) || geteuid() != 0 ||
-        options->judged || merges(options) || !sees_all_callers(mount))
+        options->judged || options->rights || merges(options) || !sees_all_callers(mount))
         return;
     out->flags |= FUSE_INIT_EXT;
     out->flags2 |= INIT2_ALLOW_IDMAP;

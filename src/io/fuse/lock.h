@@ -43,5 +43,7 @@ void lock_users_restore(struct mount *mount, const struct mount_resumption *how)
 void lock_users_free(struct mount *mount);
 /* What is told of a file that is opened: how it is used, and its number. */
 void shared_opened(struct mount *mount, struct fuse_file_info *fi);
+/* Answers an OPEN that is permitted. */
+void shared_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 
 #endif

@@ -30,6 +30,12 @@ struct mount_keeping;
 /* Likewise, for any mount: sync(2) and syncfs(2) must reach it. See block_device.h. */
 #define MOUNT_SYNCFS "syncfs"
 
+enum mount_rights {
+    RIGHTS_FULL,
+    RIGHTS_LIMITED,  /* the replicas may refuse what the kernel permits */
+    RIGHTS_SQUASHED, /* they also check permissions, and root has no privileges */
+};
+
 struct mount_options {
     const char *dir;    /* an existing, empty directory that is no mount point; copied */
     const char *fsname; /* shown by mount(8) and df(1); NULL: "pactfs" */
@@ -78,6 +84,8 @@ struct mount_options {
     bool (*merges)(void *ctx);
     /* Why programs cannot rely on locks now, or NULL (core/lock/attribute.h). NULL: they can. */
     const char *(*lock_gap)(void *ctx);
+    /* Of a restricted client, at this moment: see restricted.h. NULL: it is none. */
+    enum mount_rights (*rights)(void *ctx);
     /* True when copies may share chunks (FS_COPY_SHARE). NULL: never. */
     bool (*shares_chunks)(void *ctx);
     /* The kernel has the answer to the call with this request.token. May be NULL. */

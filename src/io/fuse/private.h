@@ -91,9 +91,10 @@ struct call {
     struct publishing publishing;
     void (*published)(struct call *call);
     struct edition *leaves;
-    bool opening, follows; /* follows: the version of `file`, see own_version.h */
-    int opens;             /* O_* */
-    int tries;             /* how often it may be tried */
+    bool opening, follows;  /* follows: the version of `file`, see own_version.h */
+    fuse_ino_t opened_node; /* restricted.c: the kernel's number for `node` */
+    int opens;              /* O_* */
+    int tries;              /* how often it may be tried */
     enum err failed;
 };
 

@@ -40,6 +40,7 @@
 #include "io/fuse/closing.h"
 #include "io/fuse/fetching.h"
 #include "io/fuse/private.h"
+#include "io/fuse/restricted.h"
 
 /* From protocol 7.39 on; bit 36 of the flags. */
 #define INIT2_DIRECT_IO_ALLOW_MMAP (1u << 4)
@@ -99,7 +100,7 @@ static int reply_opened(fuse_req_t req, const struct fuse_file_info *fi)
 
 /* In a mount that is not shared, opening tells us nothing: the kernel then does without, and keeps
  * what it holds. (libfuse itself would answer that it is done, which makes the kernel drop it.) */
-void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+void shared_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     struct mount *mount = fuse_req_userdata(req);
     if (making_refuses_open(mount, fi)) {
@@ -127,7 +128,13 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
     }
 }
 
-/* Likewise. */
+void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+    if (!restricted_opens(req, ino, fi))
+        shared_open(req, ino, fi);
+}
+
+/* As shared_open. */
 void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     const struct mount *mount = fuse_req_userdata(req);

@@ -186,6 +186,9 @@ static bool add_owner(GENERAL_NAMES *names, const struct identity *identity)
         snprintf(uri, sizeof uri, "pactfs:code=%llu", (unsigned long long)identity->code);
     else if (identity->uid != IDENTITY_UID_ANY)
         snprintf(uri, sizeof uri, "pactfs:uid=%lld", (long long)identity->uid);
+    if (identity->machine)
+        snprintf(uri + strlen(uri), sizeof uri - strlen(uri), ";machine=%llu",
+                 (unsigned long long)identity->machine);
     return add_text(names, GEN_URI, uri);
 }
 
@@ -353,6 +356,8 @@ static enum err sound(const struct identity *identity, struct store_error *error
     if (identity->role == ROLE_CLIENT && identity->uid != IDENTITY_UID_ANY &&
         (identity->uid < 0 || identity->uid >= UINT32_MAX))
         return err_say(error, ERR_CERTIFICATE, "There is no user %lld.", (long long)identity->uid);
+    if (identity->machine && (identity->role != ROLE_CLIENT || identity->machine > INT64_MAX))
+        return err_say(error, ERR_CERTIFICATE, "Only a client's certificate can be restricted.");
     if (identity->role == ROLE_GUEST && (identity->code == 0 || identity->code > INT64_MAX))
         return err_say(error, ERR_CERTIFICATE, "A guest's certificate needs the code it is for.");
     return OK;

@@ -92,7 +92,18 @@ static bool number_of(const char *text, uint64_t most, uint64_t *out)
     return value <= most;
 }
 
-static bool read_uri(const char *uri, struct identity *out)
+/* Cuts the restriction off a client's URI. */
+static bool read_machine(char *uri, struct identity *out)
+{
+    char *rest = strchr(uri, ';');
+    if (!rest)
+        return true;
+    *rest++ = 0;
+    return strncmp(rest, "machine=", 8) == 0 && number_of(rest + 8, INT64_MAX, &out->machine) &&
+           out->machine != 0;
+}
+
+static bool read_uri(char *uri, struct identity *out)
 {
     uint64_t number;
     if (out->role == ROLE_NODE) {
@@ -105,7 +116,7 @@ static bool read_uri(const char *uri, struct identity *out)
     if (out->role == ROLE_GUEST)
         return strncmp(uri, "pactfs:code=", 12) == 0 &&
                number_of(uri + 12, INT64_MAX, &out->code) && out->code != 0;
-    if (out->role != ROLE_CLIENT || strncmp(uri, "pactfs:uid=", 11) != 0)
+    if (out->role != ROLE_CLIENT || strncmp(uri, "pactfs:uid=", 11) != 0 || !read_machine(uri, out))
         return false;
     if (strcmp(uri + 11, "any") == 0)
         return true; /* as it was set */

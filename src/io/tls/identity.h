@@ -7,6 +7,7 @@
  * that let a guest in are in a URI among the alternative names: pactfs:node=3, pactfs:uid=1000
  * (uid=any: a machine whose kernel is trusted with its users) or pactfs:code=8198552921. Nodes also
  * have 127.0.0.1, localhost and their host there, for etcd, which looks at them; PactFS does not.
+ * A restricted client's URI goes on with ";machine=N", which releases up to 0.3 refuse (I3).
  * Times: certificates last IDENTITY_DAYS, those of guests IDENTITY_GUEST_DAYS, and are renewed by
  * their owner when a third is left; the authority's own lasts twenty years.
  *
@@ -41,6 +42,7 @@ struct identity {
     enum node_role role;        /* 0: a stranger, without a certificate (transport.h) */
     uint32_t node;              /* ROLE_NODE: its number */
     int64_t uid;                /* ROLE_CLIENT: IDENTITY_UID_ANY or a user */
+    uint64_t machine;           /* ROLE_CLIENT: its number if it is restricted; else 0 */
     uint64_t code;              /* ROLE_GUEST: the serial of the code that let it in */
     char name[RECORD_NAME_MAX]; /* letters, digits, '-', '_', '.' */
     char host[RECORD_ADDR_MAX]; /* ROLE_NODE: name or IP address where it listens; "": none */

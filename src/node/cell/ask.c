@@ -12,6 +12,7 @@
 #include "core/contract/nearest.h"
 #include "io/control/refusal.h"
 #include "io/json.h"
+#include "node/cell/access/access.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/migration/migration.h"
@@ -133,7 +134,7 @@ static const char *nearest_volume(const struct ask *ask, const char *name)
     const char *names[NEAREST_NAMES + 1];
     unsigned count = 0;
     for (const struct cell_volume *v = ask->cell->volumes; v && count < NEAREST_NAMES; v = v->next)
-        if (v->revision && !v->record.deleted && volume_shown(v, ask->role))
+        if (v->revision && !v->record.deleted && access_shows(ask, v))
             names[count++] = v->record.name;
     names[count] = NULL;
     return nearest_word(name, names);
@@ -146,12 +147,17 @@ struct cell_volume *ask_volume(struct ask *ask)
     struct cell_volume *volume = name ? volume_named(cell, name) : NULL;
     if (name && migration_intercepts(ask, name, volume))
         return NULL;
-    if (!name || (volume && volume_shown(volume, ask->role)))
+    if (!name || (volume && access_shows(ask, volume)))
         return volume;
     const char *near = nearest_volume(ask, name);
-    if (!cell->volumes_known)
+    if (!cell->volumes_known || (access_asker(ask) && !access_known(cell)))
         ask_fail(ask, ERR_REGISTRY,
                  "This node has not heard from the registry, and does not know a volume '%s'.",
+                 name);
+    else if (access_asker(ask))
+        ask_fail(ask, ERR_NO_VOLUME,
+                 "This machine has no grant on a volume '%s'. It is restricted to those of: pactfs "
+                 "grant list",
                  name);
     else if (near)
         ask_fail(ask, ERR_NO_VOLUME, "There is no volume '%s'; did you mean '%s'?", name, near);

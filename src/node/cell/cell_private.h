@@ -130,6 +130,7 @@ struct cell {
     struct announce *announce;        /* announce.h */
     struct located *located;          /* locate.c: where other cells are */
     struct cell_groups *groups;       /* groups.h; NULL: never used */
+    struct cell_access *access;       /* access/access.h */
     struct cell_labels *labels;       /* labels/labels.h */
     struct ldap_sync *ldap;           /* labels/ldap.h */
     struct cell_ring *ring;           /* ring/ring.h */
@@ -218,7 +219,8 @@ struct cell_volume *volume_of(const struct cell *cell, const uint8_t uuid[16]);
 struct cell_volume *volume_named(const struct cell *cell, const char *text);
 /* The same, for a mount: also from the saved records, until the registry has answered. */
 struct cell_volume *volume_to_mount(const struct cell *cell, const char *text);
-/* May this role see that the volume is there? A guest only sees those that are open to guests. */
+/* May this role see that the volume is there? A guest only sees those that are open to guests, and
+ * a restricted client none: see access_shows. */
 bool volume_shown(const struct cell_volume *volume, enum gate_role role);
 /* The row of a volume, made when there is room; NULL: there is none. */
 struct cell_volume *volume_row(struct cell *cell, const uint8_t uuid[16]);

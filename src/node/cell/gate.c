@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/fs/snapshots.h"
+#include "core/wire/scopes.h"
 
 #define OWN_NAMES "system.pactfs." /* of attributes that PactFS makes up: core/fs/quota.h */
 
@@ -69,7 +70,7 @@ static enum gate_verdict gate_request_op(const struct gate_peer *peer, struct fs
         return GATE_KIND;
     if (sender_of(peer) < SENDER_MACHINE)
         op->life = 0;
-    if (peer->role != GATE_CLIENT || peer->uid < 0)
+    if ((peer->role != GATE_CLIENT && peer->role != GATE_RESTRICTED) || peer->uid < 0)
         return GATE_PASS; /* a number for a new inode is the session's own: serve.c sees to it */
     if (op->new_ino != 0)
         return GATE_KIND;
@@ -143,6 +144,36 @@ static enum gate_verdict gate_guest(struct message *message)
     return GATE_PASS;
 }
 
+/* A8. Hoards, chunk servers and Byzantine replicas know no scopes, so their kinds are missing. */
+static enum gate_verdict gate_restricted(const struct gate_peer *peer, struct message *message)
+{
+    switch (message->kind) {
+    case MESSAGE_CALL: /* each request has its least role */
+        return GATE_PASS;
+    case MESSAGE_REQUEST:
+        if (message->request.op.code == FS_WRITE && (message->request.op.flags & FS_WRITE_CHANGES))
+            return GATE_USER;
+        break;
+    case MESSAGE_WHERE:
+    case MESSAGE_OPEN:
+    case MESSAGE_RENEW:
+    case MESSAGE_CLOSE:
+    case MESSAGE_HELD:
+    case MESSAGE_RECALLED:
+    case MESSAGE_CLAIMED:
+    case MESSAGE_SYNC:
+        break;
+    default:
+        return GATE_KIND;
+    }
+    if (!peer->scopes.len)
+        return GATE_USER;
+    if (!scopes_unlimited(peer->scopes))
+        message->scopes = peer->scopes;
+    return message->kind == MESSAGE_REQUEST ? gate_request_op(peer, &message->request.op)
+                                            : GATE_PASS;
+}
+
 enum gate_verdict gate_message(const struct gate_peer *peer, struct message *message)
 {
     if (sender_of(peer) < message_kind_sender(message->kind))
@@ -150,6 +181,9 @@ enum gate_verdict gate_message(const struct gate_peer *peer, struct message *mes
     if (peer->role == GATE_NODE)
         return GATE_PASS;
     message->visit.asker = 0; /* A6 */
+    message->scopes = (struct bytes){NULL, 0};
+    if (peer->role == GATE_RESTRICTED)
+        return gate_restricted(peer, message);
     if (peer->role == GATE_GUEST)
         return gate_guest(message);
     return message->kind == MESSAGE_REQUEST ? gate_request_op(peer, &message->request.op)

@@ -23,6 +23,9 @@
  *       by its name (core/fs/reach.c). Its messages are marked as a guest's
  *       (core/replica/clients/guests.c). Which volumes are open to guests, the node knows
  *       (inbox.c).
+ *   A8  A restricted client sends only the kinds that gate.c lists for it, and only to a volume on
+ *       which it has a grant. Unless that is unlimited, its messages carry their scopes, which
+ *       the replica enforces (core/replica/clients/confinement.h). Only a node sends scopes.
  *
  * A message that is sent again, or played back by somebody, has no effect a second time: sessions,
  * slots and serial numbers make requests idempotent (core/client/session/remote.h), and TLS keeps
@@ -36,7 +39,14 @@
 #define GATE_GROUPS_MAX 64u        /* of a user, as the cell knows them */
 #define GATE_NOBODY     UINT32_MAX /* the user and the group of guests: no file can be theirs */
 
-enum gate_role { GATE_STRANGER, GATE_GUEST, GATE_CLIENT, GATE_ADMINISTRATOR, GATE_NODE };
+enum gate_role {
+    GATE_STRANGER,
+    GATE_GUEST,
+    GATE_RESTRICTED,
+    GATE_CLIENT,
+    GATE_ADMINISTRATOR,
+    GATE_NODE
+};
 
 struct gate_user {
     uint32_t uid, gid;
@@ -45,8 +55,9 @@ struct gate_user {
 
 struct gate_peer {
     enum gate_role role;
-    int64_t uid;                  /* CLIENT: the user that it is bound to, or -1: any */
+    int64_t uid;                  /* clients: the user that it is bound to, or -1: any */
     const struct gate_user *user; /* of that uid; NULL: not known, then its group is its uid */
+    struct bytes scopes;          /* RESTRICTED: its grants on the message's volume */
 };
 
 enum gate_verdict {
@@ -57,7 +68,7 @@ enum gate_verdict {
 };
 
 /* A message, decoded. A bound client's own idea of the time, and of who it is, is taken out of it;
- * what comes instead may point into peer->user. */
+ * what comes instead may point into peer->user and peer->scopes. */
 enum gate_verdict gate_message(const struct gate_peer *peer, struct message *message);
 
 /* Who may call a request by its name: the least role for it, in the order of enum gate_role. */

@@ -7,6 +7,7 @@
 
 #include "core/chunk/server.h"
 #include "core/wire/message.h"
+#include "node/cell/access/access.h"
 #include "node/cell/ask.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
@@ -52,14 +53,16 @@ static struct gate_peer peer_of(const struct cell *cell, uint32_t from,
     else if (identity->role == ROLE_GUEST)
         peer.role = GATE_GUEST;
     else if (identity->role == ROLE_CLIENT)
-        peer = (struct gate_peer){GATE_CLIENT, identity->uid, user_of(cell, identity->uid)};
+        peer = (struct gate_peer){.role = identity->machine ? GATE_RESTRICTED : GATE_CLIENT,
+                                  .uid = identity->uid,
+                                  .user = user_of(cell, identity->uid)};
     return peer;
 }
 
 /* A request that the gate refused is answered: its sender would ask again and again. */
-static void refuse(struct cell *cell, uint32_t from, const struct message *message)
+static void refuse(struct cell *cell, uint32_t from, const struct message *message, enum err err)
 {
-    struct message reply = {.kind = MESSAGE_REPLY, .err = ERR_PERM};
+    struct message reply = {.kind = MESSAGE_REPLY, .err = err};
     if (message->kind != MESSAGE_REQUEST)
         return;
     memcpy(reply.volume, message->volume, sizeof reply.volume);
@@ -116,6 +119,12 @@ void inbox_deliver(void *ctx, uint32_t from, struct bytes bytes)
     if (migration_inbox(cell, from, identity, &message))
         return;
     struct gate_peer peer = peer_of(cell, from, identity);
+    if (peer.role == GATE_RESTRICTED && message.kind != MESSAGE_CALL) {
+        const struct cell_volume *volume = volume_of(cell, message.volume);
+        if (!access_known(cell) || (!volume && !cell->volumes_known))
+            return; /* it asks again, here or elsewhere */
+        peer.scopes = access_scopes(cell, identity, volume);
+    }
     enum gate_verdict verdict = gate_message(&peer, &message);
     if (verdict == GATE_PASS && peer.role == GATE_GUEST && !is_open(cell, &message))
         verdict = GATE_USER;
@@ -127,7 +136,7 @@ void inbox_deliver(void *ctx, uint32_t from, struct bytes bytes)
         cell->refused.rights++;
     else
         cell->refused.kinds++;
-    refuse(cell, from, &message);
+    refuse(cell, from, &message, peer.role == GATE_RESTRICTED ? ERR_ACCES : ERR_PERM);
 }
 
 void inbox_joined(void *ctx, uint32_t peer, const struct identity *identity)

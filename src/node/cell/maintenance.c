@@ -3,6 +3,7 @@
  * maintenance.c: see maintenance.h.
  */
 #include "node/cell/maintenance.h"
+#include "node/cell/access/access.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -163,6 +164,7 @@ void maintenance_begin(struct cell *cell)
     cell->announce = announce_new(cell);
     cell->ldap = ldap_sync_new(cell);
     labels_begin(cell);
+    access_begin(cell);
     writeback_begin(cell);
     quarantined_begin(cell);
     cell_ring_begin(cell);
@@ -179,6 +181,7 @@ void maintenance_end(struct cell *cell)
     announce_end(cell->announce);
     ldap_sync_end(cell->ldap);
     labels_end(cell);
+    access_end(cell);
     writeback_end(cell);
     quarantined_end(cell);
     cell_ring_end(cell);

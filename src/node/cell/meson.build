@@ -7,6 +7,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'labels/labels.c', 'labels/ldap.c', 'labels/place.c', 'registry/mirror.c', 'ring/member.c', 'ring/membership.c', 'ring/serve.c', 'volumes/places.c', 'volumes/trusted.c', 'volumes/volume_requests.c', 'volumes/volumes.c', where_sources,
   'chunks/disks.c', 'chunks/drain.c', 'chunks/hold.c', 'chunks/label.c', 'chunks/report.c', 'chunks/scrub.c',
   'chunks/returning.c',
+  'access/change.c', 'access/grants.c', 'access/machines.c', 'access/table.c',
   'health/evidence.c', 'health/home_disk.c',
   'migration/clearance.c', 'migration/import.c', 'migration/intercept.c', 'migration/origin.c', 'volumes/admit.c', 'volumes/blockers.c',
   'migration/link.c', 'migration/moves.c', 'migration/poll.c', 'migration/report.c', 'migration/source.c', 'migration/target.c', 'migration/upkeep.c', 'ring/publish.c',

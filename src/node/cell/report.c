@@ -13,6 +13,7 @@
 #include "core/contract/pages.h"
 #include "io/json.h"
 #include "io/json_name.h"
+#include "node/cell/access/access.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/chunks/disks.h"
@@ -117,7 +118,7 @@ static json_t *selected_nodes(const struct ask *ask, const char *selector)
     json_t *nodes = report_nodes(ask->cell);
     for (uint32_t i = ask->cell->node_count; i-- > 0;) {
         uint32_t number = ask->cell->nodes[i].record.number;
-        const char *labels = ask->role == GATE_GUEST ? "" : labels_of_node(ask->cell, number);
+        const char *labels = ask->role < GATE_CLIENT ? "" : labels_of_node(ask->cell, number);
         if (selector_matches(selector, labels))
             json_object_set_new(json_array_get(nodes, i), "labels", labels_json(labels));
         else
@@ -142,7 +143,7 @@ static void add_health(struct ask *ask, json_t *answer, const json_t *reports)
 /* A guest may not make all nodes work at once; it asks for one volume at a time. */
 static void finish_list(struct ask *ask, json_t *answer)
 {
-    if (json_get_true(ask->json, "health") && ask->role != GATE_GUEST)
+    if (json_get_true(ask->json, "health") && ask->role >= GATE_CLIENT)
         evidence_collect(ask, answer, EVIDENCE_MS, add_health);
     else
         ask_finish(ask, answer);
@@ -163,7 +164,7 @@ void request_nodes(struct ask *ask)
     if (!selector)
         return;
     json_t *registry = cell_registry_json(&cell->file);
-    if (ask->role == GATE_GUEST) /* a guest has no business there */
+    if (ask->role < GATE_CLIENT) /* a guest has no business there */
         json_object_set_new(registry, "urls", json_array());
     finish_selected(ask,
                     json_pack("{s:b, s:o, s:o, s:b, s:o}", "ok", 1, "self",
@@ -292,8 +293,7 @@ static struct listed *listed_after(const struct ask *ask, const char *after, con
         record_uuid_print(v->record.identity.uuid, uuid);
         snprintf(one->key, sizeof one->key, "%s %s", v->record.name, uuid);
         one->volume = v;
-        *count += v->text && !v->gone && volume_shown(v, ask->role) &&
-                  strcmp(one->key, after) > 0 &&
+        *count += v->text && !v->gone && access_shows(ask, v) && strcmp(one->key, after) > 0 &&
                   selector_matches(selector, labels_of_volume(cell, v));
     }
     qsort(list, *count, sizeof *list, by_key);
@@ -320,7 +320,7 @@ void request_volume_list(struct ask *ask)
     }
     json_t *answer =
         json_pack("{s:b, s:o, s:b}", "ok", 1, "volumes", volumes, "current", cell->volumes_known);
-    if (ask->role != GATE_GUEST && !(after && after[0]))
+    if (ask->role >= GATE_CLIENT && !(after && after[0]))
         ldap_report_moved(cell, selector, answer);
     if (i < count)
         json_object_set_new(answer, "next", json_string(list[i - 1].key));
@@ -334,10 +334,10 @@ void request_names(struct ask *ask)
     json_t *volumes = json_object();
     for (const struct cell_volume *v = ask->cell->volumes; v; v = v->next)
         if (v->text && v->sound && !v->gone && !v->record.deleted && !view_is_away(&v->view) &&
-            v->contract.mount != MOUNT_EXPLICIT && volume_shown(v, ask->role))
+            v->contract.mount != MOUNT_EXPLICIT && access_shows(ask, v))
             json_object_set_new(volumes, v->record.name,
                                 json_string(contract_mount_name(v->contract.mount)));
-    if (ask->role != GATE_GUEST)
+    if (ask->role >= GATE_CLIENT)
         migration_names(ask->cell, volumes);
     ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "volumes", volumes));
 }
@@ -386,7 +386,7 @@ void request_resolve(struct ask *ask)
     struct cell_volume *volume = name ? volume_to_mount(cell, name) : NULL;
     if (name && migration_intercepts(ask, name, volume))
         return;
-    if (!volume || !volume_shown(volume, ask->role))
+    if (!volume || !access_shows(ask, volume))
         volume = ask_volume(ask); /* says what is wrong */
     if (!volume)
         return;
@@ -400,7 +400,8 @@ void request_resolve(struct ask *ask)
     places_look(cell, volume, &view);
     json_t *answer = volume_line(cell, &view), *nodes = json_array();
     simplify(answer, volume);
-    if (volume->sound && volume->contract.apart && ask->role != GATE_GUEST)
+    access_report(ask, volume, answer);
+    if (volume->sound && volume->contract.apart && ask->role >= GATE_CLIENT)
         add_identity(answer, volume);
     for (uint32_t i = 0; i < cell->node_count; i++)
         json_array_append_new(nodes, json_pack("{s:o, s:s, s:s}", "number",
@@ -690,16 +691,17 @@ static json_t *traffic_json(const struct cell *cell)
                      json_number(t.bytes_out), "data_connections", json_number(t.data_connections));
 }
 
-/* What a guest may know: who it talks to. */
+/* What a guest or a restricted client may know: who it talks to. */
 static void tell_guest(struct ask *ask)
 {
     const struct cell *cell = ask->cell;
     char uuid[33];
     record_uuid_print(cell->file.uuid, uuid);
+    const char *role = ask->role == GATE_RESTRICTED ? "restricted" : "guest";
     ask_finish(ask, json_pack("{s:b, s:b, s:b, s:{s:s, s:s}, s:{s:o, s:s, s:s}, s:[]}", "ok", 1,
-                              "running", 1, "guest", 1, "cell", "uuid", uuid, "name",
-                              cell->file.name, "node", "number", json_number(cell->file.node),
-                              "name", cell->file.self, "address", cell->file.listen, "volumes"));
+                              "running", 1, role, 1, "cell", "uuid", uuid, "name", cell->file.name,
+                              "node", "number", json_number(cell->file.node), "name",
+                              cell->file.self, "address", cell->file.listen, "volumes"));
 }
 
 static bool is_led_here(const struct cell_volume *volume)
@@ -725,7 +727,7 @@ void request_status(struct ask *ask)
 {
     struct cell *cell = ask->cell;
     char uuid[33];
-    if (ask->role == GATE_GUEST) {
+    if (ask->role < GATE_CLIENT) {
         tell_guest(ask);
         return;
     }

@@ -11,6 +11,7 @@
 
 #include "io/control/refusal.h"
 #include "io/json.h"
+#include "node/cell/access/access.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/drain.h"
@@ -109,6 +110,10 @@ static const struct row rows[] = {
       {MAY(TEXT, "role"), MAY(TEXT, "name"), MAY(NUMBER, "minutes"), MAY(NUMBER, "uid"),
        MAY(FLAG, "volume")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_invite},
+    {{"invite-restricted", SINCE_0_4, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "role"), MAY(TEXT, "name"), MAY(NUMBER, "minutes"), MAY(NUMBER, "uid"),
+       MAY(LIST, "labels")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_invite},
     {{"certificates", SINCE_0_1, REQUEST_REPEATABLE, {MAY(FLAG, "authority")}},
      GATE_ADMINISTRATOR, AT_ONCE, request_certificates},
     {{"revoke", SINCE_0_1, REQUEST_REPEATABLE | REQUEST_DRY_RUN, {NEEDS(TEXT, "serial")}},
@@ -135,6 +140,28 @@ static const struct row rows[] = {
       {NEEDS(NODE, "node"), NEEDS(TEXT, "address"), NEEDS(NUMBER, "process"),
        NEEDS(TEXT, "original")}},
      GATE_NODE, AT_ONCE, request_clone_found},
+
+    /* Restricted clients and their grants: see access/. "grant" is an ID. */
+    {{"grant-create", SINCE_0_4, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "volume"), MAY(TEXT, "directory"), MAY(TEXT, "machine"), MAY(TEXT, "where"),
+       MAY(FLAG, "read_only"), MAY(FLAG, "root_squash")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_grant_create},
+    {{"grant-list", SINCE_0_4, REQUEST_REPEATABLE, {MAY(TEXT, "after")}},
+     GATE_RESTRICTED, AFTER_REGISTRY, request_grant_list},
+    {{"grant-set", SINCE_0_4, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "grant"), MAY(FLAG, "read_only"), MAY(FLAG, "root_squash")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_grant_set},
+    {{"grant-delete", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "grant")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_grant_delete},
+    {{"machine-list", SINCE_0_4, REQUEST_REPEATABLE, {MAY(TEXT, "where")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_machine_list},
+    {{"machine-label", SINCE_0_4, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "machine"), NEEDS(LIST, "changes")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_machine_label},
+    {{"machine-delete", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "machine")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_machine_delete},
+    {{"access-await", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(NUMBER, "revision")}},
+     GATE_NODE, AT_ONCE, request_access_await},
 
     /* Reports: see report.c and overview/. "where" is a label selector; "after" asks for a page. */
     {{"status", SINCE_0_1, REQUEST_REPEATABLE,
@@ -447,7 +474,9 @@ static json_t *check_caller(const struct ask *ask, const struct row *row)
             row->least == GATE_ADMINISTRATOR
                 ? "Run it on a node of the cell; or let this machine join with a code that "
                   "invite --administrator prints there."
-            : row->least == GATE_CLIENT ? "It is for machines that the cell knows."
+            : row->least == GATE_CLIENT && ask->role == GATE_RESTRICTED
+                ? "This machine is restricted to its grants; run it on a node of the cell."
+            : row->least <= GATE_CLIENT ? "It is for machines that the cell knows."
                                         : "It is among nodes only.");
     }
     if (row->spec.traits & REQUEST_LOCAL && !ask->control)

@@ -87,6 +87,7 @@ enum err certificate_choose(struct connection *connection)
                     "pactfs invite --client",
                     path, certificate_day(identity.not_after, day));
     connection->guest = err == OK && identity.role == ROLE_GUEST;
+    connection->restricted = err == OK && identity.machine != 0;
     connection->judged = connection->guest || (err == OK && identity.role == ROLE_CLIENT &&
                                                identity.uid != IDENTITY_UID_ANY);
     connection->uid = connection->judged && !connection->guest ? identity.uid : IDENTITY_UID_ANY;
@@ -161,7 +162,9 @@ static void look_for_refusal(struct connection *connection, uint64_t now)
         connection, "%s Programs that need the cell get errors from now on. Unmount, and %s",
         sentence,
         connection->guest ? "join with another code, if there is one where you got the first."
-                          : "let this machine join anew, with a code of: pactfs invite --client");
+        : connection->restricted
+            ? "let this machine join anew, with a code of: pactfs invite --client --restricted"
+            : "let this machine join anew, with a code of: pactfs invite --client");
     remote_refuse(connection->stack.remote, ERR_CERTIFICATE);
 }
 

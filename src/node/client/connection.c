@@ -42,7 +42,9 @@ static void called(struct connection *connection, uint32_t from, const struct me
 {
     json_t *call =
         json_loadb((const char *)message->call.text.data, message->call.text.len, 0, NULL);
-    if (json_object_get(call, "new_nodes"))
+    if (json_get_true(call, "grants_changed"))
+        connection->found_ns = 0; /* it asks again */
+    else if (json_object_get(call, "new_nodes"))
         location_add_nodes(connection, json_object_get(call, "new_nodes"));
     else
         proof_asked(connection, from, message);
@@ -170,13 +172,15 @@ static void begin(struct connection *connection)
     options->nodes = connection->replicas;
     options->node_count = connection->replica_count;
     options->near = connection->file->node;
-    options->direct &= !connection->guest && !connection->judged; /* chunk servers refuse them */
+    /* Chunk servers refuse them. */
+    options->direct &= !connection->guest && !connection->judged && !connection->restricted;
     if (options->lazy)
         options->seen = seen_file_read(connection);
     memcpy(options->volume, connection->uuid, sizeof options->volume);
     if (all.volume.jury)
         all.signer = connection->signer = client_key(connection);
     stack_open(&connection->stack, &all);
+    location_tell_squash(connection);
     whence_free(&connection->whence); /* of a try before */
     whence_init(&connection->whence, remote_executor(connection->stack.remote));
     connection->whence.holds = connection->knows ? connection->knows : connection->events.holds;

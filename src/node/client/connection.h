@@ -92,6 +92,9 @@ struct connection {
 
     char tls[HOME_PATH_MAX + 8];
     bool guest; /* the cell does not know this machine: it only reads, and keeps no session there */
+    bool restricted;        /* it reaches only what it was granted (node/cell/access/access.h) */
+    bool limited, squashed; /* as the cell said last: not all of the volume; not as root */
+    bool names_callers;     /* in: user 0 in a request means that no program has asked for it */
     bool judged; /* it is bound to a user: the cell does not believe this machine's kernel */
     int64_t uid; /* that user; else IDENTITY_UID_ANY */
     const char *certificate;  /* "client" or "admin" */
@@ -180,6 +183,8 @@ void location_tick(struct connection *connection, uint64_t now);
 void location_stop(struct connection *connection);
 /* Where the volume is: fills in uuid, contract, replicas, places. False: the answer is not one. */
 bool location_take(struct connection *connection, const json_t *answer);
+/* Passes `squashed` on to the session, if there is one. */
+void location_tell_squash(struct connection *connection);
 /* The same of what was said another time: where the nodes are is known better by now. */
 bool location_remember(struct connection *connection, const json_t *known);
 /* The volume may have been renamed. */

@@ -31,6 +31,11 @@ static void not_there(struct connection *connection)
         snprintf(deletion->trouble, sizeof deletion->trouble,
                  "the volume '%s' is not open to guests any more: programs get errors (ESTALE)",
                  connection->volume);
+    else if (connection->restricted)
+        snprintf(deletion->trouble, sizeof deletion->trouble,
+                 "the volume '%s' is not granted to this machine any more, or was deleted: "
+                 "programs get errors (EACCES)",
+                 connection->volume);
     else
         snprintf(
             deletion->trouble, sizeof deletion->trouble,
@@ -38,7 +43,7 @@ static void not_there(struct connection *connection)
             "back: pactfs volume restore %s",
             connection->volume, connection->volume);
     connection_say(connection, "%s", deletion->trouble);
-    remote_refuse(connection->stack.remote, ERR_SESSION);
+    remote_refuse(connection->stack.remote, connection->restricted ? ERR_ACCES : ERR_SESSION);
 }
 
 static void there(struct connection *connection)

@@ -50,6 +50,11 @@ static enum err check_identity(const struct connection *connection, const struct
                                const char *cell, struct store_error *why)
 {
     char was[WORDS_MAX], would[WORDS_MAX], option[WORDS_MAX] = "--client";
+    if (other->restricted) /* the volume arrives without grants */
+        return err_say(why, ERR_PERM,
+                       "this machine has joined the cell '%s' as a restricted client, and cannot "
+                       "follow. Unmount, and after the move grant it the volume there",
+                       cell);
     if (other->guest == connection->guest && other->uid == connection->uid)
         return OK;
     if (connection->guest)

@@ -360,6 +360,13 @@ static void take_replicas(struct connection *connection, const json_t *answer)
     }
 }
 
+void location_tell_squash(struct connection *connection)
+{
+    if (connection->stack.remote)
+        remote_avoid_root(connection->stack.remote,
+                          connection->squashed && connection->names_callers);
+}
+
 bool location_remember(struct connection *connection, const json_t *known)
 {
     uint8_t uuid[16];
@@ -367,6 +374,9 @@ bool location_remember(struct connection *connection, const json_t *known)
     if (!text || !record_uuid(text, uuid) || !take_contract(connection, known))
         return false;
     memcpy(connection->uuid, uuid, sizeof uuid);
+    connection->limited = json_get_true(known, "limited");
+    connection->squashed = json_get_true(known, "root_squash");
+    location_tell_squash(connection);
     take_replicas(connection, known);
     return connection->replica_count > 0;
 }

@@ -162,6 +162,9 @@ static const char *unfit(const struct mounting *mounting)
     const struct connection *connection = &mounting->connection;
     if (connection->guest)
         return "this machine is a guest of the cell, and guests cannot hoard.";
+    if (connection->restricted)
+        return "this machine is restricted to its grants, and a copy could not be withdrawn with "
+               "them. Let it join with a code of: pactfs invite --client";
     if (connection->judged)
         return "the cell trusts this machine with one user only, and a whole copy has the files of "
                "all. Let it join with a code of: pactfs invite --client";

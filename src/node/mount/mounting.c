@@ -351,6 +351,14 @@ static const char *lock_gap_here(void *ctx)
     return lock_gap(ctx);
 }
 
+static enum mount_rights rights(void *ctx)
+{
+    const struct connection *connection = ctx;
+    if (connection->squashed)
+        return RIGHTS_SQUASHED;
+    return connection->limited ? RIGHTS_LIMITED : RIGHTS_FULL;
+}
+
 struct mount_options mounting_mount_options(struct connection *connection)
 {
     return (struct mount_options){.fsname = connection->volume,
@@ -362,6 +370,7 @@ struct mount_options mounting_mount_options(struct connection *connection)
                                   .stalled = stalled,
                                   .give_up = give_up,
                                   .merges = merges,
+                                  .rights = connection->restricted ? rights : NULL,
                                   .replied = replied,
                                   .lock_gap = lock_gap,
                                   .ctx = connection};
@@ -552,6 +561,8 @@ static enum err open_mount(struct mounting *mounting)
 {
     if (!caching_begin(mounting) || !sharing_begin(mounting))
         return ERR_NOTSUP;
+    mounting->connection.names_callers = true;
+    location_tell_squash(&mounting->connection);
     struct executor *executor = open_layers(mounting);
     struct mount_options options = mounting_mount_options(&mounting->connection);
     options.dir = mounting->options->dir;

@@ -310,6 +310,11 @@ void remote_hope(struct remote *remote)
     remote->write_back.handed_over = false;
 }
 
+void remote_avoid_root(struct remote *remote, bool on)
+{
+    remote->avoids_root = on;
+}
+
 /* --- looking --- */
 
 uint32_t remote_unanswered(const struct remote *remote, struct remote_identity *out, uint32_t most)

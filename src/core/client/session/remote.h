@@ -129,6 +129,8 @@ void remote_give_up(struct remote *remote);
 void remote_refuse(struct remote *remote, enum err err);
 /* There may be answers again. */
 void remote_hope(struct remote *remote);
+/* While `on`, requests of user 0 are sent as SCOPE_NO_CALLER (core/wire/scopes.h). */
+void remote_avoid_root(struct remote *remote, bool on);
 
 /* With `lazy`: what all answers so far rest on. Valid until the next one. */
 struct bytes remote_seen(const struct remote *remote);

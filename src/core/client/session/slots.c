@@ -10,6 +10,7 @@
 #include "core/client/cache/leased_reads.h"
 #include "core/client/cache/policy.h"
 #include "core/client/direct/direct.h"
+#include "core/wire/scopes.h"
 
 static struct remote *remote_of(struct executor *executor)
 {
@@ -78,6 +79,8 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
                                     .first = slots_first_unmade(remote),
                                     .round_trip_ns = remote->leases.round_trip.ns};
     message.request.op = *op;
+    if (remote->avoids_root && op->cred.uid == 0)
+        message.request.op.cred.uid = SCOPE_NO_CALLER;
     if (!slot->asked.sequence)
         message.request.op.new_ino = 0;
     if (remote->policy->describe)

@@ -42,6 +42,15 @@ struct call *call_own(struct clients *c, void (*finished)(struct call *call))
     return take(c, CALL_OWN, finished);
 }
 
+void call_confine(struct call *call, struct bytes scopes)
+{
+    INVARIANT(!call_is_confined(call));
+    if (!scopes.len)
+        return;
+    uint8_t *at = zalloc(scopes.len);
+    call->scopes = bytes_copy(&at, scopes);
+}
+
 struct call *call_of(struct clients *c, enum call_kind kind, uint32_t from, const struct message *m)
 {
     struct call *call = take(c, kind, NULL);
@@ -50,7 +59,9 @@ struct call *call_of(struct clients *c, enum call_kind kind, uint32_t from, cons
     call->slot = m->slot;
     call->from = from;
     call->asker = m->visit.asker;
-    if (!m->request.op.cred.bound && !m->request.op.cred.walks) /* may it know of all inodes? */
+    call_confine(call, m->scopes);
+    /* May it know of all inodes? */
+    if (!m->request.op.cred.bound && !m->request.op.cred.walks && !call_is_confined(call))
         call->extension.cached = m->request.written.since;
     call->durable = m->request.durable || fs_settles(m->request.op.code);
     return call;
@@ -225,6 +236,8 @@ static void call_unlink(struct call *call)
     c->guests.count -= call->kind == CALL_GUEST;
     shared_unref(call->payload);
     call->payload = NULL;
+    free((void *)(uintptr_t)call->scopes.data);
+    call->scopes = (struct bytes){NULL, 0};
     if (call->near.pinned && !c->transactions.abandoned)
         store_unpin(c->store, &call->near.pin);
     transaction_leave(call);

@@ -99,6 +99,7 @@ struct call {
     bool durable;      /* answered when what it rests on is stable: group.h */
     bool dropped;      /* nobody wants the answer any more */
     struct shared *payload;
+    struct bytes scopes; /* confinement.h: its own copy; empty: it is not confined */
     struct path_search search;
     struct chunk_direct direct; /* direct.c */
 
@@ -168,6 +169,7 @@ static inline bool call_is_written_back(const struct call *call)
 struct call *call_own(struct clients *c, void (*finished)(struct call *call));
 struct call *call_of(struct clients *c, enum call_kind kind, uint32_t from,
                      const struct message *request);
+void call_confine(struct call *call, struct bytes scopes); /* once; they may be empty */
 void call_free(struct call *call);
 
 void call_enter(struct call *call, enum call_phase phase);

@@ -447,6 +447,17 @@ void client_leases_promise(struct clients *c, struct session *session, struct me
         c->leases.until = session->promised_until;
 }
 
+void client_leases_answer(struct clients *c, struct session *session, struct bytes scopes,
+                          struct message_lease *lease)
+{
+    if (!scopes.len) {
+        client_leases_promise(c, session, lease);
+        return;
+    }
+    lease->epoch = session->epoch;
+    lease->left_ns = 0;
+}
+
 void clients_inherit_leases(struct clients *c)
 {
     if (c->contract.access == ACCESS_REMOTE)

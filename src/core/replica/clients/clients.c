@@ -145,6 +145,7 @@ void clients_tick(struct clients *c)
     counting_tick(c);
     keeping_tick(c);
     trimming_tick(c);
+    confinement_tick(c);
     locks_tick(c);
 }
 

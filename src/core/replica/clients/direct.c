@@ -6,7 +6,7 @@
  *   DC1  A refusal leaves no trace: neither a failure in the slot, nor a turn of write-back. The
  *        client sends the same request again with all its bytes, and it takes effect once in
  *        whichever form comes first (session.c, I2).
- *   DC2  Only a client whose kernel is trusted gets or gives references.
+ *   DC2  Only an unconfined client whose kernel is trusted gets or gives references.
  */
 #include "core/replica/clients/direct.h"
 
@@ -65,7 +65,7 @@ bool direct_call_begin(struct call *call, const struct message *m)
     struct chunk_references all;
     if (!m->body.len || !replica_chunks(c->replica)) /* for gossip the body is a vector clock */
         return true;
-    bool may = op->cred.checked && !op->txn && !call->asker && /* DC2 */
+    bool may = op->cred.checked && !call_is_confined(call) && !op->txn && !call->asker && /* DC2 */
                chunk_direct_least(replica_chunks(c->replica)) &&
                chunk_references_decode(m->body, &call->reply, &all) == OK;
     if (op->code == FS_WRITE && (!may || !take_write(call, &all))) {

@@ -223,7 +223,7 @@ void lessees_answer(struct clients *c, uint32_t from, const struct message *ques
     if (!renew || !lessee || !serves(c))
         return;
     session_heard(c, lessee, from, question);
-    client_leases_promise(c, lessee, &answer->terms.lease);
+    client_leases_answer(c, lessee, question->scopes, &answer->terms.lease);
     struct message heard = *question;
     heard.renew.behind.first = 0; /* LE5 */
     write_back_heard(c, lessee, &heard);

@@ -203,7 +203,9 @@ void locks_claimed(struct clients *c, uint32_t from, const struct message *m)
         tell(c->group, "a client claims a lock that another holds: its session ends");
         lock_drop_session(c->locks.table, m->session);
         session_end(c, m->session);
+        return;
     }
+    confinement_check_claim(c, m);
 }
 
 /* --- a session ends: K3 --- */

@@ -15,6 +15,7 @@ struct name_hint {
     uint64_t ino;
     uint64_t dir, bucket; /* the key of the directory's bucket; dir 0: not known */
     uint32_t user;        /* whose request for it was admitted last; 0: nobody's */
+    bool earlier;         /* the name was seen in an earlier state, and may not be the last */
 };
 
 /* All zero is an empty table, which grows up to NAME_HINTS_MAX. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * paths.h: the permissions of the directories above an inode, for clients that are bound to a user.
- * The invariants are in paths.c.
+ * paths.h: the permissions of the directories above an inode, for clients that are bound to a user,
+ * and the search for those directories, also for confinement.h. The invariants are in paths.c.
  */
 #ifndef PACTFS_REPLICA_CLIENTS_PATHS_H
 #define PACTFS_REPLICA_CLIENTS_PATHS_H
@@ -17,6 +17,10 @@ struct paths {
     struct env_timer timer;
 };
 
+struct inode;
+
+/* NOENT: it does not exist in that state. It lives as long as the call's workspace. */
+enum err paths_read_inode(struct call *call, struct stamp at, uint64_t ino, struct inode *out);
 /* Before a call is executed. True: it was refused, or waits and is passed to call_execute again. */
 bool paths_takes(struct call *call);
 /* After it was executed: notes the names in its result, and hides what its user may not see. */

@@ -7,6 +7,7 @@
  *                      with answers.c and relay.c; suspension.c
  *   guests             guests.c: machines of which nothing is remembered, and that only read
  *   bound clients      paths.c: the directories above an inode; name_hints.c
+ *   restricted ones    confinement.c: the directories that they were granted
  *   leases             client_leases.c: given and asked back; grants.c: who has which;
  *                      lease_supply.c, lease_ahead.c: what goes with an answer; write_back.c;
  *                      prefetch.c, time_slices.c, extras.c: leases that it did not need;
@@ -29,6 +30,7 @@
 #include "core/replica/clients/answers.h"
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/clients.h"
+#include "core/replica/clients/confinement.h"
 #include "core/replica/clients/elsewhere.h"
 #include "core/replica/clients/extension.h"
 #include "core/replica/clients/guests.h"

@@ -76,7 +76,7 @@ static void response(struct call *call)
         m.reply.inos = call->inos;
         m.reply.ino_count = call->ino_count;
         INVARIANT(!m.reply.lease.exclusive || session->write_back.ahead); /* J5 */
-        client_leases_promise(c, session, &m.reply.lease);
+        client_leases_answer(c, session, call->scopes, &m.reply.lease);
         if (session->write_back.able)
             m.reply.near_quota = replica_near_limits(c->replica, c->session_count);
     }
@@ -380,7 +380,8 @@ static void agreed(struct request *request)
             call->reason = REASON_LEASES;
     }
     struct session *session = lessee_find(c, call->session);
-    if (!call->reason && call->caches && session && !call->stepped &&
+    bool may_keep = !call_is_confined(call) || (call->sequence && call->change); /* CF6 */
+    if (!call->reason && call->caches && session && !call->stepped && may_keep &&
         (!call->stateless.irregular || call->sequence))
         client_leases_supply(call, session);
 }
@@ -624,10 +625,11 @@ void serve_request(struct clients *c, uint32_t from, const struct message *m)
         serve_refuse(c, from, m, ERR_PERM);
         return;
     }
-    if (near_takes(c, from, m))
+    enum err kept = confinement_admits(m);
+    if (kept == OK && near_takes(c, from, m))
         return;
-    enum err kept = OK;
-    if (m->request.op.code == FS_MKDIR && m->request.op.ino == FS_SNAPSHOTS_INO && leads(c))
+    if (kept == OK && m->request.op.code == FS_MKDIR && m->request.op.ino == FS_SNAPSHOTS_INO &&
+        leads(c))
         kept = c->group->ops->keeps_snapshots(c->group);
     if (kept != OK) {
         c->refused++;

@@ -52,6 +52,7 @@ struct session {
     struct session *due_next;
     uint64_t removes_in;  /* the directory in which it has removed a name last: lease_ahead.c */
     bool marked, claimed; /* it may hold locks; it has said which: see locks.c */
+    bool forfeited;       /* confinement.c, CF7 */
     uint64_t lock_number; /* delegations.c: of its latest lock request */
     uint64_t era;         /* stateless.c: of its locks */
     uint64_t moves;       /* stateless.c: as it has counted them */

@@ -188,7 +188,7 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
             return;
     } else if (session) {
         if (m->renew.caches)
-            client_leases_promise(c, session, &answer.terms.lease);
+            client_leases_answer(c, session, m->scopes, &answer.terms.lease);
         write_back_heard(c, session, m);
     }
     send_message(c->group, from, &answer);

@@ -86,7 +86,7 @@ static bool asked_key(struct ask *ask, char key[REGISTRY_KEY_MAX + 1], uint32_t 
     *number = 0;
     if (!are_known(ask))
         return false;
-    if (json_object_get(ask->json, "volume") || ask->role == GATE_GUEST) { /* LC1 */
+    if (json_object_get(ask->json, "volume") || ask->role < GATE_CLIENT) { /* LC1 */
         const struct cell_volume *volume = ask_volume(ask);
         if (volume)
             record_key_uuid(key, "label/volume", volume->record.identity.uuid);

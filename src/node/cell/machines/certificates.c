@@ -85,6 +85,8 @@ void certificate_issue(struct edit *edit, const struct identity *identity, uint3
         json_pack("{s:s, s:s, s:I, s:I, s:I}", "name", identity->name, "role",
                   cell_role_name(identity->role), "node", (json_int_t)node, "uid",
                   (json_int_t)identity->uid, "not_after", (json_int_t)identity->not_after);
+    if (identity->machine)
+        json_object_set_new(json, "restricted", json_true());
     char *text = allocated(json_dumps(json, JSON_COMPACT));
     edit_put_text(edit, record_key_number(key, "issued", identity->serial), text);
     free(text);

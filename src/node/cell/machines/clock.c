@@ -12,6 +12,7 @@
 #include "io/os/clock.h"
 #include "io/uv/wall.h"
 #include "io/whole_file.h"
+#include "node/cell/access/access.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/machines/clock_file.h"
@@ -156,7 +157,7 @@ void request_volume_undated(struct ask *ask)
 {
     struct cell *cell = ask->cell;
     const struct cell_volume *volume = volume_to_mount(cell, json_get_string(ask->json, "volume"));
-    if (!volume || !volume_shown(volume, ask->role))
+    if (!volume || !access_shows(ask, volume))
         volume = ask_volume(ask);
     if (!volume)
         return;

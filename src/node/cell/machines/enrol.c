@@ -15,6 +15,7 @@
 
 #include "core/registry/invitation.h"
 #include "io/json.h"
+#include "node/cell/access/access.h"
 #include "node/cell/machines/address.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/machines/clock.h"
@@ -110,6 +111,8 @@ static struct identity identity_for(struct enrolling *e, enum node_role role)
     const char *address = json_get_string(e->ask->json, "address");
     memcpy(identity.cell, cell->file.uuid, sizeof identity.cell);
     snprintf(identity.name, sizeof identity.name, "%s", name);
+    if (e->invite.restricted)
+        identity.machine = certificate_serial();
     if (role == ROLE_NODE && address) {
         identity.node = e->number;
         cell_address_host(address, identity.host);
@@ -205,6 +208,8 @@ static enum err enrol_make(struct edit *edit)
         certificate_issue(edit, &e->identities[i], e->number);
     if (e->invite.role == ROLE_NODE)
         put_node(e);
+    if (e->invite.restricted)
+        access_enrol(edit, &e->identities[0], e->invite.labels);
     return OK;
 }
 
@@ -236,6 +241,19 @@ static bool number_name(struct enrolling *e, const char *name)
     return true;
 }
 
+/* Grants are given by the name of a restricted client, so no two share one. */
+static bool name_restricted(struct enrolling *e, const char *wanted)
+{
+    char name[RECORD_NAME_MAX];
+    enum err err = access_choose_name(e->ask->cell, wanted, json_get_true(e->ask->json, "any_name"),
+                                      name, &e->error);
+    if (err == OK)
+        json_object_set_new(e->ask->json, "name", json_string(name));
+    else
+        REFUSE(e, err, "%s", e->error.text);
+    return err == OK;
+}
+
 static bool sound(struct enrolling *e)
 {
     struct cell *cell = e->ask->cell;
@@ -245,6 +263,8 @@ static bool sound(struct enrolling *e)
         REFUSE(e, ERR_USAGE, "The machine needs a name: letters, digits, '-', '_' and '.'.");
         return false;
     }
+    if (e->invite.restricted)
+        return name_restricted(e, name);
     if (e->invite.role != ROLE_NODE)
         return true;
     if (!address || !invitation_address_sound(address)) {

@@ -12,6 +12,7 @@
 #include "core/base/hex.h"
 #include "core/registry/invitation.h"
 #include "io/json.h"
+#include "node/cell/access/access.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/machines/guests.h"
 #include "node/cell/machines/users.h"
@@ -137,6 +138,24 @@ static bool number_of(const struct ask *ask, const char *name, json_int_t most, 
     return json_is_integer(value) && *out >= -1 && *out <= most;
 }
 
+/* "invite-restricted" has its own name, because an older node ignores an unknown parameter. */
+static enum err restrict_invitation(const struct ask *ask, struct record_invite *record,
+                                    struct store_error *why)
+{
+    struct text labels = {0};
+    record->restricted = strcmp(ask->request, "invite-restricted") == 0;
+    if (!record->restricted)
+        return OK;
+    if (record->role != ROLE_CLIENT)
+        return err_say(why, ERR_USAGE, "Only a client can be restricted.");
+    enum err err = access_check_nodes(ask->cell, why);
+    if (err == OK)
+        err = access_change_labels(&labels, json_object_get(ask->json, "labels"), why);
+    snprintf(record->labels, sizeof record->labels, "%s", text_string(&labels));
+    text_free(&labels);
+    return err;
+}
+
 void request_invite(struct ask *ask)
 {
     struct cell *cell = ask->cell;
@@ -169,6 +188,13 @@ void request_invite(struct ask *ask)
         (struct record_invite){.role = role,
                                .expires = cell_wall(cell) + minutes * INT64_C(60000000000),
                                .uid = (int32_t)uid};
+    struct store_error why = {""};
+    enum err err = restrict_invitation(ask, &inviting->record, &why);
+    if (err != OK) {
+        ask_fail(ask, err, "%s", why.text);
+        free(inviting);
+        return;
+    }
     snprintf(inviting->name, sizeof inviting->name, "%s", called ? called : GUESTS_CALLED);
     inviting->job = (struct env_job){.run = look_up, .done = looked_up};
     if (uid >= 0)

@@ -114,7 +114,7 @@ static bool import_intercepts(struct ask *ask, const struct move *move,
 bool migration_intercepts(struct ask *ask, const char *name, const struct cell_volume *volume)
 {
     const struct cell *cell = ask->cell;
-    if (!cell->migration || is_request(ask, "volume-state") || ask->role == GATE_GUEST)
+    if (!cell->migration || is_request(ask, "volume-state") || ask->role < GATE_CLIENT)
         return false;
     if (!cell->migration->known && (!volume || volume->record.deleted) && cell->volumes_known) {
         ask_fail(ask, ERR_REGISTRY, "This node has not heard from its registry yet.");

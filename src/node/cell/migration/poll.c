@@ -10,6 +10,7 @@
 
 #include "core/base/grow.h"
 #include "io/json.h"
+#include "node/cell/access/access.h"
 #include "node/cell/migration/private.h"
 #include "node/discovery/pointer.h"
 
@@ -37,6 +38,8 @@ void poll_note_client(struct cell *cell, uint32_t from, const struct identity *i
         if (!volume || !volume_shown(volume, GATE_GUEST))
             return;
     }
+    if (identity->machine && !access_scopes(cell, identity, volume_of(cell, message->volume)).len)
+        return;
     struct volume_client *client = hash_add(&cell->migration->clients, shape, &from, &fresh);
     client->version = message->version;
     memcpy(client->uuid, message->volume, sizeof client->uuid);
@@ -166,6 +169,11 @@ static void examine(struct poll *poll, const struct volume_client *client)
         add_stranded(poll, client->peer,
                      "it is a guest, and guests do not follow. Unmount there, and after the move "
                      "join with a code of the new cell: pactfs invite --guest",
+                     false);
+    else if (who->machine)
+        add_stranded(poll, client->peer,
+                     "it is a restricted client, and grants stay in this cell. Unmount there, and "
+                     "after the move grant it the volume in the new cell",
                      false);
     else
         send_question(poll, client->peer, who);

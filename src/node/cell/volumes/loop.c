@@ -146,8 +146,8 @@ struct parcel {
     uint32_t from;
     struct gate_peer peer;
     struct gate_user user;
-    size_t len; /* 0: the connection was lost */
-    uint8_t bytes[];
+    size_t len;      /* of the message; 0: the connection was lost */
+    uint8_t bytes[]; /* the message, then the peer's scopes */
 };
 
 static void deliver_parcel(struct loop_task *task)
@@ -198,9 +198,12 @@ bool host_loop_takes(struct cell *cell, const struct inbound *inbound,
     host->loop->asked |= message->kind == MESSAGE_REQUEST || message->kind == MESSAGE_RECORD;
     if (!must_queue(host) || strand_bytes(host->strand) > WAITING_MOST)
         return false;
-    struct parcel *parcel = parcel_new(host->loop, inbound->from, inbound->bytes.len);
-    memcpy(parcel->bytes, inbound->bytes.data, inbound->bytes.len);
+    const struct bytes scopes = inbound->peer->scopes;
+    struct parcel *parcel = parcel_new(host->loop, inbound->from, inbound->bytes.len + scopes.len);
+    uint8_t *at = parcel->bytes;
+    parcel->len = bytes_copy(&at, inbound->bytes).len;
     parcel->peer = *inbound->peer;
+    parcel->peer.scopes = bytes_copy(&at, scopes);
     if (inbound->peer->user) {
         parcel->user = *inbound->peer->user;
         parcel->peer.user = &parcel->user;

@@ -55,6 +55,8 @@ struct cell_volume *volume_to_mount(const struct cell *cell, const char *text)
 
 bool volume_shown(const struct cell_volume *volume, enum gate_role role)
 {
+    if (role == GATE_RESTRICTED)
+        return false;
     return role != GATE_GUEST || (volume->sound && !volume->gone && !volume->record.deleted &&
                                   volume->contract.guests == GUESTS_READ);
 }

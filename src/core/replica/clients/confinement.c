@@ -1,0 +1,404 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * confinement.c: see confinement.h.
+ *
+ * Definitions
+ *   confined   of a call: it has scopes
+ *   covered    a directory that a scope's path leads to or that lies below it, or an inode with a
+ *              name in such a directory. Paths follow no symbolic links.
+ *
+ * Invariants
+ *   CF1  A confined call is executed only if a scope covers each inode that it names, and a
+ *        writable one each that it changes. In a snapshot the paths are those of the snapshot.
+ *   CF2  Of a directory above a scope, a call may read the attributes and look up the next name.
+ *   CF3  An operation, attribute or listing that this file does not know is refused.
+ *   CF4  If all scopes that permit a call squash root, it runs without user 0 and group 0, and the
+ *        replica checks its permissions. It cannot pass a directory that only root can search.
+ *   CF5  No link or rename joins inodes with and without root squash.
+ *   CF6  A confined client is promised nothing, so it cannot answer from its leases. It gets no
+ *        delegation, no reference to a chunk, and no objects but those that it has written.
+ *   CF7  It keeps no lock that it claims outside its scopes.
+ */
+#include "core/replica/clients/confinement.h"
+
+#include "core/fs/dir.h"
+#include "core/fs/quota.h"
+#include "core/replica/clients/private.h"
+#include "core/rule/request.h"
+#include "core/wire/scopes.h"
+
+#define DEPTH_MAX   65536u /* ends the climb in a damaged tree */
+#define OWN_NAMES   "system.pactfs."
+#define STATE_NAME  "system.pactfs.state"
+#define ACL_NAME    "system.posix_acl_access"
+#define WHENCE_DATA 3u
+#define WHENCE_HOLE 4u
+
+static bool same_name(struct bytes a, struct bytes b)
+{
+    return a.len == b.len && (!a.len || memcmp(a.data, b.data, a.len) == 0);
+}
+
+static bool is_own_attribute(struct bytes name)
+{
+    return name.len >= strlen(OWN_NAMES) && memcmp(name.data, OWN_NAMES, strlen(OWN_NAMES)) == 0;
+}
+
+bool confinement_covers_volume(const struct call *call, struct scope_use *use)
+{
+    struct bytes list = call->scopes;
+    bool found = false;
+    for (struct scope scope; scopes_next(&list, &scope);) {
+        if (scope.path.len || (use->writes && scope.read_only))
+            continue;
+        use->squashed = scope.root_squash && (!found || use->squashed);
+        found = true;
+    }
+    return found;
+}
+
+void confinement_covers_new(const struct call *call, struct scope_use *use)
+{
+    struct bytes list = call->scopes;
+    use->squashed = false;
+    for (struct scope scope; scopes_next(&list, &scope);)
+        use->squashed |= scope.root_squash && !scope.read_only;
+}
+
+/* --- CF3: operations --- */
+
+enum err confinement_admits(const struct message *request)
+{
+    const struct fs_op *op = &request->request.op;
+    const bool commits =
+        op->code == FS_COMMIT || (op->code == FS_PREPARE && !(op->flags & FS_PREPARE_READS));
+    return commits && request->scopes.len && !scopes_any_writable(request->scopes) ? ERR_READ_ONLY
+                                                                                   : OK;
+}
+
+bool confinement_writes(const struct fs_op *op)
+{
+    switch (op->code) {
+    case FS_ACCESS:
+    case FS_OPEN:
+        return (op->mask & 2) || !fs_only_reads(op);
+    case FS_LOCK: /* as with a descriptor that is open for reading */
+        return op->lock.type == LOCK_EXCLUSIVE && !op->lock.whole && !(op->flags & FS_LOCK_TEST);
+    case FS_COPY:
+    case FS_BEGIN:
+    case FS_ROLLBACK:
+        return false;
+    default:
+        return !fs_only_reads(op) && !fs_settles(op->code);
+    }
+}
+
+/* For what concerns the volume as a whole. */
+static enum err need_volume(struct call *call, bool as_root)
+{
+    struct scope_use use = {.writes = confinement_writes(&call->request.op)};
+    if (!confinement_covers_volume(call, &use) || (as_root && use.squashed))
+        return ERR_ACCES;
+    if (use.squashed)
+        confinement_squash(call, STAMP_MAX);
+    return OK;
+}
+
+/* The inodes that are none. paths.c filters the trash, and checks the file whose versions are
+ * listed. */
+static enum err screen_listing(struct call *call)
+{
+    const struct fs_op *op = &call->request.op;
+    const bool looks = op->code == FS_LOOKUP || op->code == FS_GETATTR || op->code == FS_READDIR;
+    if (op->ino == FS_SNAPSHOTS_INO && op->code == FS_COPY)
+        return ERR_NOTSUP;
+    if (op->ino == FS_SNAPSHOTS_INO && looks)
+        return OK;
+    if (op->ino == FS_SNAPSHOTS_INO || op->ino == FS_TOLD_INO)
+        return need_volume(call, false);
+    const bool filtered = op->ino == FS_TRASH_INO || op->ino == FS_VERSIONS_INO;
+    return filtered && op->code == FS_READDIR ? OK : ERR_ACCES;
+}
+
+/* A rule reaches other files, and a quota is the administrator's limit on this very client. */
+static enum err screen_attribute(struct call *call)
+{
+    const struct fs_op *op = &call->request.op;
+    if (op->code != FS_GETXATTR)
+        return is_own_attribute(op->name) || same_name(op->name, bytes_from(RULE_ATTRIBUTE))
+                   ? ERR_ACCES
+                   : OK;
+    const bool of_inode = !is_own_attribute(op->name) ||
+                          same_name(op->name, bytes_from(QUOTA_ATTRIBUTE)) ||
+                          same_name(op->name, bytes_from(STATE_NAME));
+    return of_inode ? OK : need_volume(call, false);
+}
+
+static enum err screen_seek(struct call *call)
+{
+    const uint32_t whence = call->request.op.flags;
+    if (whence == FS_SEEK_CHANGES)
+        return need_volume(call, true);
+    const bool of_file = whence == WHENCE_DATA || whence == WHENCE_HOLE ||
+                         whence == FS_SEEK_BLOCKS || whence == FS_SEEK_VERSION;
+    return of_file ? OK : ERR_ACCES;
+}
+
+static bool all_writable(struct bytes list)
+{
+    for (struct scope scope; scopes_next(&list, &scope);)
+        if (scope.read_only)
+            return false;
+    return true;
+}
+
+enum err confinement_screen(struct call *call)
+{
+    struct fs_op *op = &call->request.op;
+    INVARIANT(call_is_confined(call));
+    if ((confinement_writes(op) || op->code == FS_COPY) && !scopes_any_writable(call->scopes))
+        return ERR_READ_ONLY;
+    if (!all_writable(call->scopes))
+        fs_forget_atime(op);
+    if (op->ino >= FS_VERSIONS_INO)
+        return screen_listing(call);
+    switch (op->code) {
+    case FS_BEGIN:
+        op->flags &= ~(uint32_t)FS_BEGIN_ALONE; /* it would stop the changes of all others */
+        return OK;
+    case FS_LOCK:
+        op->flags &= ~(uint32_t)FS_LOCK_DELEGATE; /* CF6 */
+        return OK;
+    case FS_COPY:
+        op->flags &= ~(uint32_t)FS_COPY_SHARE;
+        return OK;
+    case FS_WRITE:
+        return op->flags & FS_WRITE_CHANGES ? ERR_ACCES : OK;
+    case FS_SEEK:
+        return screen_seek(call);
+    case FS_GETXATTR:
+    case FS_SETXATTR:
+    case FS_REMOVEXATTR:
+        return screen_attribute(call);
+    case FS_LOOKUP:
+    case FS_GETATTR:
+    case FS_SETATTR:
+    case FS_ACCESS:
+    case FS_OPEN:
+    case FS_READLINK:
+    case FS_MKNOD:
+    case FS_MKDIR:
+    case FS_SYMLINK:
+    case FS_TMPFILE:
+    case FS_LINK:
+    case FS_UNLINK:
+    case FS_RMDIR:
+    case FS_RENAME:
+    case FS_READ:
+    case FS_FALLOCATE:
+    case FS_READDIR:
+    case FS_LISTXATTR:
+    case FS_RECLAIM:
+    case FS_COMMIT:
+    case FS_ROLLBACK:
+    case FS_PREPARE:
+    case FS_DECIDE:
+        return OK;
+    default:
+        return ERR_ACCES;
+    }
+}
+
+/* --- CF1, CF2: paths --- */
+
+/* 0: it has no such subdirectory. */
+static uint64_t subdirectory(struct call *call, struct stamp at, uint64_t dir, struct bytes name)
+{
+    const struct clients *c = call->clients;
+    struct dir_bucket bucket = {
+        .key = {OBJECT_DIRENT, dir, name_hash(replica_volume(c->replica), name)}};
+    struct object_version version;
+    if (store_get(c->store, bucket.key, at, &version) != OK || !version.present ||
+        bucket_decode(&call->request.ws.arena, version.value, &bucket) != OK)
+        return 0;
+    for (uint32_t i = 0; i < bucket.count; i++)
+        if (bucket.entries[i].type == FS_DIR && same_name(bucket.entries[i].name, name))
+            return bucket.entries[i].ino;
+    return 0;
+}
+
+static bool is_step(const struct fs_op *op, struct bytes next)
+{
+    switch (op->code) {
+    case FS_GETATTR:
+        return true;
+    case FS_ACCESS:
+        return !(op->mask & 6);
+    case FS_GETXATTR: /* a kernel needs it to pass the directory */
+        return same_name(op->name, bytes_from(ACL_NAME));
+    case FS_LOOKUP:
+        return same_name(op->name, next) || name_is_dot(op->name) || name_is_up(op->name);
+    default:
+        return false;
+    }
+}
+
+bool confinement_traverses(struct call *call, struct stamp at)
+{
+    const struct fs_op *op = &call->request.op;
+    struct bytes list = call->scopes;
+    if (!is_step(op, op->name))
+        return false;
+    for (struct scope scope; scopes_next(&list, &scope);)
+        for (uint64_t dir = FS_ROOT_INO; dir && scope.path.len;) {
+            const struct bytes name = scope_path_next(&scope.path);
+            if (dir == op->ino && is_step(op, name))
+                return true;
+            dir = scope.path.len ? subdirectory(call, at, dir, name) : 0;
+        }
+    return false;
+}
+
+struct root {
+    uint64_t ino;
+    struct scope scope;
+};
+
+static uint32_t find_roots(struct call *call, struct stamp at, struct root roots[SCOPES_MAX])
+{
+    struct bytes list = call->scopes;
+    uint32_t count = 0;
+    for (struct scope scope; count < SCOPES_MAX && scopes_next(&list, &scope);) {
+        uint64_t dir = FS_ROOT_INO;
+        while (dir && scope.path.len)
+            dir = subdirectory(call, at, dir, scope_path_next(&scope.path));
+        if (dir)
+            roots[count++] = (struct root){dir, scope};
+    }
+    return count;
+}
+
+/* CF4. A client chooses its other users and groups itself, so only these directories stop it. */
+static bool is_closed_to_all(const struct inode *dir)
+{
+    const bool by_group = (dir->mode & 0010) && (dir->gid != 0 || dir->acl_access.len);
+    return dir->uid == 0 && !by_group && !(dir->mode & 0001);
+}
+
+/* `outside`: the call does not enter the first directory. */
+static enum err climb(struct call *call, struct stamp at, uint64_t ino, bool outside,
+                      struct scope_use *use)
+{
+    struct root roots[SCOPES_MAX];
+    const uint32_t count = find_roots(call, at, roots);
+    enum err verdict = ERR_ACCES;
+    bool closed = false;
+    for (uint32_t depth = 0; depth < DEPTH_MAX; depth++) {
+        struct inode dir;
+        enum err err = paths_read_inode(call, at, ino, &dir);
+        if (err != OK)
+            return err == ERR_NOENT ? ERR_STALE : err;
+        closed |= (depth > 0 || !outside) && is_closed_to_all(&dir);
+        for (const struct root *root = roots; root < roots + count; root++) {
+            if (root->ino != ino || (closed && root->scope.root_squash))
+                continue;
+            if (use->writes && root->scope.read_only) {
+                verdict = verdict == OK ? OK : ERR_READ_ONLY;
+                continue;
+            }
+            verdict = OK;
+            use->squashed = root->scope.root_squash;
+            if (!use->squashed)
+                return OK;
+        }
+        if (ino == FS_ROOT_INO)
+            return verdict;
+        ino = dir.parent;
+    }
+    return ERR_STALE;
+}
+
+enum err confinement_covers_dir(struct call *call, struct stamp at, uint64_t dir,
+                                struct scope_use *use)
+{
+    return climb(call, at, dir, true, use);
+}
+
+enum err confinement_covers_contents(struct call *call, struct stamp at, uint64_t dir,
+                                     struct scope_use *use)
+{
+    return climb(call, at, dir, false, use);
+}
+
+/* --- CF4: root squash --- */
+
+static uint32_t squashed(uint32_t id)
+{
+    return id == 0 || id == SCOPE_NO_CALLER ? SCOPE_NOBODY : id;
+}
+
+void confinement_squash(struct call *call, struct stamp at)
+{
+    struct fs_op *op = &call->request.op;
+    struct fs_cred *cred = &op->cred;
+    uint32_t *groups = (uint32_t *)(uintptr_t)cred->groups; /* call_adopt has copied them */
+    struct inode inode;
+    if (cred->uid == SCOPE_NO_CALLER && paths_read_inode(call, at, op->ino, &inode) == OK) {
+        cred->uid = inode.uid;
+        cred->gid = inode.gid;
+    }
+    cred->uid = squashed(cred->uid);
+    cred->gid = squashed(cred->gid);
+    for (uint32_t i = 0; i < cred->group_count; i++)
+        groups[i] = squashed(groups[i]);
+    cred->checked = cred->cap_fsetid = false;
+    if (op->code == FS_WRITE) /* it would keep set-id bits */
+        op->flags &= ~(uint32_t)FS_WRITE_CACHED;
+    if (op->code == FS_SETATTR)
+        op->set &= ~(uint32_t)(FS_SET_CTIME | FS_SET_BTIME);
+}
+
+/* --- CF7: claims --- */
+
+/* It ends with the next tick, because ending it frees calls. */
+static void forfeit(struct clients *c, uint64_t id)
+{
+    struct session *session = session_find(c, id);
+    if (session)
+        session->forfeited = true;
+}
+
+void confinement_tick(struct clients *c)
+{
+    struct session *session;
+    RB_FOREACH(session, sessions, &c->sessions)
+    if (session->forfeited && serves(c) && has_least(c)) {
+        tell(c->group, "a client claims a lock outside its grants: its session ends");
+        session_end(c, session->id);
+        return; /* one a tick: it is a commit */
+    }
+}
+
+static void claim_checked(struct call *call)
+{
+    if (call->request.err == ERR_ACCES)
+        forfeit(call->clients, call->session);
+}
+
+void confinement_check_claim(struct clients *c, const struct message *claim)
+{
+    const struct lock *locks = claim->claim.locks;
+    for (uint32_t i = 0; claim->scopes.len && i < claim->claim.lock_count; i++) {
+        if (i > 0 && locks[i].ino == locks[i - 1].ino)
+            continue;
+        if (c->call_count >= CALLS_MAX) {
+            forfeit(c, claim->session);
+            return;
+        }
+        struct call *call = call_own(c, claim_checked);
+        call->session = claim->session;
+        call_confine(call, claim->scopes);
+        call->request.op = (struct fs_op){.code = FS_GETATTR, .ino = locks[i].ino};
+        call_execute(call);
+    }
+}

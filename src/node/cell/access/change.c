@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * change.c: one change of machines or grants, from the registry to every node.
+ *
+ * Invariants
+ *   AH1  Each change expects and rewrites ACCESS_CHANGED_KEY, so it rests on all earlier ones.
+ *   AH2  It is answered when each running node enforces it and has it on disk, or is named.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/cell/access/private.h"
+#include "node/cell/calls.h"
+#include "node/cell/registry/local_copy.h"
+
+#define CONFIRM_MS 2500u
+#define AWAIT_NS   (2000 * CELL_MS)
+#define POLL_NS    (2 * CELL_MS)
+#define REMOVED_S  (INT64_C(30) * 24 * 60 * 60) /* a removed record is kept so long */
+
+static int64_t now_s(const struct cell *cell)
+{
+    return cell_wall(cell) / 1000000000;
+}
+
+void access_put(struct edit *edit, const char *prefix, const char *name, const json_t *record)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    json_t *removed = json_pack("{s:I}", "removed", (json_int_t)now_s(edit->cell));
+    char *text = allocated(json_dumps(record ? record : removed, JSON_COMPACT));
+    snprintf(key, sizeof key, "%s%s", prefix, name);
+    edit_put_text(edit, key, text);
+    free(text);
+    json_decref(removed);
+}
+
+/* --- records that nobody needs --- */
+
+static bool is_obsolete(struct cell *cell, const struct mirror_entry *entry)
+{
+    const struct cell_access *access = access_table(cell);
+    const bool of_grant = registry_key_begins(entry->key, ACCESS_GRANT_KEYS);
+    const json_t *grant =
+        of_grant ? json_object_get(access->grants, entry->key + strlen(ACCESS_GRANT_KEYS)) : NULL;
+    if (grant) /* a volume that is newer than this node's list has no old grant */
+        return cell->volumes_known && !grant_volume(cell, grant) &&
+               now_s(cell) - json_get_integer(grant, "created") > CELL_DELETED_S;
+    json_t *record = json_loadb((const char *)entry->value.data, entry->value.len, 0, NULL);
+    const json_int_t removed = json_get_integer(record, "removed");
+    const bool of_deleted_machine = of_grant && json_get_integer(record, "machine") > 0;
+    json_decref(record);
+    return removed ? now_s(cell) - removed > REMOVED_S : of_deleted_machine;
+}
+
+/* Each change deletes more of them than it leaves. */
+static void tidy(struct edit *edit)
+{
+    const struct mirror *mirror = &edit->cell->access->mirror;
+    INVARIANT(edit->write_count == 1);
+    for (uint32_t i = 0; i < mirror->count && edit->write_count < EDIT_KEYS / 2; i++) {
+        const struct mirror_entry *entry = &mirror->entries[i];
+        if (strcmp(entry->key, edit->writes[0].key) == 0 || !is_obsolete(edit->cell, entry))
+            continue;
+        edit_expect(edit, entry->key, entry->revision);
+        edit_delete(edit, entry->key);
+    }
+}
+
+/* --- AH2 --- */
+
+struct confirmation {
+    struct access_change *change;
+    char node[RECORD_NAME_MAX];
+};
+
+static void count_down(struct access_change *change)
+{
+    INVARIANT(change->awaited > 0);
+    if (--change->awaited > 0)
+        return;
+    ask_finish(change->ask, change->answer);
+    free(change);
+}
+
+static void confirmed(void *ctx, enum err err, json_t *answer)
+{
+    struct confirmation *confirmation = ctx;
+    struct access_change *change = confirmation->change;
+    if (err != OK || !json_get_true(answer, "ok"))
+        json_array_append_new(json_object_get(change->answer, "silent"),
+                              json_string(confirmation->node));
+    free(confirmation);
+    count_down(change);
+}
+
+static void confirm_at(struct access_change *change, const struct record_node *node)
+{
+    struct cell *cell = change->edit.cell;
+    if (node->number != cell->file.node && !wire_has(node->wire_version, WIRE_FEATURE_GRANTS))
+        return; /* it admits no restricted client */
+    if (!node_alive(cell, node->number)) {
+        json_array_append_new(json_object_get(change->answer, "away"), json_string(node->name));
+        return;
+    }
+    struct confirmation *confirmation = zalloc(sizeof *confirmation);
+    confirmation->change = change;
+    snprintf(confirmation->node, sizeof confirmation->node, "%s", node->name);
+    change->awaited++;
+    call_node(
+        cell, node->number,
+        &(struct call_options){.json = json_pack("{s:s, s:o}", "request", "access-await",
+                                                 "revision", json_number(change->edit.revision)),
+                               .timeout_ms = CONFIRM_MS,
+                               .done = confirmed,
+                               .ctx = confirmation});
+}
+
+static bool has_revision(const struct mirror *mirror, uint64_t revision)
+{
+    return mirror && mirror_get(mirror, ACCESS_CHANGED_KEY)->revision >= revision;
+}
+
+static void await_again(struct env_timer *timer)
+{
+    request_access_await(OWNER(timer, struct ask, timer));
+}
+
+void request_access_await(struct ask *ask)
+{
+    struct cell *cell = ask->cell;
+    const uint64_t revision = (uint64_t)json_get_integer(ask->json, "revision");
+    if (has_revision(&cell->access->mirror, revision) &&
+        has_revision(local_copy_current(cell), revision)) {
+        local_copy_flush(cell); /* AC5 */
+        ask_done(ask);
+    } else if (cell->stopping || cell_now(cell) - ask->began_ns > AWAIT_NS) {
+        ask_fail_registry(ask, ERR_REGISTRY);
+    } else {
+        ask->timer.fire = await_again;
+        cell->env->ops->timer_start(cell->env, &ask->timer, POLL_NS);
+    }
+}
+
+/* --- the edit --- */
+
+static enum err make_edit(struct edit *edit)
+{
+    struct access_change *change = (struct access_change *)edit;
+    struct cell *cell = edit->cell;
+    char nonce[24];
+    change->error.text[0] = 0;
+    json_object_clear(change->answer);
+    if (!cell->access->mirror.filled)
+        return ERR_REGISTRY;
+    edit_expect(edit, ACCESS_CHANGED_KEY,
+                mirror_get(&cell->access->mirror, ACCESS_CHANGED_KEY)->revision); /* AH1 */
+    enum err err = change->make(change);
+    if (err != OK)
+        return err;
+    tidy(edit);
+    snprintf(nonce, sizeof nonce, "%llx", (unsigned long long)cell->env->ops->random(cell->env));
+    edit_put_text(edit, ACCESS_CHANGED_KEY, nonce);
+    return OK;
+}
+
+static void edited(struct edit *edit, enum err err)
+{
+    struct access_change *change = (struct access_change *)edit;
+    struct cell *cell = edit->cell;
+    if (err != OK) {
+        if (change->error.text[0])
+            ask_fail(change->ask, err, "%s", change->error.text);
+        else
+            ask_fail_registry(change->ask, err);
+        json_decref(change->answer);
+        free(change);
+        return;
+    }
+    json_object_set_new(change->answer, "ok", json_true());
+    json_object_set_new(change->answer, "away", json_array());
+    json_object_set_new(change->answer, "silent", json_array());
+    change->awaited = 1;
+    for (uint32_t i = 0; !edit->dry_run && i < cell->node_count; i++)
+        confirm_at(change, &cell->nodes[i].record);
+    count_down(change);
+}
+
+void access_change(struct ask *ask, enum err (*make)(struct access_change *change))
+{
+    struct access_change *change = edit_new_awaited(sizeof *change, ask->cell, make_edit, edited);
+    change->edit.dry_run = ask->dry_run;
+    change->ask = ask;
+    change->make = make;
+    change->answer = json_object();
+    edit_begin(&change->edit);
+}

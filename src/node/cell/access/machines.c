@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * machines.c: the records of restricted clients. See access.h.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "core/labels/labels.h"
+#include "node/cell/access/private.h"
+#include "node/cell/labels/labels.h"
+#include "node/cell/registry/local_copy.h"
+
+#define ISSUED_KEYS "issued/"
+
+enum err access_check_nodes(const struct cell *cell, struct store_error *why)
+{
+    enum err err = OK;
+    for (const struct cell_node *n = cell->nodes; !err && n < cell->nodes + cell->node_count; n++)
+        if (n->record.number != cell->file.node)
+            err = wire_require(versions_of(&cell->versions, n->record.number), WIRE_FEATURE_GRANTS,
+                               n->record.name, why);
+    return err;
+}
+
+/* --- joining --- */
+
+enum err access_choose_name(struct cell *cell, const char *wanted, bool numbers,
+                            char out[RECORD_NAME_MAX], struct store_error *why)
+{
+    const struct cell_access *access = access_table(cell);
+    if (!access->mirror.filled)
+        return err_say(why, ERR_REGISTRY, "This node has not heard from the registry. Try again.");
+    if (json_object_size(access->machines) >= ACCESS_RECORDS_MAX)
+        return err_say(why, ERR_LIMIT,
+                       "The cell has %u restricted clients, which is the limit. Remove one: pactfs "
+                       "machine delete NAME",
+                       ACCESS_RECORDS_MAX);
+    snprintf(out, RECORD_NAME_MAX, "%s", wanted);
+    for (uint32_t n = 2; json_object_get(access->machines, out); n++) {
+        if (!numbers)
+            return err_say(why, ERR_EXIST,
+                           "There is a restricted client '%s' already. Choose another name with "
+                           "--name, or have an administrator run: pactfs machine delete %s",
+                           wanted, wanted);
+        snprintf(out, RECORD_NAME_MAX, "%.50s-%u", wanted, n);
+    }
+    INVARIANT(record_name_sound(out));
+    return OK;
+}
+
+/* Returns the machine's record, or NULL. */
+static const json_t *expect_machine(struct edit *edit, const char *name)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    const struct cell_access *access = access_table(edit->cell);
+    snprintf(key, sizeof key, ACCESS_MACHINE_KEYS "%s", name);
+    edit_expect(edit, key, mirror_get(&access->mirror, key)->revision);
+    return json_object_get(access->machines, name);
+}
+
+static void put_machine(struct edit *edit, const char *name, json_int_t number, const char *labels)
+{
+    json_t *record = allocated(json_pack("{s:I, s:s}", "machine", number, "labels", labels));
+    access_put(edit, ACCESS_MACHINE_KEYS, name, record);
+    json_decref(record);
+}
+
+void access_enrol(struct edit *edit, const struct identity *client, const char *labels)
+{
+    const json_t *taken = expect_machine(edit, client->name);
+    INVARIANT(client->machine != 0 && !taken);
+    put_machine(edit, client->name, (json_int_t)client->machine, labels);
+}
+
+/* --- finding one --- */
+
+bool access_has_namesake(const struct cell *cell, const char *name)
+{
+    const struct mirror *mirror = local_copy_current(cell);
+    bool found = false;
+    for (uint32_t i = 0; mirror && i < mirror->count && !found; i++) {
+        const struct mirror_entry *entry = &mirror->entries[i];
+        if (!registry_key_begins(entry->key, ISSUED_KEYS) ||
+            serial_revoked(cell, strtoull(entry->key + strlen(ISSUED_KEYS), NULL, 10)))
+            continue;
+        json_t *issued = json_loadb((const char *)entry->value.data, entry->value.len, 0, NULL);
+        const char *owner = json_get_string(issued, "name");
+        const char *role = json_get_string(issued, "role");
+        found = owner && role && strcmp(owner, name) == 0 && cell_role(role) != ROLE_GUEST &&
+                !json_get_true(issued, "restricted") &&
+                json_get_integer(issued, "not_after") > cell_wall(cell) / 1000000000;
+        json_decref(issued);
+    }
+    return found;
+}
+
+enum err access_find_machine(struct edit *edit, const char *name, const json_t **out,
+                             struct store_error *why)
+{
+    *out = record_name_sound(name) ? expect_machine(edit, name) : NULL;
+    if (*out)
+        return OK;
+    if (access_has_namesake(edit->cell, name))
+        return err_say(why, ERR_NOENT,
+                       "The machine '%s' is not restricted: it reaches every volume, and grants do "
+                       "not apply to it. To restrict a client, revoke its certificate (pactfs "
+                       "certificates), and let it join again with a code of: pactfs invite "
+                       "--client --restricted",
+                       name);
+    return err_say(why, ERR_NOENT,
+                   "There is no restricted client '%.80s'. See: pactfs machine list", name);
+}
+
+/* --- requests --- */
+
+static json_t *describe(const struct cell_access *access, const char *name, const json_t *machine)
+{
+    json_int_t count = 0;
+    const char *id;
+    json_t *grant;
+    json_object_foreach(access->grants, id, grant)
+    {
+        count += grant_applies(grant, machine) && grant_volume(access->cell, grant);
+    }
+    return json_pack("{s:s, s:o, s:I}", "name", name, "labels",
+                     labels_json(json_get_string(machine, "labels")), "grants", count);
+}
+
+void request_machine_list(struct ask *ask)
+{
+    const char *selector = labels_asked(ask), *name;
+    if (!selector || !access_can_list(ask))
+        return;
+    const struct cell_access *access = access_table(ask->cell);
+    json_t *list = json_array(), *machine;
+    json_object_foreach(access->machines, name, machine)
+    {
+        if (selector_matches(selector, json_get_string(machine, "labels")))
+            json_array_append_new(list, describe(access, name, machine));
+    }
+    ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "machines", list));
+}
+
+enum err access_change_labels(struct text *labels, const json_t *changes, struct store_error *why)
+{
+    enum err err = OK;
+    for (size_t i = 0; err == OK && i < json_array_size(changes); i++) {
+        const char *word = json_string_value(json_array_get(changes, i));
+        err = labels_change(labels, word ? word : "", why);
+    }
+    return err;
+}
+
+/* New labels may bring more grants than a message can carry. */
+static enum err check_labels(struct access_change *change, const char *name, const json_t *old,
+                             const char *labels)
+{
+    json_t *machine = json_pack("{s:I, s:s}", "machine", json_get_integer(old, "machine"), "labels",
+                                labels),
+           *grant;
+    const char *id;
+    enum err err = OK;
+    json_object_foreach(access_table(change->edit.cell)->grants, id, grant)
+    {
+        if (err == OK && grant_applies(grant, machine) && !grant_applies(grant, old))
+            err = access_check_scopes(change, grant, name, machine);
+    }
+    json_decref(machine);
+    return err;
+}
+
+static enum err label(struct access_change *change)
+{
+    const char *name = json_get_string(change->ask->json, "machine");
+    const json_t *machine;
+    struct text labels = {0};
+    enum err err = access_find_machine(&change->edit, name, &machine, &change->error);
+    if (err != OK)
+        return err;
+    text_add(&labels, "%s", json_get_string(machine, "labels"));
+    err = access_change_labels(&labels, json_object_get(change->ask->json, "changes"),
+                               &change->error);
+    if (err == OK)
+        err = check_labels(change, name, machine, text_string(&labels));
+    if (err == OK) {
+        put_machine(&change->edit, name, json_get_integer(machine, "machine"),
+                    text_string(&labels));
+        json_object_set_new(change->answer, "labels", labels_json(text_string(&labels)));
+    }
+    text_free(&labels);
+    return err;
+}
+
+void request_machine_label(struct ask *ask)
+{
+    access_change(ask, label);
+}
+
+static enum err remove_machine(struct access_change *change)
+{
+    const char *name = json_get_string(change->ask->json, "machine");
+    const json_t *machine;
+    enum err err = access_find_machine(&change->edit, name, &machine, &change->error);
+    if (err != OK)
+        return err;
+    json_object_set_new(change->answer, "machine",
+                        describe(access_table(change->edit.cell), name, machine));
+    access_put(&change->edit, ACCESS_MACHINE_KEYS, name, NULL);
+    return OK;
+}
+
+void request_machine_delete(struct ask *ask)
+{
+    access_change(ask, remove_machine);
+}

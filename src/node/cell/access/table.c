@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * table.c: a node's copy of machines and grants, and what they give a client. See access.h.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "core/contract/traits.h"
+#include "core/labels/labels.h"
+#include "core/wire/scopes.h"
+#include "node/cell/access/private.h"
+#include "node/cell/registry/local_copy.h"
+
+#define CACHED_MAX 16384u /* lists of scopes */
+
+/* --- parsing: AC1 --- */
+
+static bool is_machine(const json_t *record)
+{
+    const char *labels = json_get_string(record, "labels");
+    return json_get_integer(record, "machine") > 0 && labels && labels_valid(bytes_from(labels));
+}
+
+static bool is_grant(const json_t *record, const json_t *machines)
+{
+    const char *directory = json_get_string(record, "directory");
+    const char *name = json_get_string(record, "name"), *where = json_get_string(record, "where");
+    if (!json_get_string(record, "volume") || !directory ||
+        !scope_path_valid(bytes_from(directory)) ||
+        !json_is_boolean(json_object_get(record, "read_only")) ||
+        !json_is_boolean(json_object_get(record, "root_squash")))
+        return false;
+    if (where)
+        return where[0] && !name;
+    const json_t *machine = name ? json_object_get(machines, name) : NULL;
+    return machine && grant_applies(record, machine);
+}
+
+/* Machines first, if `machines` is NULL; then their grants. */
+static json_t *parse(const struct mirror *mirror, const char *prefix, const json_t *machines)
+{
+    json_t *all = json_object();
+    for (const struct mirror_entry *e = mirror->entries; e && e < mirror->entries + mirror->count;
+         e++) {
+        if (!registry_key_begins(e->key, prefix))
+            continue;
+        json_t *record = json_loadb((const char *)e->value.data, e->value.len, 0, NULL);
+        if (machines ? is_grant(record, machines) : is_machine(record))
+            json_object_set(all, e->key + strlen(prefix), record);
+        json_decref(record);
+    }
+    return all;
+}
+
+struct cell_access *access_table(struct cell *cell)
+{
+    struct cell_access *access = cell->access;
+    if (access->machines && access->parsed == access->mirror.changes)
+        return access;
+    json_decref(access->machines);
+    json_decref(access->grants);
+    json_object_clear(access->scopes);
+    access->parsed = access->mirror.changes;
+    access->machines = parse(&access->mirror, ACCESS_MACHINE_KEYS, NULL);
+    access->grants = parse(&access->mirror, ACCESS_GRANT_KEYS, access->machines);
+    return access;
+}
+
+/* --- following the registry --- */
+
+static void tell_client(void *ctx, uint32_t peer)
+{
+    struct cell *cell = ctx;
+    const struct identity *who = transport_who(cell->transport, peer);
+    if (who && who->machine)
+        cell_send(cell, peer,
+                  &(struct message){.kind = MESSAGE_CALL,
+                                    .call.text = bytes_from("{\"grants_changed\":true}")});
+}
+
+static void changed(struct mirror *mirror, const char *key)
+{
+    struct cell *cell = OWNER(mirror, struct cell_access, mirror)->cell;
+    if (mirror->current && cell->transport && (!key[0] || strcmp(key, ACCESS_CHANGED_KEY) == 0))
+        transport_clients(cell->transport, tell_client, cell);
+}
+
+void access_begin(struct cell *cell)
+{
+    struct cell_access *access = cell->access = zalloc(sizeof *cell->access);
+    access->cell = cell;
+    access->scopes = json_object();
+    access->mirror.limit = UINT32_MAX; /* the requests that write records bound them */
+    access->mirror.notify = changed;
+    local_copy_restore(cell, "access/", mirror_restore, &access->mirror); /* AC5 */
+    mirror_begin(&access->mirror, cell->registry, "access/");
+}
+
+void access_end(struct cell *cell)
+{
+    mirror_end(&cell->access->mirror, cell->registry);
+}
+
+bool access_known(const struct cell *cell)
+{
+    return cell->access && (cell->access->mirror.filled || cell->access->mirror.restored);
+}
+
+/* --- rights --- */
+
+const json_t *access_machine(struct cell *cell, const struct identity *client)
+{
+    INVARIANT(client->machine != 0);
+    const json_t *machine = json_object_get(access_table(cell)->machines, client->name);
+    return (uint64_t)json_get_integer(machine, "machine") == client->machine ? machine : NULL;
+}
+
+bool grant_applies(const json_t *grant, const json_t *machine)
+{
+    const char *where = json_get_string(grant, "where");
+    INVARIANT(machine != NULL);
+    return where ? selector_matches(where, json_get_string(machine, "labels"))
+                 : json_get_integer(grant, "machine") == json_get_integer(machine, "machine");
+}
+
+struct cell_volume *grant_volume(const struct cell *cell, const json_t *grant)
+{
+    uint8_t uuid[16];
+    struct cell_volume *volume =
+        record_uuid(json_get_string(grant, "volume"), uuid) ? volume_of(cell, uuid) : NULL;
+    return volume && volume->text && !volume->gone ? volume : NULL;
+}
+
+static json_t *collect_scopes(json_t *grants, const json_t *machine, const char *uuid)
+{
+    struct text list = {0};
+    uint32_t count = 0;
+    const char *id;
+    json_t *grant;
+    json_object_foreach(grants, id, grant)
+    {
+        if (strcmp(json_get_string(grant, "volume"), uuid) == 0 && grant_applies(grant, machine) &&
+            count++ < SCOPES_MAX)
+            scopes_add(&list, &(struct scope){bytes_from(json_get_string(grant, "directory")),
+                                              json_get_true(grant, "read_only"),
+                                              json_get_true(grant, "root_squash")});
+    }
+    json_t *scopes = allocated(json_stringn_nocheck(text_string(&list), list.len));
+    text_free(&list);
+    return scopes;
+}
+
+/* Byzantine replicas trust the owner's key and nothing that a node attaches. */
+static bool can_be_granted(const struct cell_volume *volume)
+{
+    return volume && volume->sound && !volume->gone && !volume->record.deleted &&
+           !contract_traits(&volume->contract)->byzantine;
+}
+
+static bool is_old(const struct cell *cell, uint32_t node)
+{
+    const uint32_t version = node == cell->file.node ? 0 : versions_of(&cell->versions, node);
+    return version && !wire_has(version, WIRE_FEATURE_GRANTS);
+}
+
+/* AC2. A replica may relay a request to the primary, and an older one would ignore its scopes. It
+ * relays only to a node that it has heard, whose version is therefore known. */
+static bool has_old_replica(const struct cell *cell, const struct cell_volume *volume)
+{
+    bool found = is_old(cell, volume->view.primary);
+    for (uint32_t i = 0; i < volume->record.replica_count; i++)
+        found = found || is_old(cell, volume->record.replicas[i]);
+    return found;
+}
+
+struct bytes access_scopes(struct cell *cell, const struct identity *client,
+                           const struct cell_volume *volume)
+{
+    char uuid[33], key[sizeof uuid + RECORD_NAME_MAX];
+    const json_t *machine = access_known(cell) ? access_machine(cell, client) : NULL;
+    if (!machine || !can_be_granted(volume))
+        return (struct bytes){NULL, 0};
+    struct cell_access *access = cell->access;
+    record_uuid_print(volume->record.identity.uuid, uuid);
+    snprintf(key, sizeof key, "%s%s", uuid, client->name);
+    json_t *scopes = json_object_get(access->scopes, key);
+    if (!scopes) {
+        if (json_object_size(access->scopes) >= CACHED_MAX)
+            json_object_clear(access->scopes);
+        scopes = collect_scopes(access->grants, machine, uuid);
+        INVARIANT(json_object_set_new(access->scopes, key, scopes) == 0);
+    }
+    const struct bytes list = {(const uint8_t *)json_string_value(scopes),
+                               json_string_length(scopes)};
+    return scopes_unlimited(list) || !has_old_replica(cell, volume) ? list
+                                                                    : (struct bytes){NULL, 0};
+}
+
+const struct identity *access_asker(const struct ask *ask)
+{
+    const struct identity *who = ask->role == GATE_RESTRICTED && ask->peer
+                                     ? transport_who(ask->cell->transport, ask->peer)
+                                     : NULL;
+    return who && who->machine ? who : NULL;
+}
+
+bool access_shows(const struct ask *ask, const struct cell_volume *volume)
+{
+    const struct identity *client = access_asker(ask);
+    return client ? access_scopes(ask->cell, client, volume).len > 0
+                  : volume_shown(volume, ask->role);
+}
+
+void access_report(const struct ask *ask, const struct cell_volume *volume, json_t *answer)
+{
+    const struct identity *client = access_asker(ask);
+    if (!client)
+        return;
+    struct bytes scopes = access_scopes(ask->cell, client, volume);
+    const bool limited = !scopes_unlimited(scopes);
+    bool squashes = false;
+    for (struct scope scope; limited && scopes_next(&scopes, &scope);)
+        squashes |= scope.root_squash;
+    json_object_set_new(answer, "limited", json_boolean(limited));
+    json_object_set_new(answer, "root_squash", json_boolean(squashes));
+}
