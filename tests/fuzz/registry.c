@@ -63,6 +63,7 @@ static void invite(struct bytes value, struct arena *arena)
         return;
     INVARIANT(record_decode_invite(record_encode_invite(&out, arena), &again) == OK);
     INVARIANT(out.role == again.role && out.uid == again.uid && out.used == again.used);
+    INVARIANT(out.restricted == again.restricted && strcmp(out.labels, again.labels) == 0);
 }
 
 static void (*const kinds[])(struct bytes value, struct arena *arena) = {cell, node, volume, invite,

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "core/fs/snapshots.h"
+#include "core/wire/scopes.h"
 #include "node/cell/gate.h"
 
 static const struct gate_user alice = {
@@ -251,6 +252,61 @@ static void calls(void **state)
     assert_true(gate_call(GATE_NODE, GATE_NODE));
 }
 
+static struct gate_peer restricted(struct text *list, struct scope scope)
+{
+    text_clear(list);
+    scopes_add(list, &scope);
+    return (struct gate_peer){
+        .role = GATE_RESTRICTED, .uid = -1, .scopes = {(const uint8_t *)list->data, list->len}};
+}
+
+/* A8, for every kind that there is or may be. */
+static void restricted_kinds(void **state)
+{
+    struct text list = {0};
+    const struct gate_peer granted = restricted(&list, (struct scope){.path = bytes_from("")});
+    const struct gate_peer other = {.role = GATE_RESTRICTED, .uid = -1};
+    (void)state;
+    for (enum message_kind kind = 0; kind < 256; kind++) {
+        struct message message = request(FS_READ);
+        const bool sends =
+            an_agent_sends(kind) || kind == MESSAGE_REQUEST || kind == MESSAGE_RECALLED;
+        message.kind = kind;
+        assert_int_equal(gate_message(&granted, &message) == GATE_PASS, sends);
+        assert_int_equal(gate_message(&other, &message) == GATE_PASS, kind == MESSAGE_CALL);
+    }
+    struct message hoarded = request(FS_WRITE);
+    hoarded.request.op.flags = FS_WRITE_CHANGES;
+    assert_int_equal(gate_message(&granted, &hoarded), GATE_USER);
+    assert_false(gate_call(GATE_RESTRICTED, GATE_CLIENT));
+    text_free(&list);
+}
+
+/* A8 */
+static void scopes_are_the_nodes(void **state)
+{
+    struct text list = {0};
+    const struct scope limited[] = {{.path = bytes_from("a")},
+                                    {.path = bytes_from(""), .read_only = true},
+                                    {.path = bytes_from(""), .root_squash = true}};
+    struct message message = request(FS_READ);
+    (void)state;
+    for (size_t i = 0; i < sizeof limited / sizeof *limited; i++) {
+        struct gate_peer peer = restricted(&list, limited[i]);
+        message.scopes = bytes_from("its own");
+        assert_int_equal(gate_message(&peer, &message), GATE_PASS);
+        assert_ptr_equal(message.scopes.data, list.data);
+        assert_int_equal(gate_message(&node, &message), GATE_PASS);
+        assert_int_equal(message.scopes.len, list.len);
+        peer.uid = 7;
+        assert_int_equal(gate_message(&peer, &message), GATE_PASS);
+        assert_true(message.request.op.cred.bound && message.request.op.cred.uid == 7);
+    }
+    assert_int_equal(gate_message(&machine, &message), GATE_PASS);
+    assert_int_equal(message.scopes.len, 0);
+    text_free(&list);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -264,6 +320,8 @@ int main(void)
         cmocka_unit_test(guests_only_read),
         cmocka_unit_test(guests_see_nothing_old),
         cmocka_unit_test(guests_hold_nothing),
+        cmocka_unit_test(restricted_kinds),
+        cmocka_unit_test(scopes_are_the_nodes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
