@@ -16,6 +16,7 @@
 #include "admin/mounts.h"
 #include "admin/progress.h"
 #include "admin/wait.h"
+#include "cli/access/access.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
 #include "cli/volume_migrate.h"
@@ -456,13 +457,16 @@ int command_invite(const struct arguments *arguments)
         !invited_minutes(arguments, role, &minutes) ||
         !option_number(arguments, &(struct option_range){"--uid", 0, UID_MOST}, &uid))
         return EXIT_USAGE;
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    if (!home)
-        return EXIT_FAILED;
     json_t *request =
         json_pack("{s:s, s:s, s:I, s:I}", "request", "invite", "role", cell_role_name(role),
                   "minutes", (json_int_t)minutes, "uid",
                   option_given(arguments, "--uid") ? (json_int_t)uid : (json_int_t)-1);
+    bool valid = restrict_invitation(arguments, request);
+    struct cell_home *home = valid ? cell_home_find(arguments, NULL) : NULL;
+    if (!home) {
+        json_decref(request);
+        return valid ? EXIT_FAILED : EXIT_USAGE;
+    }
     if (name)
         json_object_set_new(request, "name", json_string(name));
     if (option_given(arguments, "--volume"))

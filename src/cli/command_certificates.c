@@ -25,7 +25,9 @@ static void print_certificates(const json_t *answer)
         table_cell(&table, "%s", answer_text(one, "serial"));
         table_cell(&table, "%s", answer_text(one, "name"));
         table_cell(&table, "%s%s", answer_text(one, "role"),
-                   json_get_true(one, "code") ? "s' code" : "");
+                   json_get_true(one, "code")         ? "s' code"
+                   : json_get_true(one, "restricted") ? ", restricted"
+                                                      : "");
         table_cell(&table, "%s", certificate_day((int64_t)answer_number(one, "not_after"), day));
         table_cell(&table, "%s", json_get_true(one, "revoked") ? "revoked" : "good");
     }

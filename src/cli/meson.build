@@ -58,6 +58,7 @@ cli_sources += files(
   'volume_replace.c',
   'volume_rescue.c',
 )
+subdir('access')
 subdir('commands')
 subdir('conflicts')
 subdir('demo')

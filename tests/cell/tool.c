@@ -149,11 +149,18 @@ static void begin(struct sender *sender)
     static const struct {
         const char *what;
         enum message_kind kind;
-    } kinds[] = {
-        {"heartbeat", MESSAGE_HEARTBEAT}, {"record", MESSAGE_RECORD}, {"ack", MESSAGE_ACK},
-        {"flush", MESSAGE_FLUSH},         {"join", MESSAGE_JOIN},     {"fetch", MESSAGE_FETCH},
-        {"take_over", MESSAGE_TAKE_OVER}, {"resign", MESSAGE_RESIGN}, {"answer", MESSAGE_ANSWER},
-        {"where", MESSAGE_WHERE}};
+    } kinds[] = {{"heartbeat", MESSAGE_HEARTBEAT},
+                 {"record", MESSAGE_RECORD},
+                 {"ack", MESSAGE_ACK},
+                 {"flush", MESSAGE_FLUSH},
+                 {"join", MESSAGE_JOIN},
+                 {"fetch", MESSAGE_FETCH},
+                 {"take_over", MESSAGE_TAKE_OVER},
+                 {"resign", MESSAGE_RESIGN},
+                 {"answer", MESSAGE_ANSWER},
+                 {"where", MESSAGE_WHERE},
+                 {"chunk", MESSAGE_CHUNK_REQUEST},
+                 {"loan", MESSAGE_CHUNK_LOAN}};
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
         if (strcmp(sender->what, kinds[i].what) == 0) {
             struct message message = {.kind = kinds[i].kind, .serial = 1};

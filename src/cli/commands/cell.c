@@ -36,16 +36,18 @@ const struct verb cell_commands[] = {
          "A guest code may be published. It admits any number of machines, by default for a year. "
          "Guests can only read, and only volumes with guests = read; see docs/guides/guests.md. "
          "Without --uid, the cell trusts the user IDs of a client's kernel.",
-     .flags =
-         FLAGS(FLAG("--client", NULL, "the machine may only mount volumes"),
-               FLAG("--uid", "N", "with --client: it may act as this user only"),
-               FLAG("--administrator", NULL, "it may mount volumes and administer the cell"),
-               FLAG("--guest", NULL,
-                    "a public code for any number of read-only guests, valid for a year"),
-               FLAG("--name", "NAME", "the name of a guest code in pactfs certificate list"),
-               FLAG("--volume", NULL, "admit one volume of another cell; see pactfs volume move"),
-               FLAG("--minutes", "N", "how long the code is valid"),
-               FLAG("--days", "N", "the same in days")),
+     .flags = FLAGS(
+         FLAG("--client", NULL, "the machine may only mount volumes"),
+         FLAG("--uid", "N", "with --client: it may act as this user only"),
+         FLAG("--restricted", NULL, "with --client: it reaches only what pactfs grant gives it"),
+         FLAG("--label", "LABEL=VALUE", "with --restricted: a label of the machine, for grants"),
+         FLAG("--administrator", NULL, "it may mount volumes and administer the cell"),
+         FLAG("--guest", NULL,
+              "a public code for any number of read-only guests, valid for a year"),
+         FLAG("--name", "NAME", "the name of a guest code in pactfs certificate list"),
+         FLAG("--volume", NULL, "admit one volume of another cell; see pactfs volume move"),
+         FLAG("--minutes", "N", "how long the code is valid"),
+         FLAG("--days", "N", "the same in days")),
      .examples = "pactfs invite\n"
                  "pactfs invite --client --uid 1000\n"
                  "pactfs invite --guest --days 90 --name course",

@@ -153,7 +153,7 @@ static const struct row rows[] = {
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_grant_set},
     {{"grant-delete", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "grant")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_grant_delete},
-    {{"machine-list", SINCE_0_4, REQUEST_REPEATABLE, {MAY(TEXT, "where")}},
+    {{"machine-list", SINCE_0_4, REQUEST_REPEATABLE, {MAY(TEXT, "where"), MAY(TEXT, "machine")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_machine_list},
     {{"machine-label", SINCE_0_4, REQUEST_REPEATABLE,
       {NEEDS(TEXT, "machine"), NEEDS(LIST, "changes")}},

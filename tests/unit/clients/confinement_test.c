@@ -441,6 +441,7 @@ static enum err claim_after_restart(struct tree *t, uint64_t ino)
 {
     const struct lock lock = {.ino = ino, .type = LOCK_EXCLUSIVE, .last = LOCK_END};
     manager_restart(&t->m);
+    manager_pass(&t->m, 2 * FAILOVER);
     promise_of_renewal(t);
     manager_pass(&t->m, FAILOVER / 4);
     const struct message *asked = manager_got(&t->m, AGENT, MESSAGE_CLAIM);

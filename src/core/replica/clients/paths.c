@@ -548,7 +548,7 @@ static void note_names(struct call *call)
         note_entry(call, &result->entries[i].attr, op->ino, result->entries[i].name);
 }
 
-/* Once a bound or confined client has used the replica, it also follows the changes of other clients. */
+/* Once a bound or confined client has used the replica, it also follows the changes of others. */
 void paths_executed(struct call *call)
 {
     const struct fs_op *op = &call->request.op;

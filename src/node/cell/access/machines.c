@@ -94,13 +94,9 @@ bool access_has_namesake(const struct cell *cell, const char *name)
     return found;
 }
 
-enum err access_find_machine(struct edit *edit, const char *name, const json_t **out,
-                             struct store_error *why)
+static enum err say_unknown(const struct cell *cell, const char *name, struct store_error *why)
 {
-    *out = record_name_sound(name) ? expect_machine(edit, name) : NULL;
-    if (*out)
-        return OK;
-    if (access_has_namesake(edit->cell, name))
+    if (access_has_namesake(cell, name))
         return err_say(why, ERR_NOENT,
                        "The machine '%s' is not restricted: it reaches every volume, and grants do "
                        "not apply to it. To restrict a client, revoke its certificate (pactfs "
@@ -109,6 +105,13 @@ enum err access_find_machine(struct edit *edit, const char *name, const json_t *
                        name);
     return err_say(why, ERR_NOENT,
                    "There is no restricted client '%.80s'. See: pactfs machine list", name);
+}
+
+enum err access_find_machine(struct edit *edit, const char *name, const json_t **out,
+                             struct store_error *why)
+{
+    *out = record_name_sound(name) ? expect_machine(edit, name) : NULL;
+    return *out ? OK : say_unknown(edit->cell, name, why);
 }
 
 /* --- requests --- */
@@ -132,10 +135,18 @@ void request_machine_list(struct ask *ask)
     if (!selector || !access_can_list(ask))
         return;
     const struct cell_access *access = access_table(ask->cell);
+    const char *wanted = json_get_string(ask->json, "machine");
+    if (wanted && !json_object_get(access->machines, wanted)) {
+        struct store_error why = {""};
+        enum err err = say_unknown(ask->cell, wanted, &why);
+        ask_fail(ask, err, "%s", why.text);
+        return;
+    }
     json_t *list = json_array(), *machine;
     json_object_foreach(access->machines, name, machine)
     {
-        if (selector_matches(selector, json_get_string(machine, "labels")))
+        if ((!wanted || strcmp(name, wanted) == 0) &&
+            selector_matches(selector, json_get_string(machine, "labels")))
             json_array_append_new(list, describe(access, name, machine));
     }
     ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "machines", list));

@@ -9,7 +9,7 @@
  * The leader translates a volume's selector into on/UUID, which nodes of every version obey.
  *
  * Invariants
- *   LC1  These labels grant no rights. Guests and restricted clients see those of their volumes only.
+ *   LC1  These labels grant no rights. Guests and restricted clients see only their volumes'.
  *   LC2  A selector counts only while on/UUID is what was written with it. So naming nodes through
  *        an older node ends it, too.
  *   LC3  A change of labels never lowers a volume's number of replicas (placement.h, P8).

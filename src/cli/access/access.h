@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * access.h: pactfs grant and pactfs machine, the commands for restricted clients. The nodes' part
+ * is node/cell/access/access.h.
+ */
+#ifndef PACTFS_CLI_ACCESS_H
+#define PACTFS_CLI_ACCESS_H
+
+#include "admin/admin.h"
+
+int grant_create(const struct arguments *arguments);
+int grant_list(const struct arguments *arguments);
+int grant_show(const struct arguments *arguments);
+int grant_set(const struct arguments *arguments);
+int grant_delete(const struct arguments *arguments);
+
+int machine_list(const struct arguments *arguments);
+int machine_show(const struct arguments *arguments);
+int machine_set(const struct arguments *arguments);
+int machine_delete(const struct arguments *arguments);
+
+/* For pactfs invite: makes the request one for a restricted client if --restricted is given. False
+ * after saying what is wrong. */
+bool restrict_invitation(const struct arguments *arguments, json_t *request);
+
+/* Ends a command that has changed rights: prints the answer with --json, or its error, and names
+ * the nodes that have not confirmed it. Consumes the answer, and returns the exit code. */
+int access_changed(const struct arguments *arguments, json_t *answer);
+/* Is the command to print this answer as text? */
+bool prints_text(const struct arguments *arguments, const json_t *answer);
+
+#endif
