@@ -65,7 +65,7 @@ static void add_mount(void *ctx, const struct mount_entry *entry)
 static const char *words_for(const char *state)
 {
     return strcmp(state, "starting") == 0 ? ": it is being mounted"
-           : strcmp(state, "ending") == 0 ? ": it is being unmounted, or programs still use it"
+           : strcmp(state, "ending") == 0 ? ": it is being unmounted, or still in use"
                                           : "";
 }
 
@@ -77,11 +77,11 @@ static void print_mounts(const json_t *mounts)
     {
         const char *at = json_get_string(one, "at");
         printf("mount     %s at %s%s%s", answer_text(one, "volume"), answer_text(one, "dir"),
-               at ? ", as it was at " : "", at ? at : "");
+               at ? ", as of " : "", at ? at : "");
         if (json_get_true(one, "running"))
             puts(words_for(answer_text(one, "state")));
         else
-            say_hint(": its process has DIED; clear it away with: pactfs umount %s\n",
+            say_hint(": its process has DIED; unmount it with: pactfs umount %s\n",
                      shell_word(answer_text(one, "dir")));
         if (answer_number(one, "restarts"))
             printf("          restarts of its process: %llu, of which %llu after a crash\n",
@@ -120,7 +120,7 @@ static void print_alone(const json_t *volumes)
             continue;
         printf("replica   %s: ", answer_text(one, "name"));
         if (unsent)
-            printf("%llu %s on this node alone\n", unsent,
+            printf("%llu %s only on this node\n", unsent,
                    unsent == 1 ? "change is" : "changes are");
         else
             printf("safe to unplug\n");
@@ -152,8 +152,9 @@ static void print_ldap(const json_t *ldap)
                answer_number(ldap, "entries"));
     else if (ldap)
         printf("ldap      %s is %s\n", answer_text(ldap, "map"),
-               json_get_true(ldap, "leader") ? "being updated"
-                                             : "kept by the running node with the lowest number");
+               json_get_true(ldap, "leader")
+                   ? "being updated"
+                   : "maintained by the running node with the lowest number");
 }
 
 /* A node that has only its home says nothing. */
@@ -201,18 +202,19 @@ static void print_registry(const json_t *registry)
     }
     size_t away = json_array_size(json_object_get(registry, "away"));
     if (json_is_false(json_object_get(registry, "reachable")))
-        printf("; OUT OF REACH: %s%s", answer_text(registry, "trouble"),
-               several ? "\n          (when most of these nodes are lost for good, see "
+        printf("; UNREACHABLE: %s%s", answer_text(registry, "trouble"),
+               several ? "\n"
+                         "          (if most of these nodes are permanently lost, see "
                          "--rescue-registry in: pactfs up --help)"
                        : "");
     else if (away > 0)
-        printf(": %zu of them %s not run, and the others are needed", away,
-               away == 1 ? "does" : "do");
+        printf(": %zu of %zu up%s", i - away, i,
+               i - away == i / 2 + 1 ? "; one more failure loses the quorum" : "");
     else if (i == 1)
-        printf(
-            ": without it nothing of the cell can be changed; with three nodes any one may fail");
+        printf(": a single point of failure for the cell's configuration; three nodes tolerate one "
+               "failure");
     else if (i == 2)
-        printf(": both are needed until a third one takes part");
+        printf(": both are needed until a third node joins");
     putchar('\n');
 }
 
@@ -221,10 +223,10 @@ static void print_refused(const json_t *refused)
     uint64_t certificate = answer_number(refused, "certificate");
     uint64_t message = answer_number(refused, "message"), rights = answer_number(refused, "rights");
     if (certificate + message + rights)
-        printf("refused   %llu without an accepted certificate, %llu malformed, %llu beyond the "
-               "sender's rights\n",
-               (unsigned long long)certificate, (unsigned long long)message,
-               (unsigned long long)rights);
+        printf(
+            "refused   %llu without an accepted certificate, %llu malformed, %llu not permitted\n",
+            (unsigned long long)certificate, (unsigned long long)message,
+            (unsigned long long)rights);
 }
 
 /* `here`: of the node of this machine; otherwise another one has answered for the cell. */
@@ -250,8 +252,8 @@ static void print_status(const json_t *status, bool here)
     uint64_t until = answer_number(json_object_get(status, "certificate"), "not_after");
     printf("cell      %s (%s)\n", answer_text(cell, "name"), answer_text(cell, "uuid"));
     printf("node      %s%llu '%s', listening on %s%s\n",
-           here ? "" : "this machine is none, and mounts only; the cell is as seen by node ",
-           answer_number(node, "number"), answer_text(node, "name"), answer_text(node, "address"),
+           here ? "" : "client only; the cell as seen by node ", answer_number(node, "number"),
+           answer_text(node, "name"), answer_text(node, "address"),
            json_get_true(status, "isolated") ? ", PARTITIONED on request" : "");
     if (json_get_true(status, "restricted")) {
         say_hint("identity  this machine is a restricted client; see: pactfs grant list\n");
@@ -278,7 +280,7 @@ static void print_status(const json_t *status, bool here)
     print_quarantine(json_object_get(status, "quarantine"));
     print_ldap(json_object_get(status, "ldap"));
     if (until)
-        printf("identity  its certificate is good until %s; it renews itself before\n",
+        printf("identity  certificate valid until %s; renews automatically\n",
                certificate_day((int64_t)until, day));
     print_refused(json_object_get(status, "refused"));
 }
@@ -340,7 +342,7 @@ static int at_rest(const struct arguments *arguments, const struct cell_home *ho
         return EXIT_STOPPED;
     }
     printf("cell      %s\nhome      %s, of %s\n", home->file.name, home->path,
-           home->file.node ? "a node" : "a machine without a node");
+           home->file.node ? "a node" : "a client");
     print_own(own);
     complain("%s", why);
     return EXIT_STOPPED;
@@ -422,13 +424,12 @@ json_t *cell_explain(const struct cell_home *home, const char *name)
     if (deleted) {
         json_decref(explained);
         return json_refusal(ERR_NO_VOLUME,
-                            "the volume is deleted; pactfs volume restore brings it back.");
+                            "the volume is deleted; restore it with: pactfs volume restore NAME");
     }
-    return explained
-               ? explained
-               : json_refusal(ERR_NEWER_FORMAT,
-                              "the volume's contract was written by a newer version of PactFS; "
-                              "ask that to explain it.");
+    return explained ? explained
+                     : json_refusal(ERR_NEWER_FORMAT,
+                                    "the volume's contract was written by a newer version of "
+                                    "PactFS; upgrade this machine to explain it.");
 }
 
 /* --- which is meant --- */

@@ -100,7 +100,7 @@ class Certificates(cell.Case):
         finally:
             writer.ended.set()
             writer.join(cell.PATIENCE_S)
-        self.assertTrue(re.search('revoked.*join anew', self.mount_log(home)), self.mount_log(home))
+        self.assertTrue(re.search('revoked.*join again', self.mount_log(home)), self.mount_log(home))
         self.assertIn('refuses this machine', mount.status()['trouble'])
         with self.assertRaises(PermissionError):
             os.listdir(mount.where)

@@ -112,7 +112,7 @@ class Versions(Mounting):
                               stderr=subprocess.PIPE, check=False)
         self.assertEqual((done.returncode, 'as it was' in done.stderr), (1, True), done.stderr)
         status = subprocess.run([PACTFS, 'status', self.nodes[0].home], text=True, timeout=60, stdout=subprocess.PIPE, check=False)
-        self.assertEqual(status.stdout.count(', as it was at 20'), len(mounts), status.stdout)
+        self.assertEqual(status.stdout.count(', as of 20'), len(mounts), status.stdout)
         # What has not been read yet comes from another primary.
         self.nodes[2].end(signal.SIGKILL)
         again = self.earlier('v', 'again', states[0][1])

@@ -45,6 +45,11 @@ class Records(volume.Case):
             self.assertEqual(self.records('get', 'db', 'k', '--raw'), value)
         self.assertEqual(json.loads(self.records('get', 'db', 'k', '--json')), {'ok': True, 'key': 'k', 'value_hex': '00ff'})
 
+    def test_a_value_may_be_negative_or_empty(self):
+        for value in ('-5', '-.5', ''):
+            self.records('put', 'db', 'k', value)
+            self.assertEqual(self.records('get', 'db', 'k', '--raw').decode(), value)
+
     def test_scan_then_load_changes_no_value(self):
         values = {'cr': b'a\r\nb\rc\r', 'empty': b'', 'bytes': b'\0\xff', 'quotes': b'a,"b"', 'long': b'x\r' * (1 << 20)}
         for key, value in values.items():

@@ -407,7 +407,7 @@ class Take(unittest.TestCase):
         self.take()
         self.cut()
         write(f'{self.here}/only here', 'text\n')
-        self.assertRegex(self.refused('take', '--off', 'work'), '[12] changes that the cell has not')
+        self.assertRegex(self.refused('take', '--off', 'work'), '[12] changes that the cell lacks')
         self.laptop.umount(self.here)
         self.assertIn('To keep them, mount it', self.refused('take', '--off', 'work'))
         self.laptop.run('take', '--off', '--force', 'work', '--home', self.laptop.home)
@@ -415,6 +415,11 @@ class Take(unittest.TestCase):
         self.laptop.heal_network()
         self.laptop.mount('work', 'here')
         self.assertEqual(sorted(os.listdir(self.here)), ['after'])
+
+        self.node.run('volume', 'create', 'large', 'replicas=2', '--contract', 'large', '--home', self.node.home)
+        large = self.laptop.mount('large', 'large')
+        self.assertRegex(self.refused('take', 'large'), "'data = chunks'.*preset offline")  # and no command that is then refused
+        self.laptop.umount(large)
 
         self.node.run('volume', 'create', 'plain', 'replicas=2', '--home', self.node.home)
         self.assertIn('mount it first', self.refused('take', 'plain'))
@@ -428,7 +433,7 @@ class Take(unittest.TestCase):
         self.laptop.cut()
         self.assertEqual(read(f'{plain}/file'), 'from before\n')
         write(f'{plain}/file', 'changed alone\n')
-        self.assertIn('changes that the cell has not', self.refused('take', '--off', 'plain'))
+        self.assertIn('changes that the cell lacks', self.refused('take', '--off', 'plain'))
         self.laptop.run('take', '--off', '--force', 'plain', '--home', self.laptop.home)
         self.assertEqual(self.taken(), {})
         self.laptop.heal_network()

@@ -436,5 +436,6 @@ void departure_progress(const struct departure *d, struct departure_progress *ou
             out->obstacle = "a disk in the new cell is full";
     }
     if (d->unsure)
-        out->obstacle = "the registry has not confirmed the decision, and nobody serves meanwhile";
+        out->obstacle =
+            "the registry has not confirmed the decision, and the volume is not served meanwhile";
 }

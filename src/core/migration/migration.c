@@ -146,7 +146,7 @@ const char *migration_refuses(const struct contract *contract)
     if (contract->apart)
         return "offline clients keep changes that only this cell could reintegrate (offline = yes)";
     if (contract_reads_alone(contract))
-        return "a partitioned replica would go on answering reads (replicate = active, read = one)";
+        return "a partitioned replica would keep answering reads (replicate = active, read = one)";
     return NULL;
 }
 

@@ -232,7 +232,8 @@ static bool there(const char *dir, const char *ending)
 enum err authority_make(const char *dir, const uint8_t cell[16], struct store_error *error)
 {
     if (there(dir, ".crt"))
-        return err_say(error, ERR_EXIST, "%.300s/ca.crt is there: an authority already.", dir);
+        return err_say(error, ERR_EXIST,
+                       "%.300s/ca.crt exists: there is a certificate authority already.", dir);
     EVP_PKEY *key = tls_new_key();
     X509 *ca = key ? self_signed(key, cell) : NULL;
     char *key_text = ca ? tls_key_text(key) : NULL;

@@ -209,8 +209,7 @@ enum err identity_of(X509 *certificate, struct identity *out, struct store_error
     if (good)
         return OK;
     memset(out, 0, sizeof *out);
-    return err_say(error, ERR_CERTIFICATE,
-                   "The certificate does not say who its owner is in a PactFS cell.");
+    return err_say(error, ERR_CERTIFICATE, "The certificate has no PactFS identity.");
 }
 
 int64_t identity_lasts(enum node_role role)
@@ -311,7 +310,7 @@ enum err identity_keep(const char *dir, const char *name, const char *certificat
     char *text = parsed ? tls_certificate_text(parsed) : NULL;
     enum err err;
     if (!text)
-        err = tls_refuse_ssl(error, ERR_CERTIFICATE, "That is no certificate for", name);
+        err = tls_refuse_ssl(error, ERR_CERTIFICATE, "That is not a certificate for", name);
     else
         err = check_owned(dir, name, parsed, error);
     if (!err)

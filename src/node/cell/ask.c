@@ -106,14 +106,14 @@ void ask_fail_registry(struct ask *ask, enum err code)
 {
     if (code == ERR_TIMEOUT)
         ask_fail(ask, code,
-                 "The registry did not answer in time; the change may have been made. Look, and "
-                 "ask again.");
+                 "The registry did not answer in time; the change may have been made. Check, and "
+                 "try again if it was not.");
     else if (code == ERR_REGISTRY)
         ask_fail(ask, code,
-                 "The registry is not in reach, so nothing can be changed now. Volumes that are "
-                 "mounted go on.");
+                 "The registry is unreachable, so the cell's configuration cannot change. Mounted "
+                 "volumes keep working. See: pactfs doctor");
     else if (code == ERR_CONFLICT)
-        ask_fail(ask, code, "Others kept changing the same thing; ask again.");
+        ask_fail(ask, code, "The change kept colliding with concurrent changes; try again.");
     else
         ask_fail(ask, code, "The change was not made: %s.", err_text(code));
 }
@@ -152,7 +152,7 @@ struct cell_volume *ask_volume(struct ask *ask)
     const char *near = nearest_volume(ask, name);
     if (!cell->volumes_known || (access_asker(ask) && !access_known(cell)))
         ask_fail(ask, ERR_REGISTRY,
-                 "This node has not heard from the registry, and does not know a volume '%s'.",
+                 "This node has not reached the registry yet, and does not know a volume '%s'.",
                  name);
     else if (access_asker(ask))
         ask_fail(ask, ERR_NO_VOLUME,
@@ -199,15 +199,14 @@ static void forwarded(void *ctx, enum err err, json_t *answer)
     if (err == OK)
         ask_finish(ask, json_incref(answer));
     else
-        ask_fail(ask, err, "The node that has to do it did not answer: %s.", err_text(err));
+        ask_fail(ask, err, "The responsible node did not answer: %s.", err_text(err));
 }
 
 void ask_forward(struct ask *ask, uint32_t to, uint32_t timeout_ms)
 {
     json_int_t times = json_get_integer(ask->json, "forwarded");
     if (times >= FORWARDED_MOST) { /* two that take each other for the one? */
-        ask_fail(ask, ERR_UNREACHABLE,
-                 "The node that has to do it is not known for certain at present; ask again.");
+        ask_fail(ask, ERR_UNREACHABLE, "The responsible node is not known at present; try again.");
         return;
     }
     json_object_set_new(ask->json, "forwarded", json_integer(times + 1));
@@ -257,7 +256,7 @@ static void run(struct ask *ask, const char *text, size_t len)
     ask->request = "";
     if (cell->ask_count > CELL_ASKS_MAX || asks_too_much(ask)) {
         cell->refused.full++;
-        ask_fail(ask, ERR_BUSY, "Too many questions at once; ask again.");
+        ask_fail(ask, ERR_BUSY, "Too many requests at once; try again.");
     } else {
         request_run(ask);
     }

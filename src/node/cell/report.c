@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/contract/pages.h"
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/access/access.h"
@@ -352,6 +353,15 @@ static void add_identity(json_t *line, const struct cell_volume *volume)
                                   "created", (json_int_t)identity->created));
 }
 
+/* From its simplified contract, a mount cannot tell whether offline = yes is possible. */
+static void add_hoard_obstacle(json_t *line, const struct cell_volume *volume)
+{
+    struct store_error why;
+    if (volume->sound &&
+        contract_offers(&volume->contract, FEATURE_OFFLINE, volume->record.name, &why) != OK)
+        json_object_set_new(line, "hoard_obstacle", json_string(why.text));
+}
+
 /* Machines of the first release mount only what they can read, and a mount needs neither how large
  * the volume may be nor who mounts it, nor whether guests may read it. */
 static void simplify(json_t *line, const struct cell_volume *volume)
@@ -392,7 +402,7 @@ void request_resolve(struct ask *ask)
         return;
     if (volume->record.deleted || !volume->text) {
         ask_fail(ask, ERR_NO_VOLUME,
-                 "The volume '%s' was deleted. It can be had back with: pactfs volume restore %s",
+                 "The volume '%s' was deleted. Restore it with: pactfs volume restore %s",
                  volume->record.name, volume->record.name);
         return;
     }
@@ -403,6 +413,7 @@ void request_resolve(struct ask *ask)
     access_report(ask, volume, answer);
     if (volume->sound && volume->contract.apart && ask->role >= GATE_CLIENT)
         add_identity(answer, volume);
+    add_hoard_obstacle(answer, volume);
     for (uint32_t i = 0; i < cell->node_count; i++)
         json_array_append_new(nodes, json_pack("{s:o, s:s, s:s}", "number",
                                                json_number(cell->nodes[i].record.number), "name",

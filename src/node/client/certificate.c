@@ -72,20 +72,18 @@ enum err certificate_choose(struct connection *connection)
             connection->certificate = names[i];
     }
     if (!connection->certificate)
-        return err_say(
-            &connection->error, ERR_CERTIFICATE,
-            "there is no client's certificate in %.300s. Join the cell with a code of: pactfs "
-            "invite --client",
-            connection->tls);
+        return err_say(&connection->error, ERR_CERTIFICATE,
+                       "there is no client certificate in %.300s. Join the cell with a code from: "
+                       "pactfs invite --client",
+                       connection->tls);
     enum err err = refresh(connection);
     if (err == OK)
         err = identity_load(path, &identity, &connection->error);
     if (err == OK && identity.not_after <= (int64_t)time(NULL))
-        err =
-            err_say(&connection->error, ERR_CERTIFICATE,
-                    "the certificate %.300s has expired on %s. Join the cell anew with a code of: "
-                    "pactfs invite --client",
-                    path, certificate_day(identity.not_after, day));
+        err = err_say(&connection->error, ERR_CERTIFICATE,
+                      "the certificate %.300s has expired on %s. Join the cell again with a code "
+                      "from: pactfs invite --client",
+                      path, certificate_day(identity.not_after, day));
     connection->guest = err == OK && identity.role == ROLE_GUEST;
     connection->restricted = err == OK && identity.machine != 0;
     connection->judged = connection->guest || (err == OK && identity.role == ROLE_CLIENT &&
@@ -161,10 +159,10 @@ static void look_for_refusal(struct connection *connection, uint64_t now)
     connection_say(
         connection, "%s Programs that need the cell get errors from now on. Unmount, and %s",
         sentence,
-        connection->guest ? "join with another code, if there is one where you got the first."
+        connection->guest ? "join again with a new guest code from the cell's administrator."
         : connection->restricted
             ? "let this machine join anew, with a code of: pactfs invite --client --restricted"
-            : "let this machine join anew, with a code of: pactfs invite --client");
+            : "join again, with a code from: pactfs invite --client");
     remote_refuse(connection->stack.remote, ERR_CERTIFICATE);
 }
 
@@ -197,7 +195,7 @@ void certificate_tick(struct connection *connection, uint64_t now)
         connection_say(connection, "%s", error.text);
         return;
     }
-    connection_say(connection, "the certificate is another: connections show it from now on");
+    connection_say(connection, "the certificate has changed; new connections use it");
     if (connection->refused)
         remote_hope(connection->stack.remote);
     connection->refused = false;

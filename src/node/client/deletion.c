@@ -37,11 +37,10 @@ static void not_there(struct connection *connection)
                  "programs get errors (EACCES)",
                  connection->volume);
     else
-        snprintf(
-            deletion->trouble, sizeof deletion->trouble,
-            "the volume '%s' was deleted: programs get errors (ESTALE). For a day it can be had "
-            "back: pactfs volume restore %s",
-            connection->volume, connection->volume);
+        snprintf(deletion->trouble, sizeof deletion->trouble,
+                 "the volume '%s' was deleted: programs get errors (ESTALE). It can be restored "
+                 "for a day: pactfs volume restore %s",
+                 connection->volume, connection->volume);
     connection_say(connection, "%s", deletion->trouble);
     remote_refuse(connection->stack.remote, connection->restricted ? ERR_ACCES : ERR_SESSION);
 }
@@ -54,7 +53,7 @@ static void there(struct connection *connection)
         return;
     deletion->deleted = false;
     deletion->trouble[0] = 0;
-    connection_say(connection, "the volume '%s' is there again", connection->volume);
+    connection_say(connection, "the volume '%s' is available again", connection->volume);
     remote_hope(connection->stack.remote);
 }
 

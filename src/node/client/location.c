@@ -149,13 +149,13 @@ void location_explain(struct connection *connection)
     size_t size = sizeof connection->error.text;
     uint32_t count = connection->file->node_count;
     size_t used = (size_t)snprintf(
-        text, size, "no node of the cell '%s' is in reach: ", connection->file->name);
+        text, size, "no node of the cell '%s' is reachable: ", connection->file->name);
     for (uint32_t i = 0; i < count && i < TROUBLES_MAX && used < size; i++)
         used += (size_t)print_trouble(connection, i, text + used, size - used);
     if (used < size)
         snprintf(text + used, size - used,
                  "%s. If its machines were replaced, name one that runs: pactfs nodes HOST:PORT",
-                 count > TROUBLES_MAX ? "; nor the others" : "");
+                 count > TROUBLES_MAX ? "; nor do the others" : "");
 }
 
 /* --- where the volume is --- */

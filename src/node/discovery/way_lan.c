@@ -115,5 +115,5 @@ void way_lan(const struct way_question *question, struct way_answers *answers)
         kill(browsing.pid, SIGKILL);
     close(browsing.pipe);
     int status = process_wait(browsing.pid);
-    way_asked(answers, asked, ended && status != 0 ? "avahi-daemon does not run here" : "");
+    way_asked(answers, asked, ended && status != 0 ? "avahi-daemon is not running" : "");
 }

@@ -166,8 +166,8 @@ static const char *unfit(const struct mounting *mounting)
         return "this machine is restricted to its grants, and a copy could not be withdrawn with "
                "them. Let it join with a code of: pactfs invite --client";
     if (connection->judged)
-        return "the cell trusts this machine with one user only, and a whole copy has the files of "
-               "all. Let it join with a code of: pactfs invite --client";
+        return "this machine is bound to one user, and a hoard has the files of all users. Join "
+               "with a code from: pactfs invite --client";
     return NULL;
 }
 
@@ -235,19 +235,18 @@ static void say_turn(struct copy_host *host, enum apart_state state)
     const struct remote *remote = owner_of(host)->connection.stack.remote;
     apart_status(host->agent, &status);
     if (state == APART_ALONE)
-        journal("%s: programs go on with the copy that this machine hoards",
+        journal("%s: programs continue offline, on this machine's hoard",
                 remote_unheard(remote) < UNHEARD_NS
-                    ? "the volume does not take what programs here were already answered"
-                    : "the volume is out of reach");
+                    ? "the volume refuses changes that were already acknowledged here"
+                    : "the volume is unreachable");
     else if (state == APART_RETURNING)
-        journal("the volume is in reach again: %llu changes of this machine go there",
+        journal("the volume is reachable again: reintegrating %llu changes",
                 (unsigned long long)status.tentative);
     else if (state == APART_TOGETHER)
-        journal("the volume has all changes of this machine. Those that met others: pactfs "
-                "conflicts %s",
+        journal("reintegration is complete. To list the conflicts: pactfs conflicts %s",
                 host->home.known ? json_get_string(host->home.known, "name") : "VOLUME");
     if (status.lost_locks)
-        journal_error("%u locks that programs had taken meanwhile are lost: others had them first",
+        journal_error("%u locks that programs had taken offline are lost: other clients hold them",
                       status.lost_locks);
 }
 
@@ -279,12 +278,11 @@ static void broke(void *ctx, enum err err)
     bool needed = host->side != APART_TOGETHER;
     if (host->trouble[0])
         return;
-    snprintf(text, sizeof text,
-             "the copy of '%s' that this machine hoards, in %.300s, has failed: %s. %s%s", name,
+    snprintf(text, sizeof text, "the hoard of '%s', in %.300s, has failed: %s. %s%s", name,
              host->home.path, err_text(err),
-             needed ? "Programs get errors. When the disk is well again, unmount, and mount the "
-                      "volume anew"
-                    : "It is not used any more. To begin another: pactfs take --off ",
+             needed
+                 ? "Programs get errors. Repair the disk, then unmount and mount the volume again"
+                 : "It is not used any more. To start again: pactfs take --off ",
              needed ? "" : name);
     note_trouble(host, text);
     if (!needed && host->state == COPY_OPEN)
@@ -320,8 +318,7 @@ static void attach(struct mounting *mounting)
     apart_status(host->agent, &status);
     host->side = status.state;
     if (status.state != APART_TOGETHER)
-        journal("the copy that this machine hoards has %llu changes of its own",
-                (unsigned long long)status.tentative);
+        journal("the hoard has %llu changes to reintegrate", (unsigned long long)status.tentative);
 }
 
 void copy_host_attach(struct mounting *mounting)
@@ -375,8 +372,8 @@ static void cannot_open(struct copy_host *host)
         *error = host->error;
     else
         snprintf(error->text, sizeof error->text,
-                 "the copy of '%.64s' that this machine hoards cannot be used: %.220s It may have "
-                 "changes that the cell has not. To do without it: pactfs take --off --force %.64s",
+                 "the hoard of '%.64s' cannot be used: %.220s It may have changes that the cell "
+                 "lacks. To discard it: pactfs take --off --force %.64s",
                  name, host->error.text[0] ? host->error.text : err_text(host->err), name);
     copy_home_free(&host->home);
     host->state = COPY_NONE;
@@ -461,7 +458,7 @@ static void made(struct env_job *job)
         return;
     }
     attach(mounting);
-    journal("this machine hoards the volume: its copy is in %s", host->home.path);
+    journal("this machine hoards the volume in %s", host->home.path);
     answer(host, json_pack("{s:b, s:s}", "ok", 1, "home", host->home.path));
 }
 
@@ -487,11 +484,14 @@ static void told(struct connection *connection, const json_t *answered)
         return;
     if (!json_get_true(answered, "ok") || !location_take(connection, answered)) {
         not_taken(host, json_get_true(answered, "ok") ? ERR_DECODE : refusal_code(answered),
-                  error ? error : "no node of the cell is in reach to copy from.");
+                  error ? error : "no node of the cell is reachable to copy from.");
         return;
     }
     if (!take_identity(host, answered)) {
-        if (contract_offers(&connection->contract, FEATURE_OFFLINE, name, &why) == OK)
+        const char *obstacle = json_get_string(answered, "hoard_obstacle");
+        if (obstacle)
+            err_say(&why, ERR_CONTRACT, "%s", obstacle);
+        else if (contract_offers(&connection->contract, FEATURE_OFFLINE, name, &why) == OK)
             err_say(&why, ERR_CONTRACT,
                     "the contract of '%s' does not let machines hoard it. Change it with: pactfs "
                     "volume set %s offline=yes",
@@ -528,22 +528,20 @@ static json_t *take_refusal(struct mounting *mounting, const json_t *paths)
 {
     const char *why = unfit(mounting);
     if (!mounting->ready || mounting->stopping)
-        return json_refusal(
-            ERR_BUSY, "the volume is just being mounted or unmounted; try again in a moment.");
+        return json_refusal(ERR_BUSY,
+                            "the volume is being mounted or unmounted; try again shortly.");
     if (why)
         return json_refusal(ERR_NOTSUP, why);
     if (is_read_only(mounting->options->flags))
         return json_refusal(ERR_READ_ONLY,
-                            "it is mounted here to be read only. Mount it without the option ro.");
+                            "it is mounted read-only. Mount it without the option ro.");
     if (mounting->connection.stack.editions)
-        return json_refusal(
-            ERR_CONTRACT,
-            "its files are seen as they were closed (share = session), which a copy cannot do.");
+        return json_refusal(ERR_CONTRACT,
+                            "a hoard does not support session semantics (share = session).");
     if (mounting->copy.state != COPY_NONE && mounting->copy.state != COPY_OPEN)
-        return json_refusal(ERR_BUSY,
-                            "the copy is just being made or given up; try again in a moment.");
+        return json_refusal(ERR_BUSY, "the hoard is being created or removed; try again shortly.");
     if (paths && !copy_part_sound(paths))
-        return json_refusal(ERR_INVAL, "these are no paths of the volume.");
+        return json_refusal(ERR_INVAL, "these paths are not in the volume.");
     return NULL;
 }
 
@@ -571,12 +569,12 @@ void copy_host_drop(struct mounting *mounting, struct control_peer *peer, const 
     const struct copy_host *host = &mounting->copy;
     const char *why = NULL;
     if (host->state != COPY_OPEN || !host->agent)
-        why = "this mount has no copy, or it is just being made or given up.";
+        why = "this mount has no hoard, or it is being created or removed.";
     else if (!follower_has_part(host->follower))
-        why = "all of the volume is hoarded. To hoard a part only, give the copy up first: pactfs "
+        why = "the whole volume is hoarded. To hoard only a part, remove the hoard first: pactfs "
               "take --off VOLUME";
     else if (!copy_part_sound(paths))
-        why = "these are no paths of the volume.";
+        why = "these paths are not in the volume.";
     if (why)
         control_finish_json(peer, json_refusal(host->agent ? ERR_INVAL : ERR_NOENT, why));
     else
@@ -609,7 +607,7 @@ static void removed(struct env_job *job)
 {
     struct copy_host *host = worked(job);
     if (host->err == OK)
-        journal("the copy was given up, and its space is free");
+        journal("the hoard was removed, and its space is free");
     answer(host, host->err == OK ? json_pack("{s:b}", "ok", 1)
                                  : json_refusal(host->err, host->error.text));
     copy_home_free(&host->home);
@@ -622,8 +620,7 @@ static void store_closed(void *ctx, enum err err)
     struct store_error error = {""};
     host->store = NULL;
     if (err != OK && !host->trouble[0])
-        journal_error("the copy was not closed as it should be, and will be read anew: %s",
-                      err_text(err));
+        journal_error("the hoard was not closed cleanly, and will be recovered: %s", err_text(err));
     if (host->given_up) {
         work(owner_of(host), remove_copy, removed);
         return;
@@ -660,7 +657,7 @@ static const char *needed(const struct copy_host *host, uint64_t now)
     if (host->stopped || host->next)
         return NULL;
     if (host->side != APART_TOGETHER && !host->forced)
-        return "the volume went out of reach just now, and the copy is needed.";
+        return "the volume has just become unreachable, so the hoard is needed.";
     return host->until_ns && now > host->until_ns
                ? "programs on the mount wait for locks; try again when they have them, or have "
                  "ended."
@@ -730,17 +727,15 @@ void copy_host_give_up(struct mounting *mounting, struct control_peer *peer, boo
     if (host->agent)
         apart_status(host->agent, &status);
     if (host->state == COPY_NONE)
-        snprintf(text, sizeof text, "this mount has no copy.");
+        snprintf(text, sizeof text, "this mount has no hoard.");
     else if (host->state != COPY_OPEN || !host->agent || mounting->stopping)
-        snprintf(text, sizeof text,
-                 "the copy is just being made or given up; try again in a moment.");
+        snprintf(text, sizeof text, "the hoard is being created or removed; try again shortly.");
     else if (status.state != APART_TOGETHER && !force)
-        snprintf(
-            text, sizeof text,
-            "programs here work on the copy, and it has %llu changes that the cell has not. "
-            "Wait until it has them, which pactfs status says; --dry-run lists them. To lose them: "
-            "pactfs take --off --force %s",
-            (unsigned long long)status.tentative, mounting->connection.volume);
+        snprintf(text, sizeof text,
+                 "the hoard has %llu changes that the cell lacks. Wait until pactfs status shows "
+                 "that they are reintegrated; --dry-run lists them. To discard them: pactfs take "
+                 "--off --force %s",
+                 (unsigned long long)status.tentative, mounting->connection.volume);
     if (text[0]) {
         control_finish_json(peer,
                             json_refusal(host->state == COPY_NONE ? ERR_NOENT : ERR_BUSY, text));

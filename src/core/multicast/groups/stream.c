@@ -76,7 +76,7 @@ bool program_send(struct group_member *m)
         count++;
     if (count == 0) {
         if (first_frame(m) == GROUP_FRAME_TOO_LONG || (m->input_ended && all.len))
-            program_end(m, GROUP_MALFORMED, "a message is too long, or was cut off");
+            program_end(m, GROUP_MALFORMED, "a message is too long, or truncated");
         return false;
     }
     const struct bytes frames = {all.data, all.len - rest.len};

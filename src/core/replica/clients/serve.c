@@ -394,7 +394,7 @@ static bool cannot_read(struct call *call)
         call->clients->group->view.count == 1)
         return false;
     MARK(replica_cannot_read);
-    tell(call->clients->group, "something cannot be read here: another replica shall answer");
+    tell(call->clients->group, "data is unreadable on this replica: another one will answer");
     return true;
 }
 

@@ -316,7 +316,7 @@ static void take_back(struct clients *c)
             suspension_begin(c, session, REVOKE_LOCKS_TOO);
             return;
         }
-        tell(c->group, "a client that holds locks is not heard of: its session ends");
+        tell(c->group, "a client that holds locks is silent: its session ends");
         session_end(c, session->id);
         return; /* one a tick: it is a commit */
     }

@@ -61,7 +61,7 @@ static bool are_known(struct ask *ask)
     if (ask->cell->labels->mirror.filled)
         return true;
     ask_fail(ask, ERR_REGISTRY,
-             "This node has not heard from the registry, and does not know the labels. See: "
+             "This node has not reached the registry yet, and does not know the labels. See: "
              "pactfs status");
     return false;
 }

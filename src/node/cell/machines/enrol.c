@@ -268,7 +268,7 @@ static bool sound(struct enrolling *e)
     if (e->invite.role != ROLE_NODE)
         return true;
     if (!address || !invitation_address_sound(address)) {
-        REFUSE(e, ERR_USAGE, "A node has to say where it listens: --listen HOST:PORT.");
+        REFUSE(e, ERR_USAGE, "A node needs an address to listen at: --listen HOST:PORT.");
         return false;
     }
     struct cell_node *other = cell_node_named(cell, name);
@@ -299,9 +299,8 @@ static void tried_address(struct env_job *job)
     else
         REFUSE(
             e, ERR_UNREACHABLE,
-            "Node '%s' (%s) cannot reach the new one at %s: %s. All nodes have to connect there, "
-            "and to the two ports behind it: open them in its firewall, or name another address "
-            "with --listen.",
+            "Node '%s' (%s) cannot reach the new one at %s: %s. All nodes must reach that port and "
+            "the next two: open them in its firewall, or name another address with --listen.",
             file->self, file->listen, e->address, e->error.text);
 }
 
@@ -322,20 +321,19 @@ static void decide(struct enrolling *e)
     const char *digest = json_get_string(e->given, "digest");
     if (!e->revisions[READ_INVITE] || !invite_is_current(cell, &e->invite)) {
         REFUSE(e, ERR_PERM,
-               "The invitation is not known here, or has expired. Ask for another: "
-               "pactfs invite");
+               "The invitation is unknown, or has expired. Ask for another: pactfs invite");
     } else if (digest && strcmp(digest, e->digest) == 0) {
         answer(e);
     } else if (e->invite.used || e->given) {
         REFUSE(e, ERR_PERM,
-               "The invitation was used already, and is good for one machine. Ask "
-               "for another: pactfs invite");
+               "The invitation was used already, and is valid for one machine. Ask for another: "
+               "pactfs invite");
     } else if (!role || cell_role(role) != (enum node_role)e->invite.role) {
         REFUSE(e, ERR_PERM, "The invitation is for a %s.",
                cell_role_name((enum node_role)e->invite.role));
     } else if (e->next >= CELL_NODES_MAX && e->invite.role == ROLE_NODE &&
                cell->node_count >= CELL_NODES_MAX) {
-        REFUSE(e, ERR_LIMIT, "The cell has %u nodes, the most of this version.", CELL_NODES_MAX);
+        REFUSE(e, ERR_LIMIT, "The cell has %u nodes, which is the maximum.", CELL_NODES_MAX);
     } else if (e->invite.role == ROLE_NODE && !e->shared) {
         registry_share(cell, shared, e);
     } else if (!sound(e)) {
@@ -428,9 +426,9 @@ void request_enrol(struct ask *ask)
             ask_forward(ask, to, FORWARD_MS);
         else
             ask_fail(ask, ERR_UNREACHABLE,
-                     "No node that holds the key of the cell's authority (the first three) runs. "
-                     "Start one. If all are lost, copy a backup of tls/ca.key into a surviving "
-                     "node's home; without one, use pactfs salvage.");
+                     "No node with the certificate authority's key (the first three have it) is "
+                     "running. Start one. If all are lost, copy a backup of tls/ca.key into a "
+                     "surviving node's home; without one, use pactfs salvage.");
         return;
     }
     struct enrolling *e = edit_new(sizeof *e, cell, enrol_make, enrolled);

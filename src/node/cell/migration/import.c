@@ -50,7 +50,7 @@ static void node_answered(void *ctx, enum err err, json_t *status)
     else
         ask_fail(
             survey->ask, ERR_NOSPC,
-            "The volume's chunks need %llu MiB with all their copies, and the running nodes of "
+            "The volume's chunks need %llu MiB with all their replicas, and the running nodes of "
             "the cell '%s' can take %llu MiB. Add nodes there, or disks with pactfs disk add.",
             (unsigned long long)(survey->needed >> 20), survey->ask->cell->file.name,
             (unsigned long long)(survey->found >> 20));

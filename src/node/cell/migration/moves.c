@@ -145,7 +145,7 @@ bool move_possible(struct ask *ask)
     const struct cell *cell = ask->cell;
     if (!cell->migration->known || !cell->volumes_known || !cell->views_known) {
         ask_fail(ask, ERR_REGISTRY,
-                 "The registry of the cell '%s' is out of reach. See: pactfs status",
+                 "The registry of the cell '%s' is unreachable. See: pactfs status",
                  cell->file.name);
         return false;
     }

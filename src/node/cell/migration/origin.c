@@ -21,7 +21,7 @@
 static const char *obstacle(const struct cell_volume *volume, const struct chunk_overview *chunks)
 {
     if (!chunks->counted)
-        return "its primary is counting the chunks. Try again in a moment";
+        return "its primary is counting the chunks. Try again shortly";
     if (chunks->counts.unreadable)
         return "some chunks have no readable copy. Start their nodes, or delete the files";
     if (chunks->counts.origin_bytes)

@@ -158,9 +158,9 @@ static json_t *lending_json(const struct move *move)
     json_object_set_new(
         line, "remedy",
         json_sprintf(
-            "Start the cell '%s' again, which loses nothing. A rescue here loses all changes "
-            "made there, and that cell must never return with the volume. Only if it is lost "
-            "for good, or has deleted the volume: pactfs volume rescue %s --force",
+            "Start the cell '%s' again, which loses nothing. A rescue here loses all changes made "
+            "there, and that cell must never return with the volume. Only if it is permanently "
+            "lost, or has deleted the volume: pactfs volume rescue %s --force",
             move->out.other.name, move->out.name));
     return line;
 }
@@ -208,7 +208,7 @@ static json_t *importing_json(const struct move *move)
     if (silent)
         json_object_set_new(
             line, "remedy",
-            json_sprintf("Start the cell '%s' again. If it is lost for good, restore the "
+            json_sprintf("Start the cell '%s' again. If it is permanently lost, restore the "
                          "unreadable files from a backup; see: pactfs scrub %s --files",
                          move->in.other.name, move->in.name));
     else

@@ -58,7 +58,7 @@ struct cell_volume *move_at_primary(struct ask *ask)
     if (volume->view.primary != ask->cell->file.node)
         ask_forward(ask, volume->view.primary, 2 * MIGRATION_ASK_MS); /* a poll takes longest */
     else if (!host_manager(volume))
-        ask_fail(ask, ERR_NO_VIEW, "The primary of '%s' does not run; see: pactfs volume show %s",
+        ask_fail(ask, ERR_NO_VIEW, "The primary of '%s' is not running; see: pactfs volume show %s",
                  volume->record.name, volume->record.name);
     else
         return volume;

@@ -101,8 +101,8 @@ static enum err check_history(struct admission *admission, struct edit *edit,
                        "in the new cell.");
     if (move_arrives(move_of(cell, uuid)))
         return err_say(why, ERR_BUSY,
-                       "An earlier move of '%s' has not ended. Try again in a moment, or see "
-                       "there: pactfs volume show %s",
+                       "An earlier move of '%s' has not ended. Try again shortly, or see there: "
+                       "pactfs volume show %s",
                        name, name);
     if (same && same->revision && !view_is_away(&same->view))
         return err_say(why, ERR_EXIST,
@@ -321,7 +321,7 @@ void move_discard(struct ask *ask, const struct move *move)
     if (!json_get_true(ask->json, "force")) {
         ask_fail(ask, ERR_USAGE,
                  "Only the cell '%s', which '%s' comes from, can cancel the move: run this command "
-                 "there. If that cell is lost for good, --force discards what has arrived.",
+                 "there. If that cell is permanently lost, --force discards what has arrived.",
                  move->in.other.name, move->in.name);
         return;
     }

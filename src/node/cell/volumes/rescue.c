@@ -222,8 +222,8 @@ static bool may_begin(struct ask *ask, const struct cell_volume *volume)
     struct store_error why;
     if (volume->record.deleted)
         ask_fail(ask, ERR_NO_VOLUME,
-                 "The volume '%s' was deleted. It can be had back with: pactfs volume restore %s",
-                 name, name);
+                 "The volume '%s' was deleted. Restore it with: pactfs volume restore %s", name,
+                 name);
     else if (trusts_nobody(volume))
         ask_fail(
             ask, ERR_NOTSUP,
