@@ -19,7 +19,7 @@
 #include "core/base/utf8.h"
 #include "core/metrics/shown.h"
 
-#define KEPT_MAX (64u << 10) /* bytes of errors, and of held-back output, in a document */
+#define KEPT_MAX (64u << 10) /* bytes of errors in a document */
 #define ASIDE_FD 64          /* above what --ready-fd is likely to name */
 
 static struct {
@@ -181,9 +181,11 @@ static void add_text(json_t *json, const char *name, const char *text)
 static json_t *outcome(int code)
 {
     json_t *json = json_pack("{s:b}", "ok", code == EXIT_DONE);
-    char *held = allocated(calloc(1, KEPT_MAX + 1));
     fflush(stdout);
-    bool any = pread(STDOUT_FILENO, held, KEPT_MAX, 0) > 0;
+    off_t end = lseek(STDOUT_FILENO, 0, SEEK_CUR);
+    size_t size = end > 0 ? (size_t)end : 0;
+    char *held = allocated(calloc(1, size + 1));
+    bool any = pread(STDOUT_FILENO, held, size, 0) > 0;
     if (code != EXIT_DONE) {
         add_text(json, "error", output.errors.len ? output.errors.data : "the command failed");
         add_text(json, "code", error_name(code));

@@ -25,7 +25,8 @@ static int run(char **argv)
     static struct line line;
     bool json = mentions_json(argv + 1);
     bool overview = strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0;
-    bool version = strcmp(argv[1], "--version") == 0;
+    bool version =
+        strcmp(argv[1], "--version") == 0 || (strcmp(argv[1], "version") == 0 && !argv[2]);
     int code = overview || version ? EXIT_DONE : line_parse(argv + 1, &line);
     bool runs = code == EXIT_DONE && !overview && !version && !line.asks_help;
     if (runs ? line_wants_json(&line) : json)

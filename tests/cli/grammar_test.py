@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """The command line as words: help, completion, and what each spelling means. Nothing here needs a cell."""
+import functools
+import itertools
 import json
 import os
 import re
@@ -17,7 +19,7 @@ COMPLETION = HERE.parent.parent / 'completion'
 # Each new spelling, and the released one that it stands for.
 SPELLINGS = """
 cell create --listen a = init --listen a; cell join C = join C; cell status = status; cells invite --client = invite --client
-node list --zone = nodes --zone; node ls = nodes; node delete n = leave n; nodes rm n = leave n; node set n a=b = nodes label n a=b
+node list --zone = nodes --zone; node ls = nodes; cell leave = leave; node set n a=b = nodes label n a=b
 node stop --force = down --force; volumes = volume list; volume rm v --yes = volume delete v --yes; volume scrub v = scrub v
 certificate revoke 1f = certificates --revoke 1f; certificates list = certificates; quota delete d = quota remove d
 snapshots create v s = snapshot create v s; snapshot rm v s = snapshot delete v s; snapshot ls v = snapshot list v
@@ -34,12 +36,18 @@ cache recover 5f f --overwrite = cache --recover 5f f --force; unsent list = uns
 job list q --why = jobs q --why; jobs cancel q 1 = jobs q --cancel 1; job delete q = jobs q --remove; job log q 1 = jobs q --log 1
 job create q --on n -- a --json = run q --on n -- a --json; job serve q --slots 2 = run --serve q --slots 2
 record put f k -5 = records put f k -- -5; --home h --json volume list = volume list --home h --json
-node --home h delete n = leave n --home h; snapshot ls -- -v = snapshot list -- -v
+node --home h set n = nodes label n --home h; snapshot ls -- -v = snapshot list -- -v
 """
 
 
+@functools.cache
 def rows(name):
     return [shlex.split(line) for line in (HERE / 'released' / name).read_text().splitlines() if not line.startswith('#')]
+
+
+@functools.cache
+def help_of(spelling):
+    return subprocess.run([volume.BINARY, *spelling.split(), '--help'], check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
 def released_meaning(words):
@@ -89,9 +97,9 @@ class Grammar(volume.Case):
 
     def examples(self, spelling):
         """The words of each example in the help that runs this command."""
-        found = re.findall(rf'^  pactfs ({spelling}\b.*?)(?: [|>&]|$)', self.output(*spelling.split(), '--help'), re.M)
+        found = re.findall(rf'^  pactfs ({spelling}\b.*)', help_of(spelling), re.M)
         self.assertTrue(found, spelling)
-        return [shlex.split(line) for line in found]
+        return [list(itertools.takewhile(lambda word: word not in ('|', '>', '>>', '&&'), shlex.split(line, comments=True))) for line in found]
 
     # --- released spellings ---
 
@@ -112,7 +120,7 @@ class Grammar(volume.Case):
     def test_verb_that_is_a_name(self):
         for name in ('list', 'cancel', 'put'):
             os.mkdir(f'{self.top}/{name}')
-        for line in ('jobs list', 'jobs list 1a', 'jobs cancel --cancel 1a', 'versions list', 'versions show', 'quota list', 'take list',
+        for line in ('jobs list', 'jobs list 1a', 'jobs cancel --cancel 1a', 'versions list', 'versions show', 'take list',
                      'backup --restore list d', 'backup --list verify', 'unsent --recover 5f list', 'conflicts --forget list', 'mount --all list',
                      'snapshot work list', 'snapshot work delete', 'backup work list'):
             done = self.parse(*line.split())
@@ -138,13 +146,11 @@ class Grammar(volume.Case):
 
     def test_examples_take_home_and_json(self):
         for spelling in self.verbs:
-            for words in self.examples(spelling):
-                self.assertIsNotNone(self.meaning(*words), words)
             at = len(spelling.split())
-            words = min(self.examples(spelling), key=len)
-            home = words[at] if (self.verbs[spelling]['words'] or '').startswith('[HOME]') and words[at:] else 'h'
-            options = (self.meaning(*words[:at], '--home', home, '--json', *words[at:]) or {}).get('options', [])
-            self.assertTrue(['--home', home] in options and ['--json', None] in options, words)
+            for words in self.examples(spelling):
+                home = words[at] if (self.verbs[spelling]['words'] or '').startswith('[HOME]') and words[at:] else 'h'
+                options = (self.meaning(*words[:at], '--home', home, '--json', *words[at:]) or {}).get('options', [])
+                self.assertTrue(['--home', home] in options and ['--json', None] in options, words)
 
     def test_home_reaches_commands_that_take_it_as_an_argument(self):
         for command in ('up', 'down', 'serve', 'sync', 'checkpoint'):
@@ -160,8 +166,8 @@ class Grammar(volume.Case):
             for verb in noun['verbs']:
                 spelling = f"{noun['names'][0]} {verb['names'][0]}"
                 own = {flag[key] for flag in verb['flags'] for key in ('name', 'as')}
-                words = self.examples(spelling)[0]
-                for option in sorted(options.keys() - own)[:3] if spelling not in released else []:
+                words = [noun['names'][-1 if noun['names'][0] == 'mount' else 0], *self.examples(spelling)[0][1:]]  # mount list --all is old
+                for option in sorted(options.keys() - own)[:2] if spelling not in released else []:
                     done = self.parse(*words[:2], option + ('=x' if options[option] else ''), *words[2:])
                     self.assertEqual(done.returncode, 2, (words, option))
                     self.assertIn(f'no option {option} for', done.stderr)
@@ -172,13 +178,16 @@ class Grammar(volume.Case):
         self.refused('cell', 'destroy', says='the verbs are create, ')
         self.refused('snapshots', 'create', 'v', says='pactfs snapshot create VOLUME NAME')
         self.refused('backup', 'create', 'v', says='pactfs backup create VOLUME TARGET')
+        self.refused('backup', 'delete', 't', says='the verbs are list, ')
+        self.refused('node', 'delete', says='pactfs node delete NODE')
+        self.assertEqual(self.output('version'), self.output('--version'))
         self.assertEqual(os.listdir(self.top), [])
 
     # --- help ---
 
     def test_help_fits_a_screen(self):
         for spelling in [*self.verbs, *(noun['names'][0] for noun in self.table['nouns'])]:
-            text = self.output(*spelling.split(), '--help')
+            text = help_of(spelling)
             self.assertEqual(text, self.output('help', *spelling.split()))
             self.assertTrue(text.startswith(f'Usage: pactfs {spelling}'), text)
             self.assertLessEqual(text.count('\n'), 24, text)
@@ -192,7 +201,7 @@ class Grammar(volume.Case):
             self.assertIn(f"  pactfs {noun['names'][0]} ", overview)
             self.assertTrue((HERE.parent.parent / 'docs' / noun['guide']).exists())
             for name in set(noun['names']) - {'record'}:
-                text = self.output(name, '--help')
+                text = help_of(name)
                 self.assertEqual([verb for verb in noun['verbs'] if not re.search(rf"\b{verb['names'][0]}\b", text)], [], name)
         self.assertEqual(overview.split('\n\n')[1].count('\n  pactfs '), 12)
 

@@ -9,7 +9,7 @@
         FLAG("--encrypt", NULL, "ask for a passphrase instead"), HIDDEN("--seal", NULL)
 
 static const struct verb verbs[] = {
-    {.name = "list",
+    {.name = "list show",
      .words = "TARGET",
      .summary = "list the backups in a directory",
      .flags = FLAGS(ENCRYPTION),

@@ -66,14 +66,12 @@ const struct verb cell_commands[] = {
      .run = command_join},
     {.name = "leave",
      .words = "[NODE]",
-     .summary = "remove a node from the cell",
-     .text =
-         "NODE defaults to this machine. The cell moves its replicas and chunks to other nodes, "
-         "and then revokes its certificates. A dead node is removed even if no other can take its "
-         "place yet. To put another machine in its place, see pactfs node replace.",
+     .summary = "remove this machine's node from the cell",
+     .text = "The cell moves its replicas and chunks to other nodes, and then revokes its "
+             "certificates. With NODE, this is the same as pactfs node delete.",
      .flags = FLAGS(DRY_RUN),
-     .examples = "pactfs leave gamma --dry-run\n"
-                 "pactfs leave gamma",
+     .examples = "pactfs leave --dry-run\n"
+                 "pactfs leave",
      .run = command_leave},
     {.name = NULL},
 };

@@ -56,7 +56,7 @@ const struct noun hoard_noun = {
 #define PATTERN_TEXT "A PATTERN matches file names, or paths from the volume's root."
 
 static const struct verb conflict_verbs[] = {
-    {.name = "list",
+    {.name = "list show",
      .words = "VOLUME",
      .summary = "list conflicts, with time, machine, outcome and path",
      .examples = "pactfs conflict list work",

@@ -47,7 +47,16 @@ static const struct verb verbs[] = {
          "pactfs node replace gamma delta\n"
          "pactfs volume show work --watch                       # until all replicas are current",
      .run = node_replace},
-    {.name = "delete leave", .same = "leave"},
+    {.name = "delete",
+     .words = "NODE",
+     .summary = "remove a node from the cell",
+     .text = "The cell moves its replicas and chunks to other nodes, and then revokes its "
+             "certificates. A dead node is removed even if no other can take its place yet. To put "
+             "another machine in its place, see pactfs node replace.",
+     .flags = FLAGS(DRY_RUN),
+     .examples = "pactfs node delete gamma --dry-run\n"
+                 "pactfs node delete gamma",
+     .run = command_leave},
     {.name = "start", .same = "up"},
     {.name = "stop", .same = "down"},
     {.name = NULL},

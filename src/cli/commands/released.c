@@ -68,15 +68,28 @@ static enum existence host_exists(const struct arguments *arguments)
     return IS_PRESENT;
 }
 
-/* `mount DIR [HOME]` creates DIR, so it is the home that must exist. */
-static enum existence mount_exists(const struct arguments *arguments)
+/* Does a local volume run in the home that `word` names, without being mounted? */
+static bool awaits_mount(const char *word)
 {
     char home[HOME_PATH_MAX];
     struct store_error error;
+    struct client client;
+    if (resolve_home(word, home, &error) != OK || !is_volume_home(home) ||
+        !client_open(&client, home))
+        return false;
+    json_t *status = client_ask(&client, "status", ANSWER_MS);
+    bool awaits = !answer_text(status, "mount")[0];
+    json_decref(status);
+    client_close(&client);
+    return awaits;
+}
+
+/* `mount DIR [HOME]` creates DIR, so that line works whenever there is a volume to mount. */
+static enum existence mount_exists(const struct arguments *arguments)
+{
     const char *second = arguments->words[1];
-    bool local = !option_given(arguments, "--home") && resolve_home(second, home, &error) == OK &&
-                 is_volume_home(home);
-    if (local || option_given(arguments, "--all"))
+    if (option_given(arguments, "--all") ||
+        (!option_given(arguments, "--home") && awaits_mount(second)))
         return IS_PRESENT;
     return second ? volume_exists(arguments) : IS_ABSENT;
 }

@@ -25,7 +25,7 @@ const struct verb restore_commands[] = {
 };
 
 static const struct verb verbs[] = {
-    {.name = "list",
+    {.name = "list show",
      .words = "VOLUME",
      .summary = "list a volume's snapshots",
      .examples = "pactfs snapshot list work",

@@ -40,7 +40,7 @@ const struct noun version_noun = {
 };
 
 static const struct verb trash_verbs[] = {
-    {.name = "list",
+    {.name = "list show",
      .words = "VOLUME",
      .summary = "list deleted files that can be restored",
      .text = "It lists files and directories, latest first, as far back as the contract keeps "

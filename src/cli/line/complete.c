@@ -135,7 +135,7 @@ void complete_line(char **argv)
     bool behind_dashes = false;
     for (; argv[count]; count++)
         behind_dashes = behind_dashes || (argv[count + 1] && strcmp(argv[count], "--") == 0);
-    bool helps = count > 1 && strcmp(argv[0], "help") == 0;
+    bool helps = count > 1 && strcmp(argv[0], "help") == 0 && argv[count - 1][0] != '-';
     if (behind_dashes) {
         puts(":files");
     } else if (count <= 1 || (helps && count == 2)) {

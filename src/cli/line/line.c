@@ -200,12 +200,22 @@ static bool begins_with_name(struct line *line, const struct released *released,
     return false;
 }
 
+/* As in `backup delete DIR`: a usual verb that this noun lacks, and that names nothing. */
+static bool is_missing_verb(struct line *line, const struct released *released, char **argv)
+{
+    syntax_of_released(released, &line->target);
+    struct scan scan = syntax_scan(&line->target, argv, &line->arguments);
+    return scan.word_count &&
+           among_names(line->arguments.words[0], "create delete remove rm set") &&
+           released->name_exists(&line->arguments) == IS_ABSENT;
+}
+
 static int parse_without_verb(struct line *line, const struct released *released, char **argv,
                               struct scan scan)
 {
     const char *word = scan.first < 0 ? NULL : argv[scan.first];
     bool takes_name = released && (released->name_words || scan.selected);
-    if (word && !takes_name)
+    if (word && (!takes_name || (!scan.selected && is_missing_verb(line, released, argv))))
         return unknown_verb(line->noun, word);
     if (released && (word || scan.help || scan.unknown || scan.selected || !released->least_words))
         return parse_released(line, released, argv);
