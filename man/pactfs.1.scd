@@ -78,7 +78,7 @@ See _docs/guides/nodes.md_.
 	Find out what is wrong, and what to do next. The same as pactfs doctor; see below.
 
 *pactfs cell leave* [_NODE_]
-	Remove a node from the cell. The same as pactfs leave; see below.
+	Remove this machine's node from the cell. The same as pactfs leave; see below.
 
 ## node
 
@@ -119,10 +119,11 @@ See _docs/guides/nodes.md_.
 	*--dry-run*
 		show what would happen, and change nothing
 
-*pactfs node delete* [_NODE_]
-	Remove a node from the cell. The same as pactfs leave; see below.
+*pactfs node delete* _NODE_
+	Remove a node from the cell. The cell moves its replicas and chunks to other nodes, and then revokes its certificates. A dead node is removed even if no other can take its place yet. To put another machine in its place, see pactfs node replace.
 
-	Also spelled: node leave.
+	*--dry-run*
+		show what would happen, and change nothing
 
 *pactfs node start* [_HOME_]
 	Start this machine's node, or create and mount a local volume. The same as pactfs up; see below.
@@ -154,6 +155,90 @@ See _docs/reference/security.md_.
 
 	Also spelled: certificate delete.
 
+	*--dry-run*
+		show what would happen, and change nothing
+
+## machine
+
+List and label restricted clients.
+See _docs/guides/access.md_.
+
+*pactfs machine list*
+	List the restricted clients.
+
+	*--where* _SELECTOR_
+		only those with these labels
+
+*pactfs machine show* _NAME_
+	Show a restricted client's labels.
+
+*pactfs machine set* _NAME_ _LABEL_=_VALUE_|_LABEL_-...
+	Set and remove a restricted client's labels. Grants with *--where* follow the labels at once.
+
+	Also spelled: machine label.
+
+*pactfs machine delete* _NAME_
+	Take all rights from a restricted client, and free its name. A machine that joins under that name later inherits nothing.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+## grant
+
+Give restricted clients volumes or directories. A client that joined with a code of pactfs invite *--client* *--restricted* reaches only what it is granted. Other clients reach every volume.
+See _docs/guides/access.md_.
+
+*pactfs grant list* [_VOLUME_]
+	List grants; on a restricted client, its own.
+
+	*--machine* _NAME_
+		only those that apply to this machine
+
+*pactfs grant show* _ID_|_VOLUME_
+	Show a grant, and the machines that it applies to.
+
+	*--machine* _NAME_
+		the grant for this machine
+	*--where* _SELECTOR_
+		the grant for this selector
+
+*pactfs grant create* _VOLUME_
+	Let restricted clients use a volume, or a directory of it. VOLUME may be followed by a directory, as in work/projects/a. Give either *--machine* or *--where*. A SELECTOR matches labels, as in rack=b,tier!=cold,gpu,!spare.
+
+	*--machine* _NAME_
+		for this restricted client
+	*--where* _SELECTOR_
+		for all restricted clients with these labels
+	*--read-only*
+		refuse all changes
+	*--root-squash*
+		treat the machine's root as nobody (65534)
+
+*pactfs grant set* _ID_|_VOLUME_
+	Change a grant, also while it is in use.
+
+	*--machine* _NAME_
+		the grant for this machine
+	*--where* _SELECTOR_
+		the grant for this selector
+	*--read-only*
+		refuse all changes
+	*--writable*
+		permit changes
+	*--root-squash*
+		treat the machine's root as nobody (65534)
+	*--no-root-squash*
+		give root its privileges
+
+*pactfs grant delete* _ID_|_VOLUME_
+	Withdraw a grant; open files then give errors.
+
+	Also spelled: grant revoke.
+
+	*--machine* _NAME_
+		the grant for this machine
+	*--where* _SELECTOR_
+		the grant for this selector
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -347,6 +432,8 @@ See _docs/guides/snapshots.md_.
 *pactfs snapshot list* _VOLUME_
 	List a volume's snapshots.
 
+	Also spelled: snapshot show.
+
 *pactfs snapshot create* _VOLUME_ _NAME_
 	Take a snapshot of a volume. It is instant, whatever the size of the volume. Data that is overwritten or deleted afterwards takes space until you delete the snapshot. Every directory shows it in the hidden .snapshots/NAME.
 
@@ -393,6 +480,8 @@ See _docs/guides/snapshots.md_.
 *pactfs trash list* _VOLUME_
 	List deleted files that can be restored. It lists files and directories, latest first, as far back as the contract keeps versions: path, size, time, and the *--at* that restores them. You see your own; root sees all.
 
+	Also spelled: trash show.
+
 *pactfs trash restore* _PATH_ *--at* _SNAPSHOT_|_TIME_
 	Restore a file or directory from a snapshot or an earlier time. The same as pactfs restore; see below.
 
@@ -403,6 +492,8 @@ See _docs/guides/backup.md_.
 
 *pactfs backup list* _TARGET_
 	List the backups in a directory.
+
+	Also spelled: backup show.
 
 	*--key* _FILE_
 		the file with the encryption key
@@ -599,6 +690,8 @@ See _docs/guides/conflicts.md_.
 
 *pactfs conflict list* _VOLUME_
 	List conflicts, with time, machine, outcome and path.
+
+	Also spelled: conflict show.
 
 *pactfs conflict keep* _VOLUME_ _MACHINE_|*others*|*beside*|*named* _PATTERN_...
 	Keep one version of a file, and delete the other. It keeps the version of MACHINE, of the machines that stayed connected (others), the conflict copy (beside), or the one that has the file's name (named). A PATTERN matches file names, or paths from the volume's root.
@@ -1149,6 +1242,10 @@ See _docs/tutorial/demo.md_.
 		the machine may only mount volumes
 	*--uid* _N_
 		with *--client*: it may act as this user only
+	*--restricted*
+		with *--client*: it reaches only what pactfs grant gives it
+	*--label* _LABEL_=_VALUE_
+		with *--restricted*: a label of the machine, for grants
 	*--administrator*
 		it may mount volumes and administer the cell
 	*--guest*
@@ -1175,7 +1272,7 @@ See _docs/tutorial/demo.md_.
 		do not start the node
 
 *pactfs leave* [_NODE_]
-	Remove a node from the cell. NODE defaults to this machine. The cell moves its replicas and chunks to other nodes, and then revokes its certificates. A dead node is removed even if no other can take its place yet. To put another machine in its place, see pactfs node replace.
+	Remove this machine's node from the cell. The cell moves its replicas and chunks to other nodes, and then revokes its certificates. With NODE, this is the same as pactfs node delete.
 
 	*--dry-run*
 		show what would happen, and change nothing

@@ -10,8 +10,9 @@ import harness
 from harness import site
 
 MANUAL = (Path(__file__).resolve().parent.parent / 'cli/released/lines.txt').read_text().splitlines()
-# Those of its lines that one node can run, in an order in which they work.
-STORY = """volume create x replicas=1; volume list; volume label work project=apollo tier=hot; volume list --where 'project=apollo,tier!=cold'
+# Those of its lines that two nodes can run, in an order in which they work.
+STORY = """volume create scratch replicas=2 failover=1s; volume list; volume label work project=apollo tier=hot
+volume list --where 'project=apollo,tier!=cold'
 volume set work versions=close; volume set work 'snapshots=hourly*24 daily*7'; volume set work mount=auto; volume show work --watch
 nodes; nodes --zone; where work --trace; explain work; status --json; certificates; disk list; s3 list; invite --client; invite --guest
 quota set work/films 100G; quota work; snapshot work monday; snapshot work before-upgrade; snapshot list work; top work --sort time
@@ -33,8 +34,8 @@ class Grammar(site.Case):
         return [row['name'] for row in node.json('snapshots', 'list', volume)['snapshots']]
 
     def test_manual_of_the_release(self):
-        node, = self.cell(1)
-        node.create('work', 'replicas=1')
+        node, _ = self.cell(2)
+        node.create('work', 'replicas=2')
         where = node.mount('work', where=self.path('work'))
         for folder in ('films', 'thesis'):
             os.mkdir(f'{where}/{folder}')
@@ -47,8 +48,8 @@ class Grammar(site.Case):
         self.assertEqual(site.read(self.path('restored/thesis/a.txt')), b'text')
 
     def test_volume_with_the_name_of_a_verb(self):
-        node, = self.cell(1)
-        node.create('work', 'replicas=1')
+        node, peer = self.cell(2)
+        node.create('work', 'replicas=2')
         where = node.mount('work')
         site.write(f'{where}/file', b'first')
         target = self.path('backups')
@@ -64,7 +65,7 @@ class Grammar(site.Case):
         self.assertEqual([(row['dir'], row['volume']) for row in node.json('mount', 'list', '--home', node.home)['mounts']], [(where, 'work')])
 
         for name in ('list', 'ls'):
-            node.create(name, 'replicas=1')
+            node.create(name, 'replicas=2')
         other = self.path('other')
         self.assertIn('pactfs backups list TARGET', node.run('backup', 'list', other).stderr)
         self.assertIn('list', node.run('backups', 'list', other).stdout)
@@ -82,7 +83,7 @@ class Grammar(site.Case):
 
         for one in (where, second):
             node.umount(one, '--json')
-        node.down()
+        self.down(node, peer)
         self.assertIn('work', node.run('backup', 'list', target).stdout)
 
     def test_local_volume(self):

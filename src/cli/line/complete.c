@@ -8,18 +8,24 @@
 
 #include "cli/line/line.h"
 
+/* What is known about the word that is being typed. */
+struct typing {
+    const char *home; /* of --home, or NULL */
+    bool is_path;     /* it begins like one */
+};
+
 static void offer(const char *names, const char *description)
 {
     printf("%.*s\t%s\n", first_name(names), names, description ? description : "");
 }
 
 /* One alternative of a placeholder: a kind of name in capitals, or a word itself. */
-static void offer_kind(const char *name, const char *home)
+static void offer_kind(const char *name, const struct typing *typing)
 {
     static const struct {
         const char *placeholders, *kind, *shell;
     } kinds[] = {
-        {"VOLUME", "volumes", ":directories"},
+        {"VOLUME", "volumes", NULL},
         {"NODE NODES NEW", "nodes", NULL},
         {"MOUNT", "mounts", ":directories"},
         {"PRESET", "presets", NULL},
@@ -32,23 +38,25 @@ static void offer_kind(const char *name, const char *home)
     };
     if (islower((unsigned char)name[0]))
         offer(name, NULL);
+    if (typing->is_path && strcmp(name, "VOLUME") == 0)
+        puts(":directories");
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         if (!among_names(name, kinds[i].placeholders))
             continue;
         if (kinds[i].shell)
             puts(kinds[i].shell);
         if (kinds[i].kind)
-            complete_names(kinds[i].kind, home);
+            complete_names(kinds[i].kind, typing->home);
     }
 }
 
-static void offer_placeholder(const char *alternatives, const char *home)
+static void offer_placeholder(const char *alternatives, const struct typing *typing)
 {
     char name[40];
     for (const char *at = alternatives; *at;) {
         size_t len = strcspn(at, "|");
         snprintf(name, sizeof name, "%.*s", (int)len, at);
-        offer_kind(name, home);
+        offer_kind(name, typing);
         at += len + (at[len] == '|');
     }
 }
@@ -82,13 +90,13 @@ static void offer_options(const struct syntax *syntax, const struct verb *row)
 }
 
 /* The argument of `row` that has `index` others before it. */
-static void offer_argument(const struct verb *row, unsigned index, const char *home)
+static void offer_argument(const struct verb *row, unsigned index, const struct typing *typing)
 {
     const char *words = row->words;
     struct placeholder word;
     for (unsigned i = 0; next_placeholder(&words, &word); i++)
         if (i == index || (i < index && word.repeats))
-            offer_placeholder(word.name, home);
+            offer_placeholder(word.name, typing);
 }
 
 /* `argv`: the words between the first one and `last`. */
@@ -115,17 +123,18 @@ static void complete_command(const char *first, char **argv, const char *last)
                              : plain    ? plain
                              : released ? &released->form
                                         : NULL;
-    const char *home = option_value(&seen, "--home");
+    const struct typing *typing =
+        &(struct typing){option_value(&seen, "--home"), last[0] == '.' || strchr(last, '/')};
     const struct option *open = seen.given_count ? seen.given[seen.given_count - 1].option : NULL;
     if (open && open->example && !seen.given[seen.given_count - 1].value) {
-        offer_placeholder(open->example, home);
+        offer_placeholder(open->example, typing);
     } else if (last[0] == '-' && row) {
         offer_options(&syntax, row);
     } else {
         if (noun && !seen.word_count)
             offer_verbs(noun);
         if (row)
-            offer_argument(row, seen.word_count - (verb != NULL), home);
+            offer_argument(row, seen.word_count - (verb != NULL), typing);
     }
 }
 
