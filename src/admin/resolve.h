@@ -43,6 +43,8 @@ enum resolve_flag {
     RESOLVE_ANY_STATE = 1 << 8,
     /* It is not the command's subject, so hints keep their home. */
     RESOLVE_NO_HINTS = 1 << 9,
+    /* A volume that is still arriving from another cell is taken too, and gets no UUID here. */
+    RESOLVE_ARRIVING = 1 << 10,
 };
 
 enum ref_kind { REF_CELL_VOLUME, REF_LOCAL_VOLUME, REF_CELL_HOME };

@@ -100,7 +100,8 @@ static enum err ask_and_follow(const struct resolving *r, int timeout_ms)
         const bool moved = find_pointer(ref, answer, timeout_ms, &pointer) &&
                            migration_follows(followed, &pointer);
         /* The new cell may learn of the decision a moment later; a session waits for that. */
-        const bool early = followed && !moved && json_object_get(answer, "migration");
+        const bool early = (followed || (r->flags & RESOLVE_ARRIVING)) && !moved &&
+                           json_object_get(answer, "migration");
         enum err err = moved   ? follow(r, &pointer)
                        : early ? OK
                                : take_answer(answer, &ref->id, r->why);

@@ -158,8 +158,8 @@ static json_t *refuse_stranded(const struct moving *moving, json_t *stranded, bo
     json_t *refusal = refusal_new(
         ERR_BUSY, "'%s' was not moved: these machines use it, and could not follow it. %s",
         moving->name,
-        unsafe ? "Deal with them, and repeat the command."
-               : "Deal with them, and repeat the command. With --force the volume moves anyway, "
+        unsafe ? "Fix that, and repeat the command."
+               : "Fix that, and repeat the command. With --force the volume moves anyway, "
                  "and their programs wait.");
     json_object_set(refusal, "stranded", stranded);
     return refusal;

@@ -313,7 +313,7 @@ int volume_move(const struct arguments *arguments, const struct cell_home *home)
         return EXIT_USAGE;
     }
     if (!cancels && !arguments->words[2]) {
-        complain("name the node to move to: pactfs volume move NAME NODE");
+        complain("the node is missing: pactfs volume move NAME NODE");
         return EXIT_USAGE;
     }
     json_t *volume = cell_ask(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);

@@ -13,6 +13,7 @@ import unittest
 
 from harness import cell
 from harness.cell import Mount
+from labels_test import ADMIN, BASE, PASSWORD, SLAPD, Directory
 from migration_test import Cells
 
 RELEASED = os.environ.get('PACTFS_RELEASED')
@@ -98,6 +99,12 @@ class WithinCell(Moves):
         self.files_go_on(*self.create('whole', 'access=whole-file', 'conflict=ignore'), lambda: self.start(self.home, 'volume', 'move', 'whole', 'lab1'))
         self.assertEqual(self.primary_of('whole'), 1)
 
+    def test_open_files_with_votes(self):
+        self.pactfs(self.home, 'volume', 'create', 'voted', 'replicate=quorum', 'share=session', 'conflict=ignore')
+        self.move('voted', 2)
+        mounts = [self.mounted(home, f'voted{i}', 'voted') for i, home in enumerate(self.homes)]
+        self.files_go_on(*mounts, lambda: self.start(self.home, 'volume', 'move', 'voted', 'lab3'))
+
     def test_deadline_and_transactions(self):
         writer, reader = self.create('work', 'share=session', 'replace=2s')
         self.write(writer, 'file', b'old')
@@ -149,8 +156,21 @@ class BetweenCells(Moves):
         self.pactfs(self.home, 'volume', 'purge', 'work', '--yes')
         self.wait_for('its record is gone', lambda: not self.good(self.lab[0], 'volume-list')['volumes'])
         self.assertEqual(self.pactfs(self.home, 'volume', 'list', '--ldif', '--where', 'project'), before)
+        if SLAPD:
+            self.ldap_has({'work': {'project=apollo'}})
         self.create('work')
         self.assertEqual(self.pactfs(self.home, 'volume', 'list', '--ldif').count(':lab/work'), 1)
+
+    def ldap_has(self, entries):
+        directory, base = Directory(self.top), f'nisMapName=auto.pactfs,{BASE}'
+        directory.start()
+        self.addCleanup(directory.stop)
+        self.wait_for('slapd', directory.listens)
+        directory.run('ldapadd', ldif=f'dn: {BASE}\nobjectClass: domain\ndc: example\n')
+        for node in self.lab:
+            pathlib.Path(node.home, 'ldap.conf').write_text(
+                f'uri = {directory.uri}\nmap = {base}\nbind = {ADMIN}\npassword = {PASSWORD}\nstarttls = no\nwhere = project\n', encoding='utf-8')
+        self.wait_for('the map', lambda: directory.entries(base) == entries)
 
     def test_admission_and_access(self):
         for node in self.lab:
@@ -208,6 +228,36 @@ class BetweenCells(Moves):
             self.join(self.cloud, 'same', uid=1)
             self.assertEqual(waiting.wait(cell.PATIENCE_S), 0)
         self.assertEqual(os.stat(os.path.join(mount.where, 'after')).st_uid, 1)
+
+    def test_a_restricted_mount_needs_its_grants(self):
+        self.create('work')
+        owner = self.mounted(self.home, 'owner')
+        for name in ('mine', 'theirs'):
+            os.mkdir(os.path.join(owner.where, name))
+        owner.end()
+        web, stranger = (self.restricted(self.lab, name) for name in ('web', 'stranger'))
+        self.pactfs(self.home, 'grant', 'create', 'work/mine', '--machine', 'web')
+        mount = self.mounted(web, 'mnt')
+        file = self.open(mount, 'mine/file', os.O_RDWR | os.O_CREAT)
+        file.write(b'before ')
+        self.join(self.cloud, 'trusted')
+        self.refused('work', 'Run pactfs invite --client --restricted there')
+        self.restricted(self.cloud, 'web2')
+        child = self.begin(self.lab, self.cloud)
+        self.says(child, "web: it lacks a grant in the cell 'cloud'. Run there: pactfs grant create work/mine --machine web2")
+        self.pactfs(self.cloud[0].home, 'grant', 'create', 'work/mine', '--machine', 'web2')
+        self.finish(child, says='has moved')
+        self.wait_for('the old cell has retired it', lambda: self.has_no(self.lab[0]))
+        file.write(b'and after')
+        os.fsync(file.fileno())
+        self.assertEqual(self.read(self.mounted(web, 'by-old-name'), 'mine/file'), b'before and after')
+        self.assertRaises(OSError, self.write, mount, 'theirs/file', b'')
+        self.assertNotIn('cloud', self.pactfs(stranger, 'volume', 'show', 'work', code=1, says='no grant'))
+
+    def restricted(self, nodes, name):
+        home = os.path.join(self.top, name)
+        self.pactfs(home, 'join', self.good(nodes[0], 'invite-restricted', role='client')['code'], home, '--name', name)
+        return home
 
     def give_another_group(self, node, uid):
         """Restarts the node with an /etc/group of its own."""

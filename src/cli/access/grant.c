@@ -337,8 +337,9 @@ int grant_create(const struct arguments *arguments)
                  "--where SELECTOR");
         return EXIT_USAGE;
     }
-    int code =
-        labels_where(arguments, &search.where) ? search_volume(arguments, 0, &search) : EXIT_USAGE;
+    int code = labels_where(arguments, &search.where)
+                   ? search_volume(arguments, RESOLVE_ARRIVING, &search)
+                   : EXIT_USAGE;
     if (code == EXIT_DONE)
         code = create(arguments, &search);
     search_free(&search);

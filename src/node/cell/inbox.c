@@ -121,7 +121,8 @@ void inbox_deliver(void *ctx, uint32_t from, struct bytes bytes)
     struct gate_peer peer = peer_of(cell, from, identity);
     if (peer.role == GATE_RESTRICTED && message.kind != MESSAGE_CALL) {
         const struct cell_volume *volume = volume_of(cell, message.volume);
-        if (!access_known(cell) || (!volume && !cell->volumes_known))
+        if (!access_known(cell) || (!volume && !cell->volumes_known) ||
+            migration_left_for(cell, message.volume))
             return; /* it asks again, here or elsewhere */
         peer.scopes = access_scopes(cell, identity, volume);
     }

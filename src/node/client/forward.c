@@ -15,7 +15,6 @@
 #include "node/client/connection.h"
 #include "node/client/proof.h"
 
-#define WORDS_MAX 48u
 #define EAGER_NS  UINT64_C(5000000000) /* so long after a move, the nodes are asked at each tick */
 #define AGAIN_NS  UINT64_C(1000000000)
 #define SEARCH_NS UINT64_C(10000000000) /* between two, while the cell does not answer */
@@ -38,45 +37,62 @@ static bool leads_on(const struct connection *connection, const struct ring_loca
            migration_follows(passed, pointer);
 }
 
-static const char *identity_words(const struct connection *connection, char out[WORDS_MAX])
+static const char *identity_words(const struct connection *connection, char out[FORWARD_WORDS_MAX])
 {
+    const char *restricted = connection->restricted ? "restricted " : "";
     if (connection->guest)
         return "a guest";
-    snprintf(out, WORDS_MAX, "user %lld", (long long)connection->uid);
-    return connection->judged ? out : "a client for all users";
+    if (connection->judged)
+        snprintf(out, FORWARD_WORDS_MAX, "%suser %lld", restricted, (long long)connection->uid);
+    else
+        snprintf(out, FORWARD_WORDS_MAX, "a %sclient for all users", restricted);
+    return out;
+}
+
+const char *forward_invite_options(const struct connection *connection, char out[FORWARD_WORDS_MAX])
+{
+    const char *restricted = connection->restricted ? " --restricted" : "";
+    if (connection->guest)
+        return "--guest";
+    if (connection->judged)
+        snprintf(out, FORWARD_WORDS_MAX, "--client%s --uid %lld", restricted,
+                 (long long)connection->uid);
+    else
+        snprintf(out, FORWARD_WORDS_MAX, "--client%s", restricted);
+    return out;
 }
 
 static enum err check_identity(const struct connection *connection, const struct connection *other,
                                const char *cell, struct store_error *why)
 {
-    char was[WORDS_MAX], would[WORDS_MAX], option[WORDS_MAX] = "--client";
-    if (other->restricted) /* the volume arrives without grants */
-        return err_say(why, ERR_PERM,
-                       "this machine has joined the cell '%s' as a restricted client, and cannot "
-                       "follow. Unmount, and after the move grant it the volume there",
-                       cell);
-    if (other->guest == connection->guest && other->uid == connection->uid)
+    char was[FORWARD_WORDS_MAX], would[FORWARD_WORDS_MAX], options[FORWARD_WORDS_MAX];
+    if (other->guest == connection->guest && other->uid == connection->uid &&
+        other->restricted == connection->restricted)
         return OK;
-    if (connection->guest)
-        snprintf(option, sizeof option, "--guest");
-    else if (connection->judged)
-        snprintf(option, sizeof option, "--client --uid %lld", (long long)connection->uid);
     return err_say(why, ERR_PERM,
                    "this machine has mounted the volume as %s, and has joined the cell '%s' as %s. "
                    "Run pactfs invite %s there, and here: pactfs join CODE NEW-HOME",
-                   identity_words(connection, was), cell, identity_words(other, would), option);
+                   identity_words(connection, was), cell, identity_words(other, would),
+                   forward_invite_options(connection, options));
 }
 
 struct connection *forward_open(const struct connection *connection,
                                 const struct ring_location *pointer, struct store_error *why)
 {
     char home[HOME_PATH_MAX];
-    if (pointer_home(pointer, connection->home, home, why) != OK)
+    char options[FORWARD_WORDS_MAX];
+    enum err err = pointer_home(pointer, connection->home, home, why);
+    if (err == ERR_NOENT) /* its advice must keep the identity */
+        err_say(why, err,
+                "this machine has not joined the cell '%s' (%.100s). Run pactfs invite %s there, "
+                "and here: pactfs join CODE NEW-HOME",
+                pointer->name, pointer->addresses[0], forward_invite_options(connection, options));
+    if (err != OK)
         return NULL;
     struct connection *other = zalloc(sizeof *other);
     other->home = home;
     other->env = connection->env;
-    enum err err = connection_open(other);
+    err = connection_open(other);
     other->home = NULL;
     *why = other->error;
     if (err == OK && (connection->stack.remote || connection->resumes))

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/base/text.h"
 #include "io/control/refusal.h"
 #include "io/json.h"
 #include "io/json_name.h"
@@ -28,7 +29,7 @@ struct asker {
 
 struct proof {
     struct ring_location target;
-    json_t *user; /* its groups in the old cell; null: it is not bound, or that cell is older */
+    json_t *question; /* "user" and "grants" are what the old cell gives it, if they are there */
     struct asker askers[ASKERS_MAX];
     uint32_t asker_count;
     pthread_t thread;
@@ -79,7 +80,7 @@ static void proof_free(struct proof *proof)
         close(proof->stop);
     connection_free(proof->there);
     free(proof->there);
-    json_decref(proof->user);
+    json_decref(proof->question);
     free(proof->request);
     free(proof->answer);
     free(proof);
@@ -98,16 +99,18 @@ static bool start_thread(struct proof *proof)
 
 /* NULL, with a sentence. */
 static struct proof *proof_begin(const struct connection *connection,
-                                 const struct ring_location *target, json_t *user,
+                                 const struct ring_location *target, json_t *question,
                                  struct store_error *why)
 {
     struct connection *there = forward_open(connection, target, why);
     if (!there)
         return NULL;
     struct proof *proof = zalloc(sizeof *proof);
-    json_t *request = json_pack("{s:s}", "request", "migration-access");
+    char uuid[33];
+    record_uuid_print(target->subject, uuid);
+    json_t *request = json_pack("{s:s, s:s}", "request", "migration-access", "uuid", uuid);
     proof->target = *target;
-    proof->user = json_incref(user);
+    proof->question = json_incref(question);
     proof->there = there;
     proof->request = allocated(json_dumps(request, JSON_COMPACT));
     proof->stop = eventfd(0, EFD_CLOEXEC);
@@ -121,30 +124,73 @@ static struct proof *proof_begin(const struct connection *connection,
 
 /* --- its result --- */
 
-static enum err judge(const struct proof *proof, const json_t *answer, struct store_error *why)
+/* The first grant of the old cell that the new one lacks, or NULL. */
+static const json_t *missing_grant(const struct proof *proof, const json_t *answer)
 {
-    const char *cell = proof->target.name;
-    long long uid = proof->there->uid;
-    bool bound = json_is_object(proof->user);
+    const json_t *had = json_object_get(proof->question, "grants");
+    const json_t *has = json_object_get(answer, "grants");
+    for (size_t i = 0; i < json_array_size(had); i++) {
+        size_t at = 0;
+        while (at < json_array_size(has) &&
+               !json_equal(json_array_get(had, i), json_array_get(has, at)))
+            at++;
+        if (at == json_array_size(has))
+            return json_array_get(had, i);
+    }
+    return NULL;
+}
+
+static enum err check_grants(const struct connection *connection, const json_t *answer,
+                             struct store_error *why)
+{
+    const struct proof *proof = connection->forward.proof;
+    const json_t *grant = missing_grant(proof, answer);
+    const char *directory = json_get_string(grant, "directory");
+    const char *machine = json_get_string(answer, "machine");
+    struct text path = {0}, word = {0};
+    if (!grant)
+        return OK;
+    text_add(&path, "%s", connection->volume);
+    if (directory && directory[0])
+        text_add(&path, "/%s", directory);
+    text_add_shell(&word, path.data);
+    err_say(why, ERR_ACCES,
+            "it lacks a grant in the cell '%s'. Run there: pactfs grant create %.250s --machine "
+            "%s%s%s",
+            proof->target.name, word.data, machine ? machine : "NAME",
+            json_get_true(grant, "read_only") ? " --read-only" : "",
+            json_get_true(grant, "root_squash") ? " --root-squash" : "");
+    text_free(&path);
+    text_free(&word);
+    return ERR_ACCES;
+}
+
+static enum err judge(const struct connection *connection, const json_t *answer,
+                      struct store_error *why)
+{
+    const struct proof *proof = connection->forward.proof;
+    const json_t *user = json_object_get(proof->question, "user");
+    const char *cell = proof->target.name, *error = json_get_string(answer, "error");
+    long long uid = connection->uid;
+    char options[FORWARD_WORDS_MAX];
     if (proof->err != OK)
         return err_say(why, proof->err,
                        "it cannot connect to the cell '%s' (%.250s). Repair the network; or run "
-                       "pactfs invite --client there, and here: pactfs join CODE NEW-HOME",
-                       cell, proof->why.text);
-    if (refusal_is_unknown(answer)) /* release 0.3, which has accepted the certificate */
-        return bound ? err_say(why, ERR_NOTSUP,
-                               "the cell '%s' cannot tell the groups of user %lld. Upgrade it",
-                               cell, uid)
-                     : OK;
+                       "pactfs invite %s there, and here: pactfs join CODE NEW-HOME",
+                       cell, proof->why.text, forward_invite_options(connection, options));
+    if (refusal_is_unknown(answer) && !json_is_object(user))
+        return OK; /* release 0.3 has accepted the certificate */
+    if (refusal_is_unknown(answer))
+        return err_say(why, ERR_NOTSUP,
+                       "the cell '%s' cannot tell the groups of user %lld. Upgrade it", cell, uid);
     if (!json_get_true(answer, "ok"))
-        return err_say(why, ERR_PERM, "the cell '%s' refuses it: %.400s", cell,
-                       json_get_string(answer, "error") ? json_get_string(answer, "error") : "");
-    if (bound && !json_equal(proof->user, json_object_get(answer, "user")))
+        return err_say(why, ERR_PERM, "the cell '%s' refuses it: %.400s", cell, error ? error : "");
+    if (json_is_object(user) && !json_equal(user, json_object_get(answer, "user")))
         return err_say(why, ERR_PERM,
                        "user %lld has other groups in the cell '%s'. Give the user the same groups "
-                       "on its nodes, and then run there: pactfs invite --client --uid %lld",
-                       uid, cell, uid);
-    return OK;
+                       "on its nodes, and then run there: pactfs invite %s",
+                       uid, cell, forward_invite_options(connection, options));
+    return check_grants(connection, answer, why);
 }
 
 void proof_stop(struct connection *connection)
@@ -165,7 +211,7 @@ void proof_tick(struct connection *connection)
     if (!proof || !atomic_load(&proof->over))
         return;
     json_t *answer = proof->err == OK ? json_loads(proof->answer, 0, NULL) : NULL;
-    enum err err = judge(proof, answer, &why);
+    enum err err = judge(connection, answer, &why);
     INVARIANT((err == OK) == !why.text[0]);
     for (uint32_t i = 0; i < proof->asker_count; i++)
         tell(connection, proof->askers[i], why.text);
@@ -183,7 +229,7 @@ void proof_asked(struct connection *connection, uint32_t from, const struct mess
         json_loadb((const char *)message->call.text.data, message->call.text.len, 0, NULL);
     if (!connection->closing && pointer_read(json_object_get(question, "can_follow"), &target)) {
         if (!*proof)
-            *proof = proof_begin(connection, &target, json_object_get(question, "user"), &why);
+            *proof = proof_begin(connection, &target, question, &why);
         if (*proof && (*proof)->asker_count < ASKERS_MAX &&
             memcmp((*proof)->target.cell, target.cell, sizeof target.cell) == 0)
             (*proof)->askers[(*proof)->asker_count++] = asker;

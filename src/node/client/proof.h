@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * proof.h: before its volume moves to another cell, a client proves that it could follow. It calls
- * that cell with the certificate that it would use there, and compares the groups of its user.
+ * that cell with the certificate that it would use there, and compares its groups and grants.
  * A thread makes the call, so programs do not wait.
  */
 #ifndef PACTFS_NODE_CLIENT_PROOF_H

@@ -38,6 +38,8 @@ bool access_known(const struct cell *cell);
  * nothing. Valid until the next call of this module. */
 struct bytes access_scopes(struct cell *cell, const struct identity *client,
                            const struct cell_volume *volume);
+/* Does a grant give it some of that volume? The volume may have moved to another cell. */
+bool access_granted(struct cell *cell, const struct identity *client, const uint8_t uuid[16]);
 /* The restricted client that asks; NULL: it is another caller, or has gone. */
 const struct identity *access_asker(const struct ask *ask);
 /* May the caller, of any role, learn that the volume exists? */

@@ -196,6 +196,17 @@ struct bytes access_scopes(struct cell *cell, const struct identity *client,
                                                                     : (struct bytes){NULL, 0};
 }
 
+bool access_granted(struct cell *cell, const struct identity *client, const uint8_t uuid[16])
+{
+    char text[33];
+    const json_t *machine = access_known(cell) ? access_machine(cell, client) : NULL;
+    record_uuid_print(uuid, text);
+    json_t *scopes = machine ? collect_scopes(cell->access->grants, machine, text) : NULL;
+    bool granted = json_string_length(scopes) > 0;
+    json_decref(scopes);
+    return granted;
+}
+
 const struct identity *access_asker(const struct ask *ask)
 {
     const struct identity *who = ask->role == GATE_RESTRICTED && ask->peer

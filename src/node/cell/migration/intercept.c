@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "io/json.h"
+#include "node/cell/access/access.h"
 #include "node/cell/chunks/returning.h"
 #include "node/cell/migration/private.h"
 #include "node/discovery/pointer.h"
@@ -111,10 +112,21 @@ static bool import_intercepts(struct ask *ask, const struct move *move,
     return true;
 }
 
+/* A restricted client learns where a volume is only if it was granted that volume. */
+static bool intercepts_restricted(struct ask *ask, const char *name, const struct move *move)
+{
+    const struct identity *client = access_asker(ask);
+    if (!client || !(move_forwards(move) || move_arrives(move)) ||
+        !access_granted(ask->cell, client, move->uuid))
+        return false;
+    refuse_elsewhere(ask, name, move);
+    return true;
+}
+
 bool migration_intercepts(struct ask *ask, const char *name, const struct cell_volume *volume)
 {
     const struct cell *cell = ask->cell;
-    if (!cell->migration || is_request(ask, "volume-state") || ask->role < GATE_CLIENT)
+    if (!cell->migration || is_request(ask, "volume-state") || ask->role < GATE_RESTRICTED)
         return false;
     if (!cell->migration->known && (!volume || volume->record.deleted) && cell->volumes_known) {
         ask_fail(ask, ERR_REGISTRY, "This node has not heard from its registry yet.");
@@ -122,6 +134,10 @@ bool migration_intercepts(struct ask *ask, const char *name, const struct cell_v
     }
     const struct move *move = move_named(cell, name, volume);
     bool forwards = move_forwards(move), arrives = move_arrives(move);
+    if (ask->role == GATE_RESTRICTED)
+        return intercepts_restricted(ask, name, move);
+    if (arrives && is_request(ask, "grant-create")) /* restricted mounts need it to follow */
+        return false;
     if ((forwards || arrives) && is_request(ask, "volume-rescue") && may_rescue(ask, move))
         return false;
     if (forwards && is_request(ask, "volume-purge") && may_purge(move, volume))

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "core/base/grow.h"
+#include "core/wire/scopes.h"
 #include "io/json.h"
 #include "node/cell/access/access.h"
 #include "node/cell/migration/private.h"
@@ -129,12 +130,34 @@ static json_t *groups_of(const struct cell *cell, const struct identity *who)
     return json_pack("{s:o, s:o}", "gid", json_number(gid), "groups", groups);
 }
 
-static void send_question(struct poll *poll, uint32_t peer, const struct identity *who)
+/* [{"directory", "read_only", "root_squash"}] of a restricted client; else null. */
+static json_t *grants_of(struct cell *cell, const struct identity *who,
+                         const struct cell_volume *volume)
+{
+    if (!who->machine)
+        return json_null();
+    json_t *list = json_array();
+    struct bytes scopes = access_scopes(cell, who, volume);
+    for (struct scope scope; scopes_next(&scopes, &scope);)
+        json_array_append_new(list, json_pack("{s:s%, s:b, s:b}", "directory",
+                                              scope.path.len ? (const char *)scope.path.data : "",
+                                              scope.path.len, "read_only", scope.read_only,
+                                              "root_squash", scope.root_squash));
+    return list;
+}
+
+/* The new cell can grant the volume only once that has begun to arrive. */
+static void send_question(struct poll *poll, const struct volume_client *client,
+                          const struct identity *who)
 {
     struct cell *cell = poll->ask->cell;
+    const struct cell_volume *volume = volume_of(cell, client->uuid);
+    const uint32_t peer = client->peer;
     json_t *question =
         json_pack("{s:O, s:o}", "can_follow", json_object_get(poll->ask->json, "target"), "user",
                   groups_of(cell, who));
+    if (volume && migration_departs(cell, volume))
+        json_object_set_new(question, "grants", grants_of(cell, who, volume));
     char *text = allocated(json_dumps(question, JSON_COMPACT));
     poll->awaited =
         grow(poll->awaited, poll->awaited_count, &poll->awaited_room, sizeof *poll->awaited);
@@ -170,13 +193,8 @@ static void examine(struct poll *poll, const struct volume_client *client)
                      "it is a guest, and guests do not follow. Unmount there, and after the move "
                      "join with a code of the new cell: pactfs invite --guest",
                      false);
-    else if (who->machine)
-        add_stranded(poll, client->peer,
-                     "it is a restricted client, and grants stay in this cell. Unmount there, and "
-                     "after the move grant it the volume in the new cell",
-                     false);
     else
-        send_question(poll, client->peer, who);
+        send_question(poll, client, who);
 }
 
 void request_migration_poll_here(struct ask *ask)
@@ -217,8 +235,13 @@ void request_migration_follows(struct ask *ask)
 
 void request_migration_access(struct ask *ask)
 {
-    const struct identity *who =
-        ask->control ? NULL : transport_who(ask->cell->transport, ask->peer);
-    ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "user",
-                              who ? groups_of(ask->cell, who) : json_null()));
+    struct cell *cell = ask->cell;
+    const struct identity *who = ask->control ? NULL : transport_who(cell->transport, ask->peer);
+    uint8_t uuid[16];
+    if (!who || !record_uuid(json_get_string(ask->json, "uuid"), uuid))
+        ask_fail(ask, ERR_USAGE, "The request is for clients, and needs a volume's UUID.");
+    else
+        ask_finish(ask, json_pack("{s:b, s:s, s:o, s:o}", "ok", 1, "machine", who->name, "user",
+                                  groups_of(cell, who), "grants",
+                                  grants_of(cell, who, volume_of(cell, uuid))));
 }
