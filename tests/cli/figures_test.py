@@ -144,7 +144,7 @@ class Figures(volume.Case):
         self.assertTrue(slow, self.log())
         for line in self.log():
             self.assertRegex(line, '^' + TIME)
-        self.assertRegex('\n'.join(slow), rf'slow: sync of python3 \({os.getpid()}\) took \d+ ms, of which it waited \d+ ms for the disk')
+        self.assertRegex('\n'.join(slow), rf'slow: sync of python3 \({os.getpid()}\) took \d+ ms, of which it waited \d+ ms for a disk sync')
         self.assertIn('slow operations: off', self.good('log', self.home, '--slow', 'off', '--log', 'error'))
         self.assertIn('level error', self.good('log', self.home))
         before = len(self.log())
