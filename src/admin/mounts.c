@@ -18,6 +18,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/wait.h"
+#include "io/control/control.h"
 #include "io/fuse/mount.h"
 #include "io/fuse/mounted.h"
 #include "io/json.h"
@@ -42,10 +43,20 @@ bool mounts_open(const char *home, const struct mount_entry *entry, struct clien
     return client_open_named(client, folder, name);
 }
 
+/* Does not block, or one hung mount would stop every command that lists the mounts. */
+static void probe(const char *home, struct mount_entry *entry)
+{
+    char folder[HOME_PATH_MAX + 16], name[80];
+    folder_of(home, folder);
+    snprintf(name, sizeof name, "%s.control", entry->id);
+    const int error = control_probe(folder, name);
+    entry->is_deaf = error == EAGAIN;
+    entry->runs = !error || entry->is_deaf;
+}
+
 static bool load(const char *home, const char *id, struct mount_entry *out)
 {
     char path[HOME_PATH_MAX + 300];
-    struct client client;
     snprintf(path, sizeof path, "%s/mounts/%s", home, id);
     char *text = whole_file_read(path, NULL);
     json_t *json = text ? json_loads(text, 0, NULL) : NULL;
@@ -63,9 +74,7 @@ static bool load(const char *home, const char *id, struct mount_entry *out)
         snprintf(out->cell_home, sizeof out->cell_home, "%s", answer_text(json, "cell_home"));
         out->device = answer_number(json, "device");
         out->pid = (long)answer_number(json, "pid");
-        out->runs = mounts_open(home, out, &client);
-        if (out->runs)
-            client_close(&client);
+        probe(home, out);
     }
     json_decref(json);
     free(text);
@@ -127,6 +136,8 @@ void mounts_note_seen(const char *home, const struct volume_id *volume)
 enum mount_state mounts_state(const char *home, const struct mount_entry *entry)
 {
     struct client client;
+    if (entry->is_deaf)
+        return MOUNT_MOUNTED;
     if (!entry->runs || !mounts_open(home, entry, &client))
         return MOUNT_DEAD;
     json_t *status = client_ask(&client, "status", STATE_MS);

@@ -14,7 +14,8 @@ struct mount_entry {
     char at[256];   /* a time or a snapshot, to be read only; empty: as it is */
     bool committed; /* it shows only that */
     long pid;
-    bool runs; /* its process is asked and answers */
+    bool runs;    /* its process is asked and answers */
+    bool is_deaf; /* it runs, but its backlog is full: mounts_open would block */
     /* Empty or 0 while it starts, and if it is of release 0.3 or older. */
     char uuid[VOLUME_UUID_TEXT];
     char cell_home[HOME_PATH_MAX]; /* this machine's home in the cell where the volume is now */

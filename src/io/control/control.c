@@ -392,13 +392,13 @@ void control_close(struct control *control, uint64_t grace_ms, void (*done)(void
     INVARIANT(uv_timer_start(&control->grace, drop_all, waits ? grace_ms : 0, 0) == 0);
 }
 
-int control_connect(const char *folder, const char *name)
+static int connect_with(const char *folder, const char *name, int flags)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     int folder_fd = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (folder_fd < 0)
         return -1;
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
     snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/%s", folder_fd,
              name ? name : CONTROL_NAME);
     int failed = fd < 0 || connect(fd, (const struct sockaddr *)&address, sizeof address) != 0;
@@ -410,4 +410,18 @@ int control_connect(const char *folder, const char *name)
         close(fd);
     errno = number;
     return -1;
+}
+
+int control_connect(const char *folder, const char *name)
+{
+    return connect_with(folder, name, 0);
+}
+
+int control_probe(const char *folder, const char *name)
+{
+    const int fd = connect_with(folder, name, SOCK_NONBLOCK);
+    if (fd < 0)
+        return errno;
+    close(fd);
+    return 0;
 }

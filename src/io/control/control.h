@@ -70,5 +70,7 @@ int control_detach(struct control_peer *peer);
 /* The client's side: a connected, blocking socket to whoever listens in `folder` by this name (as
  * in control_events), or -1 with errno set. Paths of any length. */
 int control_connect(const char *folder, const char *name);
+/* Does anybody listen there? 0 or an errno, at once. EAGAIN: yes, but its backlog is full. */
+int control_probe(const char *folder, const char *name);
 
 #endif
