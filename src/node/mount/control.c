@@ -257,7 +257,8 @@ static const struct row rows[] = {
     {{"top", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS}, top},
     {{"log", SINCE_0_2, REQUEST_REPEATABLE, {MAY(TEXT, "level"), MAY(TEXT, "slow")}}, set_log},
     {{"handover", SINCE_0_4, REQUEST_DRY_RUN,
-      {NEEDS(TEXT, "program"), NEEDS(NUMBER, "layout"), MAY(FLAG, "force")}}, restarts_request},
+      {NEEDS(TEXT, "program"), NEEDS(NUMBER, "layout"), MAY(FLAG, "force"),
+       MAY(NUMBER, "namespace")}}, restarts_request},
 };
 /* clang-format on */
 

@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -57,7 +58,8 @@ struct state {
     char program[PATH_MAX]; /* with KEEPER_PLANNED */
     uint32_t words_size;
     char words[WORDS_BYTES];
-    struct volume_id volume; /* last: the state of an older program ends before it */
+    struct volume_id volume; /* the state of an older program ends before it */
+    pid_t beside;            /* with KEEPER_PLANNED: see keeper_hand_over */
 };
 
 struct keeper {
@@ -218,6 +220,15 @@ static void count_death(struct state *state)
     state->serving_ns = 0;
 }
 
+/* KP3: the next keeper was started before, and stays in the old namespace. False with errno. */
+static bool enter_namespace(const struct state *state)
+{
+    if (state->notes.cause != KEEPER_PLANNED || !state->beside)
+        return true;
+    const int process = (int)syscall(SYS_pidfd_open, state->beside, 0); /* closed by exec */
+    return process >= 0 && setns(process, CLONE_NEWNS) == 0;
+}
+
 static void become_mount(const struct keeper *keeper)
 {
     struct state *state = keeper->state;
@@ -227,7 +238,8 @@ static void become_mount(const struct keeper *keeper)
     for (char *at = state->words; at < state->words + state->words_size; at += strlen(at) + 1)
         *word++ = at;
     set_flags(keeper, 0);
-    execve(program, words, variables);
+    if (enter_namespace(state))
+        execve(program, words, variables);
     journal_error("cannot run %s: %s", program, strerror(errno));
     state->cause = KEEPER_FAULTED;
     free(variables);
@@ -389,9 +401,10 @@ void keeper_free(struct keeper *keeper)
     free(keeper);
 }
 
-void keeper_hand_over(struct keeper *keeper, const char *program)
+void keeper_hand_over(struct keeper *keeper, const char *program, pid_t beside)
 {
     INVARIANT(keeper->pid != 0);
+    keeper->state->beside = beside;
     snprintf(keeper->state->program, sizeof keeper->state->program, "%s", program);
     keeper->state->cause = KEEPER_PLANNED;
     _exit(EXIT_SUCCESS);

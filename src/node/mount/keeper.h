@@ -63,8 +63,9 @@ int keeper_tend(struct keeper *keeper);
 pid_t keeper_pid(const struct keeper *keeper);
 /* Ends the keeper and closes its files: the mount now ends with this process. NULL: nothing. */
 void keeper_dismiss(struct keeper *keeper);
-/* Ends this process. The next one runs `program`; if that fails, this program again. */
-_Noreturn void keeper_hand_over(struct keeper *keeper, const char *program);
+/* Ends this process. The next one runs `program`, in the mount namespace of the process `beside`
+ * unless that is 0; if that fails, this program again, in this namespace. */
+_Noreturn void keeper_hand_over(struct keeper *keeper, const char *program, pid_t beside);
 /* Ends this process, which could not take over. The keeper tries a few times. */
 _Noreturn void keeper_fail(struct keeper *keeper);
 

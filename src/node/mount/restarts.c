@@ -31,6 +31,7 @@ struct handover {
     uint64_t until_ns;
     bool force;
     char program[PATH_MAX];
+    pid_t beside; /* see keeper_hand_over */
 };
 
 /* --- starting --- */
@@ -267,8 +268,15 @@ static void look(struct env_timer *timer)
     }
     json_t *refusal = objection(mounting, handover->force);
     if (!refusal)
-        keeper_hand_over(mounting->restarts.keeper, handover->program);
+        keeper_hand_over(mounting->restarts.keeper, handover->program, handover->beside);
     call_off(mounting, refusal);
+}
+
+static bool may_run(const char *program, pid_t beside)
+{
+    char path[PATH_MAX + 32];
+    snprintf(path, sizeof path, "/proc/%d/root%s", (int)beside, program);
+    return access(beside ? path : program, X_OK) == 0;
 }
 
 static json_t *check(struct mounting *mounting, const json_t *request)
@@ -282,7 +290,8 @@ static json_t *check(struct mounting *mounting, const json_t *request)
     const size_t length = strlen(mounting->options->dir);
     const bool inside =
         strncmp(program, mounting->options->dir, length) == 0 && program[length] == '/';
-    if (program[0] != '/' || inside || access(program, X_OK) != 0)
+    if (program[0] != '/' || inside ||
+        !may_run(program, (pid_t)json_get_integer(request, "namespace")))
         return refusal_new(ERR_ACCES,
                            "its process cannot run %.200s. Install the program outside the mount, "
                            "where the mount's user can run it.",
@@ -303,6 +312,7 @@ void restarts_request(struct mounting *mounting, struct control_peer *peer, cons
     handover->mounting = mounting;
     handover->peer = peer;
     handover->until_ns = env->ops->mono_ns(env) + DRAIN_NS;
+    handover->beside = (pid_t)json_get_integer(request, "namespace");
     handover->force = json_get_true(request, "force");
     snprintf(handover->program, sizeof handover->program, "%s",
              json_get_string(request, "program"));
