@@ -300,9 +300,13 @@ static bool on_list(struct snapshots_view *view, struct request *request)
             return true;
         }
         return ask_list(view, request);
-    case FS_READDIR:
     case FS_MKDIR:
     case FS_RMDIR:
+        if (!view->fixed)
+            return ask_list(view, request);
+        request->err = ERR_PERM;
+        return true;
+    case FS_READDIR:
         return ask_list(view, request);
     default:
         request->err = ERR_READ_ONLY;

@@ -33,6 +33,7 @@ struct snapshots_view {
     struct executor executor;        /* comes first */
     int64_t since;                   /* when it was made: the time of `.snapshots` */
     uint64_t keep_ns;                /* V4; 0 at first, and the owner may set it */
+    bool fixed;                      /* mkdir and rmdir fail with PERM; likewise */
     uint64_t times[SNAPSHOTS_SLOTS]; /* which snapshot a number stands for: V2; 0: none yet */
     uint64_t looks, looked[SNAPSHOTS_SLOTS]; /* counts; and when that was, by this count */
 };

@@ -34,6 +34,7 @@
 #include "core/base/assert.h"
 #include "io/fuse/private.h"
 #include "io/fuse/users.h"
+#include "io/os/mountinfo.h"
 
 #define SILENT_MOST_MS 10000u /* the kernel's writes may take longer, but not stand still */
 #define CALLS_MOST_MS  2000u  /* what is under way when the kernel has let go */
@@ -173,13 +174,18 @@ static void send_written(const struct mount *mount)
     close(fd);
 }
 
+static bool keeps_binds(const struct mount *mount)
+{
+    return mount->options.flags && mount_option(mount->options.flags, MOUNT_KEEPBINDS);
+}
+
 /* From everywhere: what is mounted elsewhere too (mount --bind) would be dead there. */
 static int unmount_plainly(const struct mount *mount)
 {
     char other[MOUNT_PATH_MAX];
     int error = 0;
     while (!error && point_elsewhere(mount->dir, mount->major, mount->minor, other))
-        error = point_unmount(other, false);
+        error = keeps_binds(mount) ? EBUSY : point_unmount(other, false);
     return error || !is_ours(mount) ? error : point_unmount(mount->dir, false);
 }
 
@@ -198,7 +204,7 @@ static int unmount_patiently(struct mount *mount)
 static void detach(struct mount *mount)
 {
     char other[MOUNT_PATH_MAX];
-    while (point_elsewhere(mount->dir, mount->major, mount->minor, other) &&
+    while (!keeps_binds(mount) && point_elsewhere(mount->dir, mount->major, mount->minor, other) &&
            point_unmount(other, true) == 0)
         ;
     mount->work_error = is_ours(mount) ? point_unmount(mount->dir, true) : 0;

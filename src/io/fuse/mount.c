@@ -327,14 +327,20 @@ static bool wants_syncfs(const struct mount_options *options)
     return options->flags && mount_option(options->flags, MOUNT_SYNCFS);
 }
 
-/* The kernel knows neither nolock nor syncfs. */
+static bool is_flag(const char *word, size_t length, const char *flag)
+{
+    return length == strlen(flag) && strncmp(word, flag, length) == 0;
+}
+
+/* The kernel does not know the flags of mount.h. */
 static void add_flags(struct text *text, const char *flags)
 {
     for (const char *word = flags; word && *word; word += *word == ',') {
         const size_t length = strcspn(word, ",");
-        if (length == strlen(MOUNT_SYNCFS) && strncmp(word, MOUNT_SYNCFS, length) == 0)
+        if (is_flag(word, length, MOUNT_SYNCFS))
             text_add(text, ",blkdev,blksize=4096");
-        else if (length != strlen(MOUNT_NOLOCK) || strncmp(word, MOUNT_NOLOCK, length) != 0)
+        else if (!is_flag(word, length, MOUNT_NOLOCK) && !is_flag(word, length, MOUNT_KEEPBINDS) &&
+                 !is_flag(word, length, MOUNT_NOSNAPSHOT))
             text_add(text, ",%.*s", (int)length, word);
         word += length;
     }

@@ -29,6 +29,11 @@ struct mount_keeping;
 #define MOUNT_NOLOCK "nolock"
 /* Likewise, for any mount: sync(2) and syncfs(2) must reach it. See block_device.h. */
 #define MOUNT_SYNCFS "syncfs"
+/* Likewise: its end leaves its bind mounts in place, where they give errors, and they count as a
+ * use of it. */
+#define MOUNT_KEEPBINDS "keepbinds"
+/* Likewise: mkdir and rmdir take and delete no snapshots. */
+#define MOUNT_NOSNAPSHOT "nosnapshot"
 
 enum mount_rights {
     RIGHTS_FULL,

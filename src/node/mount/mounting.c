@@ -553,8 +553,11 @@ static struct executor *open_layers(struct mounting *mounting)
     }
     if (!shows_snapshots)
         return top;
-    return snapshots_view_init(&mounting->snapshots, top,
-                               connection->env->ops->wall_ns(connection->env));
+    top = snapshots_view_init(&mounting->snapshots, top,
+                              connection->env->ops->wall_ns(connection->env));
+    mounting->snapshots.fixed =
+        mounting->options->flags && mount_option(mounting->options->flags, MOUNT_NOSNAPSHOT);
+    return top;
 }
 
 static enum err open_mount(struct mounting *mounting)
