@@ -15,3 +15,8 @@ proto_lib = static_library('pactfs_proto', proto_code, c_args: ['-w'], dependenc
 # For targets that include <pactfs.pb-c.h> and the like: the headers must exist first.
 proto_dep = declare_dependency(sources: proto_headers, include_directories: proto_inc, link_with: proto_lib,
   dependencies: protobuf_c.partial_dependency(compile_args: true, includes: true))
+# The Kubernetes driver's, apart: nothing else needs them.
+csi_proto = custom_target('csi_proto', input: 'csi.proto', output: ['csi.pb-c.c', 'csi.pb-c.h'],
+  command: [protoc_c, '--proto_path=@CURRENT_SOURCE_DIR@', '--c_out=@OUTDIR@', '@INPUT@'])
+csi_proto_dep = declare_dependency(sources: csi_proto[1], include_directories: proto_inc, dependencies: protobuf_c,
+  link_with: static_library('pactfs_csi_proto', csi_proto, c_args: ['-w'], dependencies: protobuf_c))

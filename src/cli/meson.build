@@ -71,5 +71,5 @@ subdir('unsent')
 # Every file of the program prints through admin/output.h, whatever it includes.
 cli_args = ['-include', 'admin/output.h', '-DPACTFS_VERSION="@0@"'.format(meson.project_version()),
   '-DPACTFS_DATADIR="@0@"'.format(get_option('prefix') / get_option('datadir'))]
-cli_io_deps = [archive_dep, salvage_dep, node_dep, cell_dep, http_dep, mount_dep, tls_dep, history_dep, record_dep, sqlite]
+cli_io_deps = [archive_dep, salvage_dep, node_dep, cell_dep, http_dep, mount_dep, tls_dep, history_dep, record_dep, sqlite, csi_requests_dep]
 cli_deps = [sim_dep] + cli_io_deps

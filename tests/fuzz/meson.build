@@ -13,7 +13,7 @@ fuzz_targets = {
   'merge': [core_dep, '100000'], 'rule': [rule_files_dep, '50000'],
   'import': [core_dep, '20000'],
   'oral': [core_dep, '50000'], 'pack': [tls_dep, '100000'],
-  'chunk': [core_dep, '100000'],
+  'chunk': [core_dep, '100000'], 'grpc': [csi_requests_dep, '100000'],
   'etcd': [etcd_dep, '200000'], 's3': [s3_dep, '20000'],
   'clock_file': [cell_dep, '50000'],
   'saved_registry': [node_dep, '50000'], 'etcd_proxy': [etcd_dep, '50000'],

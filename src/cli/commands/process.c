@@ -3,6 +3,7 @@
  * process.c: starting and stopping a local volume or a node.
  */
 #include "cli/commands/table.h"
+#include "csi/command.h"
 
 #define INDEX_CACHE FLAG("--cache", "SIZE", "memory for the index (default: 64M; at least 8M)")
 #define REBUILD_INDEX \
@@ -70,5 +71,19 @@ const struct verb process_commands[] = {
      .examples = "pactfs checkpoint ~/vol",
      .run = command_store,
      .home = HOME_AS_WORD},
+    {.name = "csi",
+     .words = "controller|node|mounter...",
+     .summary = "run a service of the CSI driver for Kubernetes",
+     .text = "The controller creates volumes, and needs an administrator's home. The node plugin "
+             "serves kubelet, and the mounter starts its mounts; both need root and the same home.",
+     .details = "The services run in the foreground. One process can be both controller and node.",
+     .flags =
+         FLAGS(FLAG("--endpoint", "PATH", "the Unix socket to listen on; unix:// may come first"),
+               FLAG("--node-id", "NAME", "node: its name in Kubernetes (default: host name)"),
+               FLAG("--registration", "PATH", "node: register with kubelet here"),
+               FLAG("--mounter", "PATH", "node: let this mounter start the mounts"),
+               FLAG("--cgroups", "DIR", "mounter: the host's /sys/fs/cgroup, for its mounts")),
+     .examples = "pactfs csi controller --endpoint unix:///csi/csi.sock",
+     .run = command_csi},
     {.name = NULL},
 };
