@@ -41,6 +41,9 @@ leaves the control group of its caller.
 *home=*_DIR_
 	This machine's home in the cell. By default the links in _/var/lib/pactfs/cells_ and the default home are searched.
 
+*subdir=*_PATH_
+	Mount only this directory of a cell's volume. The source _CELL_/_VOLUME_/_PATH_ means the same. No symbolic link is followed.
+
 *at=*_TIME_|_SNAPSHOT_
 	Mount an earlier state read-only, as *pactfs mount --at* does. Write a space as _\\040_ in fstab.
 

@@ -36,6 +36,7 @@ static bool is_wanted(const struct mount_start *start, const struct mount_entry 
 {
     return start->source &&
            (strcmp(start->volume, entry->volume) == 0 || strcmp(start->volume, entry->uuid) == 0) &&
+           strcmp(start->subdirectory ? start->subdirectory : "", entry->subdirectory) == 0 &&
            !start->at_ns == !entry->at[0] && start->committed == entry->committed;
 }
 
@@ -93,7 +94,9 @@ static int start_mount(const struct mount_start *start, bool quiet)
     int code = EXIT_DONE;
     json_t *answer = mounts_start(start, NULL);
     if (answer_ok(answer) && !quiet)
-        printf("volume '%s' is mounted at %s%s\n", start->volume, start->dir,
+        printf("volume '%s%s%s' is mounted at %s%s\n", start->volume,
+               start->subdirectory ? "/" : "", start->subdirectory ? start->subdirectory : "",
+               start->dir,
                start->at_ns       ? ", as it was then, to be read"
                : start->committed ? ", with what is committed, to be read"
                                   : "");
@@ -110,12 +113,18 @@ static int start_mount(const struct mount_start *start, bool quiet)
 
 int mount_volume(struct mount_start *start, const char *where, bool quiet)
 {
-    char dir[HOME_PATH_MAX];
+    char dir[HOME_PATH_MAX], subdirectory[SUBDIRECTORY_MAX] = "";
     struct store_error error = {""};
     struct mount_entry entry;
     bool made = false;
     if (resolve_path(where, dir, &error) != OK)
         return complain("%s", error.text);
+    if (start->subdirectory &&
+        subdirectory_parse(start->subdirectory, subdirectory, &error) != OK) {
+        complain("%s", error.text);
+        return EXIT_USAGE;
+    }
+    start->subdirectory = subdirectory[0] ? subdirectory : NULL;
     start->dir = dir;
     start->apart = start->source != NULL; /* services of their own end what they have begun */
     enum mount_state state = await_outcome(start, &entry);

@@ -69,6 +69,8 @@ static bool load(const char *home, const char *id, struct mount_entry *out)
         snprintf(out->volume, sizeof out->volume, "%s", answer_text(json, "volume"));
         snprintf(out->dir, sizeof out->dir, "%s", dir);
         snprintf(out->at, sizeof out->at, "%s", answer_text(json, "at"));
+        snprintf(out->subdirectory, sizeof out->subdirectory, "%s",
+                 answer_text(json, "subdirectory"));
         out->committed = json_get_true(json, "committed");
         snprintf(out->uuid, sizeof out->uuid, "%s", answer_text(json, "uuid"));
         snprintf(out->cell_home, sizeof out->cell_home, "%s", answer_text(json, "cell_home"));
@@ -192,7 +194,8 @@ struct wanted {
 static void note_dir(void *ctx, const struct mount_entry *entry)
 {
     const struct wanted *wanted = ctx;
-    if (entry->runs && !entry->at[0] && mounts_shows(entry, wanted->volume))
+    if (entry->runs && !entry->at[0] && !entry->subdirectory[0] &&
+        mounts_shows(entry, wanted->volume))
         snprintf(wanted->dir, HOME_PATH_MAX, "%s", entry->dir);
 }
 
@@ -412,7 +415,7 @@ static json_t *start_agent(const struct mount_start *start, const char *const *w
 
 json_t *mounts_start(const struct mount_start *start, pid_t *pid)
 {
-    const char *words[24] = {"agent", "--home", start->home};
+    const char *words[32] = {"agent", "--home", start->home};
     char at[TIME_TEXT_MAX], state[24], wait[16];
     unsigned count = 3;
     snprintf(at, sizeof at, "@%llu.%09llu", (unsigned long long)start->at_ns / 1000000000,
@@ -427,6 +430,10 @@ json_t *mounts_start(const struct mount_start *start, pid_t *pid)
         words[count++] = state;
         words[count++] = "--snapshot";
         words[count++] = start->snapshot;
+    }
+    if (start->subdirectory) {
+        words[count++] = "--subdir";
+        words[count++] = start->subdirectory;
     }
     if (start->committed)
         words[count++] = "--committed";

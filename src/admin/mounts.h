@@ -8,11 +8,13 @@
 
 #include "admin/admin.h"
 #include "node/client/volume_id.h"
+#include "node/mount/subdirectory.h"
 
 struct mount_entry {
     char id[64], volume[64], dir[HOME_PATH_MAX];
-    char at[256];   /* a time or a snapshot, to be read only; empty: as it is */
-    bool committed; /* it shows only that */
+    char at[256]; /* a time or a snapshot, to be read only; empty: as it is */
+    char subdirectory[SUBDIRECTORY_MAX]; /* at `dir`, by its path when mounted; empty: the root */
+    bool committed;                      /* it shows only that */
     long pid;
     bool runs;    /* its process is asked and answers */
     bool is_deaf; /* it runs, but its backlog is full: mounts_open would block */
@@ -58,6 +60,7 @@ enum mount_state mounts_state(const char *home, const struct mount_entry *entry)
  * resolved. The agent's answer, or NULL. */
 struct mount_start {
     const char *home, *volume, *dir;
+    const char *subdirectory; /* as the user wrote it; NULL: the whole volume */
     bool allow_other;
     bool apart;           /* the process leaves this one's control group */
     uint64_t at_ns;       /* not 0: as it was then */

@@ -128,7 +128,7 @@ static void note_mount(struct mount_search *search, const char *home,
                        const struct mount_entry *entry)
 {
     if (search->found || !entry->runs || entry->at[0] || entry->committed ||
-        !mounts_shows(entry, &search->ref->id))
+        (entry->subdirectory[0] && !search->part) || !mounts_shows(entry, &search->ref->id))
         return;
     snprintf(search->home, HOME_PATH_MAX, "%s", home);
     *search->out = *entry;

@@ -11,6 +11,7 @@
 #include "cli/top/top.h"
 #include "node/mount/keeper.h"
 #include "node/mount/mounting.h"
+#include "node/mount/subdirectory.h"
 #include "node/mount/time_text.h"
 #include "node/mount/unsent_file.h"
 
@@ -74,6 +75,11 @@ int command_agent(const struct arguments *arguments)
     options.patience_ns = wait_s * 1000000000;
     options.at_name = option_value(arguments, "--snapshot");
     options.source = option_value(arguments, "--source");
+    char subdirectory[SUBDIRECTORY_MAX] = "";
+    if (option_given(arguments, "--subdir") &&
+        subdirectory_parse(option_value(arguments, "--subdir"), subdirectory, &error) != OK)
+        return complain("%s", error.text);
+    options.subdirectory = subdirectory[0] ? subdirectory : NULL;
     options.hides = options.source != NULL;
     prctl(PR_SET_NAME, "pactfs"); /* as pactfs mount starts it, the kernel would call it "exe" */
     snprintf(options.volume.name, sizeof options.volume.name, "%s", arguments->words[0]);

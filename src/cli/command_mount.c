@@ -29,19 +29,28 @@
 #include "node/mount/time_text.h"
 
 static int mount_cell(const struct arguments *arguments, const struct cell_home *home,
-                      const char *volume, const char *dir)
+                      const char *volume, const char *subdirectory)
 {
+    const char *dir = arguments->words[1];
     char flags[CACHES_OPTIONS_MAX];
     mount_flags_given(arguments, flags);
     struct mount_start start = {.home = home->path,
                                 .volume = volume,
+                                .subdirectory = subdirectory ? subdirectory
+                                                             : option_value(arguments, "--subdir"),
                                 .flags = flags,
                                 .allow_other = option_given(arguments, "--allow-other"),
                                 .committed = option_given(arguments, "--committed")};
     if (!caches_add_option(flags, option_value(arguments, "--cache")))
         return EXIT_USAGE;
+    if (subdirectory && option_given(arguments, "--subdir"))
+        return complain("both '%s' and --subdir name a subdirectory; leave one out",
+                        arguments->words[0]);
+    if (!dir && strchr(arguments->words[0], '/') && !start.subdirectory)
+        dir = volume; /* CELL/VOLUME goes to ./VOLUME */
     if (!dir)
-        return complain("say where '%s' is to be mounted: pactfs mount %s DIR", volume, volume);
+        return complain("say where '%s' is to be mounted: pactfs mount %s DIR", arguments->words[0],
+                        shell_word(arguments->words[0]));
     if (!record_name_sound(volume))
         return complain("'%s' cannot be the name of a volume; pactfs volume list says which there "
                         "are",
@@ -59,21 +68,60 @@ static bool default_is_volume(void)
     return resolve_home(NULL, home, &error) == OK && is_volume_home(home);
 }
 
+/* FIRST/SECOND[/REST]: CELL/VOLUME[/DIR], or else VOLUME/DIR. */
+struct source {
+    char head[2 * RECORD_ADDR_MAX]; /* FIRST/SECOND */
+    const char *rest;               /* or NULL */
+};
+
+static bool split_source(const char *word, struct source *source)
+{
+    const char *slash = strchr(word, '/'), *second = slash ? strchr(slash + 1, '/') : NULL;
+    const size_t length = second ? (size_t)(second - word) : strlen(word);
+    source->rest = second ? second + 1 : NULL;
+    snprintf(source->head, sizeof source->head, "%.*s", (int)length, word);
+    return slash && length < sizeof source->head;
+}
+
 /* CELL/VOLUME, and no directory for the volume of a home: such paths begin with '/', '.' or '~'
  * when they could be taken for one. */
-static bool names_cell(const struct arguments *arguments, struct volume_place *place)
+static bool names_cell(const struct arguments *arguments)
 {
     const char *first = arguments->words[0], *second = arguments->words[1];
-    struct store_error error;
     return strchr(first, '/') && !strchr("/.~", first[0]) && !is_volume_home(second) &&
-           (second || option_given(arguments, "--home") || !default_is_volume()) &&
-           volume_place_read(first, place, &error) == OK;
+           (second || option_given(arguments, "--home") || !default_is_volume());
+}
+
+/* The home in whose cell the word is VOLUME/DIR; NULL if it is not. A cell of that name wins. */
+static struct cell_home *home_of_subdirectory(const struct arguments *arguments,
+                                              char volume[RECORD_NAME_MAX])
+{
+    const char *word = arguments->words[0];
+    const int length = (int)strcspn(word, "/");
+    struct store_error error;
+    if (snprintf(volume, RECORD_NAME_MAX, "%.*s", length, word) != length ||
+        !record_name_sound(volume))
+        return NULL;
+    struct cell_home *cell = option_given(arguments, "--home")
+                                 ? NULL
+                                 : joined_find(&(struct joined_word){.cell = volume}, &error);
+    struct cell_home *home = cell ? NULL : cell_home_look(arguments);
+    free(cell);
+    json_t *answer =
+        home && !homes_is_cell(&home->file, volume)
+            ? cell_ask(home, cell_request("volume-show", "volume", volume), CELL_ASK_MS)
+            : NULL;
+    const bool exists = answer && answer_ok(answer);
+    json_decref(answer);
+    if (!exists)
+        free(home);
+    return exists ? home : NULL;
 }
 
 /* As mount(8) and pactfs where take it. Without a directory it is ./VOLUME. */
-static int mount_named(const struct arguments *arguments, const struct volume_place *place)
+static int mount_named(const struct arguments *arguments, const struct volume_place *place,
+                       const char *subdirectory)
 {
-    const char *dir = arguments->words[1] ? arguments->words[1] : place->volume;
     const struct joined_word word = {.cell = place->cell[0] ? place->cell : "@"};
     struct store_error error = {""};
     bool named = option_given(arguments, "--home");
@@ -86,26 +134,51 @@ static int mount_named(const struct arguments *arguments, const struct volume_pl
                  place->cell);
     else if (home) {
         hint_home(home->path, may_invite(&home->file));
-        code = mount_cell(arguments, home, place->volume, dir);
+        code = mount_cell(arguments, home, place->volume, subdirectory);
     }
     free(home);
     return code;
 }
 
+/* False: the first word is no CELL/VOLUME[/DIR] or VOLUME/DIR. */
+static bool mount_with_slash(const struct arguments *arguments, int *code)
+{
+    char volume[RECORD_NAME_MAX];
+    struct source source;
+    struct volume_place place;
+    struct store_error error;
+    if (!names_cell(arguments))
+        return false;
+    struct cell_home *home = home_of_subdirectory(arguments, volume);
+    const bool found = home != NULL;
+    if (home)
+        *code = mount_cell(arguments, home, volume, strchr(arguments->words[0], '/') + 1);
+    free(home);
+    if (found)
+        return true;
+    if (!split_source(arguments->words[0], &source) ||
+        volume_place_read(source.head, &place, &error) != OK)
+        return false;
+    *code = mount_named(arguments, &place, source.rest);
+    return true;
+}
+
 int command_mount(const struct arguments *arguments)
 {
     const char *first = arguments->words[0], *second = arguments->words[1];
-    struct volume_place place;
-    if (names_cell(arguments, &place))
-        return mount_named(arguments, &place);
+    int code;
+    if (mount_with_slash(arguments, &code))
+        return code;
     bool named = option_given(arguments, "--home");
     bool local = !named && (is_volume_home(second) || (!second && strchr(first, '/')));
     struct cell_home *home = local ? NULL : cell_home_look(arguments);
-    int code;
     if (home)
-        code = mount_cell(arguments, home, first, second);
+        code = mount_cell(arguments, home, first, NULL);
     else if (named && !(home = cell_home_find(arguments, NULL))) /* it says why */
         code = EXIT_FAILED;
+    else if (option_given(arguments, "--subdir"))
+        code = complain(
+            "--subdir is for volumes of a cell. Mount this volume whole, and use mount --bind");
     else if (option_given(arguments, "--committed"))
         code = complain("--committed is for volumes of a cell with replicate = bayou");
     else if (option_given(arguments, "--cache"))
@@ -146,12 +219,15 @@ static int umount_cell(const struct arguments *arguments, const char *home,
     else if (json_get_true(answer, "was_busy"))
         printf("unmounted; programs that still used it get errors from now on\n");
     else
-        say_hint("unmounted; the volume '%s' stays. Mount it again with: pactfs mount%s%s %s %s\n",
-                 entry->volume,
-                 entry->at[0]       ? " --at "
-                 : entry->committed ? " --committed"
-                                    : "",
-                 entry->at[0] ? shell_word(entry->at) : "", entry->volume, shell_word(entry->dir));
+        say_hint(
+            "unmounted; the volume '%s' stays. Mount it again with: pactfs mount%s%s%s%s %s %s\n",
+            entry->volume,
+            entry->at[0]       ? " --at "
+            : entry->committed ? " --committed"
+                               : "",
+            entry->at[0] ? shell_word(entry->at) : "", entry->subdirectory[0] ? " --subdir " : "",
+            entry->subdirectory[0] ? shell_word(entry->subdirectory) : "", entry->volume,
+            shell_word(entry->dir));
     json_decref(answer);
     return code;
 }

@@ -230,10 +230,8 @@ static int choose_mount(const struct volume_ref *ref, const char *word,
     if (ref->mount.at[0])
         return complain("%s shows the volume as it was; nothing can be changed there",
                         ref->through.point);
-    if (ref->through.root[0])
-        return complain("%s shows only the directory %s of '%s', and a transaction covers a mount "
-                        "of the whole volume. Name such a mount, and use the paths below it",
-                        ref->through.point, ref->through.root, ref->id.name);
+    snprintf(place->subdirectory, sizeof place->subdirectory, "%s",
+             ref->through.root[0] ? ref->through.root + 1 : "");
     if (ref->by_path && ref->cell)
         memcpy(place->dir, ref->through.point, sizeof place->dir);
     else if (!ref->cell || !volume_ref_dir(ref, place->dir)) {
@@ -259,6 +257,11 @@ static int add_place(const struct arguments *arguments, const char *word, struct
     volume_ref_free(&ref);
     if (chosen != EXIT_DONE)
         return chosen;
+    if (places->count > 0 && place->subdirectory[0] &&
+        strcmp(place->dir, places->items[0].dir) != 0)
+        return complain(
+            "%s shows only a subdirectory. Name it first, or name a mount of the whole volume",
+            place->dir);
     if (places->count == 0)
         memcpy(places->home, home, sizeof home);
     else if (strcmp(home, places->home) != 0)
@@ -310,5 +313,7 @@ int command_txn(const struct arguments *arguments)
                                               .others = places.items + 1,
                                               .other_count = places.count - 1,
                                               .end = end}};
+    if (places.items[0].subdirectory[0])
+        attempt.options.subdirectory = places.items[0].subdirectory;
     return run(&attempt, retry);
 }

@@ -29,7 +29,7 @@
 #include "node/discovery/homes.h"
 #include "node/mount/time_text.h"
 
-#define SOURCE_MAX    (2 * RECORD_ADDR_MAX)
+#define SOURCE_MAX    (2 * RECORD_ADDR_MAX + SUBDIRECTORY_MAX)
 #define LOOK_MS       100u             /* between two looks for a node */
 #define SILENT_MS     2000u            /* so long nothing is said of that */
 #define NODE_READY_MS (10 * 60 * 1000) /* a store that was badly damaged may rebuild its index */
@@ -49,8 +49,9 @@ bool is_mount_helper(const char *program)
 
 /* --- a volume of a cell --- */
 
-/* CELL/VOLUME, HOST:/VOLUME, or VOLUME alone. */
-static bool split(char *source, struct joined_word *word, struct volume_place *place)
+/* CELL/VOLUME[/DIR], HOST:/VOLUME[/DIR], or VOLUME alone. Without DIR, *subdirectory is NULL. */
+static bool split(char *source, struct joined_word *word, struct volume_place *place,
+                  const char **subdirectory)
 {
     size_t length = strlen(source);
     while (length > 1 && source[length - 1] == '/')
@@ -62,7 +63,11 @@ static bool split(char *source, struct joined_word *word, struct volume_place *p
         (struct joined_word){.cell = slash && !host ? source : NULL, .host = host ? source : NULL};
     if (slash)
         *(host ? slash - 1 : slash) = 0;
-    return (!slash || source[0]) && !(slash && strchr(slash + 1, '/')) &&
+    char *second = slash ? strchr(slash + 1, '/') : NULL;
+    if (second)
+        *second = 0;
+    *subdirectory = second ? second + 1 : NULL;
+    return (!slash || source[0]) &&
            volume_place_read(slash ? slash + 1 : source, place, &error) == OK;
 }
 
@@ -85,11 +90,13 @@ static int choose_then(const struct cell_home *home, const char *text, struct mo
                                                       : snapshot_or_moment(home, text, start);
 }
 
-static int mount_from(struct asked *asked, const struct cell_home *home, const char *volume)
+static int mount_from(struct asked *asked, const struct cell_home *home, const char *volume,
+                      const char *subdirectory)
 {
     char flags[CACHES_OPTIONS_MAX];
     struct mount_start start = {.home = home->path,
                                 .volume = volume,
+                                .subdirectory = subdirectory,
                                 .allow_other = asked->allow_other,
                                 .source = asked->source,
                                 .flags = flags,
@@ -129,18 +136,23 @@ static struct cell_home *find_home(const struct asked *asked, const struct joine
 static int mount_of_cell(struct asked *asked)
 {
     char source[SOURCE_MAX];
+    const char *subdirectory;
     struct joined_word word;
     struct volume_place place;
     struct store_error error = {""};
     if (snprintf(source, sizeof source, "%s", asked->source) >= (int)sizeof source ||
-        !split(source, &word, &place))
+        !split(source, &word, &place, &subdirectory))
         return complain("'%.200s' names no volume; write CELL/VOLUME, as in lab/work, or the home "
                         "of a volume on this machine, as in /srv/vol",
+                        asked->source);
+    if (subdirectory && asked->subdirectory)
+        return complain("both '%.200s' and subdir= name a subdirectory; leave one out",
                         asked->source);
     struct cell_home *home = find_home(asked, &word, &error);
     if (!home)
         return complain("%s", error.text);
-    int code = mount_from(asked, home, place.volume);
+    int code =
+        mount_from(asked, home, place.volume, subdirectory ? subdirectory : asked->subdirectory);
     free(home);
     return code;
 }
@@ -259,6 +271,9 @@ static int mount_of_home(struct asked *asked)
     uint64_t cache;
     if (!parse_cache(asked->cache, &cache))
         return EXIT_USAGE;
+    if (asked->subdirectory)
+        return complain(
+            "subdir= is for volumes of a cell. Mount this volume whole, and use mount --bind");
     if (asked->at || asked->home)
         return complain("at= and home= are for volumes of a cell; the volume of a home keeps no "
                         "earlier versions");

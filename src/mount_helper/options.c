@@ -44,7 +44,7 @@ static const char *const for_others[] = {"x-", "X-", "comment=", "user=", "helpe
 #define STARTS (sizeof for_others / sizeof *for_others)
 
 /* Ours. */
-static const char *const values[] = {"home=", "at=", "cache=", "timeout=", "wait="};
+static const char *const values[] = {"home=", "at=", "cache=", "subdir=", "timeout=", "wait="};
 #define VALUES (sizeof values / sizeof *values)
 
 #define OPTION_WORDS 64u
@@ -109,7 +109,8 @@ static int take_wait(struct asked *asked, const char *text)
 
 static int take_value(struct asked *asked, const char *word)
 {
-    const char **const places[VALUES] = {&asked->home, &asked->at, &asked->cache};
+    const char **const places[VALUES] = {&asked->home, &asked->at, &asked->cache,
+                                         &asked->subdirectory};
     unsigned i = 0;
     while (i < VALUES && strncmp(word, values[i], strlen(values[i])) != 0)
         i++;
@@ -171,13 +172,14 @@ static int take_options(struct asked *asked)
 
 static int print_usage(FILE *file, int code)
 {
-    fputs("usage: mount.pactfs SOURCE DIR [-fnsv] [-o OPTION,...]\n"
-          "SOURCE is CELL/VOLUME, VOLUME, or the home of one volume. mount(8) calls this for:\n"
-          "  mount -t pactfs lab/work /srv/work\n"
-          "and for lines of /etc/fstab:\n"
-          "  lab/work /srv/work pactfs _netdev,nofail 0 0\n"
-          "man mount.pactfs has more.\n",
-          file);
+    fputs(
+        "usage: mount.pactfs SOURCE DIR [-fnsv] [-o OPTION,...]\n"
+        "SOURCE is CELL/VOLUME[/DIR], VOLUME, or the home of one volume. mount(8) calls this for:\n"
+        "  mount -t pactfs lab/work /srv/work\n"
+        "and for lines of /etc/fstab:\n"
+        "  lab/work /srv/work pactfs _netdev,nofail 0 0\n"
+        "man mount.pactfs has more.\n",
+        file);
     return code;
 }
 

@@ -17,8 +17,8 @@ struct asked {
     const char *source, *dir;
     bool fake, sloppy, verbose; /* -f: only looks; -s: passes over what it does not know; -v */
     bool remount, allow_other;
-    bool netdev;                   /* _netdev: mount(8) notes such a mount itself (noted.h) */
-    const char *home, *at, *cache; /* or NULL */
+    bool netdev; /* _netdev: mount(8) notes such a mount itself (noted.h) */
+    const char *home, *at, *cache, *subdirectory; /* or NULL */
     uint32_t wait_s;
     unsigned flags; /* of mount(8): bits */
     bool waited;    /* it was said what for */

@@ -21,6 +21,7 @@ const struct verb mount_commands[] = {
                 "all; see docs/guides/discovery.md. A guest's mounts are always nosuid and nodev.",
      .flags = FLAGS(
          FLAG("--at", "SNAPSHOT|TIME", "mount an earlier state, read-only"),
+         FLAG("--subdir", "PATH", "only this directory of it, as does NAME/PATH; needs root"),
          FLAG("--committed", NULL, "read-only, without tentative changes (replicate = bayou)"),
          FLAG("--cache", "SIZE", "the disk cache for access = whole-file (at first: 10G)"),
          FLAG("--syncfs", NULL, "make sync(1) flush it; needs root, Linux 6.18 and a loop device"),

@@ -43,10 +43,10 @@ static bool overtakes(const struct mount *mount, const struct fuse_in_header *in
         return true;
     case FUSE_GETATTR:
     case OPCODE_STATX:
-        return in->nodeid == FUSE_ROOT_ID && mount->root.ino != 0;
+        return place_inode(in->nodeid) == mount->top && mount->root.ino != 0;
     case FUSE_STATFS:
     case FUSE_OPENDIR:
-        return in->nodeid == FUSE_ROOT_ID;
+        return place_inode(in->nodeid) == mount->top;
     default:
         return false;
     }

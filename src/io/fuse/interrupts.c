@@ -57,7 +57,10 @@ static void examine(struct call *call)
 {
     struct mount *mount = call->mount;
     INVARIANT(is_watched(call));
-    if (call->in_outage == OUTAGE_SHOWS_ROOT) {
+    if (call->in_outage == OUTAGE_SHOWS_ROOT && call->opcode == FUSE_STATFS) {
+        call->answered = true;
+        reply_whole_space(call);
+    } else if (call->in_outage == OUTAGE_SHOWS_ROOT) {
         call->answered = true;
         wire_answer_attr(call, &mount->root);
     } else if (call->in_outage == OUTAGE_SUCCEEDS) {
@@ -126,7 +129,7 @@ void interrupt_hurry(struct call *call)
 void interrupt_spare_root(struct call *call)
 {
     struct mount *mount = call->mount;
-    if (call->request.op.ino != FS_ROOT_INO || !mount->root.ino || call->answered)
+    if (call->request.op.ino != mount->top || !mount->root.ino || call->answered)
         return;
     call->in_outage = OUTAGE_SHOWS_ROOT;
     if (mount->backlog.open && mount->options.stalled(mount->options.ctx))

@@ -496,6 +496,7 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
     mount->agent = agent;
     mount->options = *options;
     mount->fd = -1;
+    mount->top = FS_ROOT_INO;
     mount->dir = inherited ? strdup(options->dir) : realpath(options->dir, NULL);
     mount->options.dir = mount->dir;
     if (!mount->options.spin_us)
@@ -522,6 +523,16 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
     start_reading(mount);
     *out = mount;
     return OK;
+}
+
+void mount_rebound(struct mount *mount, const char *dir, const struct fs_attr *top)
+{
+    INVARIANT(dir[0] == '/' && top->ino != 0);
+    free(mount->dir);
+    mount->options.dir = mount->dir = allocated(strdup(dir));
+    mount->top = top->ino;
+    mount->root = *top;
+    resume_note_root(mount);
 }
 
 /* --- asked about it --- */

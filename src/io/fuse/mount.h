@@ -168,6 +168,9 @@ struct mount_status {
 };
 void mount_status(const struct mount *mount, struct mount_status *out);
 const char *mount_dir(const struct mount *mount);
+/* The caller has bound the directory `top` of this mount to `dir`, a resolved path, and detached
+ * the first mount point. */
+void mount_rebound(struct mount *mount, const char *dir, const struct fs_attr *top);
 
 /* Unmounts what a killed process left on `dir` ("Transport endpoint is not connected"). OK also
  * when there is nothing of the kind; it never touches a mount that works. ACCES when this user may

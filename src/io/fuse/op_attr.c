@@ -187,6 +187,12 @@ static void reply_space(struct mount *mount, fuse_req_t req, const struct quota_
     fuse_reply_statfs(req, &out);
 }
 
+void reply_whole_space(struct call *call)
+{
+    reply_space(call->mount, call->req, NULL);
+    call->req = NULL;
+}
+
 static void reply_limited(struct call *call)
 {
     struct quota_report report;
@@ -205,5 +211,6 @@ void op_statfs(fuse_req_t req, fuse_ino_t ino)
     }
     struct call *call = call_new(req, FS_GETXATTR, ino);
     call_name(call, QUOTA_ATTRIBUTE);
+    interrupt_spare_root(call); /* of a mounted subdirectory */
     call_run(call, reply_limited);
 }

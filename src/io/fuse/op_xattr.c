@@ -93,9 +93,10 @@ static void reply_locks(fuse_req_t req, size_t room)
 
 static void reply_volume(fuse_req_t req, fuse_ino_t ino, size_t room)
 {
-    const uint8_t *uuid = ((struct mount *)fuse_req_userdata(req))->options.uuid;
+    const struct mount *mount = fuse_req_userdata(req);
+    const uint8_t *uuid = mount->options.uuid;
     char digits[33];
-    if (uuid && ino == FUSE_ROOT_ID)
+    if (uuid && place_inode(ino) == mount->top)
         reply_sized(req, bytes_from(hex_print(uuid, 16, digits)), room);
     else
         fuse_reply_err(req, ENODATA);

@@ -119,6 +119,7 @@ struct mount {
     uv_timer_t interrupts; /* see interrupts.c */
     struct backlog backlog;
     struct call *live;
+    uint64_t top;        /* the directory at the mount point: the root, unless mount_rebound */
     struct fs_attr root; /* shared: its attributes as last told; ino 0: not yet */
     struct locks locks;  /* see lock.h */
     struct opened_files opened;
@@ -243,6 +244,8 @@ void wire_attributes_changed(struct mount *mount, uint64_t ino);
  * it. */
 void wire_answer_error(struct call *call, int number);
 void wire_answer_attr(struct call *call, const struct fs_attr *attr);
+/* op_attr.c: likewise of a statfs, without the directory's quota. */
+void reply_whole_space(struct call *call);
 /* Without a mount: answers stat and statfs of the root from the ledger. False: it has not. */
 bool wire_show_root(int device, const struct fuse_in_header *in, const struct ledger_facts *facts);
 /* The same of the call's inode, on another thread, for one that nobody may hold. Ends the call,

@@ -300,6 +300,8 @@ void mount_resume(struct mount *mount, const struct mount_resumption *how)
     const uint64_t given_up = weigh_suspects(mount, how->faulted);
     INVARIANT(mount->calls == 0);
     mount->root = ledger_facts(mount->resumable.ledger)->root;
+    if (mount->root.ino)
+        mount->top = mount->root.ino;
     resume_restore_handles(mount, how->leases_end_ns);
     databases_restore(mount);
     lock_users_restore(mount, how);

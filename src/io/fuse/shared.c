@@ -174,7 +174,7 @@ void shared_ended(struct call *call)
 
 void shared_looked(struct call *call)
 {
-    if (!call->mount->options.shared || call->request.result.attr.ino != FS_ROOT_INO)
+    if (!call->mount->options.shared || call->request.result.attr.ino != call->mount->top)
         return;
     call->mount->root = call->request.result.attr;
     resume_note_root(call->mount);

@@ -209,7 +209,7 @@ static bool write_reply(int device, uint64_t unique, void *body, size_t size)
 
 bool wire_show_root(int device, const struct fuse_in_header *in, const struct ledger_facts *facts)
 {
-    if (in->nodeid != FUSE_ROOT_ID || !facts->root.ino)
+    if (!facts->root.ino || place_inode(in->nodeid) != facts->root.ino)
         return false;
     const uint64_t total = facts->space.total / PAGE_BYTES;
     const uint64_t available = facts->space.available / PAGE_BYTES;

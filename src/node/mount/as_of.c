@@ -86,7 +86,7 @@ static void begun(void *ctx, enum err err)
         mounting_fail(mounting);
         return;
     }
-    mounting_mount(mounting);
+    mounting_mount(mounting, NULL);
 }
 
 void as_of_begin(struct mounting *mounting)

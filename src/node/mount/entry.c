@@ -110,6 +110,8 @@ enum err entry_write(const struct mounting *mounting)
     if (mounting->options->at_ns)
         json_object_set_new(json, "at",
                             json_string(name ? name : time_print(mounting->options->at_ns, at)));
+    if (mounting->options->subdirectory)
+        json_object_set_new(json, "subdirectory", json_string(mounting->options->subdirectory));
     if (mounting->options->committed)
         json_object_set_new(json, "committed", json_true());
     add_identity(mounting, json);

@@ -78,6 +78,7 @@ static void end_world(struct mounting *mounting)
     const uint32_t unsent =
         restarts_pending(mounting) ? unsent_file_changes(&mounting->journal) : 0;
     unsent_file_close(&mounting->journal, mounting->ready || !mounting->journal.region.restarts);
+    subdirectory_clean(&mounting->subdirectory);
     entry_remove(&mounting->entry);
     json_t *answer = json_pack("{s:b}", "ok", 1);
     if (mounting->was_busy)
@@ -243,13 +244,15 @@ void mounting_stop(struct mounting *mounting)
         return;
     }
     set_deadline(mounting, MOUNT_CLOSE_MS + MOUNTING_STOP_MS);
-    if (!mounting->leaving)
+    if (mounting->subdirectory.mount) /* so that the binding ends, and closes the mount */
+        connection_give_up(&mounting->connection);
+    else if (!mounting->leaving)
         mount_close(mounting->mount, unmounted, mounting);
 }
 
 void mounting_leave(struct mounting *mounting)
 {
-    if (!mounting->mount || mounting->stopping) {
+    if (!mounting->mount || mounting->stopping || mounting->subdirectory.mount) {
         mounting_stop(mounting);
         return;
     }
@@ -560,6 +563,11 @@ static struct executor *open_layers(struct mounting *mounting)
     return top;
 }
 
+static bool binds_subdirectory(const struct mounting *mounting)
+{
+    return mounting->options->subdirectory && !mounting->options->inherited;
+}
+
 static enum err open_mount(struct mounting *mounting)
 {
     if (!caching_begin(mounting) || !sharing_begin(mounting))
@@ -601,28 +609,22 @@ static enum err open_mount(struct mounting *mounting)
     options.shares_chunks = options.read_only || mounting->transacting ? NULL : shares_chunks;
     struct agent_limits limits = agent_limits_default();
     enum err err = agent_new(mounting->connection.env, executor, &limits, &mounting->agent);
+    if (err == OK && binds_subdirectory(mounting))
+        err = subdirectory_stage(&mounting->subdirectory, mounting->options->home, &options);
     if (err == OK)
         err = mount_open(mounting->connection.env, mounting->agent, &options, &mounting->mount,
                          &mounting->connection.error);
     if (err == OK)
         sharing_follow(mounting);
-    if (err == OK && mounting->options->background && !mounting->options->inherited)
-        setsid(); /* before, it may have been in the group of whoever mounts (admin/start.c) */
     return err;
 }
 
-bool mounting_mount(struct mounting *mounting)
+static void announce(struct mounting *mounting)
 {
     struct remote_status status;
     char view[256];
-    enum err err = open_mount(mounting);
-    if (err != OK) {
-        if (!mounting->connection.error.text[0])
-            snprintf(mounting->connection.error.text, sizeof mounting->connection.error.text,
-                     "cannot mount: %s.", err_text(err));
-        mounting_fail(mounting);
-        return false;
-    }
+    if (mounting->options->background && !mounting->options->inherited)
+        setsid(); /* before, it may have been in the group of whoever mounts (admin/start.c) */
     remote_status(mounting->connection.stack.remote, &status);
     mounting->ready = true;
     restarts_mounted(mounting);
@@ -635,7 +637,40 @@ bool mounting_mount(struct mounting *mounting)
                                mounting->entry.id);
     restarts_report(mounting, answer);
     service_answer(mounting->options->ready_fd, answer);
-    return true;
+    if (mounting->mounted)
+        mounting->mounted(mounting);
+}
+
+static void subdirectory_bound(struct subdirectory *subdirectory, enum err err)
+{
+    struct mounting *mounting = OWNER(subdirectory, struct mounting, subdirectory);
+    if (mounting->stopping)
+        mount_close(mounting->mount, unmounted, mounting);
+    else if (err != OK)
+        mounting_fail(mounting);
+    else
+        announce(mounting);
+}
+
+void mounting_mount(struct mounting *mounting, void (*mounted)(struct mounting *mounting))
+{
+    struct store_error *error = &mounting->connection.error;
+    mounting->mounted = mounted;
+    mounting->subdirectory = (struct subdirectory){.volume = mounting->connection.volume,
+                                                   .path = mounting->options->subdirectory,
+                                                   .point = mounting->options->dir,
+                                                   .error = error,
+                                                   .done = subdirectory_bound};
+    enum err err = open_mount(mounting);
+    if (err != OK) {
+        if (!error->text[0])
+            snprintf(error->text, sizeof error->text, "cannot mount: %s.", err_text(err));
+        mounting_fail(mounting);
+    } else if (binds_subdirectory(mounting)) {
+        subdirectory_bind(&mounting->subdirectory, mounting->connection.env, mounting->mount);
+    } else {
+        announce(mounting);
+    }
 }
 
 static bool refuse_guest(struct mounting *mounting)
@@ -676,7 +711,7 @@ static void reached(void *ctx, enum err err)
     else if (mounting->options->at_ns)
         as_of_begin(mounting);
     else
-        mounting_mount(mounting);
+        mounting_mount(mounting, NULL);
 }
 
 /* Said once for each reason. */

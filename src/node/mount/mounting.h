@@ -4,7 +4,7 @@
  * nodes, runs the agent (core/client/session/remote.h) and the mount, until it is unmounted.
  *
  *     HOME/mounts/ID           {"volume": name, "dir": mount point, "pid": n}, and "at": a time,
- *                              when it shows the volume as it was
+ *                              when it shows the volume as it was; "subdirectory": its path
  *                              once mounted also "uuid", "device", and "cell_home": the home in
  *                              the cell where the volume is now
  *     HOME/mounts/ID.control   where this process is asked (io/control): status, umount
@@ -53,7 +53,8 @@ struct mounting_end {
 /* A volume, and where it is mounted. */
 struct mounting_place {
     struct volume_id volume;
-    char dir[4096]; /* absolute */
+    char dir[4096];          /* absolute */
+    char subdirectory[4096]; /* that is mounted there, as a/b; "": the root */
 };
 
 /* A command whose changes take effect together or not at all; see transaction.h. The process is in
@@ -75,9 +76,10 @@ struct keeper;
 struct mounting_options {
     const char *home; /* absolute; of a cell, with a client's or administrator's certificate */
     struct volume_id volume;
-    const char *dir;  /* absolute; an existing, empty directory */
-    bool allow_other; /* as in mount_options; root's mounts are for all users anyway */
-    bool background;  /* stdout and stderr become HOME/mounts/ID.log */
+    const char *dir;          /* absolute; an existing, empty directory */
+    const char *subdirectory; /* as from subdirectory_parse; NULL: the whole volume */
+    bool allow_other;         /* as in mount_options; root's mounts are for all users anyway */
+    bool background;          /* stdout and stderr become HOME/mounts/ID.log */
     const struct mounting_transaction *transaction; /* or NULL: a mount for everybody */
     uint64_t at_ns; /* not 0: shows the volume as it was then, nanoseconds since 1970; read-only */
     uint64_t at_state;    /* beside at_ns: names that state (core/client/moment.h); 0: at_ns does */

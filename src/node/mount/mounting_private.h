@@ -11,6 +11,7 @@
  *   caching.c         whole files on the local disk
  *   transaction.c     a command whose changes take effect together
  *   other_volumes.c   the other volumes that it goes over
+ *   subdirectory.c    a mount of one directory
  *   as_of.c           the volume as it was
  *   copy_host.c       the copy that this machine takes along
  *   copy_part.c       when it has the contents of some files only
@@ -44,6 +45,7 @@
 #include "node/mount/other_volumes.h"
 #include "node/mount/restarts.h"
 #include "node/mount/sharing.h"
+#include "node/mount/subdirectory.h"
 #include "node/mount/transaction.h"
 #include "node/mount/unsent_file.h"
 
@@ -80,7 +82,9 @@ struct mounting {
     char machine[64];                /* its name */
     struct agent *agent;
     struct mount *mount;
-    struct activity activity; /* of the mount */
+    struct subdirectory subdirectory;
+    void (*mounted)(struct mounting *mounting); /* or NULL */
+    struct activity activity;                   /* of the mount */
     struct control *control;
     struct control_peer *waiters[MOUNTING_WAITERS]; /* for the end of the unmount */
     uint32_t waiter_count;
@@ -99,8 +103,8 @@ void mounting_stop(struct mounting *mounting);
 void mounting_leave(struct mounting *mounting);
 /* It cannot start: mounting->connection.error says why. */
 void mounting_fail(struct mounting *mounting);
-/* Mounts, and tells who waits for it. False: it has failed. */
-bool mounting_mount(struct mounting *mounting);
+/* Mounts, tells who waits for it, and calls `mounted`, which may be NULL; or fails. */
+void mounting_mount(struct mounting *mounting, void (*mounted)(struct mounting *mounting));
 /* Of a mount that shows the volume, and asks always; `ctx` is the connection. */
 struct mount_options mounting_mount_options(struct connection *connection);
 /* The kernel is to let go of what it was told of these inodes. */

@@ -211,8 +211,8 @@ static void begun(void *ctx, enum err err)
         return;
     }
     mounting->transacting->begun = true;
-    if (other_volumes_mount(mounting->others) && mounting_mount(mounting))
-        run(mounting);
+    if (other_volumes_mount(mounting->others))
+        mounting_mount(mounting, run);
 }
 
 /* Nobody asks anything of the volumes any more. */
