@@ -24,7 +24,7 @@ int choose_moment(const char *text, uint64_t *at_ns)
     if (!text)
         return EXIT_DONE;
     if (!time_parse(text, now, at_ns)) {
-        complain("'%s' is no moment; write it like '2026-12-21 09:30' (this machine's time), "
+        complain("'%s' is not a valid time; write it like '2026-12-21 09:30' (local time), "
                  "2026-12-21T09:30:00Z or '10m ago'",
                  text);
         return EXIT_USAGE;
@@ -89,21 +89,30 @@ static bool was_overtaken(const struct mount_start *start)
            is_wanted(start, &entry);
 }
 
+static void print_mounted(const struct mount_start *start)
+{
+    char when[TIME_TEXT_MAX];
+    printf("volume '%s%s%s' is mounted at %s", start->volume, start->subdirectory ? "/" : "",
+           start->subdirectory ? start->subdirectory : "", start->dir);
+    if (start->snapshot)
+        printf(": snapshot %s, read-only", start->snapshot);
+    else if (start->at_ns)
+        printf(": as of %s, read-only", time_print(start->at_ns, when));
+    else if (start->committed)
+        printf(": committed changes only, read-only");
+    printf("\n");
+}
+
 static int start_mount(const struct mount_start *start, bool quiet)
 {
     int code = EXIT_DONE;
     json_t *answer = mounts_start(start, NULL);
     if (answer_ok(answer) && !quiet)
-        printf("volume '%s%s%s' is mounted at %s%s\n", start->volume,
-               start->subdirectory ? "/" : "", start->subdirectory ? start->subdirectory : "",
-               start->dir,
-               start->at_ns       ? ", as it was then, to be read"
-               : start->committed ? ", with what is committed, to be read"
-                                  : "");
+        print_mounted(start);
     else if (answer && !answer_ok(answer))
         code = was_overtaken(start) ? EXIT_DONE : complain_answer(answer);
     else if (!answer)
-        code = complain("the mount's process ended before it was usable; its log is in %s/mounts",
+        code = complain("the mount's process exited during start-up; its log is in %s/mounts",
                         start->home);
     if (answer_ok(answer))
         caches_warn(start->home, start->volume);

@@ -465,13 +465,12 @@ json_t *mounts_stop(const char *home, const struct mount_entry *entry, bool forc
         client_close(&client);
         return answer ? answer
                       : json_refusal(ERR_UNREACHABLE,
-                                     "the mount's process ended, or did not answer in time.");
+                                     "the mount's process has exited, or did not answer in time.");
     }
     enum err err = mount_clear_stale(entry->dir);
     if (err != OK)
-        return json_refusal(ERR_PERM,
-                            "the mount's process has died, and what it left cannot be unmounted by "
-                            "this user; as root: umount -l DIR");
+        return json_refusal(ERR_PERM, "the mount's process has died, and this user cannot unmount "
+                                      "it; as root: umount -l DIR");
     mounts_forget(home, entry);
     return json_pack("{s:b}", "ok", 1);
 }

@@ -87,9 +87,9 @@ int command_agent(const struct arguments *arguments)
     if (keeper)
         return take_over(&options, keeper);
     if (ready && (options.ready_fd = ready_descriptor(ready)) < 0)
-        return complain("--ready-fd names no open descriptor; it is for pactfs mount");
+        return complain("--ready-fd is not an open descriptor; only pactfs mount uses it");
     if (at && !time_parse(at, time_now(), &options.at_ns))
-        return complain("'%s' is no moment", at);
+        return complain("'%s' is not a valid time", at);
     if (resolve_home(option_value(arguments, "--home"), home, &error) != OK ||
         resolve_path(arguments->words[1], dir, &error) != OK)
         return complain("%s", error.text);

@@ -49,14 +49,12 @@ static int mount_cell(const struct arguments *arguments, const struct cell_home 
     if (!dir && strchr(arguments->words[0], '/') && !start.subdirectory)
         dir = volume; /* CELL/VOLUME goes to ./VOLUME */
     if (!dir)
-        return complain("say where '%s' is to be mounted: pactfs mount %s DIR", arguments->words[0],
-                        shell_word(arguments->words[0]));
+        return complain("the mount point for '%s' is missing: pactfs mount %s DIR",
+                        arguments->words[0], shell_word(arguments->words[0]));
     if (!record_name_sound(volume))
-        return complain("'%s' cannot be the name of a volume; pactfs volume list says which there "
-                        "are",
-                        volume);
+        return complain("'%s' is not a valid volume name; see: pactfs volume list", volume);
     if (start.committed && option_given(arguments, "--at"))
-        return complain("--committed shows the volume as it is, and --at as it was: choose one");
+        return complain("--committed and --at cannot be combined: choose one");
     int code = snapshot_or_moment(home, option_value(arguments, "--at"), &start);
     return code == EXIT_DONE ? mount_volume(&start, dir, false) : code;
 }
@@ -185,13 +183,12 @@ int command_mount(const struct arguments *arguments)
         code = complain("mount --cache is for volumes of a cell with access = whole-file; a local "
                         "volume is on this machine's disk already");
     else if (option_given(arguments, "--at"))
-        code = complain("--at is for volumes of a cell. Of a volume of this machine alone, "
-                        ".snapshots/NAME in each directory shows what was in it");
+        code = complain("--at is for volumes of a cell. On a local volume, .snapshots/NAME in each "
+                        "directory shows a snapshot");
     else if (!local && record_name_sound(first) && (second || !default_is_volume()))
-        code =
-            complain("this machine belongs to no cell that could have a volume '%s'; let it join "
-                     "one with: pactfs join CODE",
-                     first);
+        code = complain("this machine belongs to no cell, so it has no volume '%s'; join one with: "
+                        "pactfs join CODE",
+                        first);
     else
         code = mount_local(arguments);
     free(home);
@@ -209,15 +206,15 @@ static int umount_cell(const struct arguments *arguments, const char *home,
     if (!answer_ok(answer))
         code = complain_answer(answer);
     else if (json_get_true(answer, "lost"))
-        code = complain("unmounted, but the volume '%s' did not take everything: what programs had "
-                        "written last may be lost",
-                        entry->volume);
+        code = complain(
+            "unmounted, but not all changes reached the volume '%s': the last writes may be lost",
+            entry->volume);
     else if (answer_number(answer, "unsent"))
         code = complain("unmounted, but the volume '%s' is unreachable, and lacks the last "
                         "changes. They stay in the home, and the next mount sends them",
                         entry->volume);
     else if (json_get_true(answer, "was_busy"))
-        printf("unmounted; programs that still used it get errors from now on\n");
+        printf("unmounted; programs that still use it get errors\n");
     else
         say_hint(
             "unmounted; the volume '%s' stays. Mount it again with: pactfs mount%s%s%s%s %s %s\n",
@@ -283,7 +280,7 @@ static int umount_from(const struct arguments *arguments, const struct cell_home
     const char *word = arguments->words[0];
     int code;
     if (!word)
-        return complain("say which mount: pactfs umount DIR; pactfs status lists them");
+        return complain("name the mount point: pactfs umount DIR; pactfs status lists the mounts");
     if (resolve_path(word, dir, &error) != OK)
         return complain("%s", error.text);
     if (mounts_find(home->path, dir, &entry))
@@ -299,7 +296,9 @@ static int umount_from(const struct arguments *arguments, const struct cell_home
 
 static int nothing_mounted(const char *word)
 {
-    complain("nothing of PactFS is mounted at %s, nor is that the home of a volume", word);
+    complain(
+        "%s is neither a PactFS mount nor the home of a volume; pactfs status lists the mounts",
+        word);
     return EXIT_STOPPED;
 }
 
@@ -335,8 +334,8 @@ int command_umount(const struct arguments *arguments)
     bool there = word && !is_volume_home(word) && mounted_look(word, &mounted);
     int code = unmount(arguments);
     if (code == EXIT_DONE && there && !dry_run(arguments) && mounted_still(word, &mounted))
-        return complain("%s is still mounted, though a process that seemed to be behind it has "
-                        "answered. As root: umount %s",
-                        word, shell_word(word));
+        return complain(
+            "%s is still mounted, although its process has answered. As root: umount %s", word,
+            shell_word(word));
     return code;
 }

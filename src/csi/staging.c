@@ -111,11 +111,11 @@ static json_t *mount_locked(const struct staging *staging)
                                       .source = staging->handle->text,
                                       .flags = flags};
     json_t *answer = mounts_start(&start, NULL);
-    return answer ? answer
-                  : refusal_new(ERR_UNREACHABLE,
-                                "the mount's process ended before it was usable; its log is in "
-                                "%s/mounts",
-                                staging->home);
+    return answer
+               ? answer
+               : refusal_new(ERR_UNREACHABLE,
+                             "the mount's process exited during start-up; its log is in %s/mounts",
+                             staging->home);
 }
 
 json_t *staging_mount(const struct staging *staging)

@@ -125,11 +125,10 @@ static struct cell_home *find_home(const struct asked *asked, const struct joine
         return NULL;
     struct cell_home *home = cell_home_at(path);
     if (!home)
-        snprintf(
-            error->text, sizeof error->text,
-            "home=%.200s is not the home of a machine in a cell. Such a home is made by: pactfs "
-            "join CODE --home DIR",
-            asked->home);
+        snprintf(error->text, sizeof error->text,
+                 "home=%.200s is not the home of a machine in a cell. Create one with: pactfs join "
+                 "CODE --home DIR",
+                 asked->home);
     return home;
 }
 
@@ -184,7 +183,7 @@ static bool find_node(struct asked *asked, const char *home, struct client *clie
         else if (!is_held(home))
             return false;
         if (wait_announce(&wait, SILENT_MS))
-            complain("waiting for the node of %s, %u s at most: it is starting, or ending", home,
+            complain("waiting for the node of %s, %u s at most: it is starting or stopping", home,
                      asked->wait_s);
     }
     return false;
@@ -252,9 +251,9 @@ static int mount_home_at(struct asked *asked, const char *home, const char *dir)
     if (runs)
         client_close(&client);
     if (!answer)
-        code = complain("the volume's process ended before it was usable, or does not answer; its "
-                        "log is %s/log",
-                        home);
+        code = complain(
+            "the volume's process exited during start-up, or does not answer; its log is %s/log",
+            home);
     else if (!answer_ok(answer))
         code = complain_answer(answer);
     else if (asked->verbose)
@@ -275,8 +274,8 @@ static int mount_of_home(struct asked *asked)
         return complain(
             "subdir= is for volumes of a cell. Mount this volume whole, and use mount --bind");
     if (asked->at || asked->home)
-        return complain("at= and home= are for volumes of a cell; the volume of a home keeps no "
-                        "earlier versions");
+        return complain(
+            "at= and home= are for volumes of a cell; a local volume keeps no earlier versions");
     if (resolve_path(asked->source, home, &error) != OK ||
         resolve_path(asked->dir, dir, &error) != OK || home_inspect(home, &kind, &error) != OK)
         return complain("%s", error.text);
@@ -285,7 +284,7 @@ static int mount_of_home(struct asked *asked)
                         "CELL/VOLUME, as in lab/work",
                         home);
     if (kind != HOME_VOLUME)
-        return complain("there is no volume in %s. Make one with: pactfs up %s --mount %s", home,
+        return complain("there is no volume in %s. Create one with: pactfs up %s --mount %s", home,
                         shell_word(home), shell_word(dir));
     if (path_inside(home, dir))
         return complain("the home %s lies inside %s and would be hidden by it", home, dir);
@@ -313,8 +312,8 @@ static int remount(const struct asked *asked)
         return EXIT_DONE;
     if (errno == EINVAL)
         return complain("nothing is mounted at %s; leave 'remount' out", asked->dir);
-    return complain("%s cannot be mounted anew with other options: %s. Unmount it, then mount it "
-                    "with the options that you want",
+    return complain("%s cannot be remounted with other options: %s. Unmount it, then mount it with "
+                    "the options that you want",
                     asked->dir, strerror(errno));
 }
 

@@ -91,7 +91,7 @@ static int unknown(const char *word)
     names[count++] = "remount";
     names[count] = NULL;
     return complain_unknown("mount option '", word, names,
-                            "man mount.pactfs lists them; mount -s passes over it");
+                            "man mount.pactfs lists them; mount -s ignores unknown options");
 }
 
 static int take_wait(struct asked *asked, const char *text)

@@ -118,7 +118,7 @@ class Versions(Mounting):
         again = self.earlier('v', 'again', states[0][1])
         for where, (state, _) in [*zip(mounts, states), (again, states[0])]:
             self.assertEqual(tree(where), state)
-        self.refused('v', before, 'is not kept as it was', 'the earliest that is there')
+        self.refused('v', before, 'has no versions from', 'the earliest are from')
         self.refused('v', '2999-01-01 00:00', 'future')
         self.refused('v', 'soon', 'no moment', code=2)
         for mount in self.mounts:

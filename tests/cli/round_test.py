@@ -355,7 +355,7 @@ class InUse(volume.Case):
             self.refused(f'cat (process {child.pid}) works in {self.mount}')
             child.stdin.close()
         self.assertIn(f"pactfs mount {self.mount} {self.home}", self.good('umount', self.mount))
-        self.bad('umount', self.mount, code=3, says=['nothing of PactFS'])
+        self.bad('umount', self.mount, code=3, says=['neither a PactFS mount'])
 
     def end(self, number):
         os.kill(self.pid(), number)

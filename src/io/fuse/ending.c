@@ -265,7 +265,7 @@ static void say(struct mount *mount)
     char line[MOUNT_USERS_TEXT + 512];
     if (mount->how.was_busy)
         snprintf(line, sizeof line, "%.400s was in use, and is detached: %s", mount->dir,
-                 mount->how.users[0] ? mount->how.users : "by whom cannot be seen");
+                 mount->how.users[0] ? mount->how.users : "its users cannot be determined");
     else if (mount->work_error)
         snprintf(line, sizeof line, "%.400s could not be unmounted: %s", mount->dir,
                  strerror(mount->work_error));
@@ -380,11 +380,12 @@ void mount_ended_call(struct mount *mount)
 
 void mount_refusal(const char *dir, const struct mount_closed *how, char text[MOUNT_REFUSAL_MAX])
 {
-    snprintf(
-        text, MOUNT_REFUSAL_MAX,
-        "%.900s is in use%s%s. End that first; or take it away all the same with --force: what "
-        "is written by then is kept, and programs that go on get errors.",
-        dir, how->users[0] ? ": " : ", by whom this user may not see (as root: fuser -vm DIR)",
-        how->users);
+    snprintf(text, MOUNT_REFUSAL_MAX,
+             "%.900s is in use%s%s. Stop those programs; or unmount it with --force: what is "
+             "written by then is kept, and they get errors afterwards.",
+             dir,
+             how->users[0] ? ": "
+                           : ", by programs that this user cannot see (as root: fuser -vm DIR)",
+             how->users);
     users_make_legible(text);
 }

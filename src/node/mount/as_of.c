@@ -40,23 +40,21 @@ static void explained(void *ctx, enum err err)
                  mounting->connection.volume, mounting->options->at_name);
     else if (mounting->options->at_name)
         snprintf(text, size,
-                 "the replica of '%s' that is the primary does not have all of the snapshot '%s'. "
-                 "Make another one the primary: pactfs volume move %s NODE",
+                 "the primary of '%s' does not have all of the snapshot '%s'. Make another replica "
+                 "the primary: pactfs volume move %s NODE",
                  mounting->connection.volume, mounting->options->at_name,
                  mounting->connection.volume);
     else if (mounting->connection.contract.versions == VERSIONS_NONE)
         snprintf(text, size,
-                 "the volume '%s' keeps no earlier versions (versions = none). From now on it "
-                 "does with: pactfs volume set %s 'versions=write(7d)'",
+                 "the volume '%s' keeps no earlier versions (versions = none). Turn them on with: "
+                 "pactfs volume set %s 'versions=write(7d)'",
                  mounting->connection.volume, mounting->connection.volume);
     else if (err == OK)
-        snprintf(text, size,
-                 "the volume '%s' is not kept as it was at %s; the earliest that is there is of "
-                 "%s.",
+        snprintf(text, size, "the volume '%s' has no versions from %s; the earliest are from %s.",
                  mounting->connection.volume, then,
                  time_print(moment_wall_ns(&as_of->first), since));
     else
-        snprintf(text, size, "the volume '%s' is not kept as it was at %s.",
+        snprintf(text, size, "the volume '%s' has no versions from %s.",
                  mounting->connection.volume, then);
     mounting_fail(mounting);
 }
@@ -65,8 +63,8 @@ static void lost(void *ctx, enum err err)
 {
     (void)ctx;
     (void)err;
-    journal("the replica that is the primary now does not keep the volume as it was then: "
-            "programs get errors from now on, unmount it");
+    journal("the new primary has no versions from this mount's time: programs get errors from now "
+            "on; unmount it");
 }
 
 static void begun(void *ctx, enum err err)
@@ -81,8 +79,8 @@ static void begun(void *ctx, enum err err)
     }
     if (err != OK) {
         snprintf(mounting->connection.error.text, sizeof mounting->connection.error.text,
-                 "the volume '%s' cannot be read as it was: %s.", mounting->connection.volume,
-                 err_text(err));
+                 "the earlier state of the volume '%s' cannot be read: %s.",
+                 mounting->connection.volume, err_text(err));
         mounting_fail(mounting);
         return;
     }

@@ -67,8 +67,7 @@ enum err entry_open(struct mounting *mounting)
     char path[HOME_PATH_MAX + 16];
     if (!is_utf8(mounting->options->dir))
         return err_say(&mounting->connection.error, ERR_INVAL,
-                       "the name of the directory is not UTF-8; mount the volume on one whose name "
-                       "is.");
+                       "the mount point's name is not UTF-8; choose another directory.");
     snprintf(path, sizeof path, "%s/mounts", mounting->options->home);
     if (mkdir(path, 0700) != 0 && errno != EEXIST)
         return refuse(mounting, "make");

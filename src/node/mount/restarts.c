@@ -171,7 +171,7 @@ void restarts_tick(struct mounting *mounting, uint64_t now)
     struct restarts *restarts = &mounting->restarts;
     struct pollfd device = {.fd = restarts->keeping.device};
     if (restarts_pending(mounting) && mounting->waits_for[0] && poll(&device, 1, 0) > 0) {
-        journal("%s was unmounted from outside", mounting->options->dir);
+        journal("%s was unmounted by another program", mounting->options->dir);
         mounting_stop(mounting);
     } else if (restarts_pending(mounting) && now - mounting->started_ns > INTERIM_NS) {
         serve_interim(&restarts->keeping);
@@ -228,9 +228,8 @@ static json_t *objection(struct mounting *mounting, bool force)
     if (force)
         return NULL;
     if (!copy_host_alone(mounting) && connection_stalled(&mounting->connection))
-        return refusal_new(ERR_UNREACHABLE,
-                           "its volume is out of reach, and the new process would wait for it. Try "
-                           "again later, or use --force.");
+        return refusal_new(ERR_UNREACHABLE, "its volume is unreachable, and the new process would "
+                                            "wait for it. Try again later, or use --force.");
     if (needs_session(mounting))
         return refusal_new(
             ERR_BUSY, "programs hold locks or wait for calls, and it has no journal (the home is "

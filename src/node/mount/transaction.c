@@ -71,7 +71,7 @@ _Noreturn static void become(const struct mounting_transaction *transaction)
     prctl(PR_SET_PDEATHSIG, SIGTERM);
     dup2(transaction->stderr_fd, STDERR_FILENO);
     if (chdir(transaction->cwd) != 0) {
-        say_failure(transaction->cwd, "is not there in the transaction", errno);
+        say_failure(transaction->cwd, "does not exist in the transaction", errno);
         _exit(126);
     }
     execvp(transaction->command[0], transaction->command);
@@ -127,7 +127,7 @@ static void run(struct mounting *mounting)
     if (t->pid < 0) {
         t->pid = 0;
         snprintf(mounting->connection.error.text, sizeof mounting->connection.error.text,
-                 "no process can be made for the command: %s.", strerror(errno));
+                 "cannot start a process for the command: %s.", strerror(errno));
         mounting_fail(mounting);
     } else if (transaction->timeout_ms) {
         uv_timer_start(&t->limit, too_long, transaction->timeout_ms, 0);
@@ -182,14 +182,14 @@ static void say_why(struct mounting *mounting, enum err err)
         other_volumes_offer(mounting->others, &connection->error) != OK)
         return;
     if (joint)
-        snprintf(text, size, "the volumes begin no transaction together: %s.", err_text(err));
+        snprintf(text, size, "cannot begin a transaction over these volumes: %s.", err_text(err));
     else if (contract_certifies(&connection->contract) && err == ERR_NOTSUP)
         snprintf(text, size,
                  "the volume '%s' has no transactions before all its nodes have this version of "
                  "PactFS.",
                  mounting->connection.volume);
     else
-        snprintf(text, size, "the volume '%s' begins no transaction: %s.",
+        snprintf(text, size, "cannot begin a transaction on the volume '%s': %s.",
                  mounting->connection.volume, err_text(err));
 }
 

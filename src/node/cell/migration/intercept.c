@@ -105,7 +105,7 @@ static bool import_intercepts(struct ask *ask, const struct move *move,
     else if (deletes && !json_get_true(ask->json, "force"))
         ask_fail(ask, ERR_BUSY,
                  "The volume '%s' still imports chunks from the cell '%s', which does not answer. "
-                 "Start that cell. Only if it is lost for good: pactfs volume delete %s --force",
+                 "Start that cell. Only if it is permanently lost: pactfs volume delete %s --force",
                  name, source, name);
     else
         return false;
