@@ -139,6 +139,20 @@ See _docs/guides/nodes.md_.
 *pactfs invitation create*
 	Print a code with which another machine joins the cell. The same as pactfs invite; see below.
 
+*pactfs invitation list*
+	List the invitations that are still valid.
+
+*pactfs invitation show* _ID_|_NAME_
+	Show an invitation; its code is not stored.
+
+*pactfs invitation delete* _ID_|_NAME_
+	Revoke an invitation. Machines that have joined with it keep their access, except guests. pactfs certificate revoke ends that.
+
+	Also spelled: invitation revoke.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
 ## certificate
 
 List and revoke the certificates of machines.
@@ -150,8 +164,8 @@ See _docs/reference/security.md_.
 	*--guests*
 		instead, list the guests that are connected now
 
-*pactfs certificate revoke* _SERIAL_
-	Make all nodes refuse a certificate from now on. This cannot be undone. The serial of a guest code revokes all guests that joined with it.
+*pactfs certificate revoke* _MACHINE_|_SERIAL_
+	Make all nodes refuse a certificate from now on. This cannot be undone. A name revokes all certificates of the clients and administrators that have it. The serial of a guest code revokes all guests that joined with it.
 
 	Also spelled: certificate delete.
 
@@ -1079,6 +1093,22 @@ See _docs/tutorial/demo.md_.
 *pactfs checkpoint* [_HOME_]
 	Write the index now, to shorten the next start. PactFS also does this as the log grows, and when it stops.
 
+*pactfs csi* *controller*|*node*|*mounter*...
+	Run a service of the CSI driver for Kubernetes. The controller creates volumes, and needs an administrator's home. The node plugin serves kubelet, and the mounter starts its mounts; both need root and the same home.
+
+	The services run in the foreground. One process can be both controller and node.
+
+	*--endpoint* _PATH_
+		the Unix socket to listen on; unix:// may come first
+	*--node-id* _NAME_
+		node: its name in Kubernetes (default: host name)
+	*--registration* _PATH_
+		node: register with kubelet here
+	*--mounter* _PATH_
+		node: let this mounter start the mounts
+	*--cgroups* _DIR_
+		mounter: the host's /sys/fs/cgroup, for its mounts
+
 *pactfs mount* [_VOLUME_] [_DIR_]
 	Mount a volume at a directory. VOLUME is NAME, or CELL/NAME for any cell that this machine has joined. Any number of machines can mount a volume. TIME is like '2026-12-21 09:30', 2026-12-21T09:30:00Z or '10m ago'.
 
@@ -1086,6 +1116,8 @@ See _docs/tutorial/demo.md_.
 
 	*--at* _SNAPSHOT_|_TIME_
 		mount an earlier state, read-only
+	*--subdir* _PATH_
+		only this directory of it, as does NAME/PATH; needs root
 	*--committed*
 		read-only, without tentative changes (replicate = bayou)
 	*--cache* _SIZE_
@@ -1250,8 +1282,10 @@ See _docs/tutorial/demo.md_.
 		it may mount volumes and administer the cell
 	*--guest*
 		a public code for any number of read-only guests, valid for a year
+	*--reusable*
+		for any number of machines, 30 days; see pactfs invitation
 	*--name* _NAME_
-		the name of a guest code in pactfs certificate list
+		the name of a reusable or guest code in pactfs invitation list
 	*--volume*
 		admit one volume of another cell; see pactfs volume move
 	*--minutes* _N_

@@ -39,7 +39,8 @@
 #define JOIN_MS       10000u
 #define MINUTES       30u    /* that an invitation is good for */
 #define MINUTES_MOST  10080u /* a week */
-#define GUESTS_DAYS   365u   /* likewise, a code for guests */
+#define REUSABLE_DAYS 30u
+#define GUESTS_DAYS   365u /* likewise, a code for guests */
 #define GUESTS_MOST   7300u
 #define DAY_MINUTES   1440u
 #define UID_MOST      4294967294u
@@ -360,16 +361,21 @@ static void print_invitation(const json_t *answer, enum node_role role)
     char until[64] = "";
     time_t expires = (time_t)answer_number(answer, "expires");
     struct tm local;
+    const bool reusable = json_get_true(answer, "reusable");
     if (expires && localtime_r(&expires, &local))
-        strftime(until, sizeof until, "%H:%M", &local);
+        strftime(until, sizeof until, reusable ? "%Y-%m-%d %H:%M" : "%H:%M", &local);
     printf("%s\n", answer_text(answer, "code"));
     if (!isatty(STDOUT_FILENO))
         return; /* for scripts: the code and nothing else */
     printf("\n"
-           "Valid for one machine, until %s. On the other machine:\n"
+           "Valid for %s, until %s. On the other machine:\n"
            "\n"
            "  pactfs join CODE%s\n",
-           until, role == ROLE_NODE ? " --listen ADDR:PORT" : "");
+           reusable ? "any number of machines" : "one machine", until,
+           role == ROLE_NODE ? " --listen ADDR:PORT" : "");
+    if (reusable)
+        say_hint("\nKeep it secret. To revoke it: pactfs invitation delete %s\n",
+                 answer_text(answer, "id"));
 }
 
 static void print_guests_code(const json_t *answer)
@@ -425,9 +431,13 @@ static bool check_invitation(const struct arguments *arguments, enum node_role r
     if (option_given(arguments, "--uid") &&
         (role != ROLE_CLIENT || option_given(arguments, "--volume")))
         complain("--uid sets the user that a client acts as; add --client");
-    else if (option_given(arguments, "--name") && role != ROLE_GUEST)
-        complain("--name is for the code of guests, to find it in pactfs certificates; a machine "
-                 "gets its name from pactfs join");
+    else if (option_given(arguments, "--reusable") && option_given(arguments, "--volume"))
+        complain("a code of --volume admits one volume; leave --reusable out");
+    else if (option_given(arguments, "--name") && role != ROLE_GUEST &&
+             !option_given(arguments, "--reusable"))
+        complain(
+            "--name is for the code of guests, or a reusable one, to find it in a list; a machine "
+            "gets its name from pactfs join");
     else if (option_given(arguments, "--days") && option_given(arguments, "--minutes"))
         complain("leave one of --days and --minutes out");
     else
@@ -439,8 +449,9 @@ static bool check_invitation(const struct arguments *arguments, enum node_role r
 static bool invited_minutes(const struct arguments *arguments, enum node_role role,
                             uint64_t *minutes)
 {
-    uint64_t most = role == ROLE_GUEST ? GUESTS_MOST : MINUTES_MOST / DAY_MINUTES;
-    uint64_t days = role == ROLE_GUEST ? GUESTS_DAYS : 0;
+    const bool reusable = option_given(arguments, "--reusable");
+    uint64_t most = role == ROLE_GUEST || reusable ? GUESTS_MOST : MINUTES_MOST / DAY_MINUTES;
+    uint64_t days = role == ROLE_GUEST ? GUESTS_DAYS : reusable ? REUSABLE_DAYS : 0;
     if (!option_number(arguments, &(struct option_range){"--days", 1, most}, &days))
         return false;
     *minutes = days ? days * DAY_MINUTES : MINUTES;
@@ -471,7 +482,14 @@ int command_invite(const struct arguments *arguments)
         json_object_set_new(request, "name", json_string(name));
     if (option_given(arguments, "--volume"))
         json_object_set_new(request, "volume", json_true());
+    const bool reusable = option_given(arguments, "--reusable") && role != ROLE_GUEST;
+    if (reusable)
+        json_object_set_new(request, "reusable", json_true());
     json_t *answer = cell_ask(home, request, CELL_ASK_MS);
+    if (reusable && answer_ok(answer) && !json_get_true(answer, "reusable")) {
+        json_decref(answer);
+        answer = cell_ignored(home, WIRE_FEATURE_REUSABLE_INVITATIONS);
+    }
     if (option_given(arguments, "--volume"))
         answer = volume_checked_code(home, answer);
     free(home);

@@ -10,6 +10,7 @@
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
+#include "cli/revoke_machine.h"
 #include "io/json.h"
 #include "node/cell/machines/renewal.h"
 
@@ -69,6 +70,11 @@ int command_certificates(const struct arguments *arguments)
     struct cell_home *home = cell_home_find(arguments, NULL);
     if (!home)
         return EXIT_FAILED;
+    int code;
+    if (serial && revoke_machine(arguments, home, serial, &code)) {
+        free(home);
+        return code;
+    }
     json_t *request = serial ? cell_request("revoke", "serial", serial)
                              : cell_request(guests ? "guests" : "certificates", NULL, NULL);
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), CELL_ASK_MS);

@@ -44,13 +44,13 @@ const struct verb cell_commands[] = {
          FLAG("--administrator", NULL, "it may mount volumes and administer the cell"),
          FLAG("--guest", NULL,
               "a public code for any number of read-only guests, valid for a year"),
-         FLAG("--name", "NAME", "the name of a guest code in pactfs certificate list"),
+         FLAG("--reusable", NULL, "for any number of machines, 30 days; see pactfs invitation"),
+         FLAG("--name", "NAME", "the name of a reusable or guest code in pactfs invitation list"),
          FLAG("--volume", NULL, "admit one volume of another cell; see pactfs volume move"),
          FLAG("--minutes", "N", "how long the code is valid"),
          FLAG("--days", "N", "the same in days")),
      .examples = "pactfs invite\n"
-                 "pactfs invite --client --uid 1000\n"
-                 "pactfs invite --guest --days 90 --name course",
+                 "pactfs invite --client --reusable --days 90 --name cluster",
      .run = command_invite},
     {.name = "join",
      .words = "CODE|- [HOME]",

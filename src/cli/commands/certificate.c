@@ -2,13 +2,31 @@
  *
  * certificate.c: pactfs certificate and pactfs invitation.
  */
+#include "cli/command_invitation.h"
 #include "cli/commands/table.h"
 
 const struct noun invitation_noun = {
     .name = "invitation invitations",
     .summary = "admit nodes, clients and guests to the cell",
     .guide = "guides/nodes.md",
-    .verbs = VERBS({.name = "create", .same = "invite"}),
+    .verbs = VERBS({.name = "create", .same = "invite"},
+                   {.name = "list",
+                    .summary = "list the invitations that are still valid",
+                    .examples = "pactfs invitation list",
+                    .run = command_invitation_list},
+                   {.name = "show",
+                    .words = "ID|NAME",
+                    .summary = "show an invitation; its code is not stored",
+                    .examples = "pactfs invitation show cluster",
+                    .run = command_invitation_list},
+                   {.name = "delete revoke",
+                    .words = "ID|NAME",
+                    .summary = "revoke an invitation",
+                    .text = "Machines that have joined with it keep their access, except guests. "
+                            "pactfs certificate revoke ends that.",
+                    .flags = FLAGS(DRY_RUN),
+                    .examples = "pactfs invitation delete cluster",
+                    .run = command_invitation_delete}),
 };
 
 static const struct verb verbs[] = {
@@ -18,12 +36,14 @@ static const struct verb verbs[] = {
      .examples = "pactfs certificate list",
      .as = "certificates"},
     {.name = "revoke delete",
-     .words = "SERIAL",
+     .words = "MACHINE|SERIAL",
      .summary = "make all nodes refuse a certificate from now on",
-     .text = "This cannot be undone. The serial of a guest code revokes all guests that joined "
-             "with it.",
+     .text =
+         "This cannot be undone. A name revokes all certificates of the clients and administrators "
+         "that have it. The serial of a guest code revokes all guests that joined "
+         "with it.",
      .flags = FLAGS(DRY_RUN),
-     .examples = "pactfs certificate revoke 1f3a",
+     .examples = "pactfs certificate revoke laptop",
      .as = "certificates --revoke=$1"},
     {.name = NULL},
 };

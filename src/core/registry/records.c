@@ -329,6 +329,8 @@ struct bytes record_encode_invite(const struct record_invite *invite, struct are
     m.expires = invite->expires;
     m.uid = invite->uid;
     m.used = invite->used;
+    m.reusable = invite->reusable;
+    m.name = (char *)(uintptr_t)invite->name;
     return packed(&m.base, arena);
 }
 
@@ -343,13 +345,16 @@ enum err record_decode_invite(struct bytes value, struct record_invite *out)
                                     ? (struct bytes){m->labels.data, m->labels.len}
                                     : bytes_from("");
     if (m && (restricted || role_sound(m->role)) && m->uid >= -1 &&
-        labels.len < sizeof out->labels && labels_valid(labels)) {
+        labels.len < sizeof out->labels && labels_valid(labels) &&
+        (!m->name[0] || record_name_sound(m->name))) {
         *out = (struct record_invite){.role = restricted ? ROLE_CLIENT : m->role,
                                       .expires = m->expires,
                                       .uid = m->uid,
                                       .used = m->used,
+                                      .reusable = m->reusable,
                                       .restricted = restricted};
         memcpy(out->labels, labels.data, labels.len);
+        memcpy(out->name, m->name, strlen(m->name)); /* a sound name fits */
         err = OK;
     }
     arena_free(&arena);

@@ -82,6 +82,8 @@ struct record_invite {
     int64_t expires;
     int32_t uid; /* clients: acts as this user only; -1: as any (root's machine) */
     bool used;
+    bool reusable;                    /* it admits any number of machines, and is never used up */
+    char name[RECORD_NAME_MAX];       /* by which it is listed; may be empty */
     bool restricted;                  /* clients: reaches only what it is granted */
     char labels[LABELS_TEXT_MAX + 1]; /* of a restricted client: a label set */
 };

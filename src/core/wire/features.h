@@ -56,6 +56,7 @@ enum wire_scope {
     X(RETURN_TO_LOG, 4, CELL, "cannot return a volume to data = log")                  \
     X(S3_SECRETS, 4, CELL, "can use neither encryption nor session tokens")            \
     X(PLANNED_MOVES, 4, PEER, "cannot tell whether a move would break its mounts")     \
+    X(REUSABLE_INVITATIONS, 4, CELL, "takes every invitation for a single-use one")    \
     X(GRANTS, 4, CELL, "cannot enforce grants")                                        \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 

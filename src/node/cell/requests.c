@@ -23,6 +23,7 @@
 #include "node/cell/machines/clock.h"
 #include "node/cell/machines/clones.h"
 #include "node/cell/machines/hello.h"
+#include "node/cell/machines/invitations.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/ring/ring.h"
@@ -108,12 +109,16 @@ static const struct row rows[] = {
      GATE_GUEST, AFTER_REGISTRY, request_renew},
     {{"invite", SINCE_0_1, REQUEST_REPEATABLE,
       {MAY(TEXT, "role"), MAY(TEXT, "name"), MAY(NUMBER, "minutes"), MAY(NUMBER, "uid"),
-       MAY(FLAG, "volume")}},
+       MAY(FLAG, "volume"), MAY(FLAG, "reusable")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_invite},
     {{"invite-restricted", SINCE_0_4, REQUEST_REPEATABLE,
       {NEEDS(TEXT, "role"), MAY(TEXT, "name"), MAY(NUMBER, "minutes"), MAY(NUMBER, "uid"),
-       MAY(LIST, "labels")}},
+       MAY(LIST, "labels"), MAY(FLAG, "reusable")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_invite},
+    {{"invitation-list", SINCE_0_4, REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_invitation_list},
+    {{"invitation-delete", SINCE_0_4, REQUEST_REPEATABLE | REQUEST_DRY_RUN, {NEEDS(TEXT, "id")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_invitation_delete},
     {{"certificates", SINCE_0_1, REQUEST_REPEATABLE, {MAY(FLAG, "authority")}},
      GATE_ADMINISTRATOR, AT_ONCE, request_certificates},
     {{"revoke", SINCE_0_1, REQUEST_REPEATABLE | REQUEST_DRY_RUN, {NEEDS(TEXT, "serial")}},

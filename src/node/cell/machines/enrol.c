@@ -6,6 +6,8 @@
  * given for it is kept there until it expires: the same machine (the same keys) may ask again when
  * the answer got lost, and is given the same.
  *
+ * A reusable invitation is not used up, and what was given is kept for each machine's keys.
+ *
  * A code for guests is not used up, and nothing is written: guests.c.
  */
 #include <openssl/crypto.h>
@@ -20,13 +22,15 @@
 #include "node/cell/machines/certificates.h"
 #include "node/cell/machines/clock.h"
 #include "node/cell/machines/guests.h"
+#include "node/cell/machines/revoked.h"
 #include "node/cell/registry/external.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
 
 #define ENROL_TRIES 8u
-#define FORWARD_MS  30000u /* the registry may grow meanwhile */
-#define ANSWERS_MS  2000u  /* for the new machine to take a connection */
+#define FORWARD_MS  30000u      /* the registry may grow meanwhile */
+#define GIVEN_S     (7 * 86400) /* so long a machine may ask again, at most */
+#define ANSWERS_MS  2000u       /* for the new machine to take a connection */
 
 /* --- enrol --- */
 
@@ -166,9 +170,11 @@ static bool sign_all(struct enrolling *e)
         json_decref(certificates);
         return false;
     }
+    const int64_t until = e->invite.expires / 1000000000;
+    const int64_t latest = cell_wall(e->ask->cell) / 1000000000 + GIVEN_S;
     json_decref(e->given);
     e->given = json_pack("{s:s, s:I, s:{s:o, s:I, s:I, s:s}}", "digest", e->digest, "until",
-                         (json_int_t)(e->invite.expires / 1000000000), "answer", "certificates",
+                         (json_int_t)(until < latest ? until : latest), "answer", "certificates",
                          certificates, "number", (json_int_t)e->number, "uid",
                          (json_int_t)e->invite.uid, "name", json_get_string(e->ask->json, "name"));
     return true;
@@ -201,7 +207,8 @@ static enum err enrol_make(struct edit *edit)
     invite.used = true;
     edit_expect(edit, e->keys[READ_INVITE], e->revisions[READ_INVITE]);
     edit_expect(edit, e->keys[READ_GIVEN], 0);
-    edit_put(edit, e->keys[READ_INVITE], record_encode_invite(&invite, &edit->arena));
+    if (!invite.reusable)
+        edit_put(edit, e->keys[READ_INVITE], record_encode_invite(&invite, &edit->arena));
     edit_put_text(edit, e->keys[READ_GIVEN], text);
     free(text);
     for (uint32_t i = 0; i < e->identity_count; i++)
@@ -319,9 +326,11 @@ static void decide(struct enrolling *e)
     struct cell *cell = e->ask->cell;
     const char *role = json_get_string(e->ask->json, "role");
     const char *digest = json_get_string(e->given, "digest");
-    if (!e->revisions[READ_INVITE] || !invite_is_current(cell, &e->invite)) {
+    if (!e->revisions[READ_INVITE] || !invite_is_current(cell, &e->invite) ||
+        (e->invite.role != ROLE_GUEST && serial_revoked(cell, guest_code(e->hash)))) {
         REFUSE(e, ERR_PERM,
-               "The invitation is unknown, or has expired. Ask for another: pactfs invite");
+               "The invitation is unknown, or has expired or was revoked. Ask for another: "
+               "pactfs invite");
     } else if (digest && strcmp(digest, e->digest) == 0) {
         answer(e);
     } else if (e->invite.used || e->given) {
@@ -353,6 +362,14 @@ static void decide(struct enrolling *e)
 
 /* --- reading --- */
 
+static void choose_given_key(struct enrolling *e)
+{
+    char both[sizeof e->hash + sizeof e->digest], hash[65];
+    snprintf(both, sizeof both, "%s%s", e->hash, e->digest);
+    certificate_digest(both, strlen(both), hash);
+    record_key_text(e->keys[READ_GIVEN], "given", e->invite.reusable ? hash : e->hash);
+}
+
 static void took(struct registry_read *read)
 {
     struct enrolling *e = read->ctx;
@@ -366,6 +383,8 @@ static void took(struct registry_read *read)
     struct bytes value = read->count ? read->items[0].value : (struct bytes){NULL, 0};
     if (which == READ_INVITE && read->count && record_decode_invite(value, &e->invite) != OK)
         e->revisions[which] = 0;
+    if (which == READ_INVITE)
+        choose_given_key(e);
     if (which == READ_GIVEN && read->count)
         e->given = json_loadb((const char *)value.data, value.len, 0, NULL);
     if (which == READ_NEXT && read->count && value.len < 16) {
@@ -440,7 +459,6 @@ void request_enrol(struct ask *ask)
     free(requests);
     certificate_digest(secret, sizeof secret, e->hash);
     record_key_text(e->keys[READ_INVITE], "invite", e->hash);
-    record_key_text(e->keys[READ_GIVEN], "given", e->hash);
     record_key_text(e->keys[READ_NEXT], "next", "node");
     look(e);
 }

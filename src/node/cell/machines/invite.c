@@ -18,12 +18,14 @@
 #include "node/cell/machines/users.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/requests.h"
+#include "node/cell/volumes/places.h"
 
 #define MINUTES       30
 #define MINUTES_MOST  (7 * 24 * 60)
 #define GUESTS        (365 * 24 * 60) /* likewise, of a code for guests */
 #define GUESTS_MOST   (20 * GUESTS)
-#define GUESTS_CALLED "guests" /* its name, unless it has got one */
+#define REUSABLE      (30 * 24 * 60) /* likewise; at most as long as for guests */
+#define GUESTS_CALLED "guests"       /* its name, unless it has got one */
 
 void certificate_digest(const void *data, size_t len, char out[65])
 {
@@ -39,9 +41,8 @@ struct inviting {
     struct record_invite record;
     uint8_t secret[INVITATION_SECRET];
     struct gate_user user;
-    char name[RECORD_NAME_MAX]; /* of a code for guests */
-    uint64_t code;              /* likewise: its serial, by which it can be revoked */
-    bool volume;                /* it lets a volume in, and no machine */
+    uint64_t id; /* by which it can be revoked (invitations.h) */
+    bool volume; /* it lets a volume in, and no machine */
 };
 
 static enum err invite_make(struct edit *edit)
@@ -54,11 +55,10 @@ static enum err invite_make(struct edit *edit)
         certificate_digest(inviting->secret, sizeof inviting->secret, hash);
     record_key_text(key, "invite", hash);
     edit_put(edit, key, record_encode_invite(&inviting->record, &edit->arena));
-    if (inviting->record.role == ROLE_GUEST) {
-        inviting->code = guest_code(hash);
-        guest_note(edit, inviting->code, inviting->name, inviting->record.expires / 1000000000,
+    inviting->id = guest_code(hash);
+    if (inviting->record.role == ROLE_GUEST)
+        guest_note(edit, inviting->id, inviting->record.name, inviting->record.expires / 1000000000,
                    true);
-    }
     if (inviting->record.uid >= 0) {
         char *text = user_text(&inviting->user);
         edit_put_text(edit, record_key_number(key, "user", (uint64_t)inviting->record.uid), text);
@@ -100,8 +100,10 @@ static void invited(struct edit *edit, enum err err)
         json_t *answer = json_pack("{s:b, s:s+, s:I}", "ok", 1, "code",
                                    inviting->volume ? MIGRATION_CODE_PREFIX : "", code, "expires",
                                    (json_int_t)(inviting->record.expires / 1000000000));
-        snprintf(serial, sizeof serial, "%llx", (unsigned long long)inviting->code);
-        if (inviting->code)
+        snprintf(serial, sizeof serial, "%llx", (unsigned long long)inviting->id);
+        json_object_set_new(answer, "id", json_string(serial));
+        json_object_set_new(answer, "reusable", json_boolean(inviting->record.reusable));
+        if (inviting->record.role == ROLE_GUEST)
             json_object_set_new(answer, "serial", json_string(serial));
         ask_finish(inviting->ask, answer);
     }
@@ -124,7 +126,8 @@ static void looked_up(struct env_job *job)
 bool invite_is_current(const struct cell *cell, const struct record_invite *invite)
 {
     const int64_t minute = INT64_C(60000000000), skew = 60 * minute, now = cell_wall(cell);
-    int64_t most = (invite->role == ROLE_GUEST ? GUESTS_MOST : MINUTES_MOST) * minute;
+    int64_t most =
+        (invite->role == ROLE_GUEST || invite->reusable ? GUESTS_MOST : MINUTES_MOST) * minute;
     return invite->expires >= now && invite->expires - now <= most + skew;
 }
 
@@ -164,12 +167,15 @@ void request_invite(struct ask *ask)
     const char *called = json_get_string(ask->json, "name");
     enum node_role role = cell_role(name ? name : "node");
     bool guests = role == ROLE_GUEST;
-    json_int_t minutes = guests ? GUESTS : MINUTES;
+    const bool volume = json_get_true(ask->json, "volume") && !guests;
+    const bool reusable = json_get_true(ask->json, "reusable") && !guests && !volume;
+    json_int_t minutes = guests ? GUESTS : reusable ? REUSABLE : MINUTES;
     if (called && !record_name_sound(called)) {
         ask_fail(ask, ERR_USAGE, "A name has letters, digits, '-', '_' and '.'.");
         return;
     }
-    if (!role || !number_of(ask, "minutes", guests ? GUESTS_MOST : MINUTES_MOST, &minutes) ||
+    if (!role ||
+        !number_of(ask, "minutes", guests || reusable ? GUESTS_MOST : MINUTES_MOST, &minutes) ||
         minutes < 1 || !number_of(ask, "uid", INT32_MAX, &uid) ||
         (uid >= 0 && role != ROLE_CLIENT)) {
         ask_fail(
@@ -183,19 +189,25 @@ void request_invite(struct ask *ask)
     INVARIANT(getrandom(inviting->secret, sizeof inviting->secret, 0) == INVITATION_SECRET);
     inviting->edit.repeatable = true; /* nobody has the secret yet */
     inviting->ask = ask;
-    inviting->volume = json_get_true(ask->json, "volume") && !guests;
+    inviting->volume = volume;
     inviting->record =
         (struct record_invite){.role = role,
                                .expires = cell_wall(cell) + minutes * INT64_C(60000000000),
-                               .uid = (int32_t)uid};
+                               .uid = (int32_t)uid,
+                               .reusable = reusable};
     struct store_error why = {""};
     enum err err = restrict_invitation(ask, &inviting->record, &why);
+    if (err == OK && reusable)
+        err = places_all_have(cell, WIRE_FEATURE_REUSABLE_INVITATIONS, &why);
     if (err != OK) {
         ask_fail(ask, err, "%s", why.text);
         free(inviting);
         return;
     }
-    snprintf(inviting->name, sizeof inviting->name, "%s", called ? called : GUESTS_CALLED);
+    snprintf(inviting->record.name, sizeof inviting->record.name, "%s",
+             called   ? called
+             : guests ? GUESTS_CALLED
+                      : "");
     inviting->job = (struct env_job){.run = look_up, .done = looked_up};
     if (uid >= 0)
         cell->env->ops->submit(cell->env, &inviting->job);

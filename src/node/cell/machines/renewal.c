@@ -104,6 +104,7 @@ struct renewing {
     struct edit edit;
     struct registry_read old;
     char old_key[REGISTRY_KEY_MAX + 1];
+    uint64_t old_serial;
     uint32_t node; /* on whose machine it is: leave takes it along */
     struct ask *ask;
     struct identity identity;
@@ -113,6 +114,11 @@ struct renewing {
 static enum err renew_make(struct edit *edit)
 {
     struct renewing *renewing = (struct renewing *)edit;
+    char key[REGISTRY_KEY_MAX + 1];
+    if (serial_revoked(edit->cell, renewing->old_serial))
+        return ERR_CERTIFICATE;
+    /* Otherwise a renewal under way would outlive the revocation of all its machine's serials. */
+    edit_expect(edit, record_key_number(key, "revoked", renewing->old_serial), 0);
     certificate_issue(edit, &renewing->identity, renewing->node);
     return OK;
 }
@@ -123,6 +129,8 @@ static void renewed(struct edit *edit, enum err err)
     if (err == OK)
         ask_finish(renewing->ask,
                    json_pack("{s:b, s:s}", "ok", 1, "certificate", renewing->certificate));
+    else if (err == ERR_CERTIFICATE)
+        ask_fail(renewing->ask, err, "The certificate was revoked.");
     else
         ask_fail_registry(renewing->ask, err);
     free(renewing->certificate);
@@ -177,6 +185,7 @@ void request_renew(struct ask *ask)
     renewing->old =
         (struct registry_read){.key = renewing->old_key, .done = old_read, .ctx = renewing};
     record_key_number(renewing->old_key, "issued", identity.serial);
+    renewing->old_serial = identity.serial;
     identity.serial = certificate_serial();
     identity.not_after = cell_clock_latest(cell) / 1000000000 + IDENTITY_DAYS * INT64_C(86400);
     renewing->ask = ask;
