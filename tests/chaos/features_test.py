@@ -11,7 +11,7 @@ import presets
 from deployment import mm
 
 PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'docs', 'reference', 'features.md')
-ADVICE = 'if the program is right, paste the output of `tests/chaos/chaos.py --table` into docs/reference/features.md'
+ADVICE = 'if the program is right, paste the first table of `tests/chaos/chaos.py --table` into docs/reference/features.md'
 RECOVERY_S = 120
 
 
