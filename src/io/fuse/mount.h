@@ -41,6 +41,8 @@ enum mount_rights {
     RIGHTS_SQUASHED, /* they also check permissions, and root has no privileges */
 };
 
+struct fields;
+
 struct mount_options {
     const char *dir;    /* an existing, empty directory that is no mount point; copied */
     const char *fsname; /* shown by mount(8) and df(1); NULL: "pactfs" */
@@ -91,6 +93,9 @@ struct mount_options {
     const char *(*lock_gap)(void *ctx);
     /* Of a restricted client, at this moment: see restricted.h. NULL: it is none. */
     enum mount_rights (*rights)(void *ctx);
+    /* They add to STATE_ATTRIBUTE, and make NODE_ATTRIBUTE (volume_attribute.h). May be NULL. */
+    void (*describe_state)(void *ctx, struct fields *out);
+    void (*describe_node)(void *ctx, struct fields *out);
     /* True when copies may share chunks (FS_COPY_SHARE). NULL: never. */
     bool (*shares_chunks)(void *ctx);
     /* The kernel has the answer to the call with this request.token. May be NULL. */

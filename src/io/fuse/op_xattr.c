@@ -111,6 +111,40 @@ static void reply_sharing(fuse_req_t req, size_t room)
         fuse_reply_err(req, ENODATA);
 }
 
+/* Consumes them. */
+static void reply_fields(fuse_req_t req, struct fields *fields, size_t room)
+{
+    struct text text = {0};
+    fields_encode(fields, &text);
+    if (text.len)
+        reply_sized(req, bytes_from(text.data), room);
+    else
+        fuse_reply_err(req, ENODATA);
+    text_free(&text);
+    fields_free(fields);
+}
+
+static void reply_state(fuse_req_t req, size_t room)
+{
+    const struct mount *mount = fuse_req_userdata(req);
+    const struct mount_options *options = &mount->options;
+    struct fields fields = {0};
+    unpublished_describe(&mount->unpublished, &fields);
+    fields_add_number(&fields, "stalled", options->stalled && options->stalled(options->ctx));
+    if (options->describe_state)
+        options->describe_state(options->ctx, &fields);
+    reply_fields(req, &fields, room);
+}
+
+static void reply_node(fuse_req_t req, size_t room)
+{
+    const struct mount_options *options = &((struct mount *)fuse_req_userdata(req))->options;
+    struct fields fields = {0};
+    if (options->describe_node)
+        options->describe_node(options->ctx, &fields);
+    reply_fields(req, &fields, room);
+}
+
 void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
     if (strcmp(name, LOCKS_ATTRIBUTE) == 0) {
@@ -119,6 +153,14 @@ void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
     }
     if (strcmp(name, VOLUME_ATTRIBUTE) == 0) {
         reply_volume(req, ino, size);
+        return;
+    }
+    if (strcmp(name, STATE_ATTRIBUTE) == 0) {
+        reply_state(req, size);
+        return;
+    }
+    if (strcmp(name, NODE_ATTRIBUTE) == 0) {
+        reply_node(req, size);
         return;
     }
     if (strcmp(name, SHARING_ATTRIBUTE) == 0) {

@@ -33,6 +33,7 @@
 #include "io/fuse/session.h"
 #include "io/fuse/settled.h"
 #include "io/fuse/siblings.h"
+#include "io/fuse/unpublished.h"
 #include "io/uv/awake.h"
 #include "io/uv/env_uv.h"
 
@@ -147,7 +148,8 @@ struct mount {
     struct notifier *notifier; /* NULL: not needed so far, or the mount is severed */
     struct accessed accessed;
     struct settlings settlings; /* see settled.c */
-    struct ahead *ahead;        /* NULL: not shared */
+    struct unpublished unpublished;
+    struct ahead *ahead; /* NULL: not shared */
     struct siblings siblings;
     struct renewals *renewals; /* NULL: what was recalled is asked for when it is wanted */
     uint32_t recalls;          /* under way */

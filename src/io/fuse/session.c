@@ -292,6 +292,8 @@ static void published(struct publishing *publishing, enum err err)
 {
     struct call *call = call_of(publishing);
     call->failed = err == ERR_ABORTED ? ERR_SNAPSHOT_GONE : err;
+    if (err != OK)
+        unpublished_note(&call->mount->unpublished, call->req ? call->who : 0);
     if (call->answered) /* its program was killed */
         call_end(call);
     else
@@ -371,6 +373,7 @@ static void left_published(struct call *call)
                  err_text(call->failed));
         call->mount->env->ops->log(call->mount->env, line);
     }
+    call->mount->unpublished.under_way--;
     edition_close(call->leaves);
     call_end(call);
 }
@@ -388,6 +391,7 @@ void session_closed(struct mount *mount, uint64_t file)
         return;
     }
     struct call *call = call_new_raw(mount, FS_GETATTR);
+    mount->unpublished.under_way++;
     call->leaves = edition;
     call->published = left_published;
     call->publishing = (struct publishing){.done = published};

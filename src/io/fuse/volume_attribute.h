@@ -11,4 +11,22 @@
 /* Likewise, of any file, while copy_file_range(2) on this mount may share chunks: "yes". */
 #define SHARING_ATTRIBUTE "system.pactfs.shares-chunks"
 
+/* Two more, which the mount answers for any file, as "KEY VALUE" lines (core/jobs/fields.h).
+ *
+ * Its state, in numbers; a key that is missing means 0:
+ *     publishing    files that were closed and are still being published (session semantics)
+ *     unpublished   how often publishing has failed. The latest cases follow as "NUMBER PIDNS", with
+ *                   the key "refused" if close(2) returned the error, and else "dropped"
+ *     failures      changes that were acknowledged and then lost, since its process started
+ *     stalled       the volume does not answer
+ *     hoarded       it has an offline copy, which takes changes by itself in a partition
+ *     disconnected  that copy does so now
+ *     weak          other machines see its changes only at locks and fsync */
+#define STATE_ATTRIBUTE "system.pactfs.mount"
+/* Its machine, for users who cannot read the home. Only mounts of a cell's volume have it.
+ *     node    the machine's name in the cell
+ *     labels  the node's (core/labels/labels.h), as of the previous read of this attribute
+ *     near    1: the node answers reads of the volume */
+#define NODE_ATTRIBUTE "system.pactfs.node"
+
 #endif

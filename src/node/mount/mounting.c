@@ -458,7 +458,7 @@ static void forgot(void *ctx)
 
 static void failed(void *ctx, enum err err)
 {
-    (void)ctx;
+    ((struct mounting *)ctx)->attributes.failures++;
     /* IO is what programs get for any change that was lost: it does not mean a disk here. */
     journal_error("a change that programs took for made could not be made: %s",
                   err == ERR_IO ? "the replicas did not confirm it; the primary's log says why"
@@ -606,6 +606,8 @@ static enum err open_mount(struct mounting *mounting)
     options.space = space_here;
     options.stalled = stalled_here;
     options.lock_gap = lock_gap_here;
+    options.describe_state = attributes_of_state;
+    options.describe_node = attributes_of_node;
     options.shares_chunks = options.read_only || mounting->transacting ? NULL : shares_chunks;
     struct agent_limits limits = agent_limits_default();
     enum err err = agent_new(mounting->connection.env, executor, &limits, &mounting->agent);

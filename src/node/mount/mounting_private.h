@@ -38,6 +38,7 @@
 #include "node/client/connection.h"
 #include "node/journal.h"
 #include "node/mount/as_of.h"
+#include "node/mount/attributes.h"
 #include "node/mount/caching.h"
 #include "node/mount/copy_host.h"
 #include "node/mount/edition_files.h"
@@ -78,6 +79,7 @@ struct mounting {
     struct executor committed;       /* of a mount that shows only what is committed */
     struct copy_host copy;
     struct caching caching;
+    struct attributes attributes;
     struct snapshots_view snapshots; /* of a mount that shows the volume as it is */
     char machine[64];                /* its name */
     struct agent *agent;
