@@ -11,16 +11,52 @@
 #include "io/json_name.h"
 #include "jobs/queue.h"
 
+static enum job_fit fit_of(const struct job *job, const struct fields *worker,
+                           struct store_error *why)
+{
+    enum job_fit fit = job_fit(&job->fields, job->owner, worker, why);
+    const char *deferral = job_deferral(job->id, job->owner, worker);
+    if (fit >= FIT_PAUSED || !deferral)
+        return fit;
+    err_say(why, ERR_BUSY, "will try it again later: %s", deferral);
+    return FIT_PAUSED;
+}
+
 enum job_fit job_best_fit(const struct job *job, const struct queue_workers *workers,
                           const struct fields *wish)
 {
     enum job_fit best = FIT_NOT;
     for (uint32_t i = 0; i < workers->count && !job->damage.text[0]; i++) {
-        enum job_fit fit = job_fit(&job->fields, job->owner, &workers->list[i], NULL);
+        enum job_fit fit = fit_of(job, &workers->list[i], NULL);
         if (fit < best && (!wish || job_wish_allows(wish, &workers->list[i])))
             best = fit;
     }
     return best;
+}
+
+/* Lower is better. One order for all workers, so that no two leave a job to each other. */
+static int drawback(const struct job *job, const struct fields *wish, const struct fields *worker)
+{
+    return 2 * !job_wish_allows(wish, worker) + !job_gets_write_access(&job->fields, worker);
+}
+
+bool job_prefers_others(const struct job *job, const struct fields *worker)
+{
+    char name[JOB_NAME_MAX];
+    struct fields wish;
+    struct queue_workers workers = {0};
+    bool prefers = false;
+    job_status(job, job_latest(job, name), &wish);
+    job_returned_by(job, &wish);
+    int own = drawback(job, &wish, worker);
+    if (own)
+        queue_workers(job->queue, false, &workers);
+    for (uint32_t i = 0; i < workers.count && !prefers; i++)
+        prefers = drawback(job, &wish, &workers.list[i]) < own &&
+                  fit_of(job, &workers.list[i], NULL) < FIT_PAUSED;
+    queue_workers_free(&workers);
+    fields_free(&wish);
+    return prefers;
 }
 
 static json_t *why_json(const struct job *job, const struct queue_workers *workers)
@@ -29,7 +65,12 @@ static json_t *why_json(const struct job *job, const struct queue_workers *worke
     for (uint32_t i = 0; i < workers->count; i++) {
         struct store_error why = {"can take it"};
         const struct fields *worker = &workers->list[i];
-        enum job_fit fit = job_fit(&job->fields, job->owner, worker, &why);
+        enum job_fit fit = fit_of(job, worker, &why);
+        if (fit == FIT_NOW && job_prefers_others(job, worker))
+            err_say(&why, ERR_BUSY, "leaves it to another worker: %s",
+                    job_gets_write_access(&job->fields, worker)
+                        ? "the job was moved away, or met a fault here"
+                        : "its mount of one of the job's volumes is read-only");
         json_array_append_new(list, json_pack("{s:o, s:b, s:o}", "worker",
                                               json_name(fields_get(worker, "id")), "fits",
                                               fit != FIT_NOT, "reason", json_name(why.text)));
@@ -42,7 +83,7 @@ void print_why(FILE *stream, const json_t *job)
     const json_t *why = json_object_get(job, "why");
     fprintf(stream, "job %s waits%s\n", answer_text(job, "job"),
             json_array_size(why) ? ":"
-                                 : ": the queue has no worker. Start one with: pactfs run --serve "
+                                 : ": the queue has no worker. Start one with: pactfs job serve "
                                    "QUEUE");
     for (size_t i = 0; i < json_array_size(why); i++)
         fprintf(stream, "  %s %s\n", answer_text(json_array_get(why, i), "worker"),
@@ -99,6 +140,8 @@ json_t *job_json(const struct job *job, const struct queue_workers *workers)
         json_object_set_new(json, "exit_code", json_number(fields_number(&status, "exit") & 255));
     if (error[0] || (waits && job->damage.text[0]))
         json_object_set_new(json, "error", json_name(error[0] ? error : job->damage.text));
+    if (fields_get(&status, "warning")[0])
+        json_object_set_new(json, "warnings", values_json(&status, "warning"));
     if (job->state.finished)
         add_result_path(job, json);
     if (waits && workers && !job->damage.text[0])

@@ -17,9 +17,8 @@
 
 #include "core/base/assert.h"
 
-#define DEPTH_MAX 200 /* of a tree; each level holds two descriptors */
-#define PIECE     (256u << 10)
-#define NO_GROUP  65534
+#define PIECE    (256u << 10)
+#define NO_GROUP 65534
 
 /* --- directories and files --- */
 
@@ -165,19 +164,29 @@ struct copying {
 
 static bool copy_entries(struct copying copying);
 
+/* In place of whatever has the name, unless both are directories. */
+static int open_target(int dir, const char *name, bool is_dir, bool *was_there)
+{
+    struct stat st;
+    bool exists = fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
+    *was_there = exists && is_dir && S_ISDIR(st.st_mode);
+    if (exists && !*was_there && !tree_remove(dir, name))
+        return -1;
+    return is_dir ? dir_make(dir, name, 0700) : file_open(dir, name, O_WRONLY | O_CREAT | O_EXCL);
+}
+
 /* `source` is an open file or directory. */
 static bool copy_open(int source, struct copying into, const char *name)
 {
     struct stat st;
     if (source < 0 || fstat(source, &st) != 0)
         return false;
-    bool is_dir = S_ISDIR(st.st_mode), was_there = is_dir && file_exists(into.to, name);
-    int target = is_dir ? dir_make(into.to, name, 0700)
-                        : file_open(into.to, name, O_WRONLY | O_CREAT | O_EXCL);
+    bool is_dir = S_ISDIR(st.st_mode), was_there;
+    int target = open_target(into.to, name, is_dir, &was_there);
     bool good = target >= 0 &&
                 (is_dir ? copy_entries((struct copying){source, target, into.durable, into.depth})
                         : file_copy(source, target));
-    /* One that was there leads to a mount point of the sandbox, and is not the user's. */
+    /* One that was there may lead to a mount point of the sandbox, and not be the user's. */
     good =
         good && (was_there || (fchmod(target, st.st_mode & 07777) == 0 &&
                                futimens(target, (struct timespec[]){st.st_atim, st.st_mtim}) == 0));
@@ -186,15 +195,24 @@ static bool copy_open(int source, struct copying into, const char *name)
     return good;
 }
 
+static bool copy_link(struct copying copying, const char *name)
+{
+    char link[PATH_MAX] = "", there[PATH_MAX] = "";
+    if (readlinkat(copying.from, name, link, sizeof link - 1) <= 0)
+        return false;
+    /* The sandbox may have made it, as another user. */
+    if (readlinkat(copying.to, name, there, sizeof there - 1) > 0 && strcmp(link, there) == 0)
+        return true;
+    return tree_remove(copying.to, name) && symlinkat(link, copying.to, name) == 0;
+}
+
 static bool copy_entry(struct copying copying, const char *name)
 {
-    char link[PATH_MAX] = "";
     struct stat st;
     if (fstatat(copying.from, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
         return false;
     if (S_ISLNK(st.st_mode))
-        return readlinkat(copying.from, name, link, sizeof link - 1) > 0 &&
-               symlinkat(link, copying.to, name) == 0;
+        return copy_link(copying, name);
     if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode))
         return true;
     int source = S_ISDIR(st.st_mode) ? dir_open(copying.from, name)
@@ -208,7 +226,7 @@ static bool copy_entries(struct copying copying)
 {
     struct fields names = {0};
     errno = ENAMETOOLONG;
-    bool good = ++copying.depth <= DEPTH_MAX && dir_names(copying.from, &names);
+    bool good = ++copying.depth <= TREE_DEPTH_MAX && dir_names(copying.from, &names);
     for (uint32_t i = 0; good && i < names.count; i++)
         good = copy_entry(copying, names.list[i].value);
     fields_free(&names);
@@ -234,7 +252,7 @@ static bool remove_at_depth(int dir, const char *name, int depth)
     struct fields names = {0};
     if (unlinkat(dir, name, 0) == 0 || errno == ENOENT)
         return true;
-    if (errno != EISDIR || depth > 2 * DEPTH_MAX)
+    if (errno != EISDIR || depth > 2 * TREE_DEPTH_MAX)
         return false;
     int inner = dir_open(dir, name);
     if (inner < 0 && errno == EACCES && fchmodat(dir, name, 0700, AT_SYMLINK_NOFOLLOW) == 0)

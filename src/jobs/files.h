@@ -11,6 +11,8 @@
 
 #include "core/jobs/fields.h"
 
+#define TREE_DEPTH_MAX 200 /* each level holds a few descriptors */
+
 int dir_open(int dir, const char *name);
 /* Makes it unless it is there, and opens it. */
 int dir_make(int dir, const char *name, mode_t mode);
@@ -36,7 +38,8 @@ bool fields_write(int fd, const struct fields *fields);
 bool fields_store(int dir, const char *name, const struct fields *fields);
 
 /* Copies what is in one directory into another: files, directories and links, with their modes and
- * times. Sockets and the like are left out. `durable`: with fsync. */
+ * times. It replaces files of the same name, and leaves out sockets and the like. `durable`: with
+ * fsync. */
 bool tree_copy(int from, int to, bool durable);
 /* The same for one entry. Here a link as `name` is followed, since a user has named it. */
 bool tree_copy_named(const char *path, int to, const char *name);

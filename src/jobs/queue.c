@@ -23,15 +23,31 @@
 
 /* --- the queue --- */
 
-static int check_locks(const struct queue *queue)
+static enum err check_locks(const struct queue *queue, struct store_error *error)
 {
     char locks[512] = "";
-    if (getxattr(queue->volume.dir, LOCKS_ATTRIBUTE, locks, sizeof locks - 1) < 0)
-        return complain("%s cannot be used: %s", queue->name, strerror(errno));
+    if (fgetxattr(queue->dir, LOCKS_ATTRIBUTE, locks, sizeof locks - 1) < 0)
+        return err_say(error, ERR_IO, "its mount does not answer: %s", strerror(errno));
     if (strcmp(locks, LOCKS_HOLD) != 0)
-        return complain("%s cannot be a queue, which needs locks that hold across machines: %s",
-                        queue->name, locks);
-    return EXIT_DONE;
+        return err_say(error, ERR_NOTSUP, "a queue needs locks that hold across machines, but %s",
+                       locks);
+    if (volume_state_of(queue->dir).weak)
+        return err_say(error, ERR_NOTSUP,
+                       "other machines see changes of this volume only at locks, so a job could "
+                       "get two results. Use a volume with sync = always");
+    return OK;
+}
+
+enum err queue_check_mount(const struct queue *queue, struct store_error *error)
+{
+    enum err err = check_locks(queue, error);
+    if (err == OK && volume_state_of(queue->dir).hoarded)
+        return err_say(error, ERR_NOTSUP,
+                       "this machine has an offline copy of the queue's volume, in which a job "
+                       "could get a second result. Put the queue on another volume, or drop the "
+                       "copy: pactfs hoard delete %.200s",
+                       shell_word(queue->volume.dir));
+    return err;
 }
 
 /* Others may be making the same queue, so its own names do not count. */
@@ -56,8 +72,8 @@ static int open_part(const struct queue *queue, const char *name, bool make)
 
 static int no_queue(const struct queue *queue)
 {
-    return complain("there is no queue at %s. A worker makes one in a new or empty directory: "
-                    "pactfs run --serve QUEUE",
+    return complain("there is no queue at %s. A worker creates one in a new or empty directory: "
+                    "pactfs job serve QUEUE",
                     queue->name);
 }
 
@@ -70,14 +86,19 @@ int queue_open(struct queue *queue, const char *name, enum queue_access access)
     if (err != OK)
         return complain_error(&error, err);
     if (!volume_holding(queue->path, &queue->volume))
-        return complain("%s is not in a mounted volume, where a queue has to be. Snapshots, "
-                        "transactions and mounts of earlier versions do not count",
+        return complain("%s is not in a mounted volume. Name a directory in one; a snapshot, a "
+                        "transaction or a mount of release 0.2 cannot hold a queue",
                         name);
-    if (make && check_locks(queue) != EXIT_DONE)
-        return EXIT_FAILED;
-    if (access == QUEUE_SERVE && mkdir(queue->path, 0777) != 0 && errno != EEXIST)
-        return complain("%s cannot be made: %s", name, strerror(errno));
+    bool created = access == QUEUE_SERVE && mkdir(queue->path, 0777) == 0;
+    if (access == QUEUE_SERVE && !created && errno != EEXIST)
+        return complain("%s cannot be created: %s", name, strerror(errno));
     queue->dir = dir_open(AT_FDCWD, queue->path);
+    if (queue->dir >= 0 && make &&
+        (access == QUEUE_SERVE ? queue_check_mount : check_locks)(queue, &error) != OK) {
+        if (created)
+            rmdir(queue->path);
+        return complain("%s cannot be a queue here: %s", name, error.text);
+    }
     if (queue->dir >= 0 && make && !may_become_queue(queue->dir))
         return no_queue(queue);
     if (queue->dir < 0 || (queue->fresh = open_part(queue, "new", make)) < 0 ||
@@ -165,7 +186,12 @@ static bool open_in(int parent, struct job *job)
     if ((job->dir = dir_open(parent, job->id)) < 0 || fstat(job->dir, &st) != 0)
         return false;
     job->owner = st.st_uid;
-    return read_description(job, &st) && job_look(job);
+    if (read_description(job, &st) && job_look(job))
+        return true;
+    /* On a machine that is bound to a user, root opens any directory, but cannot read it. */
+    if (errno == EACCES)
+        job_close(job);
+    return false;
 }
 
 bool job_open(const struct queue *queue, const char *id, struct job *job)
@@ -232,6 +258,61 @@ const char *job_latest(const struct job *job, char name[JOB_NAME_MAX])
     return NULL;
 }
 
+/* 0: the name is no attempt's. */
+static uint32_t entry_number(const char *name)
+{
+    struct job_state one = {0};
+    job_state_add(&one, name);
+    return one.last;
+}
+
+static int by_number(const void *a, const void *b)
+{
+    uint32_t x = entry_number(((const struct field *)a)->value);
+    uint32_t y = entry_number(((const struct field *)b)->value);
+    return x < y ? -1 : x > y;
+}
+
+void job_entries(const struct job *job, struct fields *names)
+{
+    struct fields all = {0};
+    if (job->state.last)
+        dir_names(job->dir, &all);
+    for (uint32_t i = 0; i < all.count; i++)
+        if (entry_number(all.list[i].value))
+            fields_add(names, "name", all.list[i].value);
+    if (names->count)
+        qsort(names->list, names->count, sizeof *names->list, by_number);
+    fields_free(&all);
+}
+
+bool job_entry_has_output(const struct job *job, const char *entry)
+{
+    struct stat st;
+    int dir = dir_open(job->dir, entry);
+    bool has = (fstatat(dir, "stdout", &st, AT_SYMLINK_NOFOLLOW) == 0 && st.st_size > 0) ||
+               (fstatat(dir, "stderr", &st, AT_SYMLINK_NOFOLLOW) == 0 && st.st_size > 0);
+    file_close(&dir);
+    return has;
+}
+
+void job_returned_by(const struct job *job, struct fields *workers)
+{
+    struct fields names = {0}, status;
+    if (job->state.newest[ENTRY_RETURNED])
+        job_entries(job, &names);
+    for (uint32_t i = 0; i < names.count; i++) {
+        struct job_state one = {0};
+        job_state_add(&one, names.list[i].value);
+        if (!one.newest[ENTRY_RETURNED])
+            continue;
+        job_status(job, names.list[i].value, &status);
+        fields_add(workers, "from", fields_get(&status, "worker"));
+        fields_free(&status);
+    }
+    fields_free(&names);
+}
+
 bool job_conclude(const struct job *job, const char *key, const char *value)
 {
     struct fields status = {0};
@@ -250,24 +331,43 @@ bool job_conclude(const struct job *job, const char *key, const char *value)
     return renamed && fsync(job->dir) == 0;
 }
 
+enum job_cancelling job_cancel(const struct job *job)
+{
+    if (!volume_state_of(job->dir).hoarded)
+        return job_conclude(job, "cancelled", "yes") ? CANCEL_DONE : CANCEL_FAILED;
+    if (file_exists(job->dir, JOB_RESULT)) {
+        errno = EEXIST;
+        return CANCEL_FAILED;
+    }
+    return fields_store(job->dir, JOB_CANCEL, &(struct fields){0}) ? CANCEL_ASKED : CANCEL_FAILED;
+}
+
 void job_prune(const struct job *job, uint32_t below)
 {
     struct fields names = {0};
     dir_names(job->dir, &names);
     for (uint32_t i = 0; i < names.count; i++) {
+        const char *name = names.list[i].value;
         struct job_state one = {0};
-        job_state_add(&one, names.list[i].value);
-        if ((one.newest[ENTRY_SAVED] || one.newest[ENTRY_STOPPED]) && one.last < below)
-            tree_remove(job->dir, names.list[i].value);
+        job_state_add(&one, name);
+        if (one.last < below && (one.newest[ENTRY_SAVED] ||
+                                 (one.newest[ENTRY_STOPPED] && !job_entry_has_output(job, name))))
+            tree_remove(job->dir, name);
     }
     fields_free(&names);
 }
 
 void job_retire(struct job *job)
 {
+    struct fields status;
     if (!job_look(job) || !job->state.finished)
         return;
-    if (job->state.newest[ENTRY_SAVED] || job->state.newest[ENTRY_STOPPED])
-        job_prune(job, UINT32_MAX);
+    if (job->state.newest[ENTRY_SAVED] || job->state.newest[ENTRY_STOPPED]) {
+        /* The last checkpoint is all that a cancelled or failed job has achieved. */
+        job_status(job, JOB_RESULT, &status);
+        job_prune(job,
+                  fields_get(&status, "exit")[0] ? UINT32_MAX : job->state.newest[ENTRY_SAVED]);
+        fields_free(&status);
+    }
     rename_new(job->queue->waiting, job->id, job->queue->done, job->id);
 }

@@ -9,8 +9,8 @@
  *     checkpoints/      root's: CRIU images
  *
  * The first four are sticky and writable by all; a job's directory is its owner's alone. An
- * attempt has stdout, stderr, out/, and `status` with the fields worker, node and moves, and at its
- * end exit, error or cancelled, or the wish of a move.
+ * attempt has stdout, stderr, out/, workdir/, and `status` with the fields worker, node, moves and
+ * warning..., and at its end exit, error or cancelled, or the wish of a move.
  */
 #ifndef PACTFS_JOBS_QUEUE_H
 #define PACTFS_JOBS_QUEUE_H
@@ -19,16 +19,9 @@
 #include "core/jobs/match.h"
 #include "core/jobs/state.h"
 #include "jobs/files.h"
+#include "jobs/volumes.h"
 
-/* volumes.c */
-struct mounted_volume {
-    char uuid[JOB_UUID_LEN + 1], dir[HOME_PATH_MAX];
-};
-/* The mount that holds a resolved path. False: it is in none that shows a volume as it is now. */
-bool volume_holding(const char *path, struct mounted_volume *out);
-/* Adds each mount point of PactFS that root or this user has made, with the key "dir". */
-/* `identities`, unless NULL, gets for each a text that differs after a remount. */
-void volume_mount_points(struct fields *dirs, struct fields *identities);
+#define JOB_WORKDIR "workdir" /* in an attempt: what the job has made or changed in $PACTFS_IN */
 
 /* queue.c */
 struct queue {
@@ -44,6 +37,8 @@ enum queue_access {
 };
 /* An exit code. The descriptors stay open until the process ends. */
 int queue_open(struct queue *queue, const char *name, enum queue_access access);
+/* J2, J11: may results be made through this mount now? NOTSUP, with the reason and the way out. */
+enum err queue_check_mount(const struct queue *queue, struct store_error *error);
 void queue_new_id(char id[JOB_ID_LEN + 1]);
 /* Adds a machine's name, in lower case as nodes have it. */
 void add_machine_name(struct fields *fields, const char *key, const char *name);
@@ -79,11 +74,22 @@ bool job_runs(const struct job *job);
 void job_status(const struct job *job, const char *entry, struct fields *status);
 /* The entry that has its latest output; NULL: there is none. */
 const char *job_latest(const struct job *job, char name[JOB_NAME_MAX]);
+/* Adds the names of its attempts, however they ended, oldest first, with the key "name". */
+void job_entries(const struct job *job, struct fields *names);
+bool job_entry_has_output(const struct job *job, const char *entry);
+/* Adds the worker of each returned attempt, with the key "from". */
+void job_returned_by(const struct job *job, struct fields *workers);
 /* Gives it a result without running it, whose status has this field. EEXIST: it has one. */
 bool job_conclude(const struct job *job, const char *key, const char *value);
-/* Of a job with a result: drops its checkpoints, and moves it to done/. */
+enum job_cancelling {
+    CANCEL_FAILED, /* with errno; EEXIST: it has a result */
+    CANCEL_DONE,
+    CANCEL_ASKED, /* a worker will do it (J11) */
+};
+enum job_cancelling job_cancel(const struct job *job);
+/* Of a job with a result: drops the checkpoints that this outdates, and moves it to done/. */
 void job_retire(struct job *job);
-/* Removes the checkpoints and stopped attempts below this number. */
+/* Removes the checkpoints below this number, and such stopped attempts as have no output. */
 void job_prune(const struct job *job, uint32_t below);
 
 /* explain.c */
@@ -93,6 +99,9 @@ json_t *worker_json(const struct fields *worker);
 /* The best fit among the workers that suit a move's wish, which may be NULL. */
 enum job_fit job_best_fit(const struct job *job, const struct queue_workers *workers,
                           const struct fields *wish);
+/* Should this worker leave the job to another? It should if the job has moved away from it, has met
+ * a fault on it, or would get a read-only mount, and a worker without that drawback fits. */
+bool job_prefers_others(const struct job *job, const struct fields *worker);
 /* Prints the "why" of job_json. */
 void print_why(FILE *stream, const json_t *job);
 

@@ -138,7 +138,7 @@ class Use(Case):
                 continue
             if command == 'cat starts.sh':
                 write(f'{home}/starts.sh', '\n'.join(expected) + '\n')
-            if '--move' in command:
+            if 'job move' in command:
                 self.printed(JOB_ID.search(command)[0], 'start 1')
             done = subprocess.run(['bash', '-c', command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
                                   timeout=cell.PATIENCE_S, **options)

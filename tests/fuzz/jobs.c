@@ -3,8 +3,11 @@
  * jobs.c: the files of a job queue: a job's description, a worker's advertisement, and the names in
  * a job's directory.
  */
+#include <stdio.h>
+
 #include "core/base/assert.h"
 #include "core/jobs/match.h"
+#include "core/jobs/path.h"
 #include "core/jobs/state.h"
 #include "fuzz.h"
 
@@ -19,6 +22,23 @@ static void check_volumes(const struct fields *job)
         for (const char *const *dir = job_system_dirs; *dir; dir++)
             INVARIANT(!job_path_within(volume.path, *dir));
     }
+}
+
+static bool read_link(void *ctx, const char *path, char target[JOB_PATH_MAX])
+{
+    const char *link, *leads_to;
+    for (uint32_t at = 0; job_next_link(ctx, &at, &link, &leads_to);)
+        if (strcmp(link, path) == 0)
+            return snprintf(target, JOB_PATH_MAX, "%s", leads_to) > 0;
+    return false;
+}
+
+static void check_paths(struct fields *job)
+{
+    char end[JOB_PATH_MAX];
+    if (job_path_follow(fields_get(job, "dir"), fields_get(job, "arg"),
+                        &(struct link_reader){read_link, job}, end))
+        INVARIANT(!strstr(end, "/../") && !strstr(end, "//") && (!end[0] || end[0] == '/'));
 }
 
 static void check_state(const struct fields *fields)
@@ -46,6 +66,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     INVARIANT(again.len == size && (!size || memcmp(again.data, data, size) == 0)); /* JF1 */
     if (job_check(&fields, &error) == OK) {
         check_volumes(&fields);
+        check_paths(&fields);
+        job_gets_write_access(&fields, &fields);
         /* It is its own worker, since the keys of both can be in one file. */
         enum job_fit fit = job_fit(&fields, 7, &fields, &error);
         INVARIANT(fit == FIT_NOW ? fields_have(&fields, "user", "7") : error.text[0] != 0);
@@ -53,6 +75,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         INVARIANT(error.text[0]);
     }
     job_wish_allows(&fields, &fields);
+    job_deferral("0123456789abcdef", 7, &fields);
     check_state(&fields);
     text_free(&again);
     fields_free(&fields);
@@ -66,6 +89,9 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
          "volume " UUID " /optx/a\nnear " UUID "\ncheckpoint USR1\nuser 7\n"),
         ("version 1\narg x\ndir /x\non a\nneeds gpu=yes,!b\ncheckpoint criu\nuser 7\nnode a\n"
          "labels gpu=yes\\n\nslots 2\nrunning 1\nid a.1\nfrom a.2\nto a\n"),
+        ("version 2\narg ../l/f\ndir /x\nvolume " UUID
+         " /a\nsubdir /b\nreadonly yes\noptional " UUID
+         " /c\nlink /l\ntarget a/..\nuser 7\nmount " UUID " rw /b\ndeferred 7 full\n"),
         "name attempt.3\nname lost.1\nname saved.2\n", "name stopped.999999999\nname result\n"};
     if (number >= sizeof seeds / sizeof *seeds)
         return 0;

@@ -3,12 +3,13 @@
  * jobs.c: pactfs jobs: lists the jobs and workers of a queue, and acts on one job.
  */
 #include <errno.h>
-#include <fcntl.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
 #include "cli/run/run.h"
@@ -16,6 +17,7 @@
 #include "io/json_name.h"
 
 #define COMMAND_COLUMNS 60u
+#define ENDING_MS       30000u /* for the worker of a cancelled job to store its output */
 
 /* --- listing --- */
 
@@ -118,13 +120,13 @@ static void print_reasons(const json_t *jobs, bool named)
         if (json_object_get(job, "why"))
             print_why(stdout, job);
         if (json_object_get(job, "why") && error)
-            printf("  its last attempt was lost: %s\n", error);
+            printf("  its last attempt ended because %s\n", error);
         else if (!json_object_get(job, "why"))
             printf("job %s: %s%s%s\n", answer_text(job, "job"), state, error ? ": " : "",
                    error ? error : "");
     }
     if (!any)
-        puts("no job waits");
+        puts("no job is waiting");
 }
 
 /* `job` NULL: all. */
@@ -158,54 +160,39 @@ static int show(const struct queue *queue, const struct job *job, const struct a
 
 /* --- one job --- */
 
-static json_t *read_output(int dir, const char *name)
-{
-    struct text text = {0};
-    char piece[65536];
-    int fd = file_open(dir, name, O_RDONLY);
-    for (ssize_t len; fd >= 0 && (len = read(fd, piece, sizeof piece)) > 0;)
-        text_add_bytes(&text, piece, (size_t)len);
-    file_close(&fd);
-    json_t *json = json_stringn(text_string(&text), text.len);
-    if (!json) { /* not UTF-8 */
-        struct text shown = {0};
-        text_add_shown(&shown, (struct bytes){(uint8_t *)text.data, text.len});
-        json = json_string(text_string(&shown));
-        text_free(&shown);
-    }
-    text_free(&text);
-    return json;
-}
-
-static int print_log(struct job *job, bool json)
-{
-    char name[JOB_NAME_MAX];
-    const char *entry = job_latest(job, name);
-    int dir = entry ? dir_open(job->dir, entry) : -1, code = EXIT_DONE;
-    if (entry && dir < 0 && job_look(job) && (entry = job_latest(job, name))) /* it was renamed */
-        dir = dir_open(job->dir, entry);
-    if (json)
-        print_json(json_pack("{s:b, s:s, s:o, s:o}", "ok", 1, "job", job->id, "stdout",
-                             read_output(dir, "stdout"), "stderr", read_output(dir, "stderr")));
-    else if (entry)
-        code = job_print_output(job, dir);
-    file_close(&dir);
-    return code;
-}
-
 static int cancel(struct job *job, const struct arguments *arguments)
 {
     bool json = option_given(arguments, "--json");
     if (dry_run(arguments))
         return job->state.finished ? complain("job %s cannot be cancelled: it has ended", job->id)
                                    : dry_run_report(arguments, NULL, "cancel job %s", job->id);
-    if (!job_conclude(job, "cancelled", "yes"))
+    enum job_cancelling how = job_cancel(job);
+    if (how == CANCEL_FAILED && errno == EDQUOT)
+        return complain("job %s cannot be cancelled, because a quota is used up. Free some space "
+                        "first: pactfs job delete %s",
+                        job->id, shell_word(job->queue->name));
+    if (how == CANCEL_FAILED)
         return complain("job %s cannot be cancelled: %s", job->id,
                         errno == EEXIST ? "it has ended" : strerror(errno));
     job_retire(job);
     if (json)
-        print_json(json_pack("{s:b, s:s}", "ok", 1, "job", job->id));
+        print_json(
+            json_pack("{s:b, s:s, s:b}", "ok", 1, "job", job->id, "pending", how == CANCEL_ASKED));
+    else if (how == CANCEL_ASKED)
+        printf("job %s: a worker will cancel it, since this machine has an offline copy of the "
+               "queue\n",
+               job->id);
     return EXIT_DONE;
+}
+
+static void await_worker(const struct job *job)
+{
+    struct wait wait = {.interval_ms = 50, .deadline_ms = ENDING_MS};
+    int lock = -1;
+    while (job->state.newest[ENTRY_ATTEMPT] && wait_next(&wait))
+        if ((lock = job_lock(job, LOCK_SH)) >= 0 || errno != EWOULDBLOCK)
+            break;
+    file_close(&lock);
 }
 
 /* It leaves done/ first, so that nobody sees half of it. */
@@ -213,10 +200,11 @@ static int remove_job(struct job *job, const struct arguments *arguments)
 {
     const struct queue *queue = job->queue;
     if (!job->state.finished)
-        return complain("job %s has not ended. Cancel it first: pactfs jobs %s --cancel %s",
-                        job->id, shell_word(queue->name), job->id);
+        return complain("job %s has not ended. Cancel it first: pactfs job cancel %s %s", job->id,
+                        shell_word(queue->name), job->id);
     if (dry_run(arguments))
         return EXIT_DONE;
+    await_worker(job);
     job_retire(job);
     if (!rename_new(queue->done, job->id, queue->fresh, job->id) ||
         !tree_remove(queue->fresh, job->id))
@@ -258,7 +246,7 @@ static int act(struct job *job, const struct arguments *arguments)
     bool json = option_given(arguments, "--json");
     become_user(job->owner); /* what root writes there has to be the owner's */
     if (option_given(arguments, "--log"))
-        return print_log(job, json);
+        return job_print_log(job, json);
     if (option_given(arguments, "--wait"))
         return job_wait(job, json, false);
     if (option_given(arguments, "--cancel"))
@@ -311,10 +299,11 @@ int command_jobs(const struct arguments *arguments)
     if (job_open(&queue, id, &job))
         code = act(&job, arguments);
     else if (errno == ENOENT)
-        code = complain("there is no job '%s'. See: pactfs jobs %s", id, shell_word(queue.name));
+        code =
+            complain("there is no job '%s'. See: pactfs job list %s", id, shell_word(queue.name));
     else
         code = complain("job %s cannot be read: %s", id,
-                        errno == EACCES ? "it is another user's" : strerror(errno));
+                        errno == EACCES ? "it belongs to another user" : strerror(errno));
     job_close(&job);
     return code;
 }

@@ -35,7 +35,7 @@ static int check_movable(const struct job *job, const struct fields *wish)
     struct queue_workers workers;
     const char *to = fields_get(wish, "to");
     if (!job_runs(job))
-        return complain("job %s does not run: %s", job->id,
+        return complain("job %s is not running: %s", job->id,
                         job->state.finished ? "it has ended" : "it waits for a worker");
     if (!fields_get(&job->fields, "checkpoint")[0])
         return complain("job %s cannot move: it was submitted without --checkpoint", job->id);
@@ -43,8 +43,8 @@ static int check_movable(const struct job *job, const struct fields *wish)
     enum job_fit fit = job_best_fit(job, &workers, wish);
     queue_workers_free(&workers);
     if (fit >= FIT_PAUSED)
-        return complain("job %s stays where it is: no other worker%s%s can take it. See: pactfs "
-                        "jobs %s",
+        return complain("job %s was not moved: no other worker%s%s can take it. See: pactfs "
+                        "job list %s",
                         job->id, to[0] ? " on " : "", to, shell_word(job->queue->name));
     return EXIT_DONE;
 }
@@ -52,7 +52,7 @@ static int check_movable(const struct job *job, const struct fields *wish)
 static int overdue(const struct job *job)
 {
     return complain("job %s is still moving after an hour. That continues without this command; "
-                    "see: pactfs jobs %s --why %s",
+                    "see: pactfs job show %s %s --why",
                     job->id, shell_word(job->queue->name), job->id);
 }
 
@@ -64,13 +64,14 @@ static int await_checkpoint(struct job *job, int attempt, uint32_t number)
         if (!wait_next(&wait))
             return overdue(job);
         if (fields_load(attempt, "refused", &refusal)) {
-            complain("job %s goes on where it is: %s", job->id, fields_get(&refusal, "error"));
+            complain("job %s was not moved, and keeps running: %s", job->id,
+                     fields_get(&refusal, "error"));
             fields_free(&refusal);
             return EXIT_FAILED;
         }
         runs = job_runs(job);
         if (!job_look(job))
-            return complain("job %s cannot be followed: %s", job->id, strerror(errno));
+            return complain("job %s cannot be read: %s", job->id, strerror(errno));
         runs &= !job->state.finished && job->state.newest[ENTRY_ATTEMPT] == number;
     }
     struct fields status;
@@ -108,7 +109,7 @@ static int report(struct job *job, bool as_json)
     job_look(job);
     if (job->state.lost > lost)
         return complain("job %s is saved, but a worker has failed to resume it; it will be tried "
-                        "again. See: pactfs jobs %s --why %s",
+                        "again. See: pactfs job show %s %s --why",
                         job->id, shell_word(job->queue->name), job->id);
     json_t *json = job_json(job, NULL);
     json_object_set_new(json, "ok", json_true());

@@ -14,6 +14,13 @@
 int job_wait(struct job *job, bool json, bool attached);
 /* Copies stdout and stderr in an attempt's directory to ours. An exit code. */
 int job_print_output(const struct job *job, int dir);
+/* Prints an attempt's warnings on stderr, and where its files are. */
+void job_print_notes(const struct job *job, const char *entry);
+
+/* log.c: `jobs --log`. An exit code. */
+int job_print_log(struct job *job, bool json);
+/* Adds the entries that it prints, oldest first, with the key "name". */
+void job_logged_entries(const struct job *job, struct fields *names);
 
 /* move.c: `jobs --move`; `to` may be NULL. */
 int job_move(struct job *job, const char *to, bool json);

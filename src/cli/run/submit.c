@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -13,42 +14,10 @@
 #include "cli/cli.h"
 #include "cli/run/run.h"
 #include "core/base/assert.h"
+#include "jobs/reach.h"
 #include "jobs/worker/serve.h"
 
 /* --- the description --- */
-
-static void add_volume(struct fields *job, const struct mounted_volume *volume)
-{
-    struct text value = {0};
-    text_add(&value, "%s %s", volume->uuid, volume->dir);
-    if (!fields_have(job, "volume", value.data))
-        fields_add(job, "volume", value.data);
-    text_free(&value);
-}
-
-/* Also inside a word, which may be a shell's command line; /mnt/ab does not name /mnt/a. */
-static bool mentions(const struct fields *job, const char *dir)
-{
-    size_t len = strlen(dir);
-    for (uint32_t i = 0; i < job->count; i++) {
-        const char *key = job->list[i].key, *at = job->list[i].value;
-        for (; (!strcmp(key, "arg") || !strcmp(key, "env")) && (at = strstr(at, dir)); at++)
-            if (!isalnum((unsigned char)at[len]) && (!at[len] || !strchr("-_.", at[len])))
-                return true;
-    }
-    return false;
-}
-
-static void add_mentioned_volumes(struct fields *job)
-{
-    struct fields dirs = {0};
-    struct mounted_volume volume;
-    volume_mount_points(&dirs, NULL);
-    for (uint32_t i = 0; i < dirs.count; i++)
-        if (mentions(job, dirs.list[i].value) && volume_holding(dirs.list[i].value, &volume))
-            add_volume(job, &volume);
-    fields_free(&dirs);
-}
 
 static int add_near(struct fields *job, const char *word)
 {
@@ -59,19 +28,21 @@ static int add_near(struct fields *job, const char *word)
         return complain("--near %s: %s", word, strerror(errno));
     if (resolve_path(word, path, &error) != OK || !volume_holding(path, &volume))
         return complain("--near takes a path in a mounted volume, and %s is in none", word);
-    add_volume(job, &volume);
+    reach_require(job, &volume);
     fields_add(job, "near", volume.uuid);
     return EXIT_DONE;
 }
 
-static void add_directory(struct fields *job, const struct arguments *arguments)
+/* True: we are in a volume. */
+static bool add_directory(struct fields *job, const struct arguments *arguments)
 {
     char here[HOME_PATH_MAX];
     struct mounted_volume volume;
     bool in_volume = getcwd(here, sizeof here) && volume_holding(here, &volume);
     if (in_volume)
-        add_volume(job, &volume);
+        reach_require(job, &volume);
     fields_add(job, "dir", in_volume && !option_given(arguments, "--with") ? here : JOB_IN);
+    return in_volume;
 }
 
 /* NAME=VALUE, or NAME for our own value. */
@@ -117,24 +88,38 @@ static int add_repeated_options(struct fields *job, const struct arguments *argu
     return code;
 }
 
+static void raise_version(struct fields *job)
+{
+    struct job_volume volume;
+    STATIC_ASSERT(JOB_VERSION_SUBDIR < 10, "one digit");
+    INVARIANT(strcmp(job->list[0].key, "version") == 0);
+    for (uint32_t at = 0; job_next_volume(job, &at, &volume);)
+        if (!volume.optional && volume.subdir[0])
+            job->list[0].value[0] = '0' + JOB_VERSION_SUBDIR;
+}
+
 static int describe(struct fields *job, const struct arguments *arguments,
                     const struct queue *queue)
 {
     struct store_error error = {""};
     const char *near = option_value(arguments, "--near");
+    mode_t mask = umask(0);
+    umask(mask);
     fields_add_number(job, "version", JOB_VERSION);
+    fields_add_number(job, "umask", mask);
     for (char **word = arguments->rest; *word; word++)
         fields_add(job, "arg", *word);
     if (option_given(arguments, "--on"))
         add_machine_name(job, "on", option_value(arguments, "--on"));
     if (option_given(arguments, "--checkpoint"))
         add_checkpoint(job, option_value(arguments, "--checkpoint"));
-    add_volume(job, &queue->volume);
-    add_directory(job, arguments);
+    reach_require(job, &queue->volume);
+    bool in_volume = add_directory(job, arguments);
     if (add_repeated_options(job, arguments) != EXIT_DONE ||
         (near && add_near(job, near) != EXIT_DONE))
         return EXIT_FAILED;
-    add_mentioned_volumes(job);
+    reach_add_volumes(job, in_volume || near || option_given(arguments, "--with"));
+    raise_version(job);
     if (job_check(job, &error) == OK)
         return EXIT_DONE;
     complain("the job is refused: %s", error.text);
@@ -190,6 +175,14 @@ static int enqueue(const struct queue *queue, const struct fields *job,
     return code;
 }
 
+static void warn_of_input(void)
+{
+    int waiting = 0;
+    if (!isatty(STDIN_FILENO) && ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0)
+        fprintf(stderr, "pactfs: warning: a job does not get standard input. Pass the data as a "
+                        "file (--with FILE), or add </dev/null\n");
+}
+
 static int follow(const struct queue *queue, const char *id, const struct arguments *arguments)
 {
     struct job job;
@@ -213,8 +206,8 @@ static int follow(const struct queue *queue, const char *id, const struct argume
 
 static int check_options(const struct arguments *arguments, bool serves)
 {
-    const char *wrong = serves ? " --on --near --needs --with --env --detach --json "
-                               : " --allow --slots --idle --idle-after --busy-if --bind --home ";
+    const char *wrong = serves ? " --on --near --needs --with --env --detach "
+                               : " --allow --slots --idle --idle-after --busy-if --bind ";
     char spaced[32];
     for (unsigned i = 0; i < arguments->given_count; i++) {
         snprintf(spaced, sizeof spaced, " %s ", arguments->given[i].option->name);
@@ -227,7 +220,7 @@ static int check_options(const struct arguments *arguments, bool serves)
     if (serves ? !arguments->rest && arguments->word_count == 1
                : arguments->rest && arguments->rest[0] && arguments->word_count == 1)
         return EXIT_DONE;
-    complain(serves ? "a worker takes a queue and no command: pactfs run --serve QUEUE"
+    complain(serves ? "a worker takes a queue and no command: pactfs job serve QUEUE"
                     : "the command comes after two dashes: pactfs run QUEUE -- COMMAND");
     return EXIT_USAGE;
 }
@@ -249,7 +242,11 @@ int command_run(const struct arguments *arguments)
     if (code == EXIT_DONE)
         code = enqueue(&queue, &job, arguments, id);
     fields_free(&job);
-    return code == EXIT_DONE ? follow(&queue, id, arguments) : code;
+    if (code != EXIT_DONE)
+        return code;
+    code = follow(&queue, id, arguments);
+    warn_of_input(); /* by now a pipe's writer has had time */
+    return code;
 }
 
 int command_job_init(const struct arguments *arguments)

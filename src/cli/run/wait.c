@@ -30,9 +30,50 @@ int job_print_output(const struct job *job, int dir)
 {
     bool good = dir >= 0 && print_file(dir, "stdout", STDOUT_FILENO) &&
                 print_file(dir, "stderr", STDERR_FILENO);
-    return good
-               ? EXIT_DONE
-               : complain("the output of job %s cannot be passed on: %s", job->id, strerror(errno));
+    return good ? EXIT_DONE
+                : complain("the output of job %s cannot be printed: %s", job->id, strerror(errno));
+}
+
+void job_print_notes(const struct job *job, const char *entry)
+{
+    struct fields status;
+    const char *warning, *part = file_exists(job->queue->done, job->id) ? "done" : "waiting";
+    int dir = dir_open(job->dir, entry);
+    fields_load(dir, "status", &status);
+    for (uint32_t at = 0; (warning = fields_next(&status, "warning", &at));)
+        fprintf(stderr, "pactfs: warning: %s\n", warning);
+    if (file_exists(dir, "out"))
+        fprintf(stderr, "pactfs: the job's files are in %s/%s/%s/%s/out\n", job->queue->path, part,
+                job->id, entry);
+    if (file_exists(dir, JOB_WORKDIR))
+        fprintf(stderr,
+                "pactfs: the files that the job wrote in its working directory are in "
+                "%s/%s/%s/%s/" JOB_WORKDIR "\n",
+                job->queue->path, part, job->id, entry);
+    fields_free(&status);
+    file_close(&dir);
+}
+
+static void point_to_log(const struct job *job)
+{
+    struct fields names = {0};
+    job_logged_entries(job, &names);
+    if (names.count && strcmp(names.list[0].value, JOB_RESULT) != 0)
+        complain("an attempt that did not finish has left output. See: pactfs job log %s %s",
+                 shell_word(job->queue->name), job->id);
+    fields_free(&names);
+}
+
+/* With write-back, a worker on this machine shows its result before the replicas have it, and a
+ * partition can still undo that (J2). A failed fsync may be about another file. */
+static bool has_result(const struct job *job)
+{
+    if (!file_exists(job->dir, JOB_RESULT))
+        return false;
+    for (int tries = 0; tries < 2; tries++)
+        if (fsync(job->dir) == 0 || errno == EROFS || errno == EINVAL)
+            return file_exists(job->dir, JOB_RESULT);
+    return false;
 }
 
 /* False: some worker can take it, sooner or later. */
@@ -56,7 +97,7 @@ static int await_result(struct job *job, const sigset_t *signals)
 {
     uint64_t begun = monotonic_ms(), looked = begun;
     bool explained = false;
-    while (!file_exists(job->dir, JOB_RESULT)) {
+    while (!has_result(job)) {
         if (errno != ENOENT || !file_exists(job->dir, "job"))
             return -1;
         uint64_t now = monotonic_ms(), pause = POLL_LEAST_MS + (now - begun) / 20;
@@ -85,13 +126,13 @@ static int report(const struct job *job, bool as_json)
     int result = dir_open(job->dir, JOB_RESULT);
     if (job_print_output(job, result) != EXIT_DONE)
         code = EXIT_NO_RESULT;
-    if (file_exists(result, "out"))
-        fprintf(stderr, "pactfs: the job's files are in %s/out\n", answer_text(json, "result"));
+    job_print_notes(job, JOB_RESULT);
     file_close(&result);
     if (json_object_get(json, "error"))
         complain("job %s has failed: %s", job->id, answer_text(json, "error"));
     else if (!ran)
         complain("job %s was cancelled", job->id);
+    point_to_log(job);
     json_decref(json);
     return code;
 }
@@ -106,10 +147,11 @@ int job_wait(struct job *job, bool json, bool attached)
     }
     sigprocmask(SIG_BLOCK, &signals, NULL);
     int signal = await_result(job, &signals), number = errno;
-    bool cancelled = signal > 0 && job_conclude(job, "cancelled", "yes");
+    enum job_cancelling how = signal > 0 ? job_cancel(job) : CANCEL_FAILED;
+    const char *refusal = errno == EEXIST ? "it has ended" : strerror(errno);
     sigprocmask(SIG_UNBLOCK, &signals, NULL);
     if (signal < 0) {
-        complain("job %s cannot be followed: %s. See: pactfs jobs %s", job->id,
+        complain("cannot wait for job %s: %s. See: pactfs job list %s", job->id,
                  number == ENOENT ? "it was removed" : strerror(number),
                  shell_word(job->queue->name));
         return EXIT_NO_RESULT;
@@ -117,6 +159,11 @@ int job_wait(struct job *job, bool json, bool attached)
     job_retire(job); /* so that the path of the result is final */
     if (signal == 0)
         return report(job, json);
-    complain(cancelled ? "job %s was cancelled" : "job %s was not cancelled", job->id);
+    if (how == CANCEL_FAILED)
+        complain("job %s was not cancelled: %s", job->id, refusal);
+    else
+        complain(how == CANCEL_DONE ? "job %s was cancelled" : "a worker will cancel job %s",
+                 job->id);
+    point_to_log(job);
     return 128 + signal;
 }

@@ -15,6 +15,8 @@ const char *const job_system_dirs[] = {"/usr",   "/bin",    "/sbin", "/lib", "/l
 
 /* The sandbox's own. */
 static const char *const reserved_dirs[] = {"/job", "/proc", "/dev", "/sys", "/run/criu", NULL};
+/* A link may be inside of these, but not in their place. */
+static const char *const private_dirs[] = {"/tmp", "/var/tmp", NULL};
 
 static bool is_hex(const char *text, size_t len, char end)
 {
@@ -46,15 +48,38 @@ bool job_path_within(const char *inner, const char *outer)
     return strncmp(inner, outer, len) == 0 && (!inner[len] || inner[len] == '/');
 }
 
+static bool is_volume(const struct field *field)
+{
+    return strcmp(field->key, "volume") == 0 || strcmp(field->key, "optional") == 0;
+}
+
+/* The value of the field at *at if it has this key, which it then passes; else "". */
+static const char *take_detail(const struct fields *job, uint32_t *at, const char *key)
+{
+    return *at < job->count && strcmp(job->list[*at].key, key) == 0 ? job->list[(*at)++].value : "";
+}
+
 bool job_next_volume(const struct fields *job, uint32_t *at, struct job_volume *out)
 {
-    const char *value = fields_next(job, "volume", at);
-    if (!value)
+    while (*at < job->count && !is_volume(&job->list[*at]))
+        (*at)++;
+    if (*at >= job->count)
         return false;
-    INVARIANT(is_hex(value, JOB_UUID_LEN, ' '));
-    *out = (struct job_volume){.path = value + JOB_UUID_LEN + 1};
-    memcpy(out->uuid, value, JOB_UUID_LEN);
+    const struct field *field = &job->list[(*at)++];
+    INVARIANT(is_hex(field->value, JOB_UUID_LEN, ' '));
+    *out = (struct job_volume){.path = field->value + JOB_UUID_LEN + 1,
+                               .optional = strcmp(field->key, "optional") == 0};
+    memcpy(out->uuid, field->value, JOB_UUID_LEN);
+    out->subdir = take_detail(job, at, "subdir");
+    out->read_only = take_detail(job, at, "readonly")[0] != 0;
     return true;
+}
+
+bool job_next_link(const struct fields *job, uint32_t *at, const char **path, const char **target)
+{
+    *path = fields_next(job, "link", at);
+    *target = take_detail(job, at, "target");
+    return *path != NULL;
 }
 
 /* Absolute, not the root, and without ".", ".." or an empty component. */
@@ -78,22 +103,62 @@ static const char *overlapped(const char *path, const char *const *dirs)
     return NULL;
 }
 
-/* J4: root's programs run in the sandbox, too, and must load nothing from a volume. */
-static enum err check_volumes(const struct fields *job, struct store_error *error)
+/* The paths of a job's volumes and links. */
+struct places {
+    const char *paths[JOB_PATHS_MAX + 1];
+    uint32_t count;
+};
+
+/* J4: root's programs run in the sandbox, too, and must load nothing from a volume. Nor may a
+ * volume or a link redirect the making of another. */
+static enum err add_place(struct places *places, const char *path, struct store_error *error)
 {
-    const char *paths[JOB_VOLUMES_MAX + 1] = {NULL}, *value;
-    for (uint32_t at = 0, count = 0; (value = fields_next(job, "volume", &at));) {
-        if (!is_hex(value, JOB_UUID_LEN, ' ') || !is_clean(value + JOB_UUID_LEN + 1))
-            return err_say(error, ERR_DECODE, "its volume '%.200s' is malformed", value);
-        if (count == JOB_VOLUMES_MAX)
+    if (!is_clean(path))
+        return err_say(error, ERR_DECODE, "its path '%.200s' is malformed", path);
+    if (places->count == JOB_PATHS_MAX)
+        return err_say(error, ERR_DECODE, "it has more than %u volumes and links", JOB_PATHS_MAX);
+    const char *other = overlapped(path, job_system_dirs);
+    if (other || (other = overlapped(path, reserved_dirs)) ||
+        (other = overlapped(path, places->paths)))
+        return err_say(error, ERR_DECODE,
+                       "the volume at %.200s overlaps %.200s in the sandbox. Mount it elsewhere, "
+                       "for example under /srv",
+                       path, other);
+    places->paths[places->count++] = path;
+    return OK;
+}
+
+static enum err check_volumes(const struct fields *job, struct places *places,
+                              struct store_error *error)
+{
+    struct job_volume volume;
+    for (uint32_t i = 0; i < job->count; i++) {
+        const struct field *field = &job->list[i];
+        if ((is_volume(field) && !is_hex(field->value, JOB_UUID_LEN, ' ')) ||
+            (strcmp(field->key, "subdir") == 0 && !is_clean(field->value)))
+            return err_say(error, ERR_DECODE, "its volume '%.200s' is malformed", field->value);
+    }
+    for (uint32_t at = 0, needed = 0; job_next_volume(job, &at, &volume);) {
+        if (!volume.optional && needed++ == JOB_VOLUMES_MAX)
             return err_say(error, ERR_DECODE, "it names more than %u volumes", JOB_VOLUMES_MAX);
-        const char *path = value + JOB_UUID_LEN + 1, *other = overlapped(path, job_system_dirs);
-        if (other || (other = overlapped(path, reserved_dirs)) || (other = overlapped(path, paths)))
-            return err_say(error, ERR_DECODE,
-                           "the volume at %.200s overlaps %.200s in the sandbox. Mount it "
-                           "elsewhere, for example under /srv",
-                           path, other);
-        paths[count++] = path;
+        if (add_place(places, volume.path, error) != OK)
+            return ERR_DECODE;
+    }
+    return OK;
+}
+
+static enum err check_links(const struct fields *job, struct places *places,
+                            struct store_error *error)
+{
+    const char *path, *target;
+    for (uint32_t at = 0; job_next_link(job, &at, &path, &target);) {
+        bool malformed = !target[0] || strlen(target) > PATH_BYTES_MAX;
+        for (const char *const *dir = private_dirs; *dir; dir++)
+            malformed |= job_path_within(*dir, path);
+        if (malformed)
+            return err_say(error, ERR_DECODE, "its link '%.200s' is malformed", path);
+        if (add_place(places, path, error) != OK)
+            return ERR_DECODE;
     }
     return OK;
 }
@@ -111,7 +176,9 @@ enum err job_check(const struct fields *job, struct store_error *error)
 {
     const char *near = fields_get(job, "near"), *checkpoint = fields_get(job, "checkpoint");
     const char *needs = fields_get(job, "needs");
-    if (fields_number(job, "version") != JOB_VERSION)
+    uint64_t version = fields_number(job, "version");
+    struct places places = {0};
+    if (version < JOB_VERSION || version > JOB_VERSION_NEWEST)
         return err_say(error, ERR_DECODE, "its description is damaged, or of another version");
     if (!fields_get(job, "arg")[0])
         return err_say(error, ERR_DECODE, "it has no command");
@@ -126,5 +193,7 @@ enum err job_check(const struct fields *job, struct store_error *error)
     if (needs[0] && selector_check(needs, error) != OK)
         return ERR_DECODE;
     enum err err = check_environment(job, error);
-    return err == OK ? check_volumes(job, error) : err;
+    if (err == OK)
+        err = check_volumes(job, &places, error);
+    return err == OK ? check_links(job, &places, error) : err;
 }

@@ -6,11 +6,13 @@
  *     id, node    its own name and its machine's
  *     labels      of the node (core/labels/labels.h)
  *     user...     whose jobs it runs, by number
- *     volume...   the UUIDs of the volumes that its machine has mounted
+ *     volume...   the UUIDs of the volumes that its machine has mounted whole
+ *     mount...    "UUID rw SUBDIR" or "UUID ro SUBDIR" for each mount; not in release 0.3
  *     near...     those of them whose reads its machine answers
  *     checkpoint  "criu", if it offers that
  *     slots, running
  *     paused      why it takes no job at present
+ *     deferred... "JOB REASON" or "UID REASON": it has put off this job, or all of this user
  */
 #ifndef PACTFS_CORE_JOBS_MATCH_H
 #define PACTFS_CORE_JOBS_MATCH_H
@@ -28,7 +30,13 @@ enum job_fit {
 enum job_fit job_fit(const struct fields *job, uint32_t owner, const struct fields *worker,
                      struct store_error *why);
 
-/* Does the worker suit the wish of a move? Its field "from" is the worker that the job leaves, and
+/* Why the worker has put off the job with this ID and owner, or NULL. */
+const char *job_deferral(const char *id, uint32_t owner, const struct fields *worker);
+
+/* Can the job write on this worker to each volume that it needs, and that its submitter can? */
+bool job_gets_write_access(const struct fields *job, const struct fields *worker);
+
+/* Does the worker suit the wish of a move? Its fields "from" are workers that the job leaves, and
  * "to" the machine that it should go to; both may be missing. */
 bool job_wish_allows(const struct fields *wish, const struct fields *worker);
 

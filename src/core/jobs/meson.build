@@ -1,1 +1,1 @@
-core_sources += files('fields.c', 'job.c', 'match.c', 'state.c')
+core_sources += files('fields.c', 'job.c', 'match.c', 'path.c', 'state.c')

@@ -11,11 +11,13 @@
 
 #define NUMBER_MAX 999999999u /* what number_parse reads */
 
-static const char *const prefixes[ENTRY_KINDS] = {"attempt.", "saved.", "stopped.", "lost."};
+static const char *const prefixes[ENTRY_KINDS] = {"attempt.", "saved.", "stopped.", "lost.",
+                                                  "returned."};
 
 void job_state_add(struct job_state *state, const char *name)
 {
     state->finished |= strcmp(name, JOB_RESULT) == 0;
+    state->cancel_asked |= strcmp(name, JOB_CANCEL) == 0;
     for (int kind = 0; kind < ENTRY_KINDS; kind++) {
         size_t len = strlen(prefixes[kind]);
         uint64_t number;
@@ -43,6 +45,8 @@ enum job_step job_next_step(const struct job_state *state)
 {
     if (state->finished)
         return STEP_RETIRE;
+    if (state->cancel_asked)
+        return STEP_CANCEL;
     if (state->newest[ENTRY_ATTEMPT])
         return STEP_FENCE;
     return state->lost >= JOB_LOST_MAX || state->last >= NUMBER_MAX ? STEP_GIVE_UP : STEP_BEGIN;

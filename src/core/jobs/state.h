@@ -6,7 +6,8 @@
  *     (mkdir) -> attempt.N -> result       the job has ended
  *                          -> saved.N      a checkpoint; the next attempt resumes from it
  *                          -> stopped.N    its worker gave it back in good order
- *                          -> lost.N       its worker failed, or the next one fenced it
+ *                          -> returned.N   its worker gave it back after a fault of the machine
+ *                          -> lost.N       it has failed, or the next worker fenced it
  *
  * A worker holds a lock on the job during its attempt. The lock only detects failures and avoids
  * duplicate work; safety rests on the renames.
@@ -26,21 +27,35 @@
  *   J7  Root restores only images from directories that no other user can write. The restored
  *       processes run only if they have the files open that they had.
  *   J8  A checkpoint that fails leaves the job running, and says why.
+ *   J9  An attempt ends with a result or a checkpoint only after its writes to all volumes are
+ *       durable. Whatever else it has made is stored with that, or is named in a warning.
+ *   J10 A fault of the machine is no lost attempt. But a job that meets one JOB_RETURNS_MAX times
+ *       while it runs on one worker may be the cause, so the next counts as the job's own.
+ *   J11 No result is made through a mount that could make it without the volume's replicas.
  */
 #ifndef PACTFS_CORE_JOBS_STATE_H
 #define PACTFS_CORE_JOBS_STATE_H
 
 #include "core/jobs/job.h"
 
-#define JOB_LOST_MAX 3u
-#define JOB_RESULT   "result"
-#define JOB_NAME_MAX 32u
+#define JOB_LOST_MAX    3u
+#define JOB_RETURNS_MAX 2u
+#define JOB_CANCEL      "cancel" /* a file that asks workers to cancel the job (J11) */
+#define JOB_RESULT      "result"
+#define JOB_NAME_MAX    32u
 
-enum job_entry { ENTRY_ATTEMPT, ENTRY_SAVED, ENTRY_STOPPED, ENTRY_LOST, ENTRY_KINDS };
+enum job_entry {
+    ENTRY_ATTEMPT,
+    ENTRY_SAVED,
+    ENTRY_STOPPED,
+    ENTRY_LOST,
+    ENTRY_RETURNED,
+    ENTRY_KINDS
+};
 
 /* Zero it, and add each name of the directory. */
 struct job_state {
-    bool finished;
+    bool finished, cancel_asked;
     uint32_t newest[ENTRY_KINDS]; /* the highest N of each kind; 0: there is none */
     uint32_t last;                /* of all kinds */
     uint32_t lost;                /* how many */
@@ -53,6 +68,7 @@ const char *job_entry_name(enum job_entry kind, uint32_t number, char out[JOB_NA
 /* What the holder of the lock does next. */
 enum job_step {
     STEP_RETIRE,  /* it has a result */
+    STEP_CANCEL,  /* publish its cancellation */
     STEP_FENCE,   /* rename the newest attempt to lost.job_fence_number, and look again */
     STEP_GIVE_UP, /* publish a failure */
     STEP_BEGIN,   /* make attempt.job_begin_number */

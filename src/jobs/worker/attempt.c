@@ -9,10 +9,13 @@
 #include <stdlib.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
+#include "admin/hint.h"
 #include "admin/wait.h"
 #include "core/base/assert.h"
+#include "core/fs/quota.h"
 #include "io/os/clock.h"
 #include "jobs/worker/worker.h"
 
@@ -36,6 +39,7 @@ enum phase {
 struct attempt {
     const struct worker *worker;
     struct job *job;
+    struct attempt_report *report;
     uint32_t number;
     char name[JOB_NAME_MAX];
     int dir, streams[2];
@@ -43,10 +47,42 @@ struct attempt {
     struct fields status, wish;
     struct store_error error; /* of the checkpoint under way */
     enum phase phase;
-    bool stopping, troubled;
+    bool stopping;
     int asked_with;
     uint64_t saving_ms, refused_ms;
 };
+
+/* --- output --- */
+
+/* At most what a pipe can hold, so that a busy job does not keep its orders waiting. */
+static bool pump(struct attempt *attempt, int stream)
+{
+    static char piece[65536];
+    for (size_t total = 0; total < PIPE_MAX;) {
+        ssize_t len = read(attempt->box.output[stream], piece, sizeof piece);
+        if (len <= 0)
+            break;
+        if (!file_write(attempt->streams[stream], piece, (size_t)len))
+            return false;
+        total += (size_t)len;
+    }
+    return true;
+}
+
+static bool store_output(struct attempt *attempt)
+{
+    for (int i = 0; i < 2; i++)
+        if (!pump(attempt, i) || fsync(attempt->streams[i]) != 0)
+            return false;
+    return true;
+}
+
+static void remove_files(const struct attempt *attempt)
+{
+    for (int area = 0; area < AREAS; area++)
+        tree_remove(attempt->dir, area_names[area]);
+    tree_remove(attempt->dir, JOB_WORKDIR);
+}
 
 /* --- endings --- */
 
@@ -65,43 +101,95 @@ static bool rename_to(struct attempt *attempt, const char *name)
 /* If the rename fails, the next worker fences the attempt. */
 static void give_back(struct attempt *attempt, enum job_entry kind, const char *why)
 {
+    static const char *const words[ENTRY_KINDS] = {
+        [ENTRY_STOPPED] = "stopped", [ENTRY_LOST] = "lost", [ENTRY_RETURNED] = "returned"};
     char name[JOB_NAME_MAX];
+    INVARIANT(words[kind]);
     sandbox_stop(&attempt->box);
-    worker_log("job %s: %s: %s", attempt->job->id, kind == ENTRY_LOST ? "lost" : "stopped", why);
-    if (kind == ENTRY_LOST)
+    worker_log("job %s: %s: %s", attempt->job->id, words[kind], why);
+    if (kind != ENTRY_STOPPED)
         fields_add(&attempt->status, "error", why);
-    attempt->troubled = kind == ENTRY_LOST;
-    if (attempt->phase != PHASE_ENDED)
+    if (attempt->phase != PHASE_ENDED) {
+        store_output(attempt);
         rename_to(attempt, job_entry_name(kind, attempt->number, name));
+    }
     attempt->phase = PHASE_ENDED;
 }
 
-/* The volume must take the cause of the loss, and other jobs. */
-static void drop_output(struct attempt *attempt)
+static void blame_machine(const struct attempt *attempt, const char *why)
+{
+    attempt->report->trouble = TROUBLE_MACHINE;
+    err_say(&attempt->report->why, ERR_IO, "%s", why);
+}
+
+/* J10: the command has not started, so nothing of the attempt needs to stay. */
+static void withdraw(struct attempt *attempt)
+{
+    char name[JOB_NAME_MAX];
+    const int dir = attempt->job->dir;
+    if (rename_new(dir, attempt->name, dir, job_entry_name(ENTRY_STOPPED, attempt->number, name)))
+        tree_remove(dir, name);
+    attempt->phase = PHASE_ENDED;
+}
+
+/* J10 */
+static bool may_return(const struct attempt *attempt)
+{
+    struct fields workers = {0};
+    uint32_t count = 0;
+    job_returned_by(attempt->job, &workers);
+    for (uint32_t i = 0; i < workers.count; i++)
+        count += strcmp(workers.list[i].value, attempt->worker->id) == 0;
+    fields_free(&workers);
+    return count < JOB_RETURNS_MAX;
+}
+
+/* The machine has failed a command that ran. */
+static void return_job(struct attempt *attempt, const char *why)
+{
+    blame_machine(attempt, why);
+    give_back(attempt, may_return(attempt) ? ENTRY_RETURNED : ENTRY_LOST, why);
+}
+
+/* The volume must take the cause of the loss, and other jobs. True: output was cut off. */
+static bool truncate_output(struct attempt *attempt)
 {
     struct stat st;
-    INVARIANT(attempt->phase != PHASE_ENDED);
-    sandbox_stop(&attempt->box);
-    tree_remove(attempt->dir, area_names[AREA_OUT]);
+    bool cut = false;
     for (int i = 0; i < 2; i++) {
         fsync(attempt->streams[i]); /* takes the error of writes that were still under way */
-        if (fstat(attempt->streams[i], &st) == 0 && st.st_size > HEAD_MAX &&
-            ftruncate(attempt->streams[i], HEAD_MAX) != 0)
-            return;
+        if (fstat(attempt->streams[i], &st) == 0 && st.st_size > HEAD_MAX)
+            cut |= ftruncate(attempt->streams[i], HEAD_MAX) == 0;
+        file_close(&attempt->box.output[i]);
     }
+    return cut;
+}
+
+static void await_space(const struct attempt *attempt)
+{
     struct wait wait = {.interval_ms = POLL_MS, .deadline_ms = ROOM_S * UINT64_C(1000)};
     while (wait_next(&wait))
-        if (fields_store(attempt->dir, "status", &attempt->status))
+        if (fields_store(attempt->dir, "status", &attempt->status) || errno != ENOSPC)
             return;
 }
 
-static void lose(struct attempt *attempt, const char *what)
+enum unstored { UNSTORED_OUTPUT, UNSTORED_FILES };
+
+/* With the errno of storing them. */
+static void lose(struct attempt *attempt, enum unstored what)
 {
     struct store_error error;
-    bool full = errno == ENOSPC || errno == EDQUOT;
-    err_say(&error, ERR_IO, "%s: %s", what, strerror(errno));
-    if (full && attempt->phase != PHASE_ENDED)
-        drop_output(attempt);
+    const int number = errno;
+    bool cut = false;
+    sandbox_stop(&attempt->box);
+    if ((number == ENOSPC || number == EDQUOT) && attempt->phase != PHASE_ENDED) {
+        remove_files(attempt);
+        cut = what == UNSTORED_OUTPUT && truncate_output(attempt);
+        await_space(attempt);
+    }
+    err_say(&error, ERR_IO, "its %s cannot be stored: %s%s",
+            what == UNSTORED_OUTPUT ? "output" : "files", strerror(number),
+            cut ? "; the log keeps the first 4 KiB" : "");
     give_back(attempt, ENTRY_LOST, error.text);
 }
 
@@ -119,24 +207,24 @@ static void abandon(struct attempt *attempt, const char *why)
     attempt->phase = PHASE_ENDED;
 }
 
-/* --- files and output --- */
-
-/* At most what a pipe can hold, so that a busy job does not keep its orders waiting. */
-static bool pump(struct attempt *attempt, int stream)
+/* A job that was cancelled keeps what it has made so far, as after Ctrl-C in a shell. */
+static void on_superseded(struct attempt *attempt)
 {
-    static char piece[65536];
-    for (size_t total = 0; total < PIPE_MAX;) {
-        ssize_t len = read(attempt->box.output[stream], piece, sizeof piece);
-        if (len <= 0)
-            break;
-        if (!file_write(attempt->streams[stream], piece, (size_t)len))
-            return false;
-        total += (size_t)len;
+    const struct job *job = attempt->job;
+    sandbox_stop(&attempt->box);
+    if (store_output(attempt) && file_exists(job->dir, attempt->name)) {
+        remove_files(attempt);
+        if (!results_store(&attempt->box, job, attempt->dir, &attempt->status))
+            status_warn(&attempt->status, "not all of the job's files were stored: %s",
+                        strerror(errno));
+        fields_store(attempt->dir, "status", &attempt->status);
     }
-    return true;
+    abandon(attempt, "it was cancelled, or another worker has taken it");
 }
 
-/* An empty directory is left out. */
+/* --- files --- */
+
+/* Unchanged, for CRIU. An empty directory is left out. */
 static bool store_area(const struct attempt *attempt, int area)
 {
     struct fields names = {0};
@@ -150,21 +238,17 @@ static bool store_area(const struct attempt *attempt, int area)
     return good;
 }
 
-/* Of a job that is frozen or has ended (J6). */
-static bool store_files(struct attempt *attempt, int areas)
+static bool store_areas(const struct attempt *attempt)
 {
-    for (int i = 0; i < 2; i++)
-        if (!pump(attempt, i) || fsync(attempt->streams[i]) != 0)
-            return false;
-    for (int area = 0; area < areas; area++)
+    for (int area = 0; area < AREAS; area++)
         if (!store_area(attempt, area))
             return false;
     return true;
 }
 
-static bool load_area(const struct attempt *attempt, int from, int area)
+static bool load_area(const struct attempt *attempt, int from, const char *name, int area)
 {
-    int dir = dir_open(from, area_names[area]);
+    int dir = dir_open(from, name);
     bool good = dir < 0 ? errno == ENOENT : tree_copy(dir, attempt->box.areas[area], false);
     file_close(&dir);
     return good;
@@ -181,19 +265,19 @@ static bool load_checkpoint(const struct attempt *attempt, uint32_t number)
         file_close(&fd);
     }
     for (int area = 0; area < AREAS && good; area++)
-        good = load_area(attempt, saved, area);
+        good = load_area(attempt, saved, area_names[area], area);
+    good = good && load_area(attempt, saved, JOB_WORKDIR, AREA_IN);
     file_close(&saved);
     return good;
 }
 
 /* --- checkpoints --- */
 
-static bool commit_checkpoint(struct attempt *attempt, int areas)
+/* Its output and files are stored (J6). */
+static bool commit_checkpoint(struct attempt *attempt)
 {
     char name[JOB_NAME_MAX];
     uint32_t count = attempt->status.count;
-    if (!store_files(attempt, areas))
-        return false;
     fields_add(&attempt->status, "saved", "yes");
     for (uint32_t i = 0; i < attempt->wish.count; i++)
         if (!strcmp(attempt->wish.list[i].key, "from") || !strcmp(attempt->wish.list[i].key, "to"))
@@ -217,7 +301,7 @@ static void refuse_move(struct attempt *attempt, const char *why)
         give_back(attempt, ENTRY_STOPPED, why);
         return;
     }
-    worker_log("job %s: goes on without a checkpoint: %s", attempt->job->id, why);
+    worker_log("job %s: keeps running without a checkpoint: %s", attempt->job->id, why);
     fields_add(&refusal, "error", why);
     if (fields_store(attempt->dir, "move", &refusal))
         renameat(attempt->dir, "move", attempt->dir, "refused");
@@ -259,17 +343,21 @@ static void on_dumped(struct attempt *attempt)
     become_user(0);
     enum err err = criu_store(&attempt->box, job, attempt->number, &attempt->error);
     become_user(job->owner);
-    if (err == OK && commit_checkpoint(attempt, AREAS)) {
+    if (err == OK)
+        err = queue_check_mount(job->queue, &attempt->error); /* J11 */
+    if (err == OK)
+        err = bindings_sync(&attempt->box, &attempt->status, &attempt->error); /* J9 */
+    if (err == OK && store_output(attempt) && store_areas(attempt) && commit_checkpoint(attempt)) {
         become_user(0);
         criu_prune(job->queue, job, attempt->number);
         return;
     }
     if (err == OK)
         err_say(&attempt->error, ERR_IO, "its files cannot be stored: %s", strerror(errno));
-    for (int area = 0; area < AREAS && attempt->phase != PHASE_ENDED; area++)
-        tree_remove(attempt->dir, area_names[area]);
-    if (attempt->phase != PHASE_ENDED)
+    if (attempt->phase != PHASE_ENDED) {
+        remove_files(attempt);
         sandbox_order(&attempt->box, "no");
+    }
 }
 
 static void on_restored(struct attempt *attempt)
@@ -303,6 +391,53 @@ static void on_criu_failed(struct attempt *attempt)
 
 /* --- events --- */
 
+/* False: the attempt has ended without a result, because of its surroundings. */
+static bool check_surroundings(struct attempt *attempt, bool failed)
+{
+    struct store_error *error = &attempt->error;
+    const char *lack;
+    if (machine_check_disk(attempt->worker, error) != OK) {
+        if (failed && may_return(attempt)) {
+            return_job(attempt, error->text);
+            return false;
+        }
+        status_warn(&attempt->status, "%s, so the job's files may be incomplete", error->text);
+    }
+    for (uint32_t at = 0;
+         failed && (lack = fields_next(&attempt->box.bindings.lacks, "lack", &at));)
+        status_warn(&attempt->status, "%s", lack);
+    enum err err = bindings_sync(&attempt->box, &attempt->status, error); /* J9 */
+    if (err == ERR_IO)
+        return_job(attempt, error->text);
+    else if (err != OK)
+        give_back(attempt, ENTRY_LOST, error->text);
+    return err == OK;
+}
+
+static void fail_to_store(struct attempt *attempt, enum unstored what)
+{
+    int number = errno;
+    if (is_superseded(attempt)) {
+        on_superseded(attempt);
+        return;
+    }
+    errno = number;
+    lose(attempt, what);
+}
+
+static bool commit_result(struct attempt *attempt, int code)
+{
+    uint32_t count = attempt->status.count;
+    fields_add_number(&attempt->status, "exit", (uint64_t)code);
+    if (!rename_to(attempt, JOB_RESULT)) {
+        fields_keep(&attempt->status, count);
+        return false;
+    }
+    job_retire(attempt->job);
+    worker_log("job %s: exit code %d", attempt->job->id, code);
+    return true;
+}
+
 static void on_exited(struct attempt *attempt, int code)
 {
     struct job *job = attempt->job;
@@ -313,28 +448,30 @@ static void on_exited(struct attempt *attempt, int code)
         give_back(attempt, ENTRY_STOPPED, "the checkpoint signal has killed it");
         return;
     }
-    if (outcome == OUTCOME_RESULT)
-        fields_add_number(&attempt->status, "exit", (uint64_t)code);
-    bool good = outcome == OUTCOME_SAVED
-                    ? commit_checkpoint(attempt, AREA_OUT + 1)
-                    : store_files(attempt, AREA_OUT + 1) && rename_to(attempt, JOB_RESULT);
-    int number = errno;
-    if (good && outcome == OUTCOME_RESULT) {
-        job_retire(job);
-        worker_log("job %s: exit code %d", job->id, code);
-    } else if (!good && is_superseded(attempt)) {
-        abandon(attempt, "it was cancelled, or another worker has taken it");
-    } else if (!good) {
-        errno = number;
-        lose(attempt, "its files cannot be stored");
+    if (!store_output(attempt)) {
+        fail_to_store(attempt, UNSTORED_OUTPUT);
+        return;
     }
+    if (!check_surroundings(attempt, outcome == OUTCOME_RESULT && code != 0))
+        return;
+    bool stored = results_store(&attempt->box, job, attempt->dir, &attempt->status);
+    if (stored && queue_check_mount(job->queue, &attempt->error) != OK) /* J11 */
+        return_job(attempt, attempt->error.text);
+    else if (!stored || !(outcome == OUTCOME_SAVED ? commit_checkpoint(attempt)
+                                                   : commit_result(attempt, code)))
+        fail_to_store(attempt, UNSTORED_FILES);
 }
 
 static void on_event(struct attempt *attempt)
 {
     char line[INIT_LINE_MAX];
     if (!init_read_line(attempt->box.events, line))
-        give_back(attempt, ENTRY_LOST, "its sandbox was killed");
+        return_job(attempt, "its sandbox was killed");
+    else if (strncmp(line, "killed", 6) == 0)
+        status_warn(&attempt->status,
+                    "background processes outlived the command by 5 s and were killed:%s. Their "
+                    "output may be incomplete; end the script with 'wait'",
+                    line + 6);
     else if (strncmp(line, "exit ", 5) == 0)
         on_exited(attempt, (int)strtol(line + 5, NULL, 10));
     else if (strcmp(line, "criu-failed") == 0)
@@ -354,7 +491,7 @@ static void on_signal(struct attempt *attempt)
         return;
     bool rests = attempt->refused_ms && (monotonic_ms() - attempt->refused_ms) / 1000 < RETRY_S;
     if (info.ssi_signo == SIGNAL_ABORT)
-        give_back(attempt, ENTRY_STOPPED, "its worker ends");
+        give_back(attempt, ENTRY_STOPPED, "its worker is shutting down");
     else if (info.ssi_signo == SIGNAL_STOP)
         attempt->stopping = true;
     else if (info.ssi_signo == SIGNAL_VACATE && attempt->phase == PHASE_RUNNING && !rests)
@@ -364,8 +501,12 @@ static void on_signal(struct attempt *attempt)
 static void look_for_orders(struct attempt *attempt)
 {
     bool movable = fields_get(&attempt->job->fields, "checkpoint")[0];
+    if (file_exists(attempt->job->dir, JOB_CANCEL) &&
+        queue_check_mount(attempt->job->queue, NULL) == OK &&
+        job_conclude(attempt->job, "cancelled", "yes"))
+        job_retire(attempt->job);
     if (is_superseded(attempt))
-        abandon(attempt, "it was cancelled, or another worker has taken it");
+        on_superseded(attempt);
     else if (attempt->phase == PHASE_RUNNING &&
              (attempt->stopping || (movable && fields_load(attempt->dir, "move", &attempt->wish))))
         begin_saving(attempt);
@@ -385,10 +526,12 @@ static void supervise(struct attempt *attempt)
     for (uint64_t looked = monotonic_ms(); attempt->phase != PHASE_ENDED;) {
         poll(fds, COUNT, POLL_MS);
         if (fds[ALIVE].revents) {
+            sandbox_stop(&attempt->box);
+            store_output(attempt);
             abandon(attempt, "its worker has died");
         } else if ((fds[OUT].revents && !pump(attempt, OUT)) ||
                    (fds[ERR].revents && !pump(attempt, ERR))) {
-            lose(attempt, "its output cannot be stored");
+            lose(attempt, UNSTORED_OUTPUT);
         } else if (fds[EVENTS].revents) {
             on_event(attempt);
         } else if (fds[SIGNALS].revents) {
@@ -402,8 +545,38 @@ static void supervise(struct attempt *attempt)
 
 /* --- the beginning --- */
 
-/* J5 */
-static void give_up(struct job *job)
+static bool is_used_up(const struct job *job, const char *attribute)
+{
+    char line[QUOTA_TEXT_MAX];
+    struct quota_report quota;
+    ssize_t len = fgetxattr(job->dir, attribute, line, sizeof line);
+    return len > 0 && quota_read((struct bytes){(uint8_t *)line, (size_t)len}, &quota) &&
+           ((quota.limit_files && quota.used_files >= quota.limit_files) ||
+            (quota.limit_bytes && quota.used_bytes + HEAD_MAX > quota.limit_bytes));
+}
+
+/* With the errno of a write into the job's directory. */
+static void report_unwritable(const struct attempt *attempt)
+{
+    const struct job *job = attempt->job;
+    struct attempt_report *report = attempt->report;
+    const int number = errno;
+    char attribute[64];
+    snprintf(attribute, sizeof attribute, QUOTA_ATTRIBUTE_USER "%u", job->owner);
+    if (number == EEXIST || number == ENOENT) /* a race with another worker, or with a removal */
+        return;
+    report->trouble = number == EDQUOT || number == ENOSPC ? TROUBLE_OWNER : TROUBLE_MACHINE;
+    if (number == EDQUOT)
+        err_say(&report->why, ERR_DQUOT,
+                "the quota of %s %u is used up. See: pactfs quota show %.300s",
+                is_used_up(job, attribute) ? "user" : "a directory or group of user", job->owner,
+                shell_word(job->queue->path));
+    else
+        err_say(&report->why, ERR_IO, "the queue cannot be written: %s", strerror(number));
+}
+
+/* J5. False: with errno. */
+static bool give_up(struct job *job)
 {
     char name[JOB_NAME_MAX];
     struct fields last;
@@ -414,15 +587,20 @@ static void give_up(struct job *job)
              worker[0] ? worker : "a worker",
              error[0] ? error : "the worker died or was partitioned");
     const char *reason = job->damage.text[0] ? job->damage.text : why.data;
-    if (job_conclude(job, "error", reason))
+    bool concluded = job_conclude(job, "error", reason);
+    int number = errno;
+    if (concluded)
         worker_log("job %s: failed: %s", job->id, reason);
     text_free(&why);
     fields_free(&last);
+    errno = number;
+    return concluded;
 }
 
 /* J3. True: an attempt may begin. */
-static bool clear_the_way(struct job *job)
+static bool clear_the_way(const struct attempt *attempt)
 {
+    struct job *job = attempt->job;
     char from[JOB_NAME_MAX], to[JOB_NAME_MAX];
     for (int i = 0; i < FENCES && job_look(job); i++) {
         enum job_step step = job_next_step(&job->state);
@@ -430,14 +608,17 @@ static bool clear_the_way(struct job *job)
             job_retire(job);
             return false;
         }
-        if (step == STEP_FENCE)
+        if (step == STEP_BEGIN && !job->damage.text[0])
+            return true;
+        if (step == STEP_FENCE) {
             rename_new(job->dir,
                        job_entry_name(ENTRY_ATTEMPT, job->state.newest[ENTRY_ATTEMPT], from),
                        job->dir, job_entry_name(ENTRY_LOST, job_fence_number(&job->state), to));
-        else if (step == STEP_GIVE_UP || job->damage.text[0])
-            give_up(job);
-        else
-            return true;
+        } else if (!(step == STEP_CANCEL ? job_conclude(job, "cancelled", "yes") : give_up(job)) &&
+                   errno != EEXIST) {
+            report_unwritable(attempt);
+            return false;
+        }
     }
     return false;
 }
@@ -447,10 +628,13 @@ static bool make_directory(struct attempt *attempt, uint32_t resumes)
     const struct job *job = attempt->job;
     char name[JOB_NAME_MAX];
     struct fields before;
+    const char *warning;
     job_status(job, resumes ? job_entry_name(ENTRY_SAVED, resumes, name) : NULL, &before);
     fields_add(&attempt->status, "worker", attempt->worker->id);
     fields_add(&attempt->status, "node", fields_get(&attempt->worker->fixed, "node"));
     fields_add_number(&attempt->status, "moves", fields_number(&before, "moves") + (resumes != 0));
+    for (uint32_t at = 0; (warning = fields_next(&before, "warning", &at));)
+        fields_add(&attempt->status, "warning", warning);
     fields_free(&before);
     if (mkdirat(job->dir, attempt->name, 0700) != 0 ||
         (attempt->dir = dir_open(job->dir, attempt->name)) < 0)
@@ -466,6 +650,30 @@ static bool make_directory(struct attempt *attempt, uint32_t resumes)
     return good;
 }
 
+/* IO: the machine's fault. */
+static enum err load_files(struct attempt *attempt, uint32_t resumes, bool restores)
+{
+    if ((restores || load_area(attempt, attempt->job->dir, area_names[AREA_IN], AREA_IN)) &&
+        (!resumes || load_checkpoint(attempt, resumes)))
+        return OK;
+    bool machines = errno == ENOSPC || errno == EDQUOT || errno == EROFS || errno == EIO ||
+                    errno == ENOTCONN || errno == ENOMEM || errno == EFBIG;
+    return err_say(&attempt->error, machines ? ERR_IO : ERR_NOENT,
+                   "the job's files cannot be copied to the worker's disk (%.300s): %s",
+                   attempt->worker->scratch_path, strerror(errno));
+}
+
+/* Likewise. */
+static enum err restore(struct attempt *attempt, uint32_t number)
+{
+    become_user(0);
+    enum err err = criu_restore(&attempt->box, attempt->job, number, &attempt->error);
+    become_user(attempt->job->owner);
+    if (err == OK)
+        return OK;
+    return machine_check_disk(attempt->worker, &attempt->error) == OK ? ERR_NOENT : ERR_IO;
+}
+
 /* The files come after the mounts, so that no link among them can redirect one. */
 static void start_job(struct attempt *attempt, uint32_t resumes)
 {
@@ -474,35 +682,37 @@ static void start_job(struct attempt *attempt, uint32_t resumes)
     become_user(0);
     enum err err = sandbox_make(&attempt->box, attempt->worker, job, &attempt->error);
     become_user(job->owner);
-    if (err == OK && ((!restores && !load_area(attempt, job->dir, AREA_IN)) ||
-                      (resumes && !load_checkpoint(attempt, resumes))))
-        err = err_say(&attempt->error, ERR_IO, "its files cannot be copied: %s", strerror(errno));
-    attempt->phase = restores ? PHASE_RESTORING : PHASE_RUNNING;
-    if (err == OK && restores) {
-        become_user(0);
-        err = criu_restore(&attempt->box, job, resumes, &attempt->error);
-        become_user(job->owner);
-    } else if (err == OK) {
-        sandbox_order(&attempt->box, "start");
-    }
     if (err == OK)
+        err = load_files(attempt, resumes, restores);
+    attempt->phase = restores ? PHASE_RESTORING : PHASE_RUNNING;
+    if (err == OK && restores)
+        err = restore(attempt, resumes);
+    else if (err == OK)
+        sandbox_order(&attempt->box, "start");
+    if (err == OK) {
         worker_log("job %s: %s", job->id, resumes ? "resumed" : "started");
-    else
+    } else if (err == ERR_NOENT) {
         give_back(attempt, ENTRY_LOST, attempt->error.text);
+    } else {
+        blame_machine(attempt, attempt->error.text);
+        withdraw(attempt);
+    }
 }
 
-bool attempt_run(const struct worker *worker, struct job *job)
+void attempt_run(const struct worker *worker, struct job *job, struct attempt_report *report)
 {
-    struct attempt attempt = {.worker = worker, .job = job, .dir = -1};
+    struct attempt attempt = {.worker = worker, .job = job, .report = report, .dir = -1};
     become_user(job->owner);
-    if (!clear_the_way(job))
-        return true;
+    if (!clear_the_way(&attempt))
+        return;
     uint32_t resumes = job_resume_number(&job->state, &job->fields);
     attempt.number = job_begin_number(&job->state);
     job_entry_name(ENTRY_ATTEMPT, attempt.number, attempt.name);
     if (!make_directory(&attempt, resumes)) {
-        worker_log("job %s: no attempt can be written: %s", job->id, strerror(errno));
-        return false;
+        report_unwritable(&attempt);
+        if (attempt.dir >= 0)
+            withdraw(&attempt);
+        return;
     }
     start_job(&attempt, resumes);
     supervise(&attempt);
@@ -510,5 +720,4 @@ bool attempt_run(const struct worker *worker, struct job *job)
     sandbox_remove(&attempt.box);
     if (job->state.finished && job_uses_criu(&job->fields))
         criu_prune(job->queue, job, UINT32_MAX);
-    return !attempt.troubled;
 }

@@ -8,6 +8,7 @@
 #include <linux/capability.h>
 #include <linux/keyctl.h>
 #include <poll.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -25,8 +26,9 @@
 #include "jobs/worker/worker.h"
 
 #define HANDLER_MS  3000u
+#define LINGER_MS   5000u /* for processes that outlive the command */
 #define JOB_PATH    "/usr/local/bin:/usr/bin:/bin"
-#define CRIU_PATH   "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+#define ROOT_PATH   "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 #define CRIU_HOOK   INIT_CRIU_DIR "/hook"
 #define CRIU_IMAGES INIT_CRIU_DIR "/images"
 
@@ -79,7 +81,12 @@ static void set_environment(const struct init *init)
 {
     const char *variable;
     clearenv();
-    setenv("PATH", JOB_PATH, 1);
+    const struct passwd *user = getpwuid(init->user);
+    if (user) {
+        setenv("USER", user->pw_name, 1);
+        setenv("LOGNAME", user->pw_name, 1);
+    }
+    setenv("PATH", init->user ? JOB_PATH : ROOT_PATH, 1);
     setenv("HOME", "/tmp", 1);
     setenv("LANG", "C.UTF-8", 1);
     setenv("PACTFS_JOB", init->id, 1);
@@ -108,6 +115,8 @@ static _Noreturn void exec_command(const struct init *init)
     INVARIANT(getuid() == init->user && geteuid() == init->user && words[0]); /* J4 */
     if (chdir(dir) != 0)
         fail_to_start(dir, 126);
+    if (fields_get(&init->job, "umask")[0])
+        umask(fields_number(&init->job, "umask") & 0777);
     set_environment(init);
     execvp(words[0], (char *const *)(uintptr_t)words);
     fail_to_start(words[0], errno == ENOENT ? 127 : 126);
@@ -186,7 +195,7 @@ static _Noreturn void exec_criu(const char *const *first, int log)
     dup2(log, STDOUT_FILENO);
     dup2(log, STDERR_FILENO);
     close_range(5, ~0u, 0);
-    setenv("PATH", CRIU_PATH, 1);
+    setenv("PATH", ROOT_PATH, 1);
     if (chdir(INIT_CRIU_DIR) == 0)
         execvp(words[0], (char *const *)(uintptr_t)words);
     dprintf(STDERR_FILENO, "Error: criu cannot be started: %s\n", strerror(errno));
@@ -241,6 +250,43 @@ static void obey(struct init *init, const char *order)
         run_criu((const char *const[]){"cpuinfo", "dump", NULL});
 }
 
+static bool has_children(void)
+{
+    pid_t pid;
+    while ((pid = waitpid(-1, NULL, WNOHANG)) > 0)
+        continue;
+    return pid == 0;
+}
+
+static void name_processes(void)
+{
+    char line[INIT_LINE_MAX] = "killed", path[300];
+    struct fields names = {0};
+    int proc = dir_open(AT_FDCWD, "/proc");
+    dir_names(proc, &names);
+    for (uint32_t i = 0; i < names.count; i++) {
+        snprintf(path, sizeof path, "/proc/%s/comm", names.list[i].value);
+        char *name = strtol(names.list[i].value, NULL, 10) > 1 ? whole_file_read(path, NULL) : NULL;
+        size_t len = strlen(line);
+        if (name)
+            snprintf(line + len, sizeof line - len, " %.*s", (int)strcspn(name, "\n"), name);
+        free(name);
+    }
+    dprintf(INIT_EVENTS, "%s\n", line);
+    fields_free(&names);
+    file_close(&proc);
+}
+
+/* J9: the `gzip` of `tee >(gzip >file)` still writes when its shell has ended. A daemon would never
+ * end, so the wait has a limit. */
+static void await_background(void)
+{
+    for (struct wait wait = {.interval_ms = 10, .deadline_ms = LINGER_MS}; wait_next(&wait);)
+        if (!has_children())
+            return;
+    name_processes();
+}
+
 static bool command_has_ended(const struct init *init, int children)
 {
     struct signalfd_siginfo info;
@@ -249,6 +295,7 @@ static bool command_has_ended(const struct init *init, int children)
         continue;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
         if (pid == init->command) {
+            await_background();
             dprintf(INIT_EVENTS, "exit %d\n",
                     WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
             return true;

@@ -9,6 +9,7 @@
 #include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -21,10 +22,10 @@
 #include "io/json.h"
 #include "io/os/process.h"
 #include "jobs/worker/worker.h"
-#include "node/discovery/homes.h"
 
 #define ASK_MS       1000
 #define IDLE_AFTER_S 300u
+#define FULL_BYTES   (64u << 10) /* a disk with less free space is full */
 #define SLOTS_MAX    256u
 
 /* --- options --- */
@@ -64,11 +65,11 @@ static void hide(struct worker *worker, const char *dir)
     free(path);
 }
 
-/* J4: these are hidden even where they lie in a directory that jobs see. */
+/* J4: these are hidden even where they lie in a directory that jobs see. Other homes are searched
+ * for each job. */
 static void hide_homes(struct worker *worker)
 {
     const struct passwd *entry = getpwuid(geteuid());
-    struct joined_cell *cells = NULL;
     char local[HOME_PATH_MAX];
     hide(worker, entry ? entry->pw_dir : NULL);
     hide(worker, getenv("HOME"));
@@ -77,10 +78,6 @@ static void hide_homes(struct worker *worker)
         hide(worker, worker->home->path);
     else if (mounts_volume_at(worker->queue.volume.dir, local))
         hide(worker, local);
-    uint32_t count = homes_list(NULL, &cells);
-    for (uint32_t i = 0; i < count; i++)
-        hide(worker, cells[i].home);
-    free(cells);
 }
 
 static int add_bind(struct worker *worker, const char *word)
@@ -125,32 +122,48 @@ static int read_options(struct worker *worker, const struct arguments *arguments
     return EXIT_DONE;
 }
 
-static int open_scratch(struct worker *worker)
+/* Anew each time, since a cleaner of temporary files may have removed it. */
+static enum err open_scratch(struct worker *worker, struct store_error *error)
 {
     struct stat st;
-    const char *top = getenv("TMPDIR");
-    snprintf(worker->scratch_path, sizeof worker->scratch_path, "%s/pactfs-jobs-%u",
-             top && top[0] == '/' ? top : "/var/tmp", geteuid());
+    file_close(&worker->scratch);
     worker->scratch = dir_make(AT_FDCWD, worker->scratch_path, 0700);
     if (worker->scratch < 0 || fstat(worker->scratch, &st) != 0)
-        return complain("%s cannot be made: %s. Set TMPDIR to another directory",
-                        worker->scratch_path, strerror(errno));
-    if (st.st_uid != geteuid() || (st.st_mode & 077))
-        return complain("%s is not this user's alone. Remove it, or set TMPDIR",
-                        worker->scratch_path);
-    return EXIT_DONE;
+        return err_say(error, ERR_IO,
+                       "%.300s cannot be created: %s. Set TMPDIR to another directory",
+                       worker->scratch_path, strerror(errno));
+    if (st.st_uid == geteuid() && !(st.st_mode & 077))
+        return OK;
+    file_close(&worker->scratch);
+    return err_say(error, ERR_ACCES, "other users have access to %.300s. Remove it, or set TMPDIR",
+                   worker->scratch_path);
+}
+
+/* Without access to the home, the mount is asked. */
+static void add_node_name(struct worker *worker)
+{
+    char host[65] = "", home[HOME_PATH_MAX];
+    struct fields node = {0};
+    gethostname(host, sizeof host - 1);
+    host[strcspn(host, "./")] = 0;
+    if (!worker->home && !volume_node(worker->queue.volume.dir, &node) &&
+        !mounts_volume_at(worker->queue.volume.dir, home))
+        worker_log(
+            "this worker is named after its host, and has no labels: it cannot read the home "
+            "of the mount, and the mount does not name a node");
+    const char *name = worker->home ? worker->home->file.self : fields_get(&node, "node");
+    add_machine_name(&worker->fixed, "node", name[0] ? name : host);
+    fields_free(&node);
 }
 
 static void find_names(struct worker *worker, const struct arguments *arguments)
 {
-    char dir[HOME_PATH_MAX], home[HOME_PATH_MAX], host[65] = "", noise[JOB_ID_LEN + 1];
+    char dir[HOME_PATH_MAX], home[HOME_PATH_MAX], noise[JOB_ID_LEN + 1];
     struct mount_entry entry;
     memcpy(dir, worker->queue.volume.dir, sizeof dir);
     if (mounts_above(arguments, dir, home, &entry))
         worker->home = cell_home_at(home);
-    gethostname(host, sizeof host - 1);
-    host[strcspn(host, "./")] = 0;
-    add_machine_name(&worker->fixed, "node", worker->home ? worker->home->file.self : host);
+    add_node_name(worker);
     queue_new_id(noise);
     snprintf(worker->id, sizeof worker->id, "%.100s.%s", fields_get(&worker->fixed, "node"),
              noise + JOB_ID_LEN - 5);
@@ -158,34 +171,43 @@ static void find_names(struct worker *worker, const struct arguments *arguments)
 
 int machine_configure(struct worker *worker, const struct arguments *arguments)
 {
+    struct store_error error = {""};
+    const char *top = getenv("TMPDIR");
     if (read_options(worker, arguments) != EXIT_DONE)
         return EXIT_USAGE;
-    if (open_scratch(worker) != EXIT_DONE ||
-        queue_open(&worker->queue, arguments->words[0], QUEUE_SERVE) != EXIT_DONE)
+    snprintf(worker->scratch_path, sizeof worker->scratch_path, "%s/pactfs-jobs-%u",
+             top && top[0] == '/' ? top : "/var/tmp", geteuid());
+    worker->scratch = -1;
+    if (open_scratch(worker, &error) != OK)
+        return complain("%s", error.text);
+    if (queue_open(&worker->queue, arguments->words[0], QUEUE_SERVE) != EXIT_DONE)
         return EXIT_FAILED;
     find_names(worker, arguments);
     hide_homes(worker);
+    system_find_shown(worker);
     return EXIT_DONE;
 }
 
 /* --- mounts, labels and replicas --- */
 
-const char *machine_mount(const struct worker *worker, const char *uuid)
+static bool mount_answers_reads(const struct mounted_volume *volume, bool before)
 {
-    for (uint32_t i = 0; i < worker->mounts.count; i++)
-        if (strncmp(worker->mounts.list[i].value, uuid, JOB_UUID_LEN) == 0)
-            return worker->mounts.list[i].value + JOB_UUID_LEN + 1;
-    return NULL;
+    char home[HOME_PATH_MAX];
+    struct fields node;
+    if (!volume_node(volume->dir, &node))
+        return before || mounts_volume_at(volume->dir, home);
+    bool near = fields_number(&node, "near") != 0;
+    fields_free(&node);
+    return near;
 }
 
 /* `before`: the answer if the cell gives none. */
 static bool answers_reads(const struct worker *worker, const struct mounted_volume *volume,
                           bool before)
 {
-    char home[HOME_PATH_MAX];
     struct contract contract;
     if (!worker->home)
-        return before || mounts_volume_at(volume->dir, home);
+        return mount_answers_reads(volume, before);
     if (!worker->home->file.node)
         return false;
     json_t *answer =
@@ -209,6 +231,12 @@ static void add_labels(const struct worker *worker, struct fields *machine)
     struct text labels = {0}, word = {0};
     const char *key;
     json_t *value;
+    if (!worker->home) {
+        struct fields node;
+        if (volume_node(worker->queue.volume.dir, &node))
+            fields_add(machine, "labels", fields_get(&node, "labels"));
+        fields_free(&node);
+    }
     if (!worker->home || !worker->home->file.node)
         return;
     json_t *answer =
@@ -226,75 +254,90 @@ static void add_labels(const struct worker *worker, struct fields *machine)
     text_free(&word);
 }
 
-static void add_mount(struct worker *worker, const struct mounted_volume *volume)
-{
-    struct text mount = {0};
-    text_add(&mount, "%s %s", volume->uuid, volume->dir);
-    if (!machine_mount(worker, volume->uuid))
-        fields_add(&worker->mounts, "mount", mount.data);
-    text_free(&mount);
-}
-
 /* Each mount is asked once: one that hangs would hold up the worker. */
-static bool identify(const struct worker *worker, const char *identity, const char *dir,
-                     struct mounted_volume *out)
+static bool identify(const struct worker *worker, struct mounted_volume *mount)
 {
-    for (uint32_t i = 0; i < worker->asked.count; i++) {
-        const char *known = worker->asked.list[i].value;
-        if (strcmp(known + JOB_UUID_LEN + 1, identity) != 0)
-            continue;
-        *out = (struct mounted_volume){0};
-        memcpy(out->uuid, known, JOB_UUID_LEN);
-        snprintf(out->dir, sizeof out->dir, "%s", dir);
-        return true;
-    }
-    return volume_holding(dir, out);
+    for (uint32_t i = 0; i < worker->mounts.count; i++)
+        if (strcmp(worker->mounts.list[i].identity, mount->identity) == 0) {
+            memcpy(mount->uuid, worker->mounts.list[i].uuid, sizeof mount->uuid);
+            return true;
+        }
+    return volume_ask_uuid(mount);
 }
 
 /* Only when the mount table has changed (proc(5)). */
 static void find_mounts(struct worker *worker)
 {
-    struct fields dirs = {0}, identities = {0}, asked = {0};
-    struct text known = {0};
-    struct mounted_volume volume;
+    struct mounted_volumes all, known = {0};
     if (!worker->mounts.count)
         worker->mount_table = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC);
     else if (poll(&(struct pollfd){worker->mount_table, POLLPRI, 0}, 1, 0) <= 0)
         return;
-    fields_free(&worker->mounts);
-    add_mount(worker, &worker->queue.volume);
-    volume_mount_points(&dirs, &identities);
-    for (uint32_t i = 0; i < dirs.count; i++) {
-        if (!identify(worker, identities.list[i].value, dirs.list[i].value, &volume))
-            continue;
-        add_mount(worker, &volume);
-        text_clear(&known);
-        text_add(&known, "%s %s", volume.uuid, identities.list[i].value);
-        fields_add(&asked, "mount", known.data);
-    }
-    fields_free(&worker->asked);
-    worker->asked = asked;
-    text_free(&known);
-    fields_free(&identities);
-    fields_free(&dirs);
+    volumes_add(&known, &worker->queue.volume);
+    volumes_list(&all);
+    for (uint32_t i = 0; i < all.count; i++)
+        if (strcmp(all.list[i].identity, worker->queue.volume.identity) != 0 &&
+            identify(worker, &all.list[i]))
+            volumes_add(&known, &all.list[i]);
+    volumes_free(&all);
+    volumes_free(&worker->mounts);
+    worker->mounts = known;
+}
+
+static bool is_first_of_volume(const struct mounted_volumes *mounts, uint32_t which)
+{
+    for (uint32_t i = 0; i < which; i++)
+        if (strcmp(mounts->list[i].uuid, mounts->list[which].uuid) == 0)
+            return false;
+    return true;
 }
 
 void machine_look(struct worker *worker)
 {
     struct fields machine = {0};
+    struct text value = {0};
     find_mounts(worker);
     for (uint32_t i = 0; i < worker->mounts.count; i++) {
-        struct mounted_volume volume = {0};
-        memcpy(volume.uuid, worker->mounts.list[i].value, JOB_UUID_LEN);
-        snprintf(volume.dir, sizeof volume.dir, "%s",
-                 worker->mounts.list[i].value + JOB_UUID_LEN + 1);
-        fields_add(&machine, "volume", volume.uuid);
-        if (answers_reads(worker, &volume, fields_have(&worker->machine, "near", volume.uuid)))
-            fields_add(&machine, "near", volume.uuid);
+        const struct mounted_volume *mount = &worker->mounts.list[i];
+        text_clear(&value);
+        text_add(&value, "%s %s %s", mount->uuid, mount->read_only ? "ro" : "rw", mount->subdir);
+        fields_add(&machine, "mount", value.data);
+        if (!mount->subdir[0] && !fields_have(&machine, "volume", mount->uuid))
+            fields_add(&machine, "volume", mount->uuid);
+        if (is_first_of_volume(&worker->mounts, i) &&
+            answers_reads(worker, mount, fields_have(&worker->machine, "near", mount->uuid)))
+            fields_add(&machine, "near", mount->uuid);
     }
     add_labels(worker, &machine);
+    text_free(&value);
     fields_free(&worker->machine);
     worker->machine = machine;
+}
+
+/* --- faults --- */
+
+enum err machine_check_disk(const struct worker *worker, struct store_error *error)
+{
+    struct statvfs disk;
+    if (fstatvfs(worker->scratch, &disk) != 0 ||
+        (disk.f_bavail * disk.f_frsize >= FULL_BYTES && (!disk.f_files || disk.f_favail)))
+        return OK;
+    return err_say(error, ERR_NOSPC, "the worker's disk is full (%.300s)", worker->scratch_path);
+}
+
+enum err machine_check(struct worker *worker, struct store_error *error)
+{
+    enum err err = queue_check_mount(&worker->queue, error);
+    if (err == OK)
+        err = open_scratch(worker, error);
+    return err == OK ? machine_check_disk(worker, error) : err;
+}
+
+enum err machine_prepare(struct worker *worker, struct store_error *error)
+{
+    enum err err = machine_check(worker, error);
+    find_mounts(worker);
+    return err == OK ? system_find_hidden(worker, error) : err;
 }
 
 /* --- the machine's user --- */

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: MIT
  *
  * sandbox.c: a job's sandbox, made by bubblewrap (J4). It has the system's directories read-only,
- * the job's volumes, three directories on the local disk, and namespaces of its own.
+ * the job's volumes, a few directories on the local disk, and namespaces of its own.
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -23,71 +22,18 @@
 
 #define SWEEP_AFTER_S 10 /* a new directory is locked by then */
 
-#define ADD(line, ...) add_words(line, (const char *const[]){__VA_ARGS__, NULL})
-
-const char *const area_names[AREAS] = {"out", "in", "tmp"};
+const char *const area_names[AREAS] = {"out", "in", "tmp", "vartmp"};
+const char *const area_paths[AREAS] = {JOB_OUT, JOB_IN, "/tmp", "/var/tmp"};
 
 /* --- the command line --- */
 
-static void add_words(struct fields *line, const char *const *words)
-{
-    for (; *words; words++)
-        fields_add(line, "word", *words);
-}
-
-/* By itself bwrap would make them for the worker's user alone. */
-static void add_parents(struct fields *line, const char *path)
-{
-    struct text parent = {0};
-    text_add(&parent, "%.*s/", (int)(strrchr(path, '/') - path), path);
-    ADD(line, "--perms", "0755", "--dir", parent.data);
-    text_free(&parent);
-}
-
-/* Root's job has no capabilities, but would still own /etc/shadow and the machine's keys. */
-static void add_public_etc(struct fields *line)
-{
-    static const char *const paths[] = {
-        "/etc/alternatives", "/etc/fonts",         "/etc/group",      "/etc/hosts",
-        "/etc/ld.so.cache",  "/etc/localtime",     "/etc/os-release", "/etc/passwd",
-        "/etc/locale.alias", "/etc/nsswitch.conf", "/etc/ssl/certs"};
-    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
-        ADD(line, "--ro-bind-try", paths[i], paths[i]);
-}
-
-static void add_system(struct fields *line, const struct worker *worker, uid_t owner)
-{
-    struct fields shown = {0};
-    const char *path;
-    for (const char *const *dir = job_system_dirs; *dir; dir++) {
-        char link[PATH_MAX] = "";
-        if (owner == 0 && strcmp(*dir, "/etc") == 0) {
-            add_public_etc(line);
-        } else if (readlink(*dir, link, sizeof link - 1) > 0) {
-            ADD(line, "--symlink", link, *dir);
-        } else {
-            ADD(line, "--ro-bind-try", *dir, *dir);
-            fields_add(&shown, "dir", *dir);
-        }
-    }
-    for (uint32_t at = 0; (path = fields_next(&worker->fixed, "bind", &at));) {
-        add_parents(line, path);
-        ADD(line, job_path_within(path, "/dev") ? "--dev-bind" : "--ro-bind", path, path);
-        fields_add(&shown, "dir", path);
-    }
-    for (uint32_t at = 0; (path = fields_next(&worker->fixed, "hide", &at));)
-        for (uint32_t i = 0; i < shown.count; i++)
-            if (job_path_within(path, shown.list[i].value))
-                ADD(line, "--tmpfs", path);
-    fields_free(&shown);
-}
-
-static void add_own_dir(struct fields *line, const struct sandbox *box, const char *name,
-                        const char *inside)
+void sandbox_add_own(struct fields *line, const struct sandbox *box, const char *how,
+                     const char *name, const char *inside)
 {
     struct text path = {0};
     text_add(&path, "%s/%s/%s", box->worker->scratch_path, box->name, name);
-    ADD(line, "--bind", path.data, inside);
+    line_add_parents(line, inside);
+    LINE_ADD(line, how, path.data, inside);
     text_free(&path);
 }
 
@@ -95,24 +41,13 @@ static void add_own_dir(struct fields *line, const struct sandbox *box, const ch
 static void add_privileges(struct fields *line, const struct sandbox *box)
 {
     if (geteuid() != 0) {
-        ADD(line, "--unshare-user");
+        LINE_ADD(line, "--unshare-user");
     } else if (box->criu < 0) {
-        ADD(line, "--cap-drop", "ALL", "--cap-add", "CAP_SETUID", "--cap-add", "CAP_SETGID",
-            "--cap-add", "CAP_SETPCAP", "--cap-add", "CAP_KILL");
+        LINE_ADD(line, "--cap-drop", "ALL", "--cap-add", "CAP_SETUID", "--cap-add", "CAP_SETGID",
+                 "--cap-add", "CAP_SETPCAP", "--cap-add", "CAP_KILL");
     } else {
-        ADD(line, "--cap-add", "ALL", "--ro-bind", "/sys", "/sys");
-        add_own_dir(line, box, "criu", INIT_CRIU_DIR);
-    }
-}
-
-static void add_volumes(struct fields *line, const struct worker *worker, const struct job *job)
-{
-    struct job_volume volume;
-    for (uint32_t at = 0; job_next_volume(&job->fields, &at, &volume);) {
-        const char *mount = machine_mount(worker, volume.uuid);
-        INVARIANT(mount); /* the job fits */
-        add_parents(line, volume.path);
-        ADD(line, "--bind", mount, volume.path);
+        LINE_ADD(line, "--cap-add", "ALL");
+        sandbox_add_own(line, box, "--bind", "criu", INIT_CRIU_DIR);
     }
 }
 
@@ -121,25 +56,42 @@ static void build_line(struct fields *line, const struct sandbox *box, const str
 {
     INVARIANT(job_check(&job->fields, NULL) == OK);
     INVARIANT(geteuid() == 0 || geteuid() == job->owner); /* J4 */
-    ADD(line, "bwrap", "--unshare-pid", "--unshare-net", "--unshare-ipc", "--unshare-uts",
-        "--hostname", "pactfs-job", "--as-pid-1", "--die-with-parent", "--new-session",
-        "--clearenv", "--chdir", "/", "--proc", "/proc", "--dev", "/dev", "--perms", "1777",
-        "--tmpfs", "/dev/shm", "--dir", "/job", "--dir", "/run", "--info-fd");
+    LINE_ADD(line, "bwrap", "--unshare-pid", "--unshare-net", "--unshare-ipc", "--unshare-uts",
+             "--as-pid-1", "--die-with-parent", "--new-session", "--clearenv", "--chdir", "/",
+             "--proc", "/proc", "--dev", "/dev", "--perms", "1777", "--tmpfs", "/dev/shm", "--dir",
+             "/job", "--dir", "/run", "--info-fd");
     fields_add_number(line, "word", INIT_INFO);
     add_privileges(line, box);
-    add_own_dir(line, box, area_names[AREA_OUT], JOB_OUT);
-    add_own_dir(line, box, area_names[AREA_IN], JOB_IN);
-    add_own_dir(line, box, area_names[AREA_TMP], "/tmp");
-    add_system(line, box->worker, job->owner);
-    add_volumes(line, box->worker, job);
+    for (int area = 0; area < AREAS; area++)
+        sandbox_add_own(line, box, "--bind", area_names[area], area_paths[area]);
+    system_add(line, box, job->owner);
+    bindings_add(line, box, job);
     STATIC_ASSERT(INIT_PROGRAM == 6, "the path below");
-    ADD(line, "--remount-ro", "/", "--", "/proc/self/fd/6", "job-init");
+    LINE_ADD(line, "--remount-ro", "/", "--", "/proc/self/fd/6", "job-init");
     fields_add_number(line, "word", job->owner);
     fields_add_number(line, "word", group);
     fields_add(line, "word", job->id);
 }
 
 /* --- the process --- */
+
+/* Leaves only `fds` open, under the numbers of their places, and behind them the bindings'. */
+static bool arrange_descriptors(const struct bindings *bindings, const int fds[INIT_FDS])
+{
+    int all[INIT_FDS + JOB_PATHS_MAX];
+    const int count = INIT_FDS + (int)bindings->count;
+    for (int i = 0; i < count; i++) {
+        int fd = i < INIT_FDS ? fds[i] : bindings->list[i - INIT_FDS].subdir;
+        if ((all[i] = fd) >= 0 && (all[i] = fcntl(fd, F_DUPFD, count)) < 0)
+            return false;
+    }
+    for (int i = 0; i < count; i++)
+        if (all[i] < 0)
+            close(i);
+        else if (dup2(all[i], i) < 0)
+            return false;
+    return close_range((unsigned)count, ~0u, 0) == 0;
+}
 
 static _Noreturn void exec_bwrap(const struct sandbox *box, const struct job *job, int *fds)
 {
@@ -153,12 +105,8 @@ static _Noreturn void exec_bwrap(const struct sandbox *box, const struct job *jo
     char **words = zarray(line.count + 1, sizeof *words);
     for (uint32_t i = 0; i < line.count; i++)
         words[i] = line.list[i].value;
-    for (int i = 0; i < INIT_FDS; i++)
-        fds[i] = fcntl(fds[i], F_DUPFD, INIT_FDS);
-    for (int i = 0; i < INIT_FDS; i++)
-        if (dup2(fds[i], i) < 0)
-            _exit(EXIT_FAILED);
-    close_range(INIT_FDS, ~0u, 0);
+    if (!arrange_descriptors(&box->bindings, fds))
+        _exit(EXIT_FAILED);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     umask(022);
@@ -200,13 +148,14 @@ static enum err await_init(struct sandbox *box, int info, struct store_error *er
     if (init_read_line(box->events, line) && lseek(info, 0, SEEK_SET) == 0) {
         json_t *json = json_loadfd(info, JSON_DISABLE_EOF_CHECK, NULL);
         box->init = (pid_t)json_get_integer(json, "child-pid");
+        box->pid_namespace = (uint64_t)json_get_integer(json, "pid-namespace");
         json_decref(json);
     }
     if (box->init > 0)
         return OK;
     sandbox_stop(box);
     ssize_t len = read(box->output[1], said, sizeof said - 1);
-    return err_say(error, ERR_IO, "the sandbox cannot be made: %.*s", (int)strcspn(said, "\n"),
+    return err_say(error, ERR_IO, "the sandbox cannot be created: %.*s", (int)strcspn(said, "\n"),
                    len > 0 ? said : "");
 }
 
@@ -237,20 +186,8 @@ static bool make_directories(struct sandbox *box, const struct job *job)
         if ((box->areas[i] = dir_make(box->dir, area_names[i], 0755)) < 0 ||
             fchown(box->areas[i], job->owner, group) != 0)
             return false;
-    return !job_uses_criu(&job->fields) || (box->criu = dir_make(box->dir, "criu", 0700)) >= 0;
-}
-
-/* What lies below a mount point is not for the job. */
-static bool volumes_are_mounted(const struct worker *worker, const struct job *job)
-{
-    struct job_volume volume;
-    struct mounted_volume now;
-    for (uint32_t at = 0; job_next_volume(&job->fields, &at, &volume);) {
-        const char *mount = machine_mount(worker, volume.uuid);
-        if (!mount || !volume_holding(mount, &now) || strcmp(now.uuid, volume.uuid) != 0)
-            return false;
-    }
-    return true;
+    return system_write_hosts(box->dir) &&
+           (!job_uses_criu(&job->fields) || (box->criu = dir_make(box->dir, "criu", 0700)) >= 0);
 }
 
 enum err sandbox_make(struct sandbox *box, const struct worker *worker, const struct job *job,
@@ -258,14 +195,15 @@ enum err sandbox_make(struct sandbox *box, const struct worker *worker, const st
 {
     *box = (struct sandbox){.worker = worker,
                             .dir = -1,
-                            .areas = {-1, -1, -1},
+                            .areas = {-1, -1, -1, -1},
                             .criu = -1,
                             .orders = -1,
                             .events = -1,
                             .output = {-1, -1}};
     queue_new_id(box->name);
-    if (!volumes_are_mounted(worker, job))
-        return err_say(error, ERR_IO, "the worker has lost its mount of one of the job's volumes");
+    enum err err = bindings_open(box, job, error);
+    if (err != OK)
+        return err;
     if (!make_directories(box, job))
         return err_say(error, ERR_IO, "%.300s cannot be written: %s", worker->scratch_path,
                        strerror(errno));
@@ -294,6 +232,7 @@ void sandbox_stop(struct sandbox *box)
 void sandbox_remove(struct sandbox *box)
 {
     sandbox_stop(box);
+    bindings_close(&box->bindings);
     if (box->dir >= 0)
         tree_remove(box->worker->scratch, box->name);
     for (int i = 0; i < AREAS; i++)

@@ -10,6 +10,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
@@ -23,6 +24,7 @@
 #include "io/json.h"
 #include "io/json_name.h"
 #include "io/os/clock.h"
+#include "jobs/worker/deferrals.h"
 #include "jobs/worker/serve.h"
 #include "node/worker_notes.h"
 
@@ -33,20 +35,33 @@
 #define LOOK_MS       1000u  /* at the machine */
 #define RENEW_MS      10000u /* of an advertisement, whose lock a partition may have taken */
 #define ADVERTISE_MS  200u   /* at least between two that differ only in the number of jobs */
-#define TROUBLE_MS    3000u  /* a broken machine must not use up the attempts of all jobs */
+
+static const struct backoff machine_backoff = {1000, 30000}; /* until it is checked again */
+static const struct backoff job_backoff = {4000, 600000};    /* of a job that met a fault here */
+static const struct backoff owner_backoff = {1000, 30000};   /* of a user without space */
+
+struct slot {
+    pid_t pid; /* of its attempt; 0: free */
+    char job[JOB_ID_LEN + 1], owner[JOB_ID_LEN + 1];
+};
 
 struct serving {
     struct worker worker;
-    pid_t *attempts; /* one for each slot; 0: free */
+    struct slot *slots;
+    struct attempt_report *reports; /* one for each slot, shared with the attempts */
     uint64_t running;
-    const char *paused;
+    const char *in_use;       /* why the machine is, or NULL */
+    struct store_error fault; /* of the machine, or "" */
+    uint64_t fault_pause_ms, fault_until_ms;
+    struct store_error paused; /* why it takes no jobs, as advertised; or "" */
+    struct deferrals deferrals;
     unsigned stops;    /* signals that asked it to end */
     struct fields ids; /* of the waiting jobs; the pass through them is at `next` */
     uint32_t next;
     json_t *retry_at; /* id: time */
     struct fields advertisement;
     int advertised, noted, alive; /* locked files, and the other end of worker.alive */
-    uint64_t advertised_ms, looked_ms, swept_ms, troubled_ms, reaped_ms;
+    uint64_t advertised_ms, looked_ms, swept_ms, reaped_ms;
     bool changed;
 };
 
@@ -78,8 +93,8 @@ static void describe(struct serving *serving)
         fields_add(out, "checkpoint", JOB_CRIU);
     fields_add_number(out, "slots", worker->slots);
     fields_add_number(out, "running", serving->running);
-    if (serving->paused)
-        fields_add(out, "paused", serving->paused);
+    if (serving->paused.text[0])
+        fields_add(out, "paused", serving->paused.text);
 }
 
 static void note_in_home(struct serving *serving)
@@ -99,6 +114,7 @@ static bool advertise(struct serving *serving)
     char fresh[sizeof worker->id + 1];
     int dir = worker->queue.workers;
     describe(serving);
+    deferrals_advertise(&serving->deferrals, &serving->advertisement);
     note_in_home(serving);
     snprintf(fresh, sizeof fresh, ".%s", worker->id);
     unlinkat(dir, fresh, 0);
@@ -114,36 +130,99 @@ static bool advertise(struct serving *serving)
     return good;
 }
 
+/* --- faults --- */
+
+static void update_paused(struct serving *serving)
+{
+    const char *why = serving->stops    ? "it is shutting down"
+                      : serving->in_use ? serving->in_use
+                                        : serving->fault.text;
+    if (strcmp(why, serving->paused.text) == 0)
+        return;
+    worker_log("%s%s", why[0] ? "takes no jobs: " : "takes jobs again", why);
+    snprintf(serving->paused.text, sizeof serving->paused.text, "%s", why);
+    advertise(serving);
+}
+
+static void note_fault(struct serving *serving, const struct store_error *why)
+{
+    INVARIANT(why->text[0]);
+    serving->fault_pause_ms =
+        backoff_next(machine_backoff, serving->fault.text[0] ? serving->fault_pause_ms : 0);
+    serving->fault_until_ms = monotonic_ms() + serving->fault_pause_ms;
+    serving->fault = *why;
+    update_paused(serving);
+}
+
+/* A fault is over when a sandbox can be made. If it concerns only one job, that stays deferred. */
+static void check_machine(struct serving *serving)
+{
+    struct worker *worker = &serving->worker;
+    struct store_error error = {""};
+    if (!serving->fault.text[0]) {
+        if (machine_check(worker, &error) != OK)
+            note_fault(serving, &error);
+    } else if (monotonic_ms() >= serving->fault_until_ms) {
+        if (machine_prepare(worker, &error) == OK && sandbox_probe(worker, &error) == OK)
+            serving->fault.text[0] = 0;
+        else
+            note_fault(serving, &error);
+    }
+}
+
+static void take_report(struct serving *serving, const struct slot *slot,
+                        const struct attempt_report *report)
+{
+    struct deferrals *deferrals = &serving->deferrals;
+    if (report->trouble == TROUBLE_OWNER) {
+        uint64_t ms = deferrals_add(deferrals, slot->owner, report->why.text, owner_backoff);
+        worker_log("jobs of user %s wait for %u s: %s", slot->owner, (unsigned)(ms / 1000),
+                   report->why.text);
+        advertise(serving);
+    } else if (report->trouble == TROUBLE_MACHINE) {
+        uint64_t ms = deferrals_add(deferrals, slot->job, report->why.text, job_backoff);
+        worker_log("job %s: left to other workers for %u s", slot->job, (unsigned)(ms / 1000));
+        note_fault(serving, &report->why);
+    } else {
+        deferrals_remove(deferrals, slot->job);
+        if (!deferrals_hold(deferrals, slot->owner))
+            deferrals_remove(deferrals, slot->owner);
+    }
+}
+
 /* --- attempts --- */
 
 static void signal_attempts(const struct serving *serving, int signal)
 {
     for (uint64_t i = 0; i < serving->worker.slots; i++)
-        if (serving->attempts[i])
-            kill(serving->attempts[i], signal);
+        if (serving->slots[i].pid)
+            kill(serving->slots[i].pid, signal);
 }
 
 static void reap(struct serving *serving)
 {
+    static const struct attempt_report killed = {TROUBLE_MACHINE,
+                                                 {"the worker's process for a job was killed"}};
     int status;
     for (uint64_t i = 0; i < serving->worker.slots; i++) {
-        if (!serving->attempts[i] || waitpid(serving->attempts[i], &status, WNOHANG) <= 0)
+        struct slot *slot = &serving->slots[i];
+        if (!slot->pid || waitpid(slot->pid, &status, WNOHANG) <= 0)
             continue;
-        serving->attempts[i] = 0;
+        slot->pid = 0;
         serving->running--;
         serving->reaped_ms = monotonic_ms();
         serving->changed = true;
-        if (status != 0)
-            serving->troubled_ms = monotonic_ms();
+        take_report(serving, slot, status == 0 ? &serving->reports[i] : &killed);
     }
 }
 
-static bool start_attempt(struct serving *serving, struct job *job)
+static enum err start_attempt(struct serving *serving, struct job *job, struct store_error *error)
 {
-    uint64_t slot = 0;
+    uint64_t at = 0;
     INVARIANT(serving->running < serving->worker.slots);
-    while (serving->attempts[slot])
-        slot++;
+    while (serving->slots[at].pid)
+        at++;
+    serving->reports[at] = (struct attempt_report){.trouble = TROUBLE_NONE};
     pid_t pid = fork();
     if (pid == 0) {
         setpgid(0, 0); /* Ctrl-C is for the worker */
@@ -152,53 +231,46 @@ static bool start_attempt(struct serving *serving, struct job *job)
         file_close(&serving->alive);
         if (serving->worker.idle || serving->worker.busy_if)
             setpriority(PRIO_PROCESS, 0, PRIO_MAX);
-        _exit(attempt_run(&serving->worker, job) ? 0 : 1);
+        attempt_run(&serving->worker, job, &serving->reports[at]);
+        _exit(0);
     }
     if (pid < 0)
-        return false;
-    serving->attempts[slot] = pid;
+        return err_say(error, ERR_IO, "the worker cannot start a process: %s", strerror(errno));
+    struct slot *slot = &serving->slots[at];
+    slot->pid = pid;
+    memcpy(slot->job, job->id, sizeof slot->job);
+    snprintf(slot->owner, sizeof slot->owner, "%u", job->owner);
     serving->running++;
     serving->changed = true;
-    return true;
+    return OK;
 }
 
-/* A move says where the job should go next. That holds while some worker can fulfil it. */
-static bool is_meant_for_others(const struct serving *serving, const struct job *job)
-{
-    char name[JOB_NAME_MAX];
-    struct fields wish;
-    struct queue_workers workers = {0};
-    job_status(job, job_latest(job, name), &wish);
-    bool others = !job_wish_allows(&wish, &serving->advertisement);
-    if (others)
-        queue_workers(job->queue, false, &workers);
-    others = others && job_best_fit(job, &workers, &wish) < FIT_PAUSED;
-    queue_workers_free(&workers);
-    fields_free(&wish);
-    return others;
-}
-
-/* A damaged job is taken, too, to give it its failure. */
+/* A job that is damaged or to be cancelled is taken, too, to give it its result. */
 static bool wants(struct serving *serving, const struct job *job)
 {
     char owner[16];
     snprintf(owner, sizeof owner, "%u", job->owner);
     describe(serving);
     if (!fields_have(&serving->advertisement, "user", owner) ||
-        fields_number(&job->fields, "version") > JOB_VERSION)
+        fields_number(&job->fields, "version") > JOB_VERSION_NEWEST ||
+        deferrals_hold(&serving->deferrals, owner))
         return false;
-    return job->state.finished || job->damage.text[0] ||
-           (job_fit(&job->fields, job->owner, &serving->advertisement, NULL) == FIT_NOW &&
-            !is_meant_for_others(serving, job));
+    return job->state.finished || job->state.cancel_asked || job->damage.text[0] ||
+           (!deferrals_hold(&serving->deferrals, job->id) &&
+            job_fit(&job->fields, job->owner, &serving->advertisement, NULL) == FIT_NOW &&
+            !job_prefers_others(job, &serving->advertisement));
 }
 
 static void try_job(struct serving *serving, const char *id)
 {
     struct job job;
+    struct store_error error = {""};
     int lock = -1;
     if (job_open(&serving->worker.queue, id, &job) && wants(serving, &job) &&
-        (lock = job_lock(&job, LOCK_EX)) >= 0 && !start_attempt(serving, &job))
-        serving->troubled_ms = monotonic_ms();
+        (lock = job_lock(&job, LOCK_EX)) >= 0 &&
+        (machine_prepare(&serving->worker, &error) != OK ||
+         start_attempt(serving, &job, &error) != OK))
+        note_fault(serving, &error);
     file_close(&lock); /* the attempt's process has it */
     job_close(&job);
 }
@@ -229,7 +301,7 @@ static bool take_jobs(struct serving *serving)
     /* The more jobs wait, the rarer each is looked at, so that the load stays the same. */
     uint64_t begun = monotonic_ms(), retry = RETRY_MS + 5 * (uint64_t)serving->ids.count;
     while (serving->running < serving->worker.slots && serving->next < serving->ids.count &&
-           monotonic_ms() - begun < LOOK_MS) {
+           !serving->paused.text[0] && monotonic_ms() - begun < LOOK_MS) {
         const char *id = serving->ids.list[serving->next++].value;
         if (!job_id_valid(id) || (uint64_t)json_get_integer(serving->retry_at, id) > begun)
             continue;
@@ -241,15 +313,6 @@ static bool take_jobs(struct serving *serving)
 
 /* --- the loop --- */
 
-static void set_paused(struct serving *serving, const char *why)
-{
-    if (why == serving->paused)
-        return;
-    worker_log("%s%s", why ? "takes no jobs: " : "takes jobs again", why ? why : "");
-    serving->paused = why;
-    advertise(serving);
-}
-
 static void look_around(struct serving *serving)
 {
     struct text before = {0}, after = {0};
@@ -259,8 +322,10 @@ static void look_around(struct serving *serving)
     serving->changed |= strcmp(text_string(&before), text_string(&after)) != 0;
     text_free(&before);
     text_free(&after);
-    set_paused(serving, machine_in_use(&serving->worker));
-    if (serving->paused)
+    serving->in_use = machine_in_use(&serving->worker);
+    check_machine(serving);
+    update_paused(serving);
+    if (serving->in_use)
         signal_attempts(serving, SIGNAL_VACATE);
     serving->looked_ms = monotonic_ms();
     if (serving->looked_ms - serving->swept_ms < 6 * (uint64_t)RENEW_MS && serving->swept_ms)
@@ -282,10 +347,18 @@ static void await_signal(struct serving *serving)
     while (read(serving->worker.signals, &info, sizeof info) == sizeof info) {
         if (info.ssi_signo == SIGCHLD || info.ssi_signo == SIGNAL_VACATE)
             continue;
-        set_paused(serving, "it is ending");
-        signal_attempts(serving, serving->stops++ ? SIGNAL_ABORT : SIGNAL_STOP);
+        serving->stops++;
+        update_paused(serving);
+        signal_attempts(serving, serving->stops > 1 ? SIGNAL_ABORT : SIGNAL_STOP);
     }
     reap(serving);
+}
+
+/* A queue whose mount has died is a fault that never ends. False: with errno. */
+static bool queue_is_there(const struct serving *serving)
+{
+    return serving->stops || !serving->fault.text[0] ||
+           file_exists(serving->worker.queue.dir, "waiting");
 }
 
 static int serve(struct serving *serving)
@@ -294,10 +367,9 @@ static int serve(struct serving *serving)
         uint64_t now = monotonic_ms();
         if (!serving->stops && now - serving->looked_ms >= LOOK_MS)
             look_around(serving);
-        bool rests = serving->troubled_ms && now - serving->troubled_ms < TROUBLE_MS;
         /* Other errors pass, as when the volume has too few replicas for a while. */
-        if (!serving->paused && !rests && !take_jobs(serving) &&
-            (errno == ENOTCONN || errno == ENOENT || errno == ESTALE))
+        bool readable = serving->paused.text[0] ? queue_is_there(serving) : take_jobs(serving);
+        if (!readable && (errno == ENOTCONN || errno == ENOENT || errno == ESTALE))
             return complain("the queue %s is gone: %s", serving->worker.queue.name,
                             strerror(errno));
         if (monotonic_ms() - serving->advertised_ms >= (serving->changed ? ADVERTISE_MS : RENEW_MS))
@@ -323,7 +395,10 @@ static int prepare(struct serving *serving)
             sigaddset(&signals, caught[i]);
     signal(SIGPIPE, SIG_IGN);
     signal(SIGCHLD, SIG_DFL);
-    if (sandbox_probe(worker, &error) != OK)
+    enum err err = machine_prepare(worker, &error);
+    if (err == OK)
+        err = sandbox_probe(worker, &error);
+    if (err != OK && err != ERR_NOSPC) /* on a full disk it starts, and pauses */
         return complain("this machine cannot run jobs: %s", error.text);
     sigprocmask(SIG_BLOCK, &signals, NULL);
     worker->signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -344,7 +419,13 @@ int worker_serve(const struct arguments *arguments)
     int code = machine_configure(&serving.worker, arguments);
     if (code != EXIT_DONE)
         return code;
-    serving.attempts = zarray(serving.worker.slots, sizeof *serving.attempts);
+    serving.slots = zarray(serving.worker.slots, sizeof *serving.slots);
+    void *shared = mmap(NULL, serving.worker.slots * sizeof *serving.reports,
+                        PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    serving.reports = allocated(shared == MAP_FAILED ? NULL : shared);
     code = prepare(&serving);
+    if (code == EXIT_DONE && option_given(arguments, "--json"))
+        print_json(json_pack("{s:b, s:o, s:o}", "ok", 1, "worker", json_name(serving.worker.id),
+                             "queue", json_name(serving.worker.queue.path)));
     return code == EXIT_DONE ? serve(&serving) : code;
 }

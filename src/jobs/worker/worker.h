@@ -3,8 +3,8 @@
  * worker.h: the processes of a worker.
  *
  *     worker      worker.c, machine.c    advertises itself, and locks the jobs that fit
- *      attempt    attempt.c, criu.c      one for each job; acts on files as the job's owner
- *       bwrap     sandbox.c
+ *      attempt    attempt.c, results.c   one for each job; acts on files as the job's owner
+ *       bwrap     sandbox.c              with the paths of system.c and bindings.c
  *        init     init.c                 process 1 of the sandbox; starts the command and CRIU
  *         command
  *
@@ -17,6 +17,7 @@
 #include <signal.h>
 
 #include "jobs/queue.h"
+#include "jobs/worker/homes.h"
 
 /* The worker's signals to an attempt. */
 #define SIGNAL_VACATE SIGUSR1 /* save the job if it can be saved; after a failure it goes on */
@@ -27,16 +28,18 @@
 
 struct worker {
     struct queue queue;
-    struct cell_home *home; /* NULL: the volume is on this machine alone */
+    struct cell_home *home; /* NULL: a local volume, or a home that this user cannot read */
     char id[128];
     uint64_t slots, idle_after_s;
     bool idle, criu;
     const char *busy_if;
     struct fields fixed;   /* of its advertisement; also "bind" and "hide" for the sandbox */
     struct fields machine; /* the part of the advertisement that machine_look finds */
-    struct fields mounts;  /* "mount": a UUID, a blank and where it is mounted */
-    struct fields asked;   /* "mount": a UUID, a blank and the identity of each mount */
-    int mount_table;       /* tells when they change */
+    struct fields shown;   /* "dir": the machine's directories that jobs see */
+    struct fields hidden;  /* "hide": those in them that jobs do not see */
+    struct home_index *homes;
+    struct mounted_volumes mounts; /* the queue's is first */
+    int mount_table;               /* tells when they change */
     char scratch_path[HOME_PATH_MAX];
     int scratch; /* on the local disk; this user's alone */
     int signals; /* a signalfd */
@@ -49,14 +52,19 @@ int machine_configure(struct worker *worker, const struct arguments *arguments);
 void machine_look(struct worker *worker);
 /* With --idle: why the machine is in use, or NULL. */
 const char *machine_in_use(const struct worker *worker);
-/* Where this machine has mounted the volume, or NULL. */
-const char *machine_mount(const struct worker *worker, const char *uuid);
+/* A quick check of what all jobs need: the queue's mount, and space on the local disk. */
+enum err machine_check(struct worker *worker, struct store_error *error);
+/* Before each sandbox: that check, the mounts, and the homes to hide. */
+enum err machine_prepare(struct worker *worker, struct store_error *error);
+/* NOSPC if the local disk is full. */
+enum err machine_check_disk(const struct worker *worker, struct store_error *error);
 
 /* --- sandbox.c and init.c --- */
 
 /* The descriptors of init. It reads lines "start", "restore PIPE PIPE", "signal N", "dump" and
- * "check". It writes "ready", "exit CODE", and "criu-ok" or "criu-failed" when CRIU has ended. At
- * "frozen" (dumped, or restored but not yet running) CRIU waits for the line "go" or "no". */
+ * "check". It writes "ready", "killed NAMES" of background processes, "exit CODE", and "criu-ok" or
+ * "criu-failed" when CRIU has ended. At "frozen" (dumped, or restored but not yet running) CRIU
+ * waits for the line "go" or "no". */
 enum { INIT_ORDERS = 3, INIT_EVENTS, INIT_JOB, INIT_PROGRAM, INIT_INFO, INIT_FDS };
 #define INIT_LINE_MAX 128u
 #define INIT_JOB_PID  300 /* Linux never reuses lower numbers, so they are free for a restore */
@@ -65,19 +73,40 @@ enum { INIT_ORDERS = 3, INIT_EVENTS, INIT_JOB, INIT_PROGRAM, INIT_INFO, INIT_FDS
 /* False at the end of the pipe. */
 bool init_read_line(int fd, char line[INIT_LINE_MAX]);
 
-enum { AREA_OUT, AREA_IN, AREA_TMP, AREAS }; /* the job's own directories */
-extern const char *const area_names[AREAS];
+enum { AREA_OUT, AREA_IN, AREA_TMP, AREA_VAR_TMP, AREAS }; /* the job's own directories */
+extern const char *const area_names[AREAS], *const area_paths[AREAS];
+
+/* The volumes of a sandbox. */
+struct bindings {
+    struct binding {
+        const char *path; /* the job's */
+        char *source;     /* the worker's mount point */
+        int subdir;       /* the directory in it that the job gets; -1: all of it */
+        bool read_only;
+    } list[JOB_PATHS_MAX];
+    uint32_t count;
+    struct watched_mount { /* one that the job can write to */
+        char *dir;
+        int fd;
+        struct volume_state before; /* the job */
+    } * watched;
+    uint32_t watched_count;
+    struct fields lacks; /* "lack": a sentence that may explain why the command fails */
+};
 
 struct sandbox {
     const struct worker *worker;
     char name[JOB_ID_LEN + 1]; /* in the worker's scratch directory */
     int dir, areas[AREAS], criu;
+    struct bindings bindings;
     pid_t bwrap, init;
+    uint64_t pid_namespace;        /* its inode */
     int orders, events, output[2]; /* pipes; output: stdout and stderr */
 };
 
 /* Makes it, and waits until init is ready; nothing of the job runs yet. Call it with the worker's
- * own access to files, as sandbox_remove, which is due after a failure, too. */
+ * own access to files, as sandbox_remove, which is due after a failure, too. NOENT: a directory of
+ * the job is missing. Other errors are the machine's fault. */
 enum err sandbox_make(struct sandbox *box, const struct worker *worker, const struct job *job,
                       struct store_error *error);
 bool sandbox_order(const struct sandbox *box, const char *line);
@@ -88,6 +117,43 @@ void sandbox_remove(struct sandbox *box);
 void sandbox_sweep(const struct worker *worker);
 /* Can a sandbox be made here, and does CRIU work in it if the worker offers that? */
 enum err sandbox_probe(const struct worker *worker, struct store_error *error);
+
+/* --- system.c, bindings.c: bubblewrap's command line, as fields with the key "word" --- */
+
+#define SANDBOX_HOSTS "hosts" /* in its directory */
+
+#define LINE_ADD(line, ...) line_add_words(line, (const char *const[]){__VA_ARGS__, NULL})
+void line_add_words(struct fields *line, const char *const *words);
+/* By itself bwrap would make them for the worker's user alone. */
+void line_add_parents(struct fields *line, const char *path);
+/* Binds `name` in the sandbox's directory to the path `inside`; `how` is bwrap's option. */
+void sandbox_add_own(struct fields *line, const struct sandbox *box, const char *how,
+                     const char *name, const char *inside);
+
+/* Sets worker->shown, once. */
+void system_find_shown(struct worker *worker);
+/* Sets worker->hidden. */
+enum err system_find_hidden(struct worker *worker, struct store_error *error);
+bool system_write_hosts(int dir);
+void system_add(struct fields *line, const struct sandbox *box, uid_t owner);
+
+/* Errors as of sandbox_make. */
+enum err bindings_open(struct sandbox *box, const struct job *job, struct store_error *error);
+/* bwrap must have the `subdir` of binding N as descriptor INIT_FDS + N. */
+void bindings_add(struct fields *line, const struct sandbox *box, const struct job *job);
+/* J9, of a job that is frozen or has ended. IO: a mount's fault. Other errors: the volume has
+ * refused the job's writes. */
+enum err bindings_sync(const struct sandbox *box, struct fields *status, struct store_error *error);
+void bindings_close(struct bindings *bindings);
+
+/* --- results.c --- */
+
+/* Stores $PACTFS_OUT and the changes in $PACTFS_IN in an attempt's directory, durably. Adds
+ * warnings to its status. Call it as the job's owner, after sandbox_stop. False: with errno. */
+bool results_store(const struct sandbox *box, const struct job *job, int attempt,
+                   struct fields *status);
+__attribute__((format(printf, 2, 3))) void status_warn(struct fields *status, const char *format,
+                                                       ...);
 
 /* --- criu.c; all need root's access to files --- */
 
@@ -106,8 +172,17 @@ void criu_prune(const struct queue *queue, const struct job *job, uint32_t below
 
 /* --- attempt.c --- */
 
-/* In a process of its own that holds the job's lock. False: the worker itself is in trouble. */
-bool attempt_run(const struct worker *worker, struct job *job);
+/* What an attempt tells its worker. */
+struct attempt_report {
+    enum {
+        TROUBLE_NONE, /* whatever has happened is the job's own matter */
+        TROUBLE_MACHINE,
+        TROUBLE_OWNER, /* the queue has no space for this user */
+    } trouble;
+    struct store_error why;
+};
+/* In a process of its own that holds the job's lock. */
+void attempt_run(const struct worker *worker, struct job *job, struct attempt_report *report);
 
 /* A line of the worker's log, on stderr. */
 __attribute__((format(printf, 1, 2))) void worker_log(const char *format, ...);

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "core/jobs/match.h"
+#include "core/jobs/path.h"
 #include "core/jobs/state.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
@@ -53,9 +54,18 @@ static void descriptions(void **state)
         {JOB VOLUME("/srv/../etc"), ERR_DECODE},
         {JOB VOLUME("etc"), ERR_DECODE},
         {JOB VOLUME("/srv/a/b") VOLUME("/srv/a"), ERR_DECODE},
+        {JOB VOLUME("/a") "subdir /b/c\nlink /tmp/l\ntarget ../a\n", OK},
+        {JOB VOLUME("/a") "subdir /b/../..\n", ERR_DECODE},
+        {JOB "optional " UUID " /usr/x\n", ERR_DECODE},
+        {JOB "optional x /a\n", ERR_DECODE},
+        {JOB VOLUME("/a/b") "link /a\ntarget /\n", ERR_DECODE},
+        {JOB "link /a\ntarget /\nlink /a/etc/x\ntarget y\n", ERR_DECODE},
+        {JOB "link /var\ntarget /a\n", ERR_DECODE},
+        {JOB "link /lib/x\ntarget /a\n", ERR_DECODE},
+        {JOB "link /a\n", ERR_DECODE},
         {JOB "env =x\n", ERR_DECODE},
         {JOB "checkpoint KILL\n", ERR_DECODE},
-        {"version 2\narg true\ndir /a\n", ERR_DECODE},
+        {"version 3\narg true\ndir /a\n", ERR_DECODE},
         {"version 1\ndir /a\n", ERR_DECODE},
     };
     for (size_t i = 0; i < COUNT(cases); i++) {
@@ -81,6 +91,11 @@ static void matching(void **state)
         {JOB "needs gpu=yes\n", "user 7\nlabels gpu=yes\\n\n", FIT_LATER},
         {JOB "checkpoint criu\n", "user 7\n", FIT_NOT},
         {JOB VOLUME("/a"), "user 7\n", FIT_NOT},
+        {JOB "optional " UUID " /a\n", "user 7\n", FIT_LATER},
+        {JOB VOLUME("/a"), "user 7\nmount " UUID " rw /b\n", FIT_NOT},
+        {JOB VOLUME("/a") "subdir /b/c\n", "user 7\nmount " UUID " ro /b\n", FIT_LATER},
+        {JOB VOLUME("/a") "subdir /bc\n", "user 7\nmount " UUID " rw /b\n", FIT_NOT},
+        {JOB VOLUME("/a") "subdir /b\n", "user 7\nvolume " UUID "\n", FIT_NOT},
         {JOB VOLUME("/a") "near " UUID "\n", "user 7\nvolume " UUID "\n", FIT_NOT},
         {JOB VOLUME("/a") "near " UUID "\n", "user 7\nvolume " UUID "\nnear " UUID "\n", FIT_LATER},
     };
@@ -104,6 +119,8 @@ static void states(void **unused)
     job_state_add(&state, "lost.2");
     job_state_add(&state, "stopped.3");
     assert_int_equal(job_resume_number(&state, &criu), 1);
+    job_state_add(&state, "returned.2");
+    assert_int_equal(state.lost, 1);
     job_state_add(&state, "lost.4");
     assert_int_equal(job_begin_number(&state), 5);
     assert_int_equal(job_resume_number(&state, &own), 1);
@@ -116,6 +133,8 @@ static void states(void **unused)
 
     job_state_add(&state, "lost.5");
     assert_int_equal(job_next_step(&state), STEP_GIVE_UP);
+    job_state_add(&state, JOB_CANCEL);
+    assert_int_equal(job_next_step(&state), STEP_CANCEL);
     job_state_add(&state, JOB_RESULT);
     assert_int_equal(job_next_step(&state), STEP_RETIRE);
     fields_free(&own);
@@ -133,10 +152,36 @@ static void outcomes(void **state)
     assert_false(job_images_trusted(1, 0700) || job_images_trusted(0, 0720));
 }
 
+static bool read_link(void *ctx, const char *path, char target[JOB_PATH_MAX])
+{
+    static const char *const links[][2] = {{"/a/up", "../b/c"}, {"/a/top", "/"}, {"/loop", "loop"}};
+    (void)ctx;
+    for (size_t i = 0; i < COUNT(links); i++)
+        if (strcmp(path, links[i][0]) == 0)
+            return snprintf(target, JOB_PATH_MAX, "%s", links[i][1]) > 0;
+    return false;
+}
+
+static void paths(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"x//./y/", "/a/x/y"}, {"up/../d", "/b/d"}, {"top/a/up", "/b/c"}, {"../../..", ""}};
+    const struct link_reader reader = {read_link, NULL};
+    char out[JOB_PATH_MAX], long_name[JOB_PATH_MAX - 1] = "";
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        assert_true(job_path_follow("/a", cases[i][0], &reader, out));
+        assert_string_equal(out, cases[i][1]);
+    }
+    memset(long_name, 'x', sizeof long_name - 1);
+    assert_false(job_path_follow("/a", long_name, &reader, out));
+    assert_false(job_path_follow("/a", "/loop", &reader, out));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(encoding), cmocka_unit_test(descriptions),
                                        cmocka_unit_test(matching), cmocka_unit_test(states),
-                                       cmocka_unit_test(outcomes)};
+                                       cmocka_unit_test(outcomes), cmocka_unit_test(paths)};
     return cmocka_run_group_tests_name("jobs", tests, NULL, NULL);
 }

@@ -1,0 +1,316 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""A job behaves as its command would in a shell, or its user is told. All checks share one cell; each has its own queue and workers.
+
+$CHECK chooses some by a regular expression.
+"""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import socket
+import subprocess
+
+import jobs_test
+from harness import cell
+from jobs_test import ANNA, BEN, read, write
+
+
+class Shell(jobs_test.Case):
+    def test_all(self):
+        self.data = self.other_volume('data')
+        checks = [name for name in vars(Shell) if name.startswith('check_') and re.search(os.environ.get('CHECK', ''), name)]
+        for name in checks:
+            self.queue = f'{self.work}/{name}'
+            with self.subTest(name), contextlib.ExitStack() as self.ending:
+                getattr(self, name)()
+            for worker in self.workers:
+                worker.kill()
+                worker.wait()
+
+    def other_volume(self, name, contract='least = 1\n'):
+        self.volume(name, contract, replicas=2)
+        return self.mount(self.nodes[0], name, name).where
+
+    def serve(self, *words, scratch=None, user=0, wrapper=()):
+        return self.start([*wrapper, self.program, 'run', '--serve', self.queue, *words], env={**os.environ, 'TMPDIR': scratch or self.top},
+                          **jobs_test.as_user(user))
+
+    def without(self, *mounts):
+        """The words before a command that is to run on a machine that lacks these mounts."""
+        return ['unshare', '--mount', 'sh', '-c', f'umount -l {" ".join(mounts)} && exec "$@"', 'sh']
+
+    def directory(self, path, mode=0o755):
+        os.makedirs(path)
+        os.chmod(path, mode)
+        return path
+
+    def tmpfs(self, path, size):
+        subprocess.run(['mount', '-t', 'tmpfs', '-o', f'size={size},mode=755', 'none', path], check=True)
+        self.ending.callback(subprocess.run, ['umount', '-l', path], check=True)
+        return path
+
+    def result(self, script, *words, **options):
+        job = json.loads(self.shell(script, '--json', *words, **options).stdout)
+        return pathlib.Path(job['result']), '\n'.join(job.get('warnings', []))
+
+    def why(self, job, says):
+        self.wait_for(f'--why says {says}', lambda: says in self.jobs('--why', job).stdout)
+
+    def until(self, name):
+        return f'until [ -e {self.queue}.{name} ]; do sleep 0.02; done'
+
+    def release(self, name):
+        write(f'{self.queue}.{name}', '')
+
+    # --- durability ---
+
+    def check_writes_to_a_mount_that_dies(self):
+        self.volume('brittle', 'least = 1\n', replicas=2)
+        mount = self.mount(self.nodes[0], 'brittle', 'brittle')
+        self.serve()
+        job = self.submit(f'echo whole >{mount.where}/file; echo wrote; {self.until("go")}')
+        self.printed(job, 'wrote')
+        mount.end(signal.SIGKILL)
+        self.release('go')
+        self.why(job, 'could not be made durable')
+        self.mount(self.nodes[0], 'brittle', 'brittle-again')
+        self.assertEqual((self.jobs('--wait', job).stdout, self.job(job)['lost_attempts']), ('wrote\n', 0))
+        self.assertEqual(read(f'{self.top}/brittle-again/file'), 'whole\n')
+
+    def check_conflict_at_the_last_close(self):
+        """The shell exits with the file open, so no program hears of the conflict."""
+        where = self.other_volume('session', 'least = 1\nshare = session\n')
+        other = self.mount(self.nodes[1], 'session', 'session-too').where
+        write(f'{where}/file', 'before')
+        self.serve()
+        job = self.submit(f'exec 3>>{where}/file; echo job >&3; echo wrote; {self.until("go")}')
+        self.printed(job, 'wrote')
+        write(f'{other}/file', 'other')
+        self.release('go')
+        self.jobs('--wait', job)
+        self.assertIn('discarded at the last close', self.jobs('--log', job).stderr)
+        self.assertEqual(read(f'{other}/file'), 'otherjob\n')
+
+    # --- results ---
+
+    def check_working_directory(self):
+        self.serve()
+        inputs = self.directory(f'{self.top}/inputs')
+        for name in 'same', 'changed':
+            write(f'{inputs}/{name}', 'old')
+        self.assertEqual(self.shell('cat inputs/same', '--with', inputs).stderr, '')
+        result, _ = self.result('echo 42 >answer; printf new >inputs/changed; ln -s inputs/same link', '--with', inputs)
+        self.assertEqual({str(path.relative_to(result / 'workdir')): path.read_text() for path in (result / 'workdir').rglob('*') if path.is_file()},
+                         {'answer': '42\n', 'inputs/changed': 'new', 'link': 'old'})
+        self.assertRegex(self.shell('echo 1 >file').stderr, 'working directory are in .*/result/workdir')
+        self.assertEqual(self.shell('[ -e n ] && exec cat n; echo kept >n; exit 85', '--checkpoint', 'USR1').stdout, 'kept\n')
+
+    def check_links_and_special_files(self):
+        self.serve()
+        write(f'{self.data}/target', 'volume')
+        result, warnings = self.result(
+            'cd $PACTFS_OUT; mkdir d /tmp/d; printf tmp >/tmp/d/f; printf own >own; printf closed >closed; chmod 0 closed; mkfifo pipe; '
+            f'ln -s /tmp/d/f file; ln -s ../../tmp/d dir; ln -s $PACTFS_OUT/own d/absolute; ln -s own relative; ln -s {self.data}/target volume; '
+            'ln -s /nowhere dangling; ln -s loop loop; ln -s /tmp /tmp/d/cycle')
+        self.assertEqual([(result / 'out' / name).read_text() for name in ('file', 'dir/f', 'd/absolute', 'relative', 'volume', 'closed')],
+                         ['tmp', 'tmp', 'own', 'own', 'volume', 'closed'])
+        self.assertEqual(os.readlink(result / 'out/relative'), 'own')
+        for says in 'out/pipe is a named pipe', 'out/dangling is a link to /nowhere', 'out/loop is a link', 'deleted: /tmp/d/f':
+            self.assertIn(says, warnings)
+
+    def check_background_processes(self):
+        self.serve()
+        done = self.shell('(while kill -0 $$ 2>/dev/null; do sleep 0.01; done; echo late) &')
+        self.assertEqual((done.stdout, done.stderr), ('late\n', ''))
+        self.assertIn('were killed: sleep', self.shell('sleep 1000 &').stderr)
+
+    def check_logs(self):
+        worker = self.serve()
+        job = self.submit(f'[ -e {self.queue}.again ] && echo second || echo first; echo part >$PACTFS_OUT/part; echo runs; sleep 1000')
+        self.printed(job, 'runs')
+        worker.terminate()
+        worker.wait(cell.PATIENCE_S)
+        self.release('again')
+        worker = self.serve()
+        self.printed(job, 'second\nruns')
+        self.jobs('--cancel', job)
+        self.wait_for('the worker has ended it', lambda: f'{job}: ended' in read(worker.log))
+        log = self.jobs('--log', job)
+        self.assertEqual(log.stdout, 'first\nruns\nsecond\nruns\n')
+        self.assertEqual(read(log.stderr.split("files are in ")[1].strip() + '/part'), 'part\n')
+        log = self.listed('--log', job)
+        self.assertEqual((log['stdout'], [one['stdout'] for one in log['earlier_attempts']]), ('second\nruns\n', ['first\nruns\n']))
+        self.assertIn('pactfs job log', self.jobs('--wait', job, code=125).stderr)
+
+    def check_standard_input(self):
+        self.serve()
+        with open(__file__, encoding='utf-8') as file:
+            done = subprocess.run([self.program, 'run', self.queue, '--', 'cat'], stdin=file, capture_output=True, text=True, check=True)
+        self.assertIn('does not get standard input', done.stderr)
+
+    # --- one result ---
+
+    def check_queues_that_could_give_two_results(self):
+        self.good(self.nodes[0], 'volume-create', name='weak', contract='preset = config\nreplicas = 2\nsync = weak\n')
+        weak = self.mount(self.nodes[0], 'weak', 'weak').where
+        self.assertIn('two results', self.pactfs('run', '--serve', f'{weak}/queue', code=1).stderr)
+        self.good(self.nodes[0], 'volume-create', name='offline', contract='preset = offline\nreplicas = 2\n')
+        office, laptop = (self.mount(node, 'offline', f'offline-{node.name}').where for node in self.nodes)
+        self.queue = f'{laptop}/queue'
+        self.serve()
+        self.pactfs('take', 'offline', '--home', self.nodes[1].home)
+        self.assertIn('offline copy', self.pactfs('run', '--serve', self.queue, code=1).stderr)
+        job = self.submit('true', '--on', 'nowhere')
+        self.why(self.submit('true'), 'takes no jobs: this machine has an offline copy')
+        self.assertTrue(self.listed('--cancel', job)['pending'])
+        self.assertEqual(self.job(job)['state'], 'waiting')
+        self.queue = f'{office}/queue'
+        self.serve()
+        self.assertIn('was cancelled', self.jobs('--wait', job, code=125).stderr)
+
+    # --- the sandbox ---
+
+    def check_homes_are_hidden(self):
+        shown = self.directory(f'{self.top}/shown')
+        self.tmpfs('/opt', '64m')
+        self.serve('--bind', shown)
+        self.shell('true')
+        local, stopped = '/opt/deep/er/local', f'{shown}/copy'
+        self.directory('/opt/deep/er')
+        self.pactfs('up', local, '--mount', f'{self.top}/local')
+        self.pactfs('down', local)
+        shutil.copytree(f'{self.nodes[0].home}/tls', f'{stopped}/tls')
+        shutil.copy(f'{self.nodes[0].home}/cell.json', stopped)
+        write('/opt/deep/public', '')
+        self.assertEqual(sorted(self.shell(f'find /opt {shown} -type f').stdout.split()), ['/opt/deep/public'])
+
+    def check_ordinary_programs(self):
+        self.serve('--allow', f'root,{ANNA}')
+        public = subprocess.run('find /etc -readable | sort', shell=True, capture_output=True, text=True, check=False, **jobs_test.as_user(BEN))
+        for user in 0, ANNA:
+            done = self.shell('uname -n; getent -s files hosts $(uname -n) >/dev/null && cat /sys/devices/system/cpu/online; umask; mktemp -p /var/tmp',
+                              user=user)
+            self.assertEqual(done.stdout.split()[:2], [socket.gethostname(), read('/sys/devices/system/cpu/online').strip()])
+        seen = self.shell('find /etc -type f').stdout.split('\n')
+        self.assertEqual({path for path in public.stdout.split('\n') if os.path.isfile(path) and not os.path.islink(path)}, set(filter(None, seen)))
+        mask = os.umask(0o027)
+        self.ending.callback(os.umask, mask)
+        self.assertEqual(self.shell('umask').stdout, '0027\n')
+
+    def check_ways_to_a_volume(self):
+        self.serve()
+        write(f'{self.data}/found', 'found')
+        os.symlink(self.data, f'{self.work}/link')
+        os.symlink('data', f'{self.top}/alias')
+        for path in 'link/found', '../../data/found', f'{self.top}/alias/found', '../../$(echo da)ta/found':
+            self.assertEqual(self.shell(f'cat {path}', cwd=self.work).stdout, 'found')
+        self.workers[-1].terminate()
+        self.workers[-1].wait(cell.PATIENCE_S)
+        self.serve(wrapper=self.without(self.data))
+        self.why(self.submit('cat link/found', cwd=self.work), f'has no mount of the volume at {self.data}')
+        self.assertIn(f'no working mount of the volume at {self.data}', self.shell('cat ../../$(echo da)ta/found', cwd=self.work, code=1).stderr)
+
+    def check_writable_mount(self):
+        self.volume('both', 'least = 1\n', replicas=2)
+        readable = self.mount(self.nodes[0], 'both', 'readable', flags='ro').where
+        writable = self.mount(self.nodes[0], 'both', 'writable').where
+        self.serve(wrapper=self.without(writable))
+        self.assertIn('only a read-only mount', self.shell(f'touch {writable}/file', code=1).stderr)
+        self.serve()
+        for number in range(3):
+            self.shell(f'touch {writable}/{number}')
+        self.assertIn('Read-only', self.shell(f'touch {readable}/file', code=1).stderr)
+
+    def check_subdirectory_mount(self):
+        self.directory(f'{self.data}/projects/a')
+        write(f'{self.data}/projects/a/file', 'inside')
+        part = f'{self.top}/part'
+        self.pactfs('mount', 'data/projects/a', part, '--home', self.nodes[0].home)
+        self.ending.callback(self.pactfs, 'umount', part)
+        for lacks in part, self.data:
+            worker = self.serve(wrapper=self.without(lacks))
+            self.assertEqual(self.shell(f'ls {part}; cat {part}/file').stdout, 'file\ninside')
+            if lacks == self.data:
+                self.why(self.submit(f'ls {self.data}'), 'has no mount')
+            worker.terminate()
+            worker.wait(cell.PATIENCE_S)
+
+    # --- faults of a machine, and of a user ---
+
+    def check_small_disk(self):
+        healthy = self.serve()
+        self.printed(self.submit(f'echo runs; {self.until("go")}'), 'runs')
+        self.serve(scratch=self.tmpfs(self.directory(f'{self.top}/small'), '1m'))
+        write(f'{self.top}/input', 'x' * (2 << 20))
+        copies = self.submit('wc -c <input', '--with', f'{self.top}/input')
+        self.why(copies, 'No space left')
+        fills = self.submit('head -c 2M /dev/zero >/tmp/.big && echo 2097152')
+        self.why(fills, 'disk is full')
+        self.assertEqual(self.shell('echo small').stdout, 'small\n')
+        self.release('go')
+        for job in copies, fills:
+            self.assertEqual((self.jobs('--wait', job).stdout, self.job(job)['worker'], self.job(job)['lost_attempts']), ('2097152\n', healthy.name, 0))
+
+    def check_worker_pauses_and_recovers(self):
+        scratch = self.tmpfs(self.directory(f'{self.top}/scratch'), '1m')
+        self.serve(scratch=scratch)
+        write(f'{scratch}/filler', 'x' * (1 << 20))
+        job = self.submit('true')
+        self.why(job, "takes no jobs: the worker's disk is full")
+        shutil.rmtree(f'{scratch}/pactfs-jobs-0')
+        os.unlink(f'{scratch}/filler')
+        self.jobs('--wait', job)
+        self.assertEqual(self.job(job)['lost_attempts'], 0)
+
+    def check_broken_sandbox(self):
+        shown = self.directory(f'{self.top}/vanishes')
+        self.serve('--bind', shown)
+        os.rmdir(shown)
+        job = self.submit('true')
+        self.why(job, 'takes no jobs: the sandbox cannot be created')
+        self.serve()
+        self.jobs('--wait', job)
+        self.assertEqual(self.job(job)['lost_attempts'], 0)
+
+    def check_quota(self):
+        self.directory(self.queue)
+        self.submit('true')
+        jobs = [self.submit('true', user=BEN) for _ in range(3)]
+        self.pactfs('quota', 'set', 'v', '--user', str(BEN), '--files', '9', '--home', self.nodes[0].home)
+        self.wait_for('the quota counts', lambda: b'counted=100' in os.getxattr(self.work, f'system.pactfs.limit.user.{BEN}'))
+        self.serve('--allow', f'root,{BEN}')
+        self.shell('true')
+        self.assertIn(f'the quota of user {BEN} is used up', self.jobs('--why', jobs[-1]).stdout)
+        self.pactfs('quota', 'set', 'v', '--user', str(BEN), '--files', '1000', '--home', self.nodes[0].home)
+        for job in jobs:
+            self.jobs('--wait', job)
+            self.assertEqual(self.job(job)['lost_attempts'], 0)
+
+    # --- users and machines ---
+
+    def check_worker_of_a_user(self):
+        if subprocess.run(['unshare', '--user', 'true'], check=False, **jobs_test.as_user(ANNA)).returncode:
+            self.skipTest('only root can make a sandbox here')
+        self.good(self.nodes[0], 'label', node='alpha', changes=['gpu=yes'])
+        self.move('v', self.nodes[0].number)
+        self.directory(self.queue, 0o1777)
+        self.assertRegex(self.serve(user=ANNA, scratch=self.directory(f'{self.top}/annas', 0o1777)).name, r'^alpha\.')
+        self.shell('true', '--on', 'alpha', '--needs', 'gpu=yes', '--near', self.work, user=ANNA)
+
+    def check_listing_on_a_bound_client(self):
+        home = f'{self.top}/bound'
+        self.pactfs('join', self.pactfs('invite', '--client', '--uid', str(ANNA), '--home', self.nodes[0].home).stdout.split()[0], home, '--name', 'bound')
+        self.serve()
+        self.shell('true')
+        self.submit('true', '--on', 'nowhere')
+        self.mounts.append(cell.Mount(home, 'v', f'{self.top}/bound-work'))
+        self.queue = self.queue.replace(self.work, self.mounts[-1].where)
+        self.assertEqual([(job['state'], job['command']) for job in self.listed()['jobs']], [('private', [])] * 2)
+
+
+if __name__ == '__main__':
+    cell.main()
