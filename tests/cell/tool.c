@@ -13,8 +13,8 @@
  *   tool records HOME COUNT CONTRACT
  *       while the node is off: writes the records of volumes v0000, v0001, ... into its registry,
  *       whose copies are on nodes that are not there
- *   tool send HOME CERTIFICATE ADDRESS VOLUME WHAT [UID]
- *       sends one thing to the node at ADDRESS (as node 1 in the sender's eyes), and prints what
+ *   tool send HOME CERTIFICATE [N@]ADDRESS VOLUME WHAT [UID]
+ *       sends one thing to node N (default: 1) at ADDRESS, and prints what
  *       comes of it: the kind of the answer and its error, "lost", or "nothing"
  */
 #include <jansson.h>
@@ -108,7 +108,7 @@ struct sender {
     struct arena arena;
     uint8_t volume[16];
     const char *what;
-    uint32_t uid;
+    uint32_t node, uid;
     uint64_t session, number, ino;
     unsigned replies;
 };
@@ -117,7 +117,7 @@ static void send_message(struct sender *sender, struct message *message)
 {
     memcpy(message->volume, sender->volume, sizeof message->volume);
     arena_reset(&sender->arena);
-    enum err err = wire_send(sender->net, 1, message, NULL, 0, &sender->arena);
+    enum err err = wire_send(sender->net, sender->node, message, NULL, 0, &sender->arena);
     if (err != OK)
         printf("not sent: %s\n", err_name(err));
 }
@@ -141,7 +141,7 @@ static void send_raw(struct sender *sender)
     char rubbish[64];
     memset(rubbish, 'x', sizeof rubbish);
     struct env_iov piece = {rubbish, sizeof rubbish};
-    sender->net->ops->send(sender->net, 1, &piece, 1);
+    sender->net->ops->send(sender->net, sender->node, &piece, 1);
 }
 
 static void begin(struct sender *sender)
@@ -259,7 +259,9 @@ static int send_one(char **words, int count)
         return outcome(ERR_IO, &error);
     sender->net = transport_net(sender->transport);
     sender->net->ops->listen(sender->net, deliver, sender);
-    transport_place(sender->transport, 1, words[2]);
+    const char *at = strchr(words[2], '@');
+    sender->node = at ? (uint32_t)strtoul(words[2], NULL, 10) : 1;
+    transport_place(sender->transport, sender->node, at ? at + 1 : words[2]);
     sender->silence.data = sender;
     uv_timer_init(&sender->loop, &sender->silence);
     uv_timer_start(&sender->silence, silent, SILENCE_MS, 0);

@@ -38,6 +38,10 @@ static const char *trouble(const struct mounting *mounting)
     if (mounting->connection.refused && mounting->connection.guest)
         return "the cell does not take this guest any more: programs get errors. Unmount, and join "
                "with another code, if there is one where you got the first";
+    if (mounting->connection.refused && mounting->connection.restricted)
+        return "the cell refuses this machine's certificate, which was revoked or has expired: "
+               "programs get errors. Unmount, and let this machine join anew, with a code of: "
+               "pactfs invite --client --restricted";
     if (mounting->connection.refused)
         return "the cell refuses this machine's certificate, which was revoked or has expired: "
                "programs get errors. Unmount, and let this machine join anew, with a code of: "
@@ -95,6 +99,10 @@ static void status(struct mounting *mounting, struct control_peer *peer, const j
     json_object_set_new(json, "direct_bytes_written", json_number(remote.direct_written));
     json_object_set_new(json, "direct_fallbacks", json_number(remote.direct_fallbacks));
     json_object_set_new(json, "wire_version", json_number(wire_version()));
+    if (mounting->connection.restricted) {
+        json_object_set_new(json, "limited", json_boolean(mounting->connection.limited));
+        json_object_set_new(json, "root_squash", json_boolean(mounting->connection.squashed));
+    }
     restarts_report(mounting, json);
     json_t *copy = copy_host_json(mounting);
     if (copy)

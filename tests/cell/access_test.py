@@ -1,0 +1,363 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Restricted clients reach what they are granted and nothing else, by any way in. Requests that name inodes by number are in
+tests/unit/clients/confinement_test.c.
+
+The case with an older node runs if PACTFS_RELEASED names the program of a release.
+"""
+import errno
+import fcntl
+import json
+import os
+import pathlib
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import harness
+from harness import site
+from harness.cell import TOOL
+
+NOBODY, USER, GROUP = 65534, 4321, 4400
+RELEASED = os.environ.get('PACTFS_RELEASED')
+CONTRACTS = {name: [f'preset={name}'] for name in ('mirror', 'fast-read', 'config', 'offline', 'edge', 'calendar', 'vm', 'large')}
+CONTRACTS |= {'session': ['share=session'], 'optimistic': ['replicate=available-optimistic'],
+              'whole-file': ['access=whole-file'], 'stateless': ['server=stateless', 'access=remote']}
+
+
+def error_of(action, *words):
+    try:
+        action(*words)
+    except OSError as error:
+        return errno.errorcode[error.errno]
+    return None
+
+
+def save(path, text):
+    with open(path, 'w', encoding='utf-8') as file:
+        file.write(text)
+        file.flush()
+        os.fsync(file.fileno())
+
+
+class Case(site.Case):
+    def restricted(self, name, *words, inviter=None):
+        machine = self.machine(name)
+        machine.run('join', (inviter or self.admin).invite('--client', '--restricted', *words), machine.home, '--name', name)
+        return machine
+
+    def projects(self, volume, *contract):
+        """A volume with projects/a/file and projects/b/file, and the administrator's mount of it."""
+        self.admin.run('volume', 'create', volume, *contract)
+        top = pathlib.Path(self.admin.mount(volume))
+        for name in 'ab':
+            (top / 'projects' / name).mkdir(parents=True)
+            save(top / 'projects' / name / 'file', f'of {name}')
+        return top
+
+    def refused(self, machine, *words):
+        done = machine.run(*words, code=None)
+        self.assertNotEqual(done.returncode, 0, f'{words}: {done.stdout}')
+        self.assertNotEqual(done.returncode, 2, f'{words}: {done.stderr}')
+        return done.stdout + done.stderr
+
+    def as_user(self, machine, script, code=0):
+        return machine.execute(['setpriv', f'--reuid={USER}', f'--regid={USER}', f'--groups={GROUP}', 'sh', '-ec', script], code=code).stdout
+
+    def send(self, machine, node, volume, what='checked'):
+        """What comes of a raw message; by default a mkdir in the volume's root, as root."""
+        uuid = self.admin.json('volume', 'show', volume)['uuid']
+        return machine.execute([TOOL, 'send', machine.home, 'client', f'{node.name[1:]}@{node.address}', uuid, what]).stdout.strip()
+
+
+class TwoNodes(Case):
+    def setUp(self):
+        super().setUp()
+        os.chmod(self.top, 0o755)
+        self.nodes = self.cell(2)
+        self.admin = self.nodes[0]
+        self.work = self.projects('work', 'replicas=2', 'versions=close(1h)')
+        self.web = self.restricted('web', '--label', 'team=web')
+
+    def test_ways_in(self):
+        admin, web, work = self.admin, self.web, self.work
+        self.projects('other', 'replicas=2')
+        primary = self.nodes[admin.json('volume', 'show', 'work')['view']['primary'] - 1]
+        uuid = admin.json('volume', 'show', 'other')['uuid']
+        self.assertEqual(web.json('volume', 'list')['volumes'], [])
+        self.assertIn('no grant', self.refused(web, 'mount', 'work', self.path('none')))
+        admin.run('grant', 'create', 'work/projects/a', '--machine', 'web')
+        for name in 'ab':
+            save(work / f'projects/{name}/gone-{name}', name)
+            os.unlink(work / f'projects/{name}/gone-{name}')
+        admin.run('snapshot', 'create', 'work', 'then')
+        top = pathlib.Path(web.mount('work'))
+        a, b = top / 'projects/a', top / 'projects/b'
+
+        with self.subTest('another volume'):
+            for name in ('other', uuid):
+                for words in (('mount', name, self.path('none')), ('volume', 'show', name), ('explain', name), ('snapshot', 'list', name),
+                              ('backup', 'create', name, self.path('backups')), ('trash', 'list', name), ('hoard', 'create', name),
+                              ('quota', 'show', name), ('where', name)):
+                    self.assertNotIn('replica', self.refused(web, *words))
+            self.assertEqual([volume['name'] for volume in web.json('volume', 'list')['volumes']], ['work'])
+            for words in (('status',), ('nodes',), ('metrics',), ('top', '--once'), ('doctor',), ('grant', 'list')):
+                self.assertNotRegex(web.run(*words, '--json', code=None).stdout, f'"other"|{uuid}', words)
+            for request in ('overview', 'history', 'figures', 'top', 'certificates', 'machine-list', 'grant-create', 'machine-label', 'group'):
+                answer = web.execute([TOOL, 'call', web.home, 'client', admin.address, json.dumps({'request': request})], code=None).stdout
+                self.assertIn('PERM', answer, request)
+
+        with self.subTest('a sibling directory'):
+            save(a / 'new', 'new')
+            self.assertEqual((work / 'projects/a/new').read_text(), 'new')
+            for action, *words in ((os.listdir, top), (os.listdir, top / 'projects'), (os.stat, b), (save, top / 'x', ''),
+                                   (os.rename, a / 'new', top / 'projects/new'), (os.link, a / 'new', top / 'new'), (os.rmdir, a),
+                                   (os.chmod, top, 0o777), (os.stat, top / '.snapshots/then/projects/b/file'),
+                                   (os.setxattr, a, 'system.pactfs.limit', b'bytes=0 files=0')):
+                self.assertEqual(error_of(action, *words), 'EACCES', words)
+            self.assertEqual((a / '.snapshots/then/file').read_text(), 'of a')
+            self.refused(web, 'snapshot', 'delete', 'work', 'then')
+            self.refused(web, 'snapshot', 'create', 'work', 'mine')
+            trash = web.run('trash', 'list', 'work').stdout
+            self.assertIn('gone-a', trash)
+            self.assertNotIn('gone-b', trash)
+            web.run('version', 'list', a / 'file')
+            self.refused(web, 'version', 'list', b / 'file')
+            web.run('txn', a, '--', 'sh', '-ec', f'cd {a}; mkdir d; echo one > d/f; mv d/f g; cat file')
+            self.assertEqual((work / 'projects/a/g').read_text(), 'one\n')
+            self.assertIn('denied', self.refused(web, 'txn', top, '--', 'cat', b / 'file'))
+            self.refused(web, 'backup', 'create', 'work', self.path('partial'))
+            web.run('backup', 'restore', self.path('partial'), self.path('restored'), code=None)
+            self.assertFalse(os.path.exists(self.path('restored', 'projects/b')))
+            self.assertEqual(self.send(web, primary, 'work'), 'reply ACCES')
+
+        with self.subTest('read-only'):
+            admin.run('grant', 'delete', 'work/projects/a')
+            admin.run('grant', 'create', 'work', '--where', 'team=web', '--read-only')
+            self.wait_for('the other directory is open', lambda: error_of(os.stat, b) is None)
+            for action, *words in ((save, b / 'file', ''), (os.mkdir, b / 'd'), (os.unlink, b / 'file'), (os.utime, b / 'file'),
+                                   (os.rename, b / 'file', b / 'x'), (os.setxattr, b, 'user.x', b''), (os.mkdir, top / '.snapshots/mine')):
+                self.assertEqual(error_of(action, *words), 'EROFS', words)
+            self.assertIn('Read-only', self.refused(web, 'txn', top, '--', 'touch', b / 'new'))
+            self.refused(web, 'restore', a / 'file', '--at', 'then', '--overwrite')
+            web.run('backup', 'create', 'work', self.path('whole'))
+            web.run('backup', 'restore', self.path('whole'), self.path('all'))
+            self.assertEqual(site.read(self.path('all', 'projects/b/file')), b'of b')
+            self.assertEqual(self.send(web, primary, 'work'), 'reply READ_ONLY')
+
+        with self.subTest('messages that know no grants'):
+            admin.run('grant', 'set', 'work', '--writable')
+            self.assertEqual(self.send(web, primary, 'work'), 'reply OK')
+            before = primary.json('status')['refused']
+            sent = [('work', 'fetch'), ('work', 'join'), ('work', 'chunk'), ('work', 'loan'), ('other', 'checked')]
+            self.assertEqual(site.together(lambda one: self.send(web, primary, *one), sent), ['nothing'] * len(sent))
+            after = primary.json('status')['refused']
+            self.assertEqual([after[kind] - before[kind] for kind in ('kinds', 'rights')], [4, 1])
+
+    def test_change_and_withdrawal_while_mounted(self):
+        admin, web, work = self.admin, self.web, self.work
+        admin.run('grant', 'create', 'work', '--machine', 'web')
+        where = web.mount('work')
+        a, b = pathlib.Path(where, 'projects/a'), pathlib.Path(where, 'projects/b')
+        of_a, of_b = (self.enterContext(open(folder / 'file', 'r+b', buffering=0)).fileno() for folder in (a, b))
+        fcntl.lockf(of_a, fcntl.LOCK_EX)
+        self.assertEqual((os.pread(of_b, 9, 0), sorted(os.listdir(b.parent))), (b'of b', ['a', 'b']))
+        save(a / 'cached', 'under a lease')
+
+        admin.run('grant', 'set', 'work', '--read-only')
+        self.wait_for('its leases have ended', lambda: error_of(save, a / 'cached', '') == 'EROFS' == error_of(os.pwrite, of_a, b'o', 0))
+        self.assertEqual((work / 'projects/a/cached').read_text(), 'under a lease')
+
+        admin.run('grant', 'create', 'work/projects/a', '--machine', 'web')
+        admin.run('grant', 'delete', 'work')
+        self.assertEqual([error_of(os.pread, of_b, 9, 0), error_of(os.listdir, b.parent)], ['EACCES'] * 2)
+        os.pwrite(of_a, b'OF', 0)
+        self.assertEqual((work / 'projects/a/file').read_text(), 'OF a')
+
+        admin.run('grant', 'delete', 'work/projects/a', '--machine', 'web')
+        self.assertEqual([error_of(os.pread, of_a, 9, 0), error_of(os.pwrite, of_a, b'x', 0), error_of(os.stat, a / 'file')], ['EACCES'] * 3)
+        with open(work / 'projects/a/file', 'r+b') as file:
+            self.wait_for('its lock is free', lambda: error_of(fcntl.lockf, file, fcntl.LOCK_EX | fcntl.LOCK_NB) is None)
+
+        admin.run('grant', 'create', 'work', '--machine', 'web')
+        self.wait_for('the mount works again', lambda: error_of(save, b / 'again', 'again') is None)
+        self.assertEqual((work / 'projects/b/again').read_text(), 'again')
+
+    def test_root_squash(self):
+        web, here = self.web, self.work / 'projects/a'
+        self.admin.run('grant', 'create', 'work/projects/a', '--machine', 'web', '--root-squash')
+        here.chmod(0o777)
+        (here / 'file').chmod(0o600)
+        (here / 'team').mkdir()
+        os.chown(here / 'team', 0, GROUP)
+        (here / 'team').chmod(0o770)
+        a = pathlib.Path(web.mount('work'), 'projects/a')
+        save(a / 'by-root', '')
+        self.assertEqual((here / 'by-root').stat()[4:6], (NOBODY, NOBODY))
+        mapped = "import mmap; f = open('team/own', 'r+b'); m = mmap.mmap(f.fileno(), 0); m[:2] = b'ok'; m.flush()"
+        self.as_user(web, f'cd {a}; umask 077; head -c 9000000 /dev/urandom > team/own; python3 -c "{mapped}"')
+        self.assertEqual(self.as_user(web, f'cat {a}/team/own | wc -c; head -c 2 {a}/team/own'), '9000000\nok')
+        self.as_user(web, f'umask 077; echo mine > {a}/private')
+        self.assertEqual([error_of(open, a / 'file'), error_of(open, a / 'private'), error_of(os.listdir, a / 'team'),
+                          error_of(os.chown, a / 'by-root', 0, 0)], ['EACCES', 'EACCES', 'EACCES', 'EPERM'])
+        self.admin.run('grant', 'set', 'work/projects/a', '--no-root-squash')
+        self.wait_for('root is root', lambda: error_of((a / 'private').read_text) is None)
+
+    def test_bound_and_restricted(self):
+        bound = self.restricted('bound', '--uid', str(USER))
+        self.admin.run('grant', 'create', 'work/projects/a', '--machine', 'bound')
+        (self.work / 'projects/a').chmod(0o777)
+        a = pathlib.Path(bound.mount('work'), 'projects/a')
+        save(a / 'new', '')
+        self.assertEqual((self.work / 'projects/a/new').stat().st_uid, USER)
+        self.assertEqual([error_of(save, a / 'file', ''), error_of(os.stat, a.parent / 'b')], ['EACCES'] * 2)
+
+    def test_the_restriction_stays(self):
+        admin, web = self.admin, self.web
+
+        def volumes(machine):
+            return [volume['name'] for volume in machine.json('volume', 'list')['volumes']]
+        admin.run('volume', 'create', 'other', 'replicas=2')
+        admin.run('grant', 'create', 'other', '--machine', 'web')
+        renewed = json.loads(web.execute([TOOL, 'renew', web.home, 'client', admin.address]).stdout)
+        pathlib.Path(web.home, 'tls/client.crt').write_text(renewed['certificate'])
+        self.down(*self.nodes)
+        self.up(*self.nodes)
+        self.wait_for('its grant is known', lambda: volumes(web) == ['other'])
+
+        admin.run('volume', 'delete', 'other', '--yes')
+        admin.run('volume', 'create', 'other', 'replicas=2')
+        self.assertEqual(volumes(web), [])
+
+        admin.run('grant', 'create', 'work', '--machine', 'web')
+        namesake, code = self.machine('namesake'), admin.invite('--client', '--restricted')
+        self.assertIn("'web' already", self.refused(namesake, 'join', code, namesake.home, '--name', 'web'))
+        admin.run('machine', 'delete', 'web')
+        namesake.run('join', code, namesake.home, '--name', 'web')
+        self.assertEqual(admin.json('grant', 'list')['grants'], [])
+        admin.run('grant', 'create', 'work', '--where', 'team=ml')
+        self.assertEqual(volumes(namesake), [])
+        self.refused(namesake, 'machine', 'set', 'web', 'team=ml')
+        admin.run('machine', 'set', 'web', 'team=ml')
+        self.assertEqual([volumes(namesake), volumes(web)], [['work'], []])
+
+    def test_commands(self):
+        admin = self.admin
+        plain = self.machine('plain').join(admin, role='client')
+        self.assertIn('invite --client --restricted', self.refused(admin, 'grant', 'create', 'work', '--machine', 'plain'))
+        self.assertEqual([volume['name'] for volume in plain.json('volume', 'list')['volumes']], ['work'])
+        for words in (('--machine', 'nobody'), ('--machine', 'web', '--home', plain.home), ('--machine', 'web', '--home', self.web.home)):
+            self.refused(admin, 'grant', 'create', 'work', *words)
+        self.refused(admin, 'grant', 'create', 'work/projects/../x', '--machine', 'web')
+        for words in (('grant', 'create', 'work'), ('grant', 'set', 'work'), ('invite', '--restricted'), ('invite', '--client', '--label', 'a=b')):
+            admin.run(*words, code=2)
+        self.assertIn('has no directory', admin.run('grant', 'create', 'work/typo', '--machine', 'web').stderr)
+        self.assertIn('no restricted client matches', admin.run('grant', 'create', 'work/projects/a', '--where', 'gpu').stderr)
+        grant = admin.json('grant', 'create', 'work/projects//a/', '--where', 'team=web', '--read-only')['grant']
+        self.assertEqual((grant['directory'], grant['machines'], grant['read_only']), ('projects/a', ['web'], True))
+        self.assertEqual(admin.json('grant', 'create', self.work / 'projects/a', '--where', 'team=web', '--read-only')['grant'], grant)
+        self.assertIn(grant['id'], self.refused(admin, 'grant', 'create', 'work/projects/a', '--where', 'team=web'))
+        self.assertIn('2 grants', self.refused(admin, 'grant', 'delete', 'work/projects/a'))
+        admin.run('grant', 'delete', grant['id'], '--dry-run')
+        self.assertEqual(admin.json('grant', 'show', grant['id'])['grant'], grant)
+        for listed in (admin.json('grant', 'list', 'work', '--machine', 'web'), self.web.json('grant', 'list')):
+            self.assertEqual([one['directory'] for one in listed['grants']], ['projects/a', 'typo'])
+
+    @unittest.skipUnless(RELEASED, 'needs PACTFS_RELEASED')
+    def test_an_older_node_admits_none(self):
+        admin, late = self.admin, self.machine('late')
+        plain = self.machine('plain').join(admin, role='client')
+        code = admin.invite('--client', '--restricted')
+        admin.run('grant', 'create', 'work', '--machine', 'web')
+        admin.umount(str(self.work))
+        self.down(*self.nodes)
+        for node in self.nodes:
+            node.program = RELEASED
+        self.up(*self.nodes)
+        admin.program = self.program
+        admin.wait_healthy('work')
+        plain.run('volume', 'show', 'work')
+        self.assertIn('certificate', self.refused(self.web, 'volume', 'show', 'work'))
+        self.assertIn('invitation is not known', self.refused(late, 'join', code, late.home))
+        self.refused(admin, 'invite', '--client', '--restricted')
+
+
+class ThreeNodes(Case):
+    def setUp(self):
+        super().setUp()
+        os.chmod(self.top, 0o755)
+        self.nodes = self.cell(3)
+        self.admin = self.nodes[0]
+        self.web = self.restricted('web', inviter=self.nodes[1])
+
+    def check_contract(self, name):
+        here = self.projects(name, *CONTRACTS[name])
+        self.admin.run('grant', 'create', f'{name}/projects/a', '--machine', 'web')
+        a = pathlib.Path(self.web.mount(name), 'projects/a')
+        self.wait_for(f'{name} has the file', lambda: error_of(os.stat, a / 'file') is None and (a / 'file').read_text() == 'of a')
+        save(a / 'large', 'x' * (5 << 20))
+        os.rename(a / 'large', a / 'renamed')
+        self.assertEqual((a / 'renamed').read_text(), 'x' * (5 << 20), name)
+        self.wait_for(f'{name} has the change', (here / 'projects/a/renamed').exists)
+        self.assertEqual([error_of(os.stat, a.parent / 'b'), error_of(os.listdir, a.parent)], ['EACCES'] * 2, name)
+        self.admin.run('grant', 'set', f'{name}/projects/a', '--read-only')
+        self.assertEqual([error_of(save, a / 'file', ''), error_of(os.mkdir, a / 'd')], ['EROFS'] * 2, name)
+        self.admin.run('grant', 'set', f'{name}/projects/a', '--writable')
+        a.chmod(0o777)
+        self.admin.run('grant', 'set', f'{name}/projects/a', '--root-squash')
+        self.assertEqual(error_of(save, a / 'file', ''), 'EACCES', name)
+        self.wait_for(f'the mount of {name} knows of root squash', lambda: self.web.mount_status(str(a.parent.parent)).get('root_squash'))
+        self.as_user(self.web, f'cd {a}; umask 077; echo one > own; echo two >> own; sync own')
+        self.assertEqual((self.as_user(self.web, f'cat {a}/own'), error_of((a / 'own').read_text)), ('one\ntwo\n', 'EACCES'), name)
+
+        b = a.parent / 'b'
+        self.admin.run('grant', 'create', name, '--machine', 'web')
+        save(b / 'cached', 'cached')
+        with open(b / 'cached', 'rb', buffering=0) as file:
+            self.assertEqual((file.read(), sorted(os.listdir(b))), (b'cached', ['cached', 'file']), name)
+            self.admin.run('grant', 'delete', name)
+            self.wait_for(f'the cache of {name} has ended', lambda: error_of(os.listdir, b) == 'EACCES' == error_of(os.open, b / 'cached', os.O_RDONLY))
+        self.assertEqual((a / 'file').read_text(), 'of a', name)
+        return a
+
+    def test_contracts(self):
+        with ThreadPoolExecutor(len(CONTRACTS)) as pool:
+            checks = {name: pool.submit(self.check_contract, name) for name in CONTRACTS}
+        for name, check in checks.items():
+            with self.subTest(name):
+                check.result()
+        self.assertIn('restricted', self.refused(self.web, 'hoard', 'create', 'offline'))
+        save(self.path('rule.lua'), 'return "done"\n')
+        self.assertIn('denied', self.refused(self.web, 'apply', self.path('rule.lua'), checks['calendar'].result()))
+        relayed = [self.send(self.web, node, 'mirror') for node in self.nodes]
+        self.assertEqual(set(relayed) - {'moved'}, {'reply ACCES'})
+        self.assertGreater(relayed.count('reply ACCES'), 1)
+
+    def test_failover_and_a_start_without_the_registry(self):
+        first, second, third = self.nodes
+        self.projects('work')
+        first.wait_healthy('work')
+        second.run('grant', 'create', 'work/projects/a', '--machine', 'web')
+        a = pathlib.Path(self.web.mount('work'), 'projects/a')
+        file = self.enterContext(open(a / 'file', 'r+b', buffering=0)).fileno()
+        fcntl.lockf(file, fcntl.LOCK_EX)
+        for volume in ('kept', 'withdrawn'):
+            third.create(volume)
+            first.run('grant', 'create', volume, '--machine', 'web')
+        first.run('grant', 'delete', 'withdrawn')
+        primary = self.nodes[first.json('volume', 'show', 'work')['view']['primary'] - 1]
+        primary.kill()
+        self.assertEqual((os.pwrite(file, b'OF', 0), os.pread(file, 9, 0)), (2, b'OF a'))
+        self.assertEqual(error_of(os.stat, a.parent / 'b'), 'EACCES')
+        fcntl.lockf(file, fcntl.LOCK_UN)
+        self.kill(*(node for node in self.nodes if node.pid))
+        self.web.kill_mount(str(a.parent.parent))
+        third.up()
+        self.assertEqual(sorted(grant['volume'] for grant in self.web.json('grant', 'list')['grants']), ['kept', 'work'])
+        for volume, known in (('kept', True), ('withdrawn', False)):
+            request = json.dumps({'request': 'resolve', 'volume': volume})
+            answer = self.web.execute([TOOL, 'call', self.web.home, 'client', third.address, request], code=None).stdout
+            self.assertEqual(json.loads(answer)['ok'], known, answer)
+
+
+if __name__ == '__main__':
+    harness.main()
