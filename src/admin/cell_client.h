@@ -34,6 +34,9 @@ enum err cell_home_load(const char *word, struct cell_home **out, struct store_e
 /* May "pactfs invite" be said to whoever works with this home? */
 bool may_invite(const struct cell_file *file);
 
+/* Has the machine with this home joined as a restricted client? */
+bool is_restricted_home(const char *path);
+
 /* That of a machine in a cell at `path`; NULL: it is none. */
 struct cell_home *cell_home_at(const char *path);
 

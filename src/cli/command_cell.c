@@ -323,6 +323,8 @@ static int joined(const struct arguments *arguments, const char *home,
         return made_json(home, made);
     if (made->role == ROLE_GUEST)
         say_hint("\n  list volumes:   pactfs volume list");
+    if (is_restricted_home(home))
+        say_hint("\n  see its grants: pactfs grant list");
     say_hint("\n  mount a volume: pactfs mount VOLUME DIR\n");
     if (made->role == ROLE_NODE || made->role == ROLE_ADMINISTRATOR)
         say_hint("  check the cell: pactfs nodes, pactfs volume list\n");

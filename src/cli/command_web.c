@@ -189,6 +189,9 @@ int command_web(const struct arguments *arguments)
     int code = home && start ? read_options(arguments, home, start) : EXIT_FAILED;
     if (code != EXIT_DONE)
         ; /* and it was said why */
+    else if (is_restricted_home(home->path))
+        code = complain("the dashboard shows all volumes, and this machine is restricted to its "
+                        "grants; run it on a node");
     else if (home->file.role == ROLE_GUEST)
         code =
             complain("the dashboard is for members of the cell '%s', and this machine is a guest",

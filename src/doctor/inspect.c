@@ -268,6 +268,9 @@ static enum err add_cell_home(json_t *facts, const char *path, struct store_erro
     char uuid[33];
     if (err == OK && file->role == ROLE_GUEST) {
         err = err_say(error, ERR_PERM, "a guest may not examine the cell; run doctor on a node.");
+    } else if (err == OK && is_restricted_home(path)) {
+        err = err_say(error, ERR_PERM,
+                      "a restricted client may not examine the cell; run doctor on a node.");
     } else if (err == OK) {
         describe_member(home, file);
         record_uuid_print(file->uuid, uuid);

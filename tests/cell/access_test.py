@@ -100,8 +100,10 @@ class TwoNodes(Case):
                               ('quota', 'show', name), ('where', name)):
                     self.assertNotIn('replica', self.refused(web, *words))
             self.assertEqual([volume['name'] for volume in web.json('volume', 'list')['volumes']], ['work'])
-            for words in (('status',), ('nodes',), ('metrics',), ('top', '--once'), ('doctor',), ('grant', 'list')):
+            for words in (('status',), ('nodes',), ('metrics',), ('grant', 'list')):
                 self.assertNotRegex(web.run(*words, '--json', code=None).stdout, f'"other"|{uuid}', words)
+            for command in ('top', 'doctor', 'web'):
+                self.refused(web, command)
             for request in ('overview', 'history', 'figures', 'top', 'certificates', 'machine-list', 'grant-create', 'machine-label', 'group'):
                 answer = web.execute([TOOL, 'call', web.home, 'client', admin.address, json.dumps({'request': request})], code=None).stdout
                 self.assertIn('PERM', answer, request)
@@ -115,6 +117,8 @@ class TwoNodes(Case):
                                    (os.setxattr, a, 'system.pactfs.limit', b'bytes=0 files=0')):
                 self.assertEqual(error_of(action, *words), 'EACCES', words)
             self.assertEqual((a / '.snapshots/then/file').read_text(), 'of a')
+            self.assertEqual(sorted(os.listdir(web.mount('work/projects/a'))), ['file', 'new'])
+            self.refused(web, 'mount', 'work/projects/b', self.path('none'))
             self.refused(web, 'snapshot', 'delete', 'work', 'then')
             self.refused(web, 'snapshot', 'create', 'work', 'mine')
             trash = web.run('trash', 'list', 'work').stdout
@@ -131,6 +135,7 @@ class TwoNodes(Case):
             self.assertEqual(self.send(web, primary, 'work'), 'reply ACCES')
 
         with self.subTest('read-only'):
+            save(a / 'file', 'changed')
             admin.run('grant', 'delete', 'work/projects/a')
             admin.run('grant', 'create', 'work', '--where', 'team=web', '--read-only')
             self.wait_for('the other directory is open', lambda: error_of(os.stat, b) is None)
@@ -169,7 +174,7 @@ class TwoNodes(Case):
 
         admin.run('grant', 'create', 'work/projects/a', '--machine', 'web')
         admin.run('grant', 'delete', 'work')
-        self.assertEqual([error_of(os.pread, of_b, 9, 0), error_of(os.listdir, b.parent)], ['EACCES'] * 2)
+        self.wait_for('the sibling is closed', lambda: error_of(os.pread, of_b, 9, 0) == 'EACCES' == error_of(os.listdir, b.parent))
         os.pwrite(of_a, b'OF', 0)
         self.assertEqual((work / 'projects/a/file').read_text(), 'OF a')
 
@@ -181,6 +186,17 @@ class TwoNodes(Case):
         admin.run('grant', 'create', 'work', '--machine', 'web')
         self.wait_for('the mount works again', lambda: error_of(save, b / 'again', 'again') is None)
         self.assertEqual((work / 'projects/b/again').read_text(), 'again')
+
+    def test_a_reader_caches(self):
+        self.admin.run('grant', 'create', 'work', '--machine', 'web', '--read-only')
+        where = self.web.mount('work')
+        file = pathlib.Path(where, 'projects/b/file')
+        self.wait_for('it answers from its leases', lambda: file.read_text() and self.web.mount_status(where)['answered_here'])
+        self.assertEqual(error_of(os.open, file, os.O_WRONLY), 'EROFS')
+        save(self.work / 'projects/b/file', 'newer')
+        self.assertEqual(file.read_text(), 'newer')
+        self.admin.run('grant', 'delete', 'work')
+        self.wait_for('its leases have ended', lambda: error_of(file.read_text) == 'EACCES')
 
     def test_root_squash(self):
         web, here = self.web, self.work / 'projects/a'
@@ -224,9 +240,12 @@ class TwoNodes(Case):
         self.up(*self.nodes)
         self.wait_for('its grant is known', lambda: volumes(web) == ['other'])
 
-        admin.run('volume', 'delete', 'other', '--yes')
+        admin.run('volume', 'rename', 'other', 'renamed')
         admin.run('volume', 'create', 'other', 'replicas=2')
-        self.assertEqual(volumes(web), [])
+        self.wait_for('the grant follows the volume', lambda: volumes(web) == ['renamed'])
+        admin.run('volume', 'delete', 'renamed', '--yes')
+        admin.run('volume', 'create', 'renamed', 'replicas=2')
+        self.wait_for('the namesake is not granted', lambda: volumes(web) == [])
 
         admin.run('grant', 'create', 'work', '--machine', 'web')
         namesake, code = self.machine('namesake'), admin.invite('--client', '--restricted')
@@ -277,7 +296,7 @@ class TwoNodes(Case):
         admin.wait_healthy('work')
         plain.run('volume', 'show', 'work')
         self.assertIn('certificate', self.refused(self.web, 'volume', 'show', 'work'))
-        self.assertIn('invitation is not known', self.refused(late, 'join', code, late.home))
+        self.assertIn('The invitation is ', self.refused(late, 'join', code, late.home))
         self.refused(admin, 'invite', '--client', '--restricted')
 
 

@@ -176,7 +176,7 @@ static void begin(struct sender *sender)
         send_raw(sender);
         return;
     }
-    struct message message = {.kind = MESSAGE_OPEN, .serial = 77};
+    struct message message = {.kind = MESSAGE_OPEN, .serial = uv_hrtime()}; /* a new session */
     send_message(sender, &message);
 }
 

@@ -102,7 +102,7 @@ struct remote {
     struct env_timer timer;
     uint64_t timer_at; /* UINT64_MAX: not running */
     struct arena scratch;
-    bool avoids_root;  /* remote_avoid_root */
+    struct remote_limits limits;
     enum err given_up; /* what ends whatever is asked; OK: nothing */
     const struct cache_policy *policy;
     struct route route;

@@ -85,3 +85,13 @@ bool scopes_any_writable(struct bytes list)
             return true;
     return false;
 }
+
+bool scopes_only_read_all(struct bytes list)
+{
+    if (scopes_any_writable(list))
+        return false;
+    for (struct scope scope; scopes_next(&list, &scope);)
+        if (!scope.path.len && !scope.root_squash)
+            return true;
+    return false;
+}

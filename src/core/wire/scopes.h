@@ -43,5 +43,7 @@ bool scopes_valid(struct bytes list);
 /* Does one scope give the whole volume, writable and without root squash? */
 bool scopes_unlimited(struct bytes list);
 bool scopes_any_writable(struct bytes list);
+/* Do they permit every read and no change? */
+bool scopes_only_read_all(struct bytes list);
 
 #endif

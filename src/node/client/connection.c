@@ -180,7 +180,7 @@ static void begin(struct connection *connection)
     if (all.volume.jury)
         all.signer = connection->signer = client_key(connection);
     stack_open(&connection->stack, &all);
-    location_tell_squash(connection);
+    location_tell_limits(connection);
     whence_free(&connection->whence); /* of a try before */
     whence_init(&connection->whence, remote_executor(connection->stack.remote));
     connection->whence.holds = connection->knows ? connection->knows : connection->events.holds;

@@ -183,8 +183,8 @@ void location_tick(struct connection *connection, uint64_t now);
 void location_stop(struct connection *connection);
 /* Where the volume is: fills in uuid, contract, replicas, places. False: the answer is not one. */
 bool location_take(struct connection *connection, const json_t *answer);
-/* Passes `squashed` on to the session, if there is one. */
-void location_tell_squash(struct connection *connection);
+/* Passes `limited` and `squashed` on to the session, if there is one. */
+void location_tell_limits(struct connection *connection);
 /* The same of what was said another time: where the nodes are is known better by now. */
 bool location_remember(struct connection *connection, const json_t *known);
 /* The volume may have been renamed. */

@@ -360,11 +360,13 @@ static void take_replicas(struct connection *connection, const json_t *answer)
     }
 }
 
-void location_tell_squash(struct connection *connection)
+void location_tell_limits(struct connection *connection)
 {
     if (connection->stack.remote)
-        remote_avoid_root(connection->stack.remote,
-                          connection->squashed && connection->names_callers);
+        remote_limit(connection->stack.remote,
+                     (struct remote_limits){.asks_to_write = connection->limited,
+                                            .avoids_root =
+                                                connection->squashed && connection->names_callers});
 }
 
 bool location_remember(struct connection *connection, const json_t *known)
@@ -376,7 +378,7 @@ bool location_remember(struct connection *connection, const json_t *known)
     memcpy(connection->uuid, uuid, sizeof uuid);
     connection->limited = json_get_true(known, "limited");
     connection->squashed = json_get_true(known, "root_squash");
-    location_tell_squash(connection);
+    location_tell_limits(connection);
     take_replicas(connection, known);
     return connection->replica_count > 0;
 }

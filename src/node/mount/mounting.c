@@ -573,7 +573,7 @@ static enum err open_mount(struct mounting *mounting)
     if (!caching_begin(mounting) || !sharing_begin(mounting))
         return ERR_NOTSUP;
     mounting->connection.names_callers = true;
-    location_tell_squash(&mounting->connection);
+    location_tell_limits(&mounting->connection);
     struct executor *executor = open_layers(mounting);
     struct mount_options options = mounting_mount_options(&mounting->connection);
     options.dir = mounting->options->dir;

@@ -78,7 +78,7 @@ static enum err confined(struct tree *t, struct fs_op op)
     for (int i = 0; i < 100 && !manager_reply(&t->m, &asked, &t->reply); i++)
         manager_pass(&t->m, MS);
     assert_true(manager_reply(&t->m, &asked, &t->reply));
-    if (t->scopes.len) { /* CF6 */
+    if (t->scopes.len && !scopes_only_read_all(scopes_of(t))) { /* CF6 */
         assert_int_equal(t->reply.reply.lease.object_count, 0);
         assert_int_equal(t->reply.reply.lease.left_ns, 0);
         assert_null(t->reply.reply.lease.prefetch);
@@ -431,7 +431,11 @@ static void leases_end_with_the_grant(void **state)
     assert_int_equal(confined(t, named(FS_LOOKUP, t->b.dir, "file")), OK);
     assert_true(t->reply.reply.lease.object_count > 0);
     assert_true(promise_of_renewal(t) > 0);
-    grant(t, "projects/a", WRITABLE);
+    grant(t, "", READ_ONLY);
+    assert_true(promise_of_renewal(t) > 0);
+    regrant(t, "", READ_ONLY | SQUASH);
+    assert_int_equal(promise_of_renewal(t), 0);
+    regrant(t, "projects/a", READ_ONLY);
     assert_int_equal(promise_of_renewal(t), 0);
     assert_int_equal(reads(t, t->a.file, 0), OK);
 }

@@ -103,7 +103,8 @@ bool leases_answer(struct remote *remote, struct request *request)
         leases->stray_count || !grantor_may_read(remote, &op))
         return false;
     uint64_t now = remote_now(remote);
-    if (!is_promised(leases, now))
+    if (!is_promised(leases, now) ||
+        (remote->limits.asks_to_write && op.code == FS_OPEN && (op.mask & 2)))
         return false;
     if (change && op.now == 0)
         op.now = write_back_time(remote);

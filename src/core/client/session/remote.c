@@ -310,9 +310,9 @@ void remote_hope(struct remote *remote)
     remote->write_back.handed_over = false;
 }
 
-void remote_avoid_root(struct remote *remote, bool on)
+void remote_limit(struct remote *remote, struct remote_limits limits)
 {
-    remote->avoids_root = on;
+    remote->limits = limits;
 }
 
 /* --- looking --- */

@@ -129,8 +129,12 @@ void remote_give_up(struct remote *remote);
 void remote_refuse(struct remote *remote, enum err err);
 /* There may be answers again. */
 void remote_hope(struct remote *remote);
-/* While `on`, requests of user 0 are sent as SCOPE_NO_CALLER (core/wire/scopes.h). */
-void remote_avoid_root(struct remote *remote, bool on);
+/* What the grants of a restricted client mean for its requests. */
+struct remote_limits {
+    bool asks_to_write; /* only a replica says whether a file may be opened for writing */
+    bool avoids_root;   /* user 0 is sent as SCOPE_NO_CALLER (core/wire/scopes.h) */
+};
+void remote_limit(struct remote *remote, struct remote_limits limits);
 
 /* With `lazy`: what all answers so far rest on. Valid until the next one. */
 struct bytes remote_seen(const struct remote *remote);

@@ -79,7 +79,7 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
                                     .first = slots_first_unmade(remote),
                                     .round_trip_ns = remote->leases.round_trip.ns};
     message.request.op = *op;
-    if (remote->avoids_root && op->cred.uid == 0)
+    if (remote->limits.avoids_root && op->cred.uid == 0)
         message.request.op.cred.uid = SCOPE_NO_CALLER;
     if (!slot->asked.sequence)
         message.request.op.new_ino = 0;

@@ -40,6 +40,7 @@
 #include <string.h>
 
 #include "core/replica/clients/private.h"
+#include "core/wire/scopes.h"
 
 #define RECALL_MAX 1024u /* inodes in one message */
 #define REMIND_MAX 4u    /* the time between two recalls doubles this many times */
@@ -450,7 +451,7 @@ void client_leases_promise(struct clients *c, struct session *session, struct me
 void client_leases_answer(struct clients *c, struct session *session, struct bytes scopes,
                           struct message_lease *lease)
 {
-    if (!scopes.len) {
+    if (!scopes.len || (scopes_only_read_all(scopes) && !session->write_back.ahead)) {
         client_leases_promise(c, session, lease);
         return;
     }

@@ -15,8 +15,9 @@
  *   CF4  If all scopes that permit a call squash root, it runs without user 0 and group 0, and the
  *        replica checks its permissions. It cannot pass a directory that only root can search.
  *   CF5  No link or rename joins inodes with and without root squash.
- *   CF6  A confined client is promised nothing, so it cannot answer from its leases. It gets no
- *        delegation, no reference to a chunk, and no objects but those that it has written.
+ *   CF6  A confined client is promised nothing, so it cannot answer from its leases, and gets no
+ *        objects but those that it has written back. The exception is one that may read all and
+ *        has no exclusive lease. None gets a delegation or a reference to a chunk.
  *   CF7  It keeps no lock that it claims outside its scopes.
  */
 #include "core/replica/clients/confinement.h"
@@ -63,6 +64,14 @@ void confinement_covers_new(const struct call *call, struct scope_use *use)
     use->squashed = false;
     for (struct scope scope; scopes_next(&list, &scope);)
         use->squashed |= scope.root_squash && !scope.read_only;
+}
+
+/* CF6 */
+bool confinement_supplies(const struct call *call)
+{
+    if (!call_is_confined(call))
+        return true;
+    return call->change ? call->sequence != 0 : scopes_only_read_all(call->scopes);
 }
 
 /* --- CF3: operations --- */

@@ -380,8 +380,7 @@ static void agreed(struct request *request)
             call->reason = REASON_LEASES;
     }
     struct session *session = lessee_find(c, call->session);
-    bool may_keep = !call_is_confined(call) || (call->sequence && call->change); /* CF6 */
-    if (!call->reason && call->caches && session && !call->stepped && may_keep &&
+    if (!call->reason && call->caches && session && !call->stepped && confinement_supplies(call) &&
         (!call->stateless.irregular || call->sequence))
         client_leases_supply(call, session);
 }
