@@ -100,9 +100,9 @@ class TwoNodes(Case):
                               ('quota', 'show', name), ('where', name)):
                     self.assertNotIn('replica', self.refused(web, *words))
             self.assertEqual([volume['name'] for volume in web.json('volume', 'list')['volumes']], ['work'])
-            for words in (('status',), ('nodes',), ('metrics',), ('grant', 'list')):
+            for words in (('status',), ('nodes',), ('metrics',), ('top',), ('grant', 'list')):
                 self.assertNotRegex(web.run(*words, '--json', code=None).stdout, f'"other"|{uuid}', words)
-            for command in ('top', 'doctor', 'web'):
+            for command in ('doctor', 'web'):
                 self.refused(web, command)
             for request in ('overview', 'history', 'figures', 'top', 'certificates', 'machine-list', 'grant-create', 'machine-label', 'group'):
                 answer = web.execute([TOOL, 'call', web.home, 'client', admin.address, json.dumps({'request': request})], code=None).stdout
@@ -156,7 +156,7 @@ class TwoNodes(Case):
             sent = [('work', 'fetch'), ('work', 'join'), ('work', 'chunk'), ('work', 'loan'), ('other', 'checked')]
             self.assertEqual(site.together(lambda one: self.send(web, primary, *one), sent), ['nothing'] * len(sent))
             after = primary.json('status')['refused']
-            self.assertEqual([after[kind] - before[kind] for kind in ('kinds', 'rights')], [4, 1])
+            self.assertEqual([after[kind] - before[kind] for kind in ('message', 'rights')], [4, 1])
 
     def test_change_and_withdrawal_while_mounted(self):
         admin, web, work = self.admin, self.web, self.work
@@ -258,6 +258,15 @@ class TwoNodes(Case):
         self.refused(namesake, 'machine', 'set', 'web', 'team=ml')
         admin.run('machine', 'set', 'web', 'team=ml')
         self.assertEqual([volumes(namesake), volumes(web)], [['work'], []])
+
+    def test_a_reusable_invitation(self):
+        code = self.admin.invite('--client', '--restricted', '--reusable', '--label', 'pool=a')
+        self.admin.run('grant', 'create', 'work/projects/a', '--where', 'pool=a')
+        for name in ('one', 'two'):  # both ask for the host's name
+            machine = self.machine(name)
+            machine.run('join', code, machine.home)
+            self.wait_for('it has the grant', lambda: [grant['where'] for grant in machine.json('grant', 'list')['grants']] == ['pool=a'])
+        self.assertEqual(len(self.admin.json('machine', 'list', '--where', 'pool=a')['machines']), 2)
 
     def test_commands(self):
         admin = self.admin
