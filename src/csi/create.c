@@ -114,6 +114,8 @@ static bool create_empty(struct rpc *call, const struct wish *wish, struct claim
     /* These codes are final for the caller, and a node that lags behind can cause them. */
     if (call->status == GRPC_ALREADY_EXISTS || call->status == GRPC_NOT_FOUND)
         call->status = GRPC_UNAVAILABLE;
+    if (call->refusal == ERR_NO_VIEW) /* too few nodes have space, and nothing was created */
+        call->status = GRPC_RESOURCE_EXHAUSTED;
     return false;
 }
 

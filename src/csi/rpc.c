@@ -120,6 +120,7 @@ json_t *rpc_accept(struct rpc *call, json_t *answer)
 {
     const enum err err = refusal_code(answer);
     const char *sentence = json_get_string(answer, "error");
+    call->refusal = err;
     if (answer)
         json_array_append_new(call->kept, answer);
     if (err == OK)

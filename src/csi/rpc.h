@@ -41,6 +41,7 @@ struct rpc {
     struct arena arena;
     json_t *kept;
     enum grpc_status status;
+    enum err refusal;   /* of the last rpc_accept */
     struct text answer; /* the encoded message, or the error's sentence */
 };
 

@@ -97,6 +97,7 @@ class Controller(driver.Case):
                 ('INVALID_ARGUMENT', 'clone', 'CreateVolume', {**good, 6: {2: {1: UNKNOWN}}}),
                 ('OUT_OF_RANGE', '64 MiB', 'CreateVolume', {**good, 2: {2: MIB}}),
                 ('OUT_OF_RANGE', '', 'CreateVolume', {**good, 2: {1: (1 << 63) - 1}}),
+                ('RESOURCE_EXHAUSTED', '5 replicas', 'CreateVolume', {**good, 4: pairs({'replicas': '5'})}),
                 ('NOT_FOUND', '', 'CreateVolume', {**good, 6: {1: {1: 'what'}}}),
                 ('NOT_FOUND', '', 'CreateVolume', {**good, 6: {1: {1: '0' * 32 + '@gone'}}}),
                 ('INVALID_ARGUMENT', 'volume_id', 'DeleteVolume', {}),
