@@ -99,6 +99,7 @@ enum grpc_status rpc_status_of(enum err err)
         return GRPC_RESOURCE_EXHAUSTED;
     case ERR_NOTSUP:
     case ERR_ELSEWHERE:
+    case ERR_MOUNT:
         return GRPC_FAILED_PRECONDITION;
     case ERR_CONFLICT:
         return GRPC_ABORTED;

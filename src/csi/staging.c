@@ -102,11 +102,11 @@ static json_t *mount_locked(const struct staging *staging)
         return refusal_new(ERR_EXIST, "something else is mounted at %s", staging->dir);
     if (point.kind == POINT_OURS)
         return done();
-    if (staging->handle->directory[0])
-        return refusal_new(ERR_NOTSUP, "this release mounts only whole volumes");
+    const char *directory = staging->handle->directory;
     snprintf(flags, sizeof flags, FLAGS "%s", staging->flags);
     const struct mount_start start = {.home = staging->home,
                                       .volume = handle_volume(staging->handle),
+                                      .subdirectory = directory[0] ? directory : NULL,
                                       .dir = staging->dir,
                                       .source = staging->handle->text,
                                       .flags = flags};

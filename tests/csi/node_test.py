@@ -121,11 +121,25 @@ class Node(driver.Case):
         site.write(self.mount('static/a/b c', 'part') + '/file', b'inside')
         self.assertEqual(site.read(f'{whole}/a/b c/file'), b'inside')
         self.assertIsNone(self.node.statistics('static/a/b c', self.path('part'))[2])
-        with self.refused('NOT_FOUND', 'missing'):
+        with self.refused('FAILED_PRECONDITION', 'does not exist'):
             self.mount('static/missing', 'missing')
         self.node.unpublish('static/a/b c', self.path('part'))
         self.node.unstage('static/a/b c', self.path('part-staging'))
         self.assertEqual(mounts_below(os.path.dirname(whole)), [self.path('pod-staging'), whole])
+
+    def test_a_restricted_host_stages_only_what_it_is_granted(self):
+        for name in ('granted', 'secret'):
+            self.admin.run('volume', 'create', name)
+        os.mkdir(self.mount('granted') + '/web')
+        host = self.site.machine('restricted')
+        host.run('join', self.admin.invite('--client', '--restricted'), host.home, '--name', 'restricted')
+        self.admin.run('grant', 'create', 'granted/web', '--machine', 'restricted')
+        node = client.Client(self.site.path('run/restricted'))
+        self.addCleanup(client.launch(host, node.path, 'node').end, signal.SIGTERM)
+        site.write(node.publish('granted/web', node.stage('granted/web', self.path('staging')), self.path('web')) + '/file', b'granted')
+        self.assertEqual(site.read(self.path('pod/web/file')), b'granted')
+        with self.refused('NOT_FOUND'):
+            node.stage('secret', self.path('secret'))
 
     def test_a_dead_mount_gives_errors_until_publishing_repairs_it(self):
         volume = self.controller.create('dead')
