@@ -152,7 +152,8 @@ static json_t *unmount_locked(const struct staging *staging)
     if (entry.is_deaf)
         return refusal_new(ERR_TIMEOUT, "the mount's process %ld does not answer", entry.pid);
     answer = mounts_stop(staging->home, &entry, false);
-    if (!json_get_true(answer, "lost") && !answer_number(answer, "unsent"))
+    const bool gave_up = refusal_code(answer) == ERR_UNREACHABLE && staging_has_journal(staging);
+    if (!gave_up && !json_get_true(answer, "lost") && !answer_number(answer, "unsent"))
         return answer;
     json_decref(answer);
     return refusal_new(ERR_UNREACHABLE,
