@@ -62,6 +62,15 @@ class Grammar(site.Case):
         site.write(f'{where}/file', b'second')
         self.assertTrue(node.json('snapshot', 'restore', f'{where}/file', '--at', 'list', '--overwrite')['ok'])
         self.assertEqual(site.read(f'{where}/file'), b'first')
+        os.mkdir(f'{where}/many')
+        node.run('snapshot', 'create', 'work', 'empty')
+        for number in range(300):  # their list is longer than 64 KiB
+            site.write(f'{where}/many/{number:0250}', b'')
+        words = ('restore', f'{where}/many', '--at', 'empty', '--overwrite', '--dry-run')
+        said = node.run(*words).stdout
+        self.assertGreater(len(said), 65536)
+        self.assertEqual(sorted(node.json(*words)['output'].split()), sorted(said.split()))
+        node.run('snapshot', 'delete', 'work', 'empty')
         self.assertEqual([(row['dir'], row['volume']) for row in node.json('mount', 'list', '--home', node.home)['mounts']], [(where, 'work')])
 
         for name in ('list', 'ls'):

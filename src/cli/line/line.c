@@ -215,7 +215,8 @@ static int parse_without_verb(struct line *line, const struct released *released
 {
     const char *word = scan.first < 0 ? NULL : argv[scan.first];
     bool takes_name = released && (released->name_words || scan.selected);
-    if (word && (!takes_name || (!scan.selected && is_missing_verb(line, released, argv))))
+    if (word && !scan.help &&
+        (!takes_name || (!scan.selected && is_missing_verb(line, released, argv))))
         return unknown_verb(line->noun, word);
     if (released && (word || scan.help || scan.unknown || scan.selected || !released->least_words))
         return parse_released(line, released, argv);
