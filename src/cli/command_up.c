@@ -29,6 +29,7 @@
 #include "node/cell/machines/setup.h"
 #include "node/cell/registry/rescue.h"
 #include "node/local/node.h"
+#include "node/service.h"
 
 #define READY_MS (10 * 60 * 1000) /* a store that was badly damaged may rebuild its index */
 
@@ -368,6 +369,14 @@ static const char *last_mount(const char *home, char mount[HOME_PATH_MAX])
     return mount;
 }
 
+/* A failed start does not return to main, which would print the document. */
+static void end_json(enum err code, const char *sentence)
+{
+    output_code(err_name(code));
+    output_error(sentence);
+    output_json_end(EXIT_FAILED);
+}
+
 int command_serve(const struct arguments *arguments)
 {
     prctl(PR_SET_NAME, "pactfs"); /* as up starts it, the kernel would call it "exe" */
@@ -390,6 +399,8 @@ int command_serve(const struct arguments *arguments)
     if (resolve_home(arguments->words[0], home, &error) != OK ||
         (where && resolve_path(where, mount, &error) != OK))
         return complain("%s", error.text);
+    if (option_given(arguments, "--json"))
+        service_report_failures(end_json);
     if (cell_file_there(home))
         return serve_cell(arguments, &options);
     bool made = false;

@@ -159,9 +159,8 @@ static int run_step(const struct replacement *r, const char **words)
     words[count] = "--home";
     words[count + 1] = r->survey->home->path;
     int code = line_parse((char **)(uintptr_t)words, line);
-    line->arguments.program = r->arguments->program;
     if (code == EXIT_DONE)
-        code = line->function->run(&line->arguments);
+        code = line_run(line, r->arguments->program);
     free(line);
     return code;
 }

@@ -31,9 +31,8 @@ static int run(char **argv)
     bool runs = code == EXIT_DONE && !overview && !version && !line.asks_help;
     if (runs ? line_wants_json(&line) : json)
         output_json_begin();
-    line.arguments.program = argv[0];
     if (runs)
-        return line.function->run(&line.arguments);
+        return line_run(&line, argv[0]);
     if (version)
         printf("pactfs %s\n", PACTFS_VERSION);
     else if (code == EXIT_DONE)

@@ -46,11 +46,20 @@ bool service_awaited(int ready_fd)
     return ready_fd < 0 || poll(&pipe, 1, 0) <= 0 || !(pipe.revents & (POLLERR | POLLHUP));
 }
 
+static void (*report_failure)(enum err code, const char *sentence);
+
+void service_report_failures(void (*report)(enum err code, const char *sentence))
+{
+    report_failure = report;
+}
+
 void service_failed(int ready_fd, enum err code, const char *sentence)
 {
     struct text shown = {0};
     text_add_shown(&shown, bytes_from(sentence));
-    if (ready_fd < 0)
+    if (ready_fd < 0 && report_failure)
+        report_failure(code, text_string(&shown));
+    else if (ready_fd < 0)
         dprintf(STDERR_FILENO, "pactfs: %s\n", text_string(&shown));
     else
         journal_error("%s", sentence);

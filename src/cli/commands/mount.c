@@ -40,7 +40,8 @@ const struct verb mount_commands[] = {
                          "unmount anyway; the programs' writes are kept, and later calls fail"),
                     DRY_RUN),
      .examples = "pactfs umount ~/work",
-     .run = command_umount_any},
+     .run = command_umount_any,
+     .prints_text = true},
     {.name = "handover",
      .words = "[MOUNT]",
      .summary = "upgrade a mount to this version of pactfs, without unmounting",
@@ -54,7 +55,8 @@ const struct verb mount_commands[] = {
          DRY_RUN),
      .examples = "pactfs handover ~/work\n"
                  "pactfs handover --all",
-     .run = command_handover},
+     .run = command_handover,
+     .prints_text = true},
     {.name = "agent",
      .words = "VOLUME DIR",
      .text = "The process that serves a mount of a cell's volume. pactfs mount and mount.pactfs "

@@ -43,6 +43,7 @@ const struct verb process_commands[] = {
          DRY_RUN),
      .examples = "pactfs down ~/vol",
      .run = command_down,
+     .prints_text = true,
      .home = HOME_AS_WORD},
     {.name = "serve",
      .words = "[HOME]",

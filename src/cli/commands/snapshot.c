@@ -20,7 +20,8 @@ const struct verb restore_commands[] = {
                     FLAG("--dry-run", NULL, "list what would be deleted or overwritten")),
      .examples = "pactfs restore ~/work/thesis.odt --at '1h ago'\n"
                  "pactfs restore ~/work/thesis --at before-upgrade --overwrite",
-     .run = command_restore},
+     .run = command_restore,
+     .prints_text = true},
     {.name = NULL},
 };
 

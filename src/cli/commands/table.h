@@ -49,6 +49,8 @@ struct verb {
     /* With `run`. */
     enum home_use home;
     unsigned most_words; /* 0: as `words` says */
+    /* It prints text only. It does not see --json, whose document holds all of that text. */
+    bool prints_text;
     /* Standard output belongs to data or to the user's program, so --json leaves it alone. */
     bool (*writes_data)(const struct arguments *arguments);
 };

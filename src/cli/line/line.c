@@ -293,6 +293,19 @@ bool line_wants_json(const struct line *line)
            !(line->function->writes_data && line->function->writes_data(&line->arguments));
 }
 
+int line_run(struct line *line, const char *program)
+{
+    struct arguments *arguments = &line->arguments;
+    unsigned kept = 0;
+    INVARIANT(line->function && !line->asks_help);
+    for (unsigned i = 0; i < arguments->given_count; i++)
+        if (!line->function->prints_text || strcmp(arguments->given[i].option->name, "--json") != 0)
+            arguments->given[kept++] = arguments->given[i];
+    arguments->given_count = kept;
+    arguments->program = program;
+    return line->function->run(arguments);
+}
+
 const struct command *line_hinted_command(const char *name)
 {
     static const struct option with_home[] = {{"--home", "HOME"}, {NULL, NULL}};

@@ -30,6 +30,8 @@ struct line {
 int line_parse(char **argv, struct line *line);
 /* Does standard output get one JSON document? */
 bool line_wants_json(const struct line *line);
+/* Runs the function of a parsed line, and returns its exit code. `program`: as it was called. */
+int line_run(struct line *line, const char *program);
 /* For admin/hint.h: the options that the function behind a first word reads. Valid until the next
  * call. */
 const struct command *line_hinted_command(const char *name);
