@@ -4,10 +4,12 @@
  */
 #include "admin/snapshot.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "admin/hint.h"
 #include "admin/wait.h"
+#include "core/contract/nearest.h"
 #include "core/registry/records.h"
 #include "node/mount/time_text.h"
 
@@ -64,6 +66,92 @@ enum err snapshot_find(struct errand *errand, const char *name, struct snapshot_
     return err;
 }
 
+json_t *snapshot_json(const char *name, const struct snapshot_found *found)
+{
+    char text[TIME_TEXT_MAX];
+    return json_pack("{s:s, s:s, s:I, s:b, s:I}", "name", name, "time", time_print(found->ns, text),
+                     "ns", (json_int_t)found->ns, "scheduled", found->scheduled, "uid",
+                     (json_int_t)found->uid);
+}
+
+static int by_time(const void *a, const void *b)
+{
+    json_int_t x = json_integer_value(json_object_get(*(json_t *const *)a, "ns"));
+    json_int_t y = json_integer_value(json_object_get(*(json_t *const *)b, "ns"));
+    return (x > y) - (x < y);
+}
+
+/* In the order of time. */
+static enum err read_list(struct errand *errand, json_t *all[FS_SNAPSHOTS_MAX], unsigned *count)
+{
+    uint64_t behind = 0;
+    bool end = false;
+    enum err err = OK;
+    for (*count = 0; !end && !err && *count < FS_SNAPSHOTS_MAX;) {
+        struct fs_op *op = snapshot_ask(errand, FS_READDIR, NULL);
+        op->offset = behind;
+        op->length = FS_SNAPSHOTS_MAX;
+        err = errand_do(errand);
+        const struct fs_result *result = errand_result(errand);
+        for (uint32_t i = 0; !err && i < result->entry_count && *count < FS_SNAPSHOTS_MAX; i++) {
+            const struct fs_entry *entry = &result->entries[i];
+            char name[FS_NAME_MAX + 1] = "";
+            memcpy(name, entry->name.data, entry->name.len);
+            struct snapshot_found found = {.ns = (uint64_t)entry->attr.btime,
+                                           .uid = entry->attr.uid,
+                                           .scheduled =
+                                               (entry->attr.flags & FS_ATTR_SCHEDULED) != 0};
+            all[(*count)++] = snapshot_json(name, &found);
+            behind = entry->cookie;
+        }
+        end = result->end || !result->entry_count;
+    }
+    if (*count)
+        qsort(all, *count, sizeof *all, by_time);
+    return err;
+}
+
+enum err snapshot_list(struct errand *errand, json_t **out)
+{
+    json_t *all[FS_SNAPSHOTS_MAX];
+    unsigned count;
+    enum err err = read_list(errand, all, &count);
+    *out = json_array();
+    for (unsigned i = 0; i < count; i++)
+        json_array_append_new(*out, all[i]);
+    return err;
+}
+
+const char *snapshot_nearest(const json_t *list, const char *name)
+{
+    const char *names[FS_SNAPSHOTS_MAX + 1] = {NULL};
+    for (size_t i = 0; i < json_array_size(list) && i < FS_SNAPSHOTS_MAX; i++)
+        names[i] = answer_text(json_array_get(list, i), "name");
+    return nearest_word(name, names);
+}
+
+int snapshot_refuse_name(void)
+{
+    return complain("that cannot be the name of a snapshot: it has 1 to 255 bytes, UTF-8, no '/' "
+                    "and no control characters");
+}
+
+static int refuse_word(struct errand *errand, const char *text)
+{
+    const char *volume = errand_volume(errand);
+    json_t *list;
+    const char *near = snapshot_list(errand, &list) == OK ? snapshot_nearest(list, text) : NULL;
+    if (near)
+        complain("the volume '%s' has no snapshot '%s'; did you mean '%s'?", volume, text, near);
+    else
+        complain(
+            "'%s' is neither a snapshot of '%s' nor a time, such as '2026-12-21 09:30' (local), "
+            "2026-12-21T09:30:00Z or '10m ago'. To list the snapshots: pactfs snapshot list %s",
+            text, volume, volume);
+    json_decref(list);
+    return EXIT_USAGE;
+}
+
 static int refuse_undated(const char *volume, const json_t *period)
 {
     char from[TIME_TEXT_MAX], to[TIME_TEXT_MAX];
@@ -105,24 +193,19 @@ int snapshot_or_moment(const struct cell_home *home, const char *text, struct mo
         return EXIT_FAILED;
     char name[RECORD_NAME_MAX];
     snprintf(name, sizeof name, "%s", errand_volume(errand));
-    uint64_t ns;
-    bool refused = !time_parse(text, now, &ns) && errand_refuses(errand, FEATURE_SNAPSHOTS);
-    enum err err = refused ? ERR_NOTSUP : snapshot_find(errand, text, &found);
+    const bool is_time = time_parse(text, now, &start->at_ns);
+    int code = !is_time && errand_refuses(errand, FEATURE_SNAPSHOTS) ? EXIT_USAGE : EXIT_DONE;
+    enum err err = code == EXIT_DONE ? snapshot_find(errand, text, &found) : ERR_NOTSUP;
+    if (code == EXIT_DONE && err != OK && !is_time)
+        code = refuse_word(errand, text);
     errand_close(errand);
-    if (refused)
-        return EXIT_USAGE;
+    if (code != EXIT_DONE)
+        return code;
     if (err == OK) { /* its primary's clock may be ahead of the one here */
         start->at_ns = found.ns;
         start->state = found.state;
         start->snapshot = text;
         return EXIT_DONE;
-    }
-    if (!time_parse(text, now, &start->at_ns)) {
-        complain("the volume '%s' has no snapshot %s (pactfs snapshot list %s), and that is no "
-                 "moment: write one like '2026-12-21 09:30' (this machine's time), "
-                 "2026-12-21T09:30:00Z or '10m ago'",
-                 name, shell_word(text), name);
-        return EXIT_USAGE;
     }
     return start->at_ns > now ? complain("'%s' is in the future", text)
                               : check_dated(home, start, name);

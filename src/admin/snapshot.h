@@ -28,6 +28,13 @@ bool errand_refuses(const struct errand *errand, enum feature feature);
 struct fs_op *snapshot_ask(struct errand *errand, enum fs_code code, const char *name);
 /* NOENT: the volume has none of this name. STALE: its primary is of an earlier version. */
 enum err snapshot_find(struct errand *errand, const char *name, struct snapshot_found *out);
+/* All snapshots as {"name", "time", "ns", "scheduled", "uid"}, oldest first; the caller's. */
+enum err snapshot_list(struct errand *errand, json_t **out);
+json_t *snapshot_json(const char *name, const struct snapshot_found *found);
+/* The name in such a list that is nearest to a mistyped one; or NULL. */
+const char *snapshot_nearest(const json_t *list, const char *name);
+/* Says what a snapshot's name may be; returns EXIT_FAILED. */
+int snapshot_refuse_name(void);
 /* What --at says: the name of a snapshot of start->volume, or else a time. Sets at_ns, and for a
  * snapshot also state and snapshot. EXIT_DONE, or another code after saying what is wrong. `text`
  * NULL: as it is. */

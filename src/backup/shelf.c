@@ -309,14 +309,29 @@ static bool is_named(const struct shelved *one, const char *volume)
            (strlen(volume) >= 8 && strncmp(uuid, volume, strlen(volume)) == 0);
 }
 
+/* A volume may have been renamed between two backups, and its chain has both names. */
+static bool is_of_named(const struct shelf *shelf, const struct shelved *one, const char *volume)
+{
+    for (uint32_t i = 0; i < shelf->count; i++)
+        if (memcmp(shelf->list[i].begin.volume, one->begin.volume, sizeof one->begin.volume) == 0 &&
+            is_named(&shelf->list[i], volume))
+            return true;
+    return false;
+}
+
 enum err shelf_choose(struct shelf *shelf, const char *volume, struct store_error *error)
 {
     uint32_t kept = 0;
     if (shelf->count == 0)
         return err_say(error, ERR_CORRUPT, "none of the backups can be read.");
+    bool *chosen = zarray(shelf->count, sizeof *chosen);
     for (uint32_t i = 0; i < shelf->count; i++)
-        if (is_named(&shelf->list[i], volume))
+        chosen[i] =
+            is_named(&shelf->list[i], volume) || is_of_named(shelf, &shelf->list[i], volume);
+    for (uint32_t i = 0; i < shelf->count; i++)
+        if (chosen[i])
             shelf->list[kept++] = shelf->list[i];
+    free(chosen);
     if (kept == 0)
         return err_say(error, ERR_NOENT, "there is no backup of a volume '%.200s'.", volume);
     shelf->count = kept;

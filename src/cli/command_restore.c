@@ -25,6 +25,7 @@
 #include "backup/rollback.h"
 #include "cli/cli.h"
 #include "cli/dir_path.h"
+#include "cli/snapshot_local.h"
 #include "core/client/snapshots.h"
 #include "io/fuse/volume_attribute.h"
 #include "io/nofollow.h"
@@ -427,8 +428,7 @@ static int from_local(const struct arguments *arguments, struct restoring *r, co
     r->rollback.shares = shares_chunks(dir);
     if (strchr(r->at, '/') || !r->at[0] || strcmp(r->at, ".") == 0 || strcmp(r->at, "..") == 0 ||
         !exists(r->from))
-        return complain("the volume at %s has no snapshot '%s'; ls %s/.snapshots lists them", dir,
-                        r->at, dir);
+        return snapshot_local_missing(dir, r->at);
     snprintf(r->from, sizeof r->from, "%.*s/.snapshots/%s%s", (int)(name - r->path), r->path, r->at,
              name);
     if (!exists(r->from))

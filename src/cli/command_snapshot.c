@@ -15,6 +15,7 @@
 #include "admin/snapshot.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
+#include "cli/snapshot_local.h"
 #include "core/registry/records.h"
 #include "io/json.h"
 #include "io/json_name.h"
@@ -26,7 +27,20 @@
 
 /* --- errors --- */
 
-static int refused(const struct errand *errand, const char *volume, const char *name, enum err err)
+static int refuse_missing(struct errand *errand, const char *volume, const char *name)
+{
+    json_t *list;
+    const char *near = snapshot_list(errand, &list) == OK ? snapshot_nearest(list, name) : NULL;
+    if (near)
+        complain("the volume '%s' has no snapshot '%s'; did you mean '%s'?", volume, name, near);
+    else
+        complain("the volume '%s' has no snapshot '%s'. To list them: pactfs snapshot list %s",
+                 volume, name, volume);
+    json_decref(list);
+    return EXIT_FAILED;
+}
+
+static int refused(struct errand *errand, const char *volume, const char *name, enum err err)
 {
     output_code(err_name(err));
     if (errand_refuses(errand, FEATURE_SNAPSHOTS))
@@ -37,14 +51,10 @@ static int refused(const struct errand *errand, const char *volume, const char *
                         "snapshot delete %s %s",
                         volume, name, volume, shell_word(name));
     case ERR_NOENT:
-        return complain("the volume '%s' has no snapshot '%s'; these there are: pactfs snapshot "
-                        "list %s",
-                        volume, name, volume);
+        return refuse_missing(errand, volume, name);
     case ERR_INVAL:
     case ERR_NAMETOOLONG:
-        return complain(
-            "that cannot be the name of a snapshot: it has 1 to 255 bytes, UTF-8, no '/' "
-            "and no control characters");
+        return snapshot_refuse_name();
     case ERR_PERM:
         return complain("only root and whoever owns the root directory of '%s' take and delete its "
                         "snapshots",
@@ -72,14 +82,6 @@ static int refused(const struct errand *errand, const char *volume, const char *
 }
 
 /* --- as JSON --- */
-
-static json_t *described(const char *name, const struct snapshot_found *found)
-{
-    char text[TIME_TEXT_MAX];
-    return json_pack("{s:s, s:s, s:I, s:b, s:I}", "name", name, "time", time_print(found->ns, text),
-                     "ns", (json_int_t)found->ns, "scheduled", found->scheduled, "uid",
-                     (json_int_t)found->uid);
-}
 
 static int say_json(json_t *answer)
 {
@@ -110,7 +112,7 @@ static int take(const struct arguments *arguments, struct errand *errand, const 
         return refused(errand, volume, name, err);
     if (option_given(arguments, "--json"))
         return say_json(json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", volume, "snapshot",
-                                  described(name, &found)));
+                                  snapshot_json(name, &found)));
     say_hint(
         "snapshot '%s' of the volume '%s' is taken. See it with: pactfs mount --at %s %s DIR\n",
         name, volume, shell_word(name), volume);
@@ -126,7 +128,7 @@ static int preview_drop(const struct arguments *arguments, struct errand *errand
     if (err != OK)
         return refused(errand, words[0], words[1], err);
     return dry_run_report(
-        arguments, described(words[1], &found),
+        arguments, snapshot_json(words[1], &found),
         "delete the snapshot '%s' of '%s', taken at %s, and the data that only it holds", words[1],
         words[0], time_print(found.ns, taken));
 }
@@ -149,43 +151,6 @@ static int drop(const struct arguments *arguments, struct errand *errand, const 
 
 /* --- the list --- */
 
-static int by_time(const void *a, const void *b)
-{
-    json_int_t x = json_integer_value(json_object_get(*(json_t *const *)a, "ns"));
-    json_int_t y = json_integer_value(json_object_get(*(json_t *const *)b, "ns"));
-    return (x > y) - (x < y);
-}
-
-/* In the order of time. */
-static enum err read_list(struct errand *errand, json_t *all[FS_SNAPSHOTS_MAX], unsigned *count)
-{
-    uint64_t behind = 0;
-    bool end = false;
-    enum err err = OK;
-    for (*count = 0; !end && !err && *count < FS_SNAPSHOTS_MAX;) {
-        struct fs_op *op = snapshot_ask(errand, FS_READDIR, NULL);
-        op->offset = behind;
-        op->length = FS_SNAPSHOTS_MAX;
-        err = errand_do(errand);
-        const struct fs_result *result = errand_result(errand);
-        for (uint32_t i = 0; !err && i < result->entry_count && *count < FS_SNAPSHOTS_MAX; i++) {
-            const struct fs_entry *entry = &result->entries[i];
-            char name[FS_NAME_MAX + 1] = "";
-            memcpy(name, entry->name.data, entry->name.len);
-            struct snapshot_found found = {.ns = (uint64_t)entry->attr.btime,
-                                           .uid = entry->attr.uid,
-                                           .scheduled =
-                                               (entry->attr.flags & FS_ATTR_SCHEDULED) != 0};
-            all[(*count)++] = described(name, &found);
-            behind = entry->cookie;
-        }
-        end = result->end || !result->entry_count;
-    }
-    if (*count)
-        qsort(all, *count, sizeof *all, by_time);
-    return err;
-}
-
 /* What they hold beside what the volume has now, about; 0: nothing, or it is not known. */
 static uint64_t bytes_held(struct errand *errand)
 {
@@ -193,17 +158,19 @@ static uint64_t bytes_held(struct errand *errand)
     return errand_do(errand) == OK ? errand_result(errand)->attr.size : 0;
 }
 
-static void print_list(const char *volume, json_t *const *all, unsigned count)
+static void print_list(const char *volume, const json_t *list)
 {
+    const size_t count = json_array_size(list);
     static const char *const heads[] = {"SNAPSHOT", "OF", "TAKEN BY"};
     struct table table = {.columns = 3};
-    for (unsigned i = 0; i < count; i++) {
-        table_cell(&table, "%s", json_get_string(all[i], "name"));
-        table_cell(&table, "%s", json_get_string(all[i], "time"));
-        if (json_get_true(all[i], "scheduled"))
+    for (size_t i = 0; i < count; i++) {
+        const json_t *one = json_array_get(list, i);
+        table_cell(&table, "%s", json_get_string(one, "name"));
+        table_cell(&table, "%s", json_get_string(one, "time"));
+        if (json_get_true(one, "scheduled"))
             table_cell(&table, "schedule");
         else
-            table_cell(&table, "user %llu", answer_number(all[i], "uid"));
+            table_cell(&table, "user %llu", answer_number(one, "uid"));
     }
     if (count)
         table_print(&table, heads);
@@ -214,22 +181,18 @@ static void print_list(const char *volume, json_t *const *all, unsigned count)
 
 static int show(const struct arguments *arguments, struct errand *errand, const char *const *words)
 {
-    json_t *all[FS_SNAPSHOTS_MAX];
+    json_t *list;
     char size[32];
-    unsigned count;
-    enum err err = read_list(errand, all, &count);
-    json_t *list = json_array();
-    uint64_t held = err == OK && count ? bytes_held(errand) : 0;
+    enum err err = snapshot_list(errand, &list);
+    uint64_t held = err == OK && json_array_size(list) ? bytes_held(errand) : 0;
     struct store_error why;
     if (err == OK && errand_offers(errand, FEATURE_SNAPSHOTS, &why) != OK)
         puts(why.text);
     else if (err == OK && !option_given(arguments, "--json"))
-        print_list(words[0], all, count);
+        print_list(words[0], list);
     if (held && !option_given(arguments, "--json"))
         say_hint("what was overwritten or deleted since takes about %s on each replica\n",
                  print_bytes(held, size, sizeof size));
-    for (unsigned i = 0; i < count; i++)
-        json_array_append_new(list, all[i]);
     if (err == OK && option_given(arguments, "--json"))
         return say_json(json_pack("{s:b, s:s, s:o, s:I}", "ok", 1, "volume", words[0], "snapshots",
                                   list, "bytes", (json_int_t)held));
@@ -306,9 +269,12 @@ static int change_setting(const struct arguments *arguments, const char *value)
 
 static const struct verb {
     const char *name;
+    enum snapshot_action action;
     unsigned words; /* behind it */
     int (*run)(const struct arguments *arguments, struct errand *errand, const char *const *words);
-} verbs[] = {{"create", 2, take}, {"list", 1, show}, {"delete", 2, drop}};
+} verbs[] = {{"create", SNAPSHOT_CREATE, 2, take},
+             {"list", SNAPSHOT_LIST, 1, show},
+             {"delete", SNAPSHOT_DELETE, 2, drop}};
 
 static int missing(void)
 {
@@ -317,18 +283,10 @@ static int missing(void)
     return EXIT_USAGE;
 }
 
-static int refuse_local(const struct volume_ref *volume, const char *word)
-{
-    char dir[HOME_PATH_MAX];
-    return complain("%s is a volume of this machine alone, whose snapshots are directories: mkdir "
-                    "%s/.snapshots/NAME takes one, rmdir deletes it, and ls lists them",
-                    word, volume_ref_dir(volume, dir) ? shell_word(dir) : "DIR");
-}
-
 int command_snapshot(const struct arguments *arguments)
 {
     const char *const *words = arguments->words;
-    struct verb verb = {NULL, 2, take};
+    struct verb verb = {NULL, SNAPSHOT_CREATE, 2, take};
     unsigned count = arguments->word_count;
     if (dry_run(arguments) &&
         (strcmp(words[0], "delete") != 0 || option_given(arguments, "--mkdir")))
@@ -346,7 +304,7 @@ int command_snapshot(const struct arguments *arguments)
     if (volume_resolve(arguments, words[0], RESOLVE_LOCAL, &volume) != EXIT_DONE)
         return EXIT_FAILED;
     if (!volume.cell)
-        return refuse_local(&volume, words[0]);
+        return snapshot_local(arguments, &volume, verb.action, words[1]);
     if (verb.run == take)
         mounts_note_seen(volume.home, &volume.id);
     struct errand *errand = volume_errand(&volume);

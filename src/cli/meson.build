@@ -46,7 +46,7 @@ cli_sources += files(
   'quota_place.c',
   'restore_volume.c',
   'revoke_machine.c',
-  'scrub_files.c',
+  'scrub_files.c', 'snapshot_local.c',
   'take_lost.c',
   'take_paths.c',
   'taken.c',
