@@ -140,8 +140,7 @@ static enum err merge(struct keeping *k, uint32_t i, bool changes)
         err = target_finish(k->target, &merged->begin, merged->path, k->error);
     target_abort(k->target);
     if (err != OK)
-        return err_say(k->error, err,
-                       "old backups could not be put together (%s); all are still there.",
+        return err_say(k->error, err, "old backups could not be merged (%s); all are still there.",
                        target_err_text(err));
     merged->whole = !changes;
     memcpy(merged->begin.after, base, sizeof base);

@@ -137,11 +137,11 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
     switch (err) {
     case ERR_SNAPSHOT_GONE:
         if (m->source.state)
-            return complain("the volume '%s' is not kept as it was then, or not any more",
+            return complain("the volume '%s' no longer keeps that state; choose another --at",
                             m->place.volume);
         if (!m->place.of_cell)
-            return complain("the volume has not heard of the backup for a minute, and goes on; try "
-                            "again");
+            return complain(
+                "the backup stalled for a minute, so the volume released its state; try again");
         if (!source_has_common_stamps(&m->source))
             return complain("another replica answered during the backup, and it has another state "
                             "of the volume; try again");
@@ -154,14 +154,13 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
     case ERR_UNREACHABLE:
     case ERR_TIMEOUT:
     case ERR_SESSION:
-        return complain("the volume '%s' went out of reach; the backup was not made",
+        return complain("the volume '%s' became unreachable; the backup was not made",
                         m->place.volume);
     case ERR_NOSPC:
         return say_full(m, where);
     case ERR_IO:
         if (m->pipe)
-            return complain("whoever reads the backup from standard output has ended before it "
-                            "was whole");
+            return complain("the reader of standard output ended early; the backup is incomplete");
         return complain("%s cannot be written: input/output error; earlier backups are as they "
                         "were",
                         where);
@@ -262,9 +261,9 @@ static void choose_base(struct making *m, const struct shelf *shelf)
         shelf->count - first >= SHELF_CHAIN_MAX)
         return;
     if (backup_verify_chain(shelf, shelf->count - 1, &how, &error) != OK)
-        fprintf(stderr, "pactfs: %s A whole backup is made now\n", error.text);
+        fprintf(stderr, "pactfs: %s A full backup is made now\n", error.text);
     else if (take_last(m, last->path) != OK)
-        fprintf(stderr, "pactfs: %s is damaged; a whole backup is made now\n", last->path);
+        fprintf(stderr, "pactfs: %s is damaged; a full backup is made now\n", last->path);
 }
 
 static int look_at_shelf(struct making *m)
@@ -301,7 +300,7 @@ static int look_at_state(struct making *m)
     if (err == ERR_PERM)
         return complain("%s is of backups that are not encrypted; name another file", m->state);
     if (err != OK)
-        return complain("%s is no state of a backup: %s; to begin anew, remove it", m->state,
+        return complain("%s is not a backup's state file: %s; to begin anew, remove it", m->state,
                         err_text(err));
     if (memcmp(m->last.volume, m->begin.volume, sizeof m->last.volume) != 0)
         return complain("%s is of another volume; name another file", m->state);
@@ -372,8 +371,8 @@ static void look_at_history(struct making *m)
         return;
     m->goes_on = false;
     backup_progress(NULL);
-    fprintf(stderr, "pactfs: the volume may have lost changes that the last backup has; a whole "
-                    "one is made now\n");
+    fprintf(stderr, "pactfs: the volume may have lost changes that the last backup has; a full one "
+                    "is made now\n");
 }
 
 /* Restoring and --keep take the last backup for the newest state, so --at must not go back. */
@@ -471,13 +470,13 @@ static int write_all(struct making *m)
     if (err != OK)
         return say_why(m, err, &error);
     if (m->state && (err = write_state(m)) != OK)
-        return complain("the backup was sent, but %s cannot be written (%s): the next one has the "
-                        "same once more",
+        return complain("the backup was sent, but %s cannot be written (%s): the next backup "
+                        "repeats these changes",
                         m->state, target_err_text(err));
     print_made(m, same ? "nothing has changed since the last backup" : NULL);
     if (m->save.troubles)
-        return complain("%llu files or directories could not be read whole; the next backup tries "
-                        "them again",
+        return complain("%llu files or directories could not be read completely; the next backup "
+                        "tries them again",
                         (unsigned long long)m->save.troubles);
     return remove_old(m, &removed, &error) && removed != OK ? complain("%s", error.text)
                                                             : EXIT_DONE;

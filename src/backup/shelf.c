@@ -75,7 +75,7 @@ static enum err complain_of(const char *path, enum err err, bool secret, struct 
             error, err,
             "%.300s was written by a newer version of PactFS, or its first bytes are damaged.",
             path);
-    return err_say(error, err, "%.300s is no backup that can be read: %s.", path,
+    return err_say(error, err, "%.300s is not a readable backup: %s.", path,
                    err == ERR_NOT_A_STORE ? "it holds something else" : err_text(err));
 }
 
@@ -361,10 +361,9 @@ enum err shelf_chain(const struct shelf *shelf, uint32_t i, uint32_t *first,
     while (!shelf->list[*first].whole) {
         uint32_t before = shelf_before(shelf, *first);
         if (before == shelf->count)
-            return err_say(
-                error, ERR_CORRUPT,
-                "%.300s goes on from an earlier backup that is not there, or is damaged.",
-                shelf->list[*first].path);
+            return err_say(error, ERR_CORRUPT,
+                           "%.300s depends on an earlier backup that is missing or damaged.",
+                           shelf->list[*first].path);
         *first = before;
     }
     return OK;

@@ -171,18 +171,17 @@ static void print_findings(const json_t *answer, const char *volume)
 {
     char differs[512];
     snprintf(differs, sizeof differs,
-             "%s something else than most replicas. What differs is found and replaced by: "
-             "pactfs scrub %s",
+             "%s other data than most replicas. To find and repair the difference: pactfs scrub %s",
              many(answer, "differ") == 1 ? "holds" : "hold", shell_word(volume));
     if (!json_get_true(answer, "explained"))
         print_wrapped("", "More replicas contradict one another than Byzantine agreement "
-                          "tolerates. It cannot be told who is right.");
+                          "tolerates. The correct state cannot be determined.");
     say_of(answer, "lied", " and ",
-           "equivocated: nothing else explains what the others were told. Take its node out of the "
-           "cell (pactfs leave), and look who has access to that machine.");
+           "equivocated: it sent different digests to different replicas. Remove its node from the "
+           "cell (pactfs leave), and check who has access to that machine.");
     say_of(answer, "suspects", " or ",
-           "equivocated: they contradict each other, and nobody else can tell who is right. Ask "
-           "once more: each time the faulty replica may give itself away.");
+           "equivocated: they contradict each other, and no other replica can tell which is "
+           "faulty. Run the command again: each run may expose the faulty one.");
     say_of(answer, "differ", " and ", differs);
 }
 
@@ -210,7 +209,7 @@ static void print_all(const json_t *answer, const char *volume)
     if (!agree(answer))
         print_findings(answer, volume);
     else if (count < 2)
-        printf("There is nobody to compare with.\n");
+        printf("There is no other replica to compare with.\n");
     else
         printf("%zu replicas hold the same, as of %s.\n", count, at);
     if (count > 1)

@@ -33,12 +33,12 @@ struct applying {
 static int say_fault(const struct applying *a, const char *text, uint64_t line)
 {
     if (line && a->request.subset)
-        return complain("%s:%llu: %s; nothing has happened. '%s' runs only a subset of Lua until "
+        return complain("%s:%llu: %s; nothing was changed. '%s' runs only a subset of Lua until "
                         "all nodes with its replicas are upgraded",
                         a->file, (unsigned long long)line, text, a->volume.id.name);
-    return line ? complain("%s:%llu: %s; nothing has happened", a->file, (unsigned long long)line,
+    return line ? complain("%s:%llu: %s; nothing was changed", a->file, (unsigned long long)line,
                            text)
-                : complain("%s; nothing has happened", text);
+                : complain("%s; nothing was changed", text);
 }
 
 static int read_rule(struct applying *a)
@@ -51,7 +51,7 @@ static int read_rule(struct applying *a)
     bool whole = saved_text_exact((struct bytes){(const uint8_t *)raw, len}, &a->text);
     free(raw);
     if (!whole)
-        return complain("%s ends in the middle of a letter", a->file);
+        return complain("%s ends in the middle of a character", a->file);
     a->request.text = (struct bytes){(const uint8_t *)text_string(&a->text), a->text.len};
     rule_run_lua(a->request.text, NULL, &a->arena, &compiled);
     return compiled.failed ? say_fault(a, compiled.fault.text, compiled.fault.line) : EXIT_DONE;
@@ -66,7 +66,8 @@ static int take_words(struct applying *a, const struct arguments *arguments)
     }
     return all <= RULE_WORDS_BYTES
                ? EXIT_DONE
-               : complain("the words for a rule have at most %u bytes together", RULE_WORDS_BYTES);
+               : complain("a rule's arguments may have at most %u bytes together",
+                          RULE_WORDS_BYTES);
 }
 
 static int find_dir(struct applying *a, const struct arguments *arguments)
@@ -83,7 +84,7 @@ static int find_dir(struct applying *a, const struct arguments *arguments)
     if (!volume->by_path)
         return EXIT_DONE;
     if (stat(a->dir, &st) != 0 || !S_ISDIR(st.st_mode))
-        return complain("%s is no directory; name the one with the files that the rule uses",
+        return complain("%s is not a directory; name the one with the files that the rule uses",
                         a->dir);
     a->ino = st.st_ino;
     return EXIT_DONE;

@@ -58,7 +58,7 @@ static int ask_secret(bool twice, struct seal_secret **out)
     if (!first[0])
         return complain("the passphrase is empty");
     if (twice && (!ask("again", second, sizeof second) || strcmp(first, second) != 0))
-        return complain("that was not the same passphrase twice");
+        return complain("the two passphrases differ");
     *out = seal_secret_new(bytes_from(first));
     explicit_bzero(first, sizeof first);
     explicit_bzero(second, sizeof second);
@@ -183,7 +183,7 @@ static int print_checked(const struct arguments *arguments, const struct checkin
                (unsigned long long)c->backups, (unsigned long long)c->files,
                print_bytes(c->bytes, bytes, sizeof bytes));
     else
-        printf("%llu problems in %llu backups; `pactfs backup --full` makes a new whole one\n",
+        printf("%llu problems in %llu backups; `pactfs backup --full` makes a new full backup\n",
                (unsigned long long)c->problems, (unsigned long long)c->backups);
     return c->problems ? EXIT_DAMAGE : EXIT_DONE;
 }
@@ -260,14 +260,14 @@ static int choose(const struct arguments *arguments, struct shelf *shelf, struct
     if (shelf_choose(shelf, option_value(arguments, "--volume"), &error) != OK)
         return complain("%s", error.text);
     if (moment && !time_parse(moment, time_now(), &at)) {
-        complain("'%s' is no moment; write it like '2026-12-21 09:30' or '2d ago'", moment);
+        complain("'%s' is not a time; write it like '2026-12-21 09:30' or '2d ago'", moment);
         return EXIT_USAGE;
     }
     uint32_t i = shelf->count;
     while (i > 0 && moment && (uint64_t)shelf->list[i - 1].begin.made > at)
         i--;
     if (i == 0)
-        return complain("there is no backup of that time; the earliest is of %s",
+        return complain("there is no backup of that time; the earliest is from %s",
                         time_print((uint64_t)shelf->list[0].begin.made, when));
     out->backup = i - 1;
     return find_newer(arguments, shelf, at, out);
@@ -365,7 +365,7 @@ static int restore_from(const struct arguments *arguments, struct chain *chain, 
     bool metadata_lost = r.strangers || r.attributes;
     print_restored(arguments, &r, !r.troubles && !metadata_lost && !settings_lost && !newer);
     if (r.troubles)
-        complain("%llu files or directories were not restored, or not whole",
+        complain("%llu files or directories were not restored, or are incomplete",
                  (unsigned long long)r.troubles);
     if (metadata_lost)
         complain("some owners or extended attributes were not restored; restore as root, to a file "
@@ -476,7 +476,7 @@ int command_backup(const struct arguments *arguments)
         way++;
     for (const struct way *other = way; other->option; other++)
         if (other != way && option_given(arguments, other->option)) {
-            complain("%s and %s do not go together; say one of them", way->option, other->option);
+            complain("%s and %s do not go together; give only one", way->option, other->option);
             return EXIT_USAGE;
         }
     if (arguments->word_count != way->words) {

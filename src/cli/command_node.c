@@ -96,8 +96,7 @@ int command_down(const struct arguments *arguments)
         home_wait_for_end(&state); /* it still has its log open */
         printf("stopped: %s\n", home);
         if (json_get_true(answer, "lost"))
-            code = complain("the volume did not take everything in time: what programs had written "
-                            "last may be lost");
+            code = complain("writing back timed out: the last writes may be lost");
     } else {
         code = complain_answer(answer);
     }
@@ -170,8 +169,7 @@ int umount_local(const struct arguments *arguments, const char *word)
     if (!answer_ok(answer))
         code = complain_answer(answer);
     else if (json_get_true(answer, "lost"))
-        code = complain("unmounted, but the volume did not take everything in time: what programs "
-                        "had written last may be lost");
+        code = complain("unmounted, but writing back timed out: the last writes may be lost");
     else if (json_get_true(answer, "was_busy"))
         printf("unmounted; programs that still used it get errors from now on\n");
     else if (json_get_true(answer, "stops"))
@@ -204,7 +202,7 @@ static int clean_cell(const struct arguments *arguments, const struct volume_ref
         if (trouble[0])
             code = complain("node %llu: %s", node, hint_sentence(trouble));
         else
-            printf("node %llu: %s given back\n", node,
+            printf("node %llu: %s freed\n", node,
                    print_bytes(answer_number(row, "freed"), freed, sizeof freed));
     }
     json_decref(answer);
@@ -217,9 +215,10 @@ static int store_of_cell(const struct arguments *arguments, const struct volume_
     if (strcmp(arguments->command, "clean") == 0)
         return clean_cell(arguments, volume);
     if (strcmp(arguments->command, "sync") == 0)
-        return complain("a volume of a cell is synced where it is mounted: what fsync or sync(1) "
-                        "return from there is on the disks of its replicas");
-    return complain("the nodes of a cell write their indexes by themselves, and when they stop");
+        return complain("pactfs sync is for local volumes. On a cell's volume, use fsync or `sync "
+                        "FILE`; plain `sync` does not flush PactFS");
+    return complain(
+        "checkpoint is for local volumes: the nodes of a cell write their indexes automatically");
 }
 
 int command_store(const struct arguments *arguments)

@@ -37,14 +37,12 @@ static int explain_errno(const struct quota_place *place, int number)
                         place->path);
     case EPERM:
     case EACCES:
-        return complain("only root and the owner of the volume's uppermost directory may do that");
+        return complain("only root and the owner of the volume's root directory may do that");
     case EBUSY:
-        return complain("%s was moved, and what it had is still being counted: try again in a "
-                        "while",
+        return complain("%s was moved, and its usage is still being counted; try again later",
                         place->path);
     case ENOTDIR:
-        return complain("%s is no directory; quotas are for directories, and with --user or "
-                        "--group for those who own files",
+        return complain("%s is not a directory; a quota is for a directory, a --user or a --group",
                         place->path);
     default:
         return complain("%s: %s", place->path, strerror(number));
@@ -79,7 +77,7 @@ static int choose(const struct arguments *arguments, char name[NAME_MOST])
     else if (entry)
         id = entry->gr_gid;
     else if ((user || group) && !number_of(user ? user : group, &id))
-        return complain("this machine knows no %s '%s'; a number will do as well",
+        return complain("this machine knows no %s '%s'; give its numeric ID instead",
                         user ? "user" : "group", user ? user : group);
     if (user || group)
         snprintf(name, NAME_MOST, "%s%u", user ? QUOTA_ATTRIBUTE_USER : QUOTA_ATTRIBUTE_GROUP, id);
@@ -100,11 +98,11 @@ static int set(const struct arguments *arguments, const struct quota_place *plac
     if (!option_number(arguments, &range, &files))
         return EXIT_USAGE;
     if (size && !size_parse(size, &bytes)) {
-        complain("'%s' is no size; write it like 500M, 10G or 2T", size);
+        complain("'%s' is not a size; write it like 500M, 10G or 2T", size);
         return EXIT_USAGE;
     }
     if (!bytes && !files) {
-        complain("say how much: pactfs quota set %s 10G, or --files 100000, or both",
+        complain("name a limit: pactfs quota set %s 10G, or --files 100000, or both",
                  arguments->words[1]);
         return EXIT_USAGE;
     }
@@ -316,9 +314,9 @@ static void print_listing(struct listing *l)
     else
         printf("there are no quotas here. Set one with: pactfs quota set %s 10G\n", l->place->path);
     if (l->counted < 100)
-        printf("%u %% of what was there before is counted; the rest follows\n", l->counted);
+        printf("%u %% of the existing files are counted so far\n", l->counted);
     else if (l->counting)
-        printf("what was there before is still being counted: directories will use more\n");
+        printf("existing files are still being counted, so the usage will rise\n");
 }
 
 static int show(const struct arguments *arguments, const struct quota_place *place)

@@ -168,7 +168,7 @@ static int say_lost_metadata(const struct restoring *r)
                         "can restore those",
                         (unsigned long long)r->rollback.not_chowned);
     if (r->rollback.attributes_lost)
-        code = complain("%llu extended attributes are not as they were; root can restore those",
+        code = complain("%llu extended attributes were not restored; run the command as root",
                         (unsigned long long)r->rollback.attributes_lost);
     return code;
 }
@@ -186,27 +186,26 @@ static int put_over(struct restoring *r)
     if (!rollback_check(&r->rollback, r->source, r->destination))
         return say_failure(r, "Nothing was changed");
     if (!rollback_run(&r->rollback, r->source, r->destination))
-        return say_failure(r, "It is restored in part; the same command completes it");
-    printf("%s is as it was\n", r->path);
+        return say_failure(r, "It is partly restored; run the same command again to complete it");
+    printf("restored %s\n", r->path);
     say_quotas(r);
     return say_lost_metadata(r);
 }
 
 static int say_both_there(const struct restoring *r)
 {
-    return complain("%s and %s are both there; remove one of them, or say --over", r->path,
+    return complain("%s and %s both exist; remove one of them, or overwrite with --over", r->path,
                     r->beside);
 }
 
 static int name_copy(const struct restoring *r, struct entry_at draft)
 {
     if (renameat2(draft.dir, draft.name, draft.dir, r->destination.name, RENAME_NOREPLACE) == 0) {
-        printf("%s is back\n", r->path);
+        printf("restored %s\n", r->path);
         say_quotas(r);
     } else if (errno == EEXIST && renameat2(draft.dir, draft.name, draft.dir, last_name(r->beside),
                                             RENAME_NOREPLACE) == 0) {
-        printf("%s is there, and stays; as it was, it is beside it: %s\n", r->path,
-               shell_word(r->beside));
+        printf("restored as %s. Use --over to overwrite %s\n", shell_word(r->beside), r->path);
     } else {
         return errno == EEXIST ? say_both_there(r)
                                : complain("%s cannot be restored: %s", r->path, strerror(errno));
@@ -223,7 +222,7 @@ static int put_copy(struct restoring *r)
         return complain("%s is in the way; remove it, or try again", r->draft);
     bool copied = rollback_check(&r->rollback, r->source, draft) &&
                   rollback_run(&r->rollback, r->source, draft);
-    int code = copied ? name_copy(r, draft) : say_failure(r, "Nothing was brought back");
+    int code = copied ? name_copy(r, draft) : say_failure(r, "Nothing was restored");
     if (code != EXIT_DONE && !rollback_remove(&r->rollback, draft))
         complain("the unfinished copy %s could not be removed; remove it", r->draft);
     return code == EXIT_DONE ? say_lost_metadata(r) : code;
@@ -295,11 +294,12 @@ static int bring_back(const struct arguments *arguments, struct restoring *r)
     name_beside(r);
     if (!exists(r->from))
         return errno == ENOENT || errno == ENOTDIR
-                   ? complain("%s was not there then", r->path)
-                   : complain("%s cannot be read as it was: %s", r->path, strerror(errno));
+                   ? complain("%s did not exist then; choose another --at", r->path)
+                   : complain("the earlier state of %s cannot be read: %s", r->path,
+                              strerror(errno));
     if (!exists(above))
-        return complain("%s is gone as well; bring that back: pactfs restore %s --at %s", above,
-                        shell_word(above), shell_word(r->at));
+        return complain("%s was removed too; restore that directory: pactfs restore %s --at %s",
+                        above, shell_word(above), shell_word(r->at));
     int code;
     r->source = open_entry(r->from);
     r->destination = open_entry(r->path);
@@ -461,9 +461,9 @@ static int refuse_mount_point(const struct restoring *r, const struct volume_ref
                         r->path, volume->inside);
     if (volume->cell)
         return complain(
-            "%s is the whole volume; see it as it was with: pactfs mount --at %s %s DIR", r->path,
-            shell_word(r->at), volume->id.name);
-    return complain("%s is the whole volume; see it as it was below %s/.snapshots", r->path,
+            "%s is the whole volume; mount its earlier state with: pactfs mount --at %s %s DIR",
+            r->path, shell_word(r->at), volume->id.name);
+    return complain("%s is the whole volume; its snapshots are in %s/.snapshots", r->path,
                     shell_word(r->path));
 }
 
@@ -474,7 +474,7 @@ int command_restore(const struct arguments *arguments)
     struct store_error why;
     char dir[HOME_PATH_MAX];
     if (!r.at) {
-        complain("say as of when: pactfs restore PATH --at TIME|SNAPSHOT");
+        complain("name a snapshot or a time: pactfs restore PATH --at TIME|SNAPSHOT");
         return EXIT_USAGE;
     }
     int code = named_path(arguments->words[0], r.path);

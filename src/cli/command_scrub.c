@@ -152,7 +152,7 @@ static void print_repair(const json_t *row)
         printf("; its files differed from those of node %llu, and it was rebuilt",
                answer_number(row, "rebuilt_from"));
     else if (replaced)
-        printf("; %llu whole objects that most replicas have otherwise, replaced",
+        printf("; %llu intact objects differed from the majority, and were replaced",
                (unsigned long long)replaced);
     printf("\n");
 }
@@ -160,7 +160,7 @@ static void print_repair(const json_t *row)
 static void print_witnesses(const json_t *witnesses)
 {
     for (size_t i = 0; i < json_array_size(witnesses); i++)
-        printf("node %lld is a witness: there is nothing but votes there\n",
+        printf("node %lld is a witness: it stores only votes\n",
                (long long)json_integer_value(json_array_get(witnesses, i)));
 }
 

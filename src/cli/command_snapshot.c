@@ -56,8 +56,8 @@ static int refused(struct errand *errand, const char *volume, const char *name, 
     case ERR_NAMETOOLONG:
         return snapshot_refuse_name();
     case ERR_PERM:
-        return complain("only root and whoever owns the root directory of '%s' take and delete its "
-                        "snapshots",
+        return complain("only root and the owner of the root directory of '%s' may take or delete "
+                        "its snapshots",
                         volume);
     case ERR_LIMIT:
         return complain("the volume '%s' has %u snapshots, and can have no more; delete one with: "
@@ -69,15 +69,16 @@ static int refused(struct errand *errand, const char *volume, const char *name, 
             "PactFS, which would lose them. Upgrade it first; see: pactfs nodes",
             volume);
     case ERR_BUSY:
-        return complain("a large transaction is taking effect in '%s', or a node with a replica of "
-                        "it has not been heard of yet; try again in a moment",
+        return complain("'%s' is busy: a large transaction is committing, or a replica has not "
+                        "reported yet; try again in a moment",
                         volume);
     case ERR_NOSPC:
-        return complain("the volume '%s' is full: its old versions would take more. Delete files, "
-                        "or other snapshots",
+        return complain("the volume '%s' is full, and a snapshot needs space for old versions. "
+                        "Delete files or other snapshots",
                         volume);
     default:
-        return complain("the volume '%s' does not answer as it should: %s", volume, err_text(err));
+        return complain("the request to the volume '%s' failed: %s. See: pactfs status", volume,
+                        err_text(err));
     }
 }
 
@@ -143,8 +144,7 @@ static int drop(const struct arguments *arguments, struct errand *errand, const 
         return refused(errand, volume, name, err);
     if (option_given(arguments, "--json"))
         return say_json(json_pack("{s:b, s:s, s:s}", "ok", 1, "volume", volume, "deleted", name));
-    printf("snapshot '%s' of the volume '%s' is deleted; what only it held is given back in the "
-           "background\n",
+    printf("snapshot '%s' of the volume '%s' is deleted; its space is freed in the background\n",
            name, volume);
     return EXIT_DONE;
 }
@@ -175,8 +175,9 @@ static void print_list(const char *volume, const json_t *list)
     if (count)
         table_print(&table, heads);
     else
-        say_hint("the volume '%s' has no snapshots; take one with: pactfs snapshot %s NAME\n",
-                 volume, volume);
+        say_hint(
+            "the volume '%s' has no snapshots; take one with: pactfs snapshot create %s NAME\n",
+            volume, volume);
 }
 
 static int show(const struct arguments *arguments, struct errand *errand, const char *const *words)
@@ -191,7 +192,7 @@ static int show(const struct arguments *arguments, struct errand *errand, const 
     else if (err == OK && !option_given(arguments, "--json"))
         print_list(words[0], list);
     if (held && !option_given(arguments, "--json"))
-        say_hint("what was overwritten or deleted since takes about %s on each replica\n",
+        say_hint("the snapshots use about %s on each replica\n",
                  print_bytes(held, size, sizeof size));
     if (err == OK && option_given(arguments, "--json"))
         return say_json(json_pack("{s:b, s:s, s:o, s:I}", "ok", 1, "volume", words[0], "snapshots",
@@ -278,7 +279,7 @@ static const struct verb {
 
 static int missing(void)
 {
-    complain("something is missing, or too much: pactfs snapshot VOLUME NAME, pactfs snapshot list "
+    complain("wrong number of arguments: pactfs snapshot create VOLUME NAME, pactfs snapshot list "
              "VOLUME, or pactfs snapshot delete VOLUME NAME");
     return EXIT_USAGE;
 }
@@ -312,7 +313,8 @@ int command_snapshot(const struct arguments *arguments)
     int code = errand ? verb.run(arguments, errand, named) : EXIT_FAILED;
     enum err err = errand_close(errand);
     if (code == EXIT_DONE && err != OK)
-        code = complain("it is not known whether that is on the disks: %s", err_text(err));
+        code =
+            complain("the change may not be durable: %s. Check with: pactfs status", err_text(err));
     volume_ref_free(&volume);
     return code;
 }

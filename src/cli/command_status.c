@@ -100,8 +100,7 @@ static int status_of_nothing(const struct arguments *arguments, const struct sto
         print_json(json_pack("{s:b, s:b, s:o, s:b, s:o}", "ok", 1, "running", 0, "home",
                              json_name(home), "volume", 0, "error", json_name(why->text)));
     else if (!word)
-        printf("there is no volume in %s. Make and start one with: pactfs up %s\n", home,
-               shell_word(home));
+        printf("there is no volume in %s. Create one with: pactfs up %s\n", home, shell_word(home));
     else
         complain("%s", why->text);
     return EXIT_STOPPED;

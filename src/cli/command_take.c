@@ -75,7 +75,10 @@ static int find(const struct arguments *arguments, struct subject *subject)
     subject->mounted = ref->by_path ? ref->mount.runs
                                     : volume_ref_mount(ref, true, subject->home, &subject->entry);
     hint_home(subject->home, false);
-    return ref->mount.at[0] ? complain("%s shows the volume as it was", ref->mount.dir) : EXIT_DONE;
+    return ref->mount.at[0]
+               ? complain("%s is a read-only mount of an earlier state; name a current mount",
+                          ref->mount.dir)
+               : EXIT_DONE;
 }
 
 static json_t *ask(const struct subject *subject, const char *request, bool force, int timeout_ms)
@@ -105,7 +108,7 @@ static int check_room(const struct subject *subject, uint64_t size)
     if (left >= wanted)
         return EXIT_DONE;
     return complain(
-        "a copy of '%s' needs %s on the disk of %s, and %s are free. Free some space there",
+        "a hoard of '%s' needs %s on the disk of %s, and %s are free. Free some space there",
         subject->volume, print_bytes(wanted, need, sizeof need), subject->home,
         print_bytes(left, there, sizeof there));
 }
@@ -138,9 +141,10 @@ static json_t *await_copy(const struct subject *subject, uint64_t size)
         json_t *taken = taken_ask(subject->home, &subject->entry);
         bool over = taken && strcmp(answer_text(taken, "state"), "copying") != 0;
         bool full = json_get_true(taken, "full");
-        const char *trouble = full ? "this machine's disk is nearly full. Free some space there, "
-                                     "and the copying goes on; pactfs status says when all is there"
-                                   : answer_text(taken, "trouble");
+        const char *trouble =
+            full ? "this machine's disk is nearly full. Free some space there, and hoarding "
+                   "continues; pactfs status shows when it is complete"
+                 : answer_text(taken, "trouble");
         if (taken && !over && !trouble[0])
             show_progress(subject, taken, size);
         if ((over || trouble[0]) && isatty(STDERR_FILENO))
@@ -172,22 +176,20 @@ static int say_taken(const struct arguments *arguments, const struct subject *su
         return EXIT_DONE;
     }
     if (!json_get_true(taken, "whole")) {
-        say_hint("'%s' is out of reach: what is not on this machine yet comes when it is back. "
-                 "Then pactfs status says when all is there\n",
+        say_hint("'%s' is unreachable, so the hoard is incomplete. It continues when the cell is "
+                 "back; see: pactfs status\n",
                  subject->volume);
         json_decref(taken);
         return EXIT_DONE;
     }
     if (paths)
-        say_hint("of '%s' all names are hoarded, and the contents of %s: %s. ", subject->volume,
+        say_hint("'%s' is hoarded: all names, and the contents of %s: %s. ", subject->volume,
                  json_array_size(paths) ? take_paths_print(paths, list, sizeof list) : "no file",
                  print_bytes(answer_number(taken, "bytes"), bytes, sizeof bytes));
     else
         say_hint("'%s' is hoarded: %s. ", subject->volume,
                  print_bytes(answer_number(taken, "bytes"), bytes, sizeof bytes));
-    say_hint("Where the cell is out of reach, programs work on at %s. "
-             "Before you leave: pactfs status\n",
-             subject->entry.dir);
+    say_hint("%s is available offline. Before you leave: pactfs status\n", subject->entry.dir);
     json_decref(taken);
     return EXIT_DONE;
 }
@@ -235,13 +237,13 @@ static int may_remove(const struct arguments *arguments, const struct subject *s
     if (copy_home_settled(copy) || option_given(arguments, "--force"))
         return EXIT_DONE;
     if (copy->left)
-        return complain("the copy of '%s' has %llu changes that the cell has not. To keep them, "
-                        "mount it where the cell is in reach: pactfs mount %s DIR. To lose them: "
-                        "pactfs take --off --force %s",
+        return complain("the hoard of '%s' has %llu changes that the cell lacks. To keep them, "
+                        "mount it while the cell is reachable: pactfs mount %s DIR. To discard "
+                        "them: pactfs take --off --force %s",
                         name, (unsigned long long)copy->left, name, name);
-    return complain("the mount of '%s' did not end as it should, so its copy may have changes that "
-                    "the cell has not. To keep them, mount it where the cell is in reach: pactfs "
-                    "mount %s DIR. To lose them: pactfs take --off --force %s",
+    return complain("the mount of '%s' ended uncleanly, so its hoard may have changes that the "
+                    "cell lacks. To keep them, mount it while the cell is reachable: pactfs mount "
+                    "%s DIR. To discard them: pactfs take --off --force %s",
                     name, name, name);
 }
 
@@ -252,7 +254,7 @@ static int remove_copy(const struct arguments *arguments, const struct subject *
     struct store_error error = {""};
     int code;
     if (!copy_home_find(subject->home, key_of(subject), &copy))
-        return complain("this machine does not hoard '%s'; pactfs take --list says what it has",
+        return complain("this machine does not hoard '%s'; pactfs take --list lists its hoards",
                         subject->volume);
     enum err err = copy_home_lock(&copy, "pactfs take --off", &error);
     if (err != OK)
@@ -313,7 +315,7 @@ static int give_up(const struct arguments *arguments, const struct subject *subj
     if (code == EXIT_DONE && option_given(arguments, "--json"))
         print_json(json_pack("{s:b, s:s}", "ok", 1, "volume", subject->volume));
     else if (code == EXIT_DONE)
-        printf("the copy of '%s' is gone, and its space is free. The volume is as it was\n",
+        printf("the hoard of '%s' is deleted, and its space is free. The volume is unchanged\n",
                subject->volume);
     return code;
 }
@@ -372,12 +374,11 @@ int command_take(const struct arguments *arguments)
     bool dry = option_given(arguments, "--dry-run");
     if (dry && !option_given(arguments, "--gone") &&
         (!off || (arguments->words[0] && arguments->words[1]))) {
-        complain("only a copy that is given up as a whole can lose something: pactfs take --off "
-                 "--dry-run VOLUME");
+        complain("--dry-run is for deleting a whole hoard: pactfs take --off --dry-run VOLUME");
         return EXIT_USAGE;
     }
     if (lists && (off || arguments->words[0])) {
-        complain("--list stands alone: it says what this machine hoards");
+        complain("--list takes no volume: it lists all hoards of this machine");
         return EXIT_USAGE;
     }
     if (lists)
@@ -395,7 +396,7 @@ int command_take(const struct arguments *arguments)
         return EXIT_USAGE;
     }
     if (!off && option_given(arguments, "--force")) {
-        complain("--force goes with --off: changes that only the copy has are lost");
+        complain("--force goes with --off: it discards the changes that only the hoard has");
         return EXIT_USAGE;
     }
     int code = find(arguments, &subject);

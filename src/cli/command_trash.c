@@ -203,15 +203,15 @@ static void say_way_back(const struct trash *trash, const struct volume_ref *ref
         return;
     }
     if (!trash->count) {
-        say_hint("nothing was removed from '%s' of which a version is kept. Whether it keeps any "
-                 "says: pactfs explain %s\n",
+        say_hint("the trash of '%s' is empty. It holds removed files only while versions are on; "
+                 "see: pactfs explain %s\n",
                  volume, volume);
         return;
     }
     if (trash->more)
         say_hint("\nThese are the latest %u; there are older ones.\n", LIST_MOST);
     snprintf(path, sizeof path, "%s%s", volume_ref_dir(ref, dir) ? dir : "DIR", trash->all[0].path);
-    say_hint("\nThe first comes back with: pactfs restore %s --at %s\n", shell_word(path),
+    say_hint("\nTo restore the first: pactfs restore %s --at %s\n", shell_word(path),
              moment_before(&trash->all[0], before));
 }
 
@@ -250,11 +250,10 @@ static int list_trash(const struct arguments *arguments, const struct volume_ref
         code = complain("%s", trash.lack.text);
     else if (err != OK)
         code = err == ERR_NOTSUP
-                   ? complain("the primary of '%s' is on a node with an earlier version "
-                              "of PactFS, which does not know what was removed",
+                   ? complain("the primary of '%s' is on a node with an earlier version of PactFS, "
+                              "which has no trash. Upgrade it; see: pactfs nodes",
                               volume)
-                   : complain("the volume '%s' does not say what was removed: %s", volume,
-                              err_text(err));
+                   : complain("cannot list the trash of '%s': %s", volume, err_text(err));
     if (code == EXIT_DONE)
         name_paths(&trash);
     errand_close(trash.paths.errand);
@@ -277,9 +276,9 @@ int command_trash(const struct arguments *arguments)
     if (code == EXIT_DONE && ref.cell)
         code = list_trash(arguments, &ref);
     else if (code == EXIT_DONE)
-        code = complain("%s is a volume of this machine alone, which keeps nothing that was "
-                        "removed but in snapshots: ls %s/.snapshots",
-                        arguments->words[0], volume_ref_dir(&ref, dir) ? shell_word(dir) : "DIR");
+        code = complain(
+            "%s is a local volume, which has no trash. Look in its snapshots: ls %s/.snapshots",
+            arguments->words[0], volume_ref_dir(&ref, dir) ? shell_word(dir) : "DIR");
     volume_ref_free(&ref);
     return code;
 }

@@ -74,11 +74,10 @@ static bool enter_namespace(char text[512])
         (uid == 0 || enter_users(uid, gid)) &&
         mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0)
         return true;
-    snprintf(
-        text, 512,
-        "this machine does not let you have a mount namespace (%s); root may, and others where "
-        "user namespaces are allowed (sysctl user.max_user_namespaces).",
-        strerror(errno));
+    snprintf(text, 512,
+             "cannot create a mount namespace (%s). Run the command as root, or allow user "
+             "namespaces (sysctl user.max_user_namespaces).",
+             strerror(errno));
     return false;
 }
 
@@ -114,13 +113,13 @@ static enum mounting_outcome try(struct attempt *attempt)
     if (running == 0)
         carry_out(attempt);
     if (running < 0)
-        snprintf(end->text, sizeof end->text, "no process can be made: %s.", strerror(errno));
+        snprintf(end->text, sizeof end->text, "cannot start a process: %s.", strerror(errno));
     while (running > 0 && waitpid(running, &status, 0) < 0)
         if (errno != EINTR)
             running = 0;
     if (running > 0 && WIFSIGNALED(status) && end->outcome == TRANSACTION_NOT_BEGUN) {
         end->outcome = TRANSACTION_UNKNOWN; /* at any moment */
-        snprintf(end->text, sizeof end->text, "its process was killed, maybe");
+        snprintf(end->text, sizeof end->text, "its process was killed, possibly");
     }
     running = 0;
     return end->outcome;
@@ -133,36 +132,33 @@ static int report(const struct mounting_end *end, uint32_t tries)
     switch (end->outcome) {
     case TRANSACTION_COMMITTED:
         if (end->parted)
-            complain("not all replicas have this transaction: one is away, or not up to date yet. "
-                     "If it goes on without the others, the transaction may be undone when they "
-                     "meet; pactfs conflicts lists it then");
+            complain("not all replicas have this transaction: one is unreachable or lags. If that "
+                     "replica accepts conflicting writes, reintegration may undo the transaction; "
+                     "pactfs conflicts lists it then");
         return EXIT_DONE;
     case TRANSACTION_ROLLED_BACK:
         return WIFEXITED(end->status) ? WEXITSTATUS(end->status) : 128 + WTERMSIG(end->status);
     case TRANSACTION_OVERTAKEN:
-        complain(
-            "others have changed what the command had read, or waited for it too long (%u of %u "
-            "times): nothing of it has happened. Try again, or more often by --retry",
-            tries, tries);
+        complain("transaction rolled back: it conflicted with other writers (%u of %u attempts). "
+                 "Try again, or use --retry",
+                 tries, tries);
         return EXIT_AGAIN;
     case TRANSACTION_GONE:
-        complain(
-            "the volume's primary has changed, and the transaction went with it: nothing of it "
-            "has happened. Try again");
+        complain("transaction rolled back: the primary changed. Try again");
         return EXIT_AGAIN;
     case TRANSACTION_TOO_LARGE:
-        return complain("the transaction is larger than one may be: nothing of it has happened. "
+        return complain("transaction rolled back: it is too large. Split it; "
                         "docs/guides/transactions.md has the limits");
     case TRANSACTION_TIMED_OUT:
-        complain("the command took longer than --timeout: nothing of it has happened");
+        complain("transaction rolled back: the command took longer than --timeout");
         return EXIT_TIMEOUT;
     case TRANSACTION_REFUSED:
-        return complain("nothing of the transaction has happened: %s%s", err_text(end->err),
+        return complain("transaction rolled back: %s%s", err_text(end->err),
                         end->err == ERR_XDEV ? ", or its volumes are in different cells" : "");
     case TRANSACTION_UNKNOWN:
-        complain("%s while the transaction was committed: it is not known whether all of it has "
-                 "happened, or nothing",
-                 end->text[0] ? end->text : "the volume went out of reach");
+        complain("%s during the commit: it is not known whether the transaction committed or "
+                 "rolled back. Check the files",
+                 end->text[0] ? end->text : "the volume became unreachable");
         return EXIT_UNKNOWN;
     case TRANSACTION_NOT_BEGUN:
         break;
@@ -216,8 +212,7 @@ static int compare_places(const struct mounting_place *a, const struct mounting_
         return complain("%s and %s are mounts of the same volume; name one of them", a->dir,
                         b->dir);
     if (lies_in(a->dir, b->dir) || lies_in(b->dir, a->dir))
-        return complain("%s and %s lie one in the other: mount one of them elsewhere", a->dir,
-                        b->dir);
+        return complain("%s and %s are nested; mount one of them elsewhere", a->dir, b->dir);
     return EXIT_DONE;
 }
 
@@ -228,7 +223,7 @@ static int choose_mount(const struct volume_ref *ref, const char *word,
 {
     place->volume = ref->id;
     if (ref->mount.at[0])
-        return complain("%s shows the volume as it was; nothing can be changed there",
+        return complain("%s is a read-only mount of an earlier state; name a current mount",
                         ref->through.point);
     snprintf(place->subdirectory, sizeof place->subdirectory, "%s",
              ref->through.root[0] ? ref->through.root + 1 : "");
@@ -247,7 +242,7 @@ static int add_place(const struct arguments *arguments, const char *word, struct
     char home[HOME_PATH_MAX];
     struct volume_ref ref;
     if (places->count > MOUNTING_OTHERS)
-        return complain("a transaction may go over %u volumes at most", MOUNTING_OTHERS + 1);
+        return complain("a transaction can span at most %u volumes", MOUNTING_OTHERS + 1);
     struct mounting_place *place = &places->items[places->count];
     if (volume_resolve(arguments, word, flags, &ref) != EXIT_DONE)
         return EXIT_STOPPED;
@@ -265,8 +260,8 @@ static int add_place(const struct arguments *arguments, const char *word, struct
     if (places->count == 0)
         memcpy(places->home, home, sizeof home);
     else if (strcmp(home, places->home) != 0)
-        return complain("%s and %s belong to different cells, or to two machines of one; a "
-                        "transaction has one",
+        return complain("%s and %s belong to different cells, or to two homes of one cell; mount "
+                        "all volumes of a transaction from one home",
                         places->items[0].dir, place->dir);
     for (uint32_t i = 0; i < places->count; i++) {
         int code = compare_places(&places->items[i], place);
@@ -289,9 +284,9 @@ int command_txn(const struct arguments *arguments)
         return EXIT_USAGE;
     }
     if (getenv(TRANSACTION_VARIABLE))
-        return complain("this is inside a transaction already, on %s; all that its command does "
-                        "belongs to it",
-                        getenv(TRANSACTION_VARIABLE));
+        return complain(
+            "this is inside a transaction already, on %s; transactions cannot be nested",
+            getenv(TRANSACTION_VARIABLE));
     if (!getcwd(cwd, sizeof cwd))
         return complain("the current directory cannot be named: %s", strerror(errno));
     for (uint32_t i = 0; arguments->words[i]; i++) {

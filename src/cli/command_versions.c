@@ -119,20 +119,20 @@ static int find_file(struct past_file *file)
     file->name = strrchr(file->path, '/') + 1;
     snprintf(above, sizeof above, "%.*s", (int)(file->name - file->path), file->path);
     if (stat(above, &st) != 0)
-        return complain("%s cannot be looked at: %s", above, strerror(errno));
+        return complain("cannot access %s: %s", above, strerror(errno));
     settle(above);
     file->dir = st.st_ino;
     if (lstat(file->path, &st) == 0) {
         file->ino = st.st_ino;
         return S_ISREG(st.st_mode)
                    ? EXIT_DONE
-                   : complain("%s is no file: only files have versions; to see a directory as it "
-                              "was: pactfs restore %s --at TIME",
+                   : complain("%s is not a regular file, and only those have versions. To restore "
+                              "a directory: pactfs restore %s --at TIME",
                               file->path, shell_word(file->path));
     }
     enum err err = errno == ENOENT ? find_removed(file) : err_from_errno(errno);
     if (err == ERR_NOENT)
-        return complain("there is no %s, and none was removed of which a version is kept",
+        return complain("%s does not exist, and no version of a removed file is kept there",
                         file->path);
     return err == OK ? EXIT_DONE : complain("%s cannot be found: %s", file->path, err_text(err));
 }
@@ -145,9 +145,9 @@ static int open_file(const struct arguments *arguments, struct past_file *file)
         return code;
     memcpy(file->path, volume->path, sizeof file->path);
     if (!volume->cell)
-        return complain("%s is in a volume of this machine alone, which keeps no versions but "
-                        "in snapshots: ls %s/.snapshots",
-                        file->path, shell_word(volume->origin.point));
+        return complain(
+            "%s is in a local volume, which has snapshots but no versions: ls %s/.snapshots",
+            file->path, shell_word(volume->origin.point));
     if (!volume->inside[0])
         return complain("%s is a whole volume; name a file in it", file->path);
     file->errand = volume_errand(volume);
@@ -204,8 +204,7 @@ static int refused(const struct past_file *file, enum err err)
         return complain(
             "'%s' does not list versions: its contract may keep none; see: pactfs explain %s",
             file->volume.id.name, file->volume.id.name);
-    return complain("the volume '%s' does not say which versions there are: %s",
-                    file->volume.id.name, err_text(err));
+    return complain("cannot list the versions in '%s': %s", file->volume.id.name, err_text(err));
 }
 
 /* --- the list --- */
@@ -261,16 +260,17 @@ static void say_list(const struct past_file *file, const struct file_version *al
     char name[TIME_TEXT_MAX];
     const char *path = shell_word(file->path);
     if (!count) {
-        say_hint("no version of %s is kept. Whether '%s' keeps any says: pactfs explain %s\n", path,
-                 file->volume.id.name, file->volume.id.name);
+        say_hint(
+            "no version of %s is kept. To see whether '%s' keeps versions: pactfs explain %s\n",
+            path, file->volume.id.name, file->volume.id.name);
         return;
     }
     print_all(all, count);
     if (more)
         say_hint("\nThere are earlier ones: pactfs versions %s --all\n", path);
     const struct file_version *last = &all[count > 1 && !file->gone ? 1 : 0];
-    say_hint("\nTo look at one: pactfs versions %s --show %s; to bring it back: --restore %s\n",
-             path, version_name(last, name), name);
+    say_hint("\nTo print one: pactfs versions %s --show %s; to restore it: --restore %s\n", path,
+             version_name(last, name), name);
 }
 
 static int list(const struct arguments *arguments, const struct past_file *file)
@@ -333,8 +333,8 @@ static int choose_then(const struct past_file *file, const char *text, struct fi
 {
     uint64_t now = time_now(), ns;
     if (!time_parse(text, now, &ns) || ns > now) {
-        complain("'%s' is no version: it is a number, or a moment like '10m ago', of those "
-                 "that this lists: pactfs versions %s",
+        complain("'%s' is neither a version number nor a time such as '10m ago'. To list the "
+                 "versions: pactfs versions %s",
                  text, shell_word(file->path));
         return EXIT_USAGE;
     }
@@ -354,7 +354,7 @@ static int choose(const struct past_file *file, const char *text, struct file_ve
         return choose_then(file, text, out);
     enum err err = find_version(file, number, 0, out);
     if (err == ERR_NOENT)
-        return complain("no version %s of %s is kept; these are: pactfs versions %s", text,
+        return complain("no version %s of %s is kept. To list them: pactfs versions %s", text,
                         file->path, shell_word(file->path));
     return err == OK ? EXIT_DONE : refused(file, err);
 }
@@ -408,7 +408,7 @@ static enum err read_some(const struct past_file *file, const struct file_versio
 static int not_read(const struct past_file *file, const char *version, enum err err)
 {
     if (err == ERR_SNAPSHOT_GONE || err == ERR_STALE || err == ERR_NOENT)
-        return complain("the volume '%s' does not have version %s of %s any more; these it has: "
+        return complain("the volume '%s' does not have version %s of %s any more. To list them: "
                         "pactfs versions %s",
                         file->volume.id.name, version, file->path, shell_word(file->path));
     return complain("version %s of %s cannot be read: %s", version, file->path, err_text(err));
@@ -422,10 +422,10 @@ static int show(const struct past_file *file, const char *text, struct file_vers
     for (; err == OK && some.len; at += some.len) {
         err = read_some(file, version, txn, at, &some);
         if (some.len && fwrite(some.data, 1, some.len, stdout) != some.len)
-            return complain("it cannot be written out: %s", strerror(errno));
+            return complain("cannot write to standard output: %s", strerror(errno));
     }
     if (err == OK && fflush(stdout) != 0)
-        return complain("it cannot be written out: %s", strerror(errno));
+        return complain("cannot write to standard output: %s", strerror(errno));
     return err == OK ? EXIT_DONE : not_read(file, text, err);
 }
 
@@ -537,19 +537,19 @@ static int not_brought(const struct past_file *file, const char *text, enum err 
     case ERR_ABORTED:
     case ERR_SNAPSHOT_GONE:
     case ERR_EXIST:
-        return complain("somebody else has changed %s meanwhile, so it stays as it is; try again",
+        return complain("%s was not restored: another program changed it meanwhile. Try again",
                         file->path);
     case ERR_NOTSUP:
     case ERR_LIMIT:
-        return complain("%s cannot be brought back at one moment (%s); write it yourself: pactfs "
+        return complain("%s cannot be restored atomically (%s). Copy the version instead: pactfs "
                         "versions %s --show %s > FILE",
                         file->path, err_text(err), path, text);
     case ERR_IO:
-        complain("it is not known whether %s was brought back; look with: pactfs versions %s",
+        complain("it is not known whether %s was restored. Check with: pactfs versions %s",
                  file->path, path);
         return EXIT_UNKNOWN;
     default:
-        return complain("%s stays as it is: %s", file->path, err_text(err));
+        return complain("%s was not restored: %s", file->path, err_text(err));
     }
 }
 
@@ -572,13 +572,13 @@ static int restore(const struct arguments *arguments, const struct past_file *fi
                              "path", json_name(file->path), "restored", text, "number",
                              (json_int_t)b.number));
     else if (b.number && strspn(text, "0123456789") == strlen(text))
-        printf("%s is as it was in version %s again, which makes it version %llu\n", file->path,
-               text, (unsigned long long)b.number);
+        printf("restored %s from version %s; it is now version %llu\n", file->path, text,
+               (unsigned long long)b.number);
     else if (b.number)
-        printf("%s is as it was then (%s), which makes it version %llu\n", file->path, text,
+        printf("restored %s as of %s; it is now version %llu\n", file->path, text,
                (unsigned long long)b.number);
     else
-        printf("%s is as it was then (%s)\n", file->path, text);
+        printf("restored %s as of %s\n", file->path, text);
     return EXIT_DONE;
 }
 
@@ -603,7 +603,7 @@ int command_versions(const struct arguments *arguments)
     else if (code == EXIT_DONE)
         code = shown ? show(&file, shown, &version) : restore(arguments, &file, restored, &version);
     if (errand_close(file.errand) != OK && code == EXIT_DONE && restored)
-        code = complain("it is not known whether all of %s is on the disks", file.path);
+        code = complain("the restored %s may not be durable. Check with: pactfs status", file.path);
     volume_ref_free(&file.volume);
     return code;
 }

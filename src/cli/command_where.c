@@ -326,8 +326,7 @@ static int look_everywhere(struct looking *looking, const char *usual)
         return refused(looking, last);
     json_decref(last);
     return found ? code
-                 : complain("this machine has joined no cell; let it join one with: pactfs join "
-                            "CODE");
+                 : complain("this machine has joined no cell. To join one: pactfs join CODE");
 }
 
 /* --- a cell that this machine has not joined --- */
@@ -349,8 +348,7 @@ static int only_hints(struct looking *looking, const struct store_error *why)
         print_steps(looking->steps);
     if (!looking->hints.len)
         return complain("%s", why->text);
-    return complain("%s. It may be at %s: others say so, and only a machine that has joined can "
-                    "verify it",
+    return complain("%s. It may be at %s, but only a machine that has joined can verify that",
                     hint_sentence(why->text), text_string(&looking->hints));
 }
 

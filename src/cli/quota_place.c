@@ -56,7 +56,7 @@ int quota_place_find(const struct arguments *arguments, const char *word, struct
     if (code != EXIT_DONE || place->errand)
         return code;
     if (stat(place->path, &st) != 0)
-        return complain("%s cannot be looked at: %s", word, strerror(errno));
+        return complain("cannot access %s: %s", word, strerror(errno));
     place->whole = st.st_ino == FS_ROOT_INO;
     return EXIT_DONE;
 }
@@ -67,7 +67,8 @@ int quota_place_close(struct quota_place *place, int code)
     place->errand = NULL;
     volume_ref_free(&place->volume);
     return code == EXIT_DONE && err != OK
-               ? complain("it is not known whether that is on the disks: %s", err_text(err))
+               ? complain("the change may not be durable: %s. Check with: pactfs status",
+                          err_text(err))
                : code;
 }
 

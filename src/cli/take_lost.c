@@ -54,7 +54,7 @@ static int say(const char *volume, const json_t *changes, bool more, bool json)
                  "--force %s\n",
                  more ? "and more\n" : "", volume);
     } else {
-        printf("nothing would be lost: the cell has all that is in the copy of '%s'\n", volume);
+        printf("nothing would be lost: the cell has all changes in the hoard of '%s'\n", volume);
     }
     return EXIT_DONE;
 }
@@ -68,13 +68,13 @@ int take_lost_say(const char *home, const struct volume_id *id, const json_t *to
                                      json_get_true(told, "more"), json)
                                : complain_answer(told);
     if (!copy_home_find(home, volume_key(id), &copy))
-        return complain("this machine does not hoard '%s'; pactfs take --list says what it has",
+        return complain("this machine does not hoard '%s'; pactfs take --list lists its hoards",
                         volume);
     bool settled = copy_home_settled(&copy), certain = copy.left > 0;
     copy_home_free(&copy);
     if (settled)
         return say(volume, NULL, false, json);
-    return complain("the copy of '%s' %s changes that the cell has not. To see them, mount it, "
+    return complain("the hoard of '%s' %s changes that the cell lacks. To see them, mount it, "
                     "which needs no cell, and ask again: pactfs mount %s DIR",
                     volume, certain ? "has" : "may have", volume);
 }

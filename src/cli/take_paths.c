@@ -55,7 +55,7 @@ static json_t *find(const struct mount_entry *mount, const char *word)
     }
     from += *from == '/';
     if (strcmp(from, ".snapshots") == 0 || strncmp(from, ".snapshots/", 11) == 0) {
-        complain("%s shows the volume as it was, which stays in the cell", shell_word(word));
+        complain("%s is in a snapshot, and snapshots cannot be hoarded", shell_word(word));
         return NULL;
     }
     if (!S_ISDIR(state.st_mode) && !S_ISREG(state.st_mode)) {

@@ -133,36 +133,36 @@ static const char *state_words(const json_t *taken, char *buf, size_t size)
         snprintf(buf, size, "TROUBLE: %s", hint_sentence(answer_text(taken, "trouble")));
     else if (json_get_true(taken, "stranded"))
         snprintf(buf, size,
-                 "DISCONNECTED before the hoard had caught up: programs WAIT until the cell is in "
-                 "reach");
+                 "DISCONNECTED before the hoard had caught up: programs WAIT until the cell is "
+                 "reachable");
     else if (strcmp(state, "copying") == 0 && json_get_true(taken, "full"))
         snprintf(buf, size,
-                 "NOT yet to be unplugged: this machine's disk is nearly full. Free some space "
-                 "there, and the copying goes on");
+                 "do NOT unplug yet: this machine's disk is nearly full. Free some space there, "
+                 "and hoarding continues");
     else if (strcmp(state, "copying") == 0)
-        snprintf(buf, size, "NOT yet to be unplugged: the copy is being made, %s so far",
+        snprintf(buf, size, "do NOT unplug yet: hoarding, %s so far",
                  print_bytes(answer_number(taken, "bytes"), bytes, sizeof bytes));
     else if (answer_text(taken, "waits")[0])
-        snprintf(buf, size, "the cell is in reach, but does not take the changes: %s. %s",
+        snprintf(buf, size, "the cell is reachable, but refuses the changes: %s. %s",
                  answer_text(taken, "waits"), waiting(taken, changes));
     else if (strcmp(state, "alone") == 0)
-        snprintf(buf, size, "DISCONNECTED for %s: programs work on the copy; %s",
+        snprintf(buf, size, "DISCONNECTED for %s: programs work on the hoard; %s",
                  for_how_long(answer_number(taken, "seconds"), time), waiting(taken, changes));
     else if (strcmp(state, "silent") == 0)
-        snprintf(buf, size, "out of reach; programs will work on the copy");
+        snprintf(buf, size, "the cell is unreachable; programs will work on the hoard");
     else if (strcmp(state, "returning") == 0)
-        snprintf(buf, size, "in reach again; %s", waiting(taken, changes));
+        snprintf(buf, size, "reintegrating; %s", waiting(taken, changes));
     else if (strcmp(state, "unmounted") == 0 && json_get_true(taken, "safe"))
-        snprintf(buf, size, "not mounted; the cell has all that is in the copy");
+        snprintf(buf, size, "not mounted; the cell has all changes");
     else if (strcmp(state, "unmounted") == 0)
         hint_print(buf, size,
-                   "not mounted, and the copy %s changes that the cell has not. Mount it where the "
-                   "cell is in reach: pactfs mount %s DIR",
+                   "not mounted, and the hoard %s changes that the cell lacks. Mount it while the "
+                   "cell is reachable: pactfs mount %s DIR",
                    answer_number(taken, "tentative") ? "has" : "may have", volume);
     else if (json_get_true(taken, "safe"))
         snprintf(buf, size, "safe to unplug");
     else
-        snprintf(buf, size, "NOT yet to be unplugged: the copy lacks what happened last");
+        snprintf(buf, size, "do NOT unplug yet: the hoard lacks the latest changes");
     return buf;
 }
 

@@ -99,7 +99,8 @@ static bool begin(const struct arguments *arguments, struct travellers *t)
                  "primary is on a node with an earlier version of PactFS",
                  volume);
     else if (err != OK)
-        complain("the volume '%s' does not answer as it should: %s", volume, err_text(err));
+        complain("the request to the volume '%s' failed: %s. See: pactfs status", volume,
+                 err_text(err));
     return t->errand && err == OK;
 }
 
@@ -163,7 +164,8 @@ int travellers_list(const struct arguments *arguments)
             json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", volume, "machines", as_json(&t)));
     } else if (good && count_there(&t)) {
         print_all(&t);
-        say_hint("\nWhen a copy is gone for good: pactfs take --gone MACHINE %s\n", volume);
+        say_hint("\nIf a machine's hoard is permanently lost: pactfs take --gone MACHINE %s\n",
+                 volume);
     } else if (good) {
         printf("no machine hoards '%s'\n", volume);
     }
@@ -186,9 +188,10 @@ static int say_dismissed(const struct arguments *arguments, const char *volume, 
 {
     const char *word = option_value(arguments, "--gone");
     if (err == ERR_PERM)
-        return complain("only root may say that the copy of another machine is gone");
+        return complain("only root may declare another machine's hoard lost");
     if (err != OK)
-        return complain("the volume '%s' does not answer as it should: %s", volume, err_text(err));
+        return complain("the request to the volume '%s' failed: %s. See: pactfs status", volume,
+                        err_text(err));
     if (!count)
         return complain(
             "no machine '%s' hoards '%s'; pactfs take --machines %s lists those that do", word,
@@ -199,8 +202,8 @@ static int say_dismissed(const struct arguments *arguments, const char *volume, 
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b, s:I}", "ok", 1, "machines", (json_int_t)count));
     else
-        printf("the volume does not wait for '%s' any more. Should it come back, what it has "
-               "changed goes into a directory of its own\n",
+        printf("the volume does not wait for '%s' any more. If it returns, its changes go into a "
+               "separate directory\n",
                word);
     return EXIT_DONE;
 }

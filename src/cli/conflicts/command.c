@@ -60,7 +60,8 @@ static int refused(const char *volume, enum err err)
                         volume);
     if (err == ERR_PERM || err == ERR_ACCES)
         return complain("that conflict is about files of others; root may forget it");
-    return complain("the volume '%s' does not answer as it should: %s", volume, err_text(err));
+    return complain("the request to the volume '%s' failed: %s. See: pactfs status", volume,
+                    err_text(err));
 }
 
 static int say_list(const struct arguments *arguments, const struct conflicts *c)
@@ -73,7 +74,7 @@ static int say_list(const struct arguments *arguments, const struct conflicts *c
         print_all(c);
         say_hint("\nWhen you have looked at them: pactfs conflicts --forget %s\n", volume);
     } else {
-        printf("no change of '%s' met another one of which somebody should know\n", volume);
+        printf("'%s' has no conflicts\n", volume);
     }
     return EXIT_DONE;
 }
@@ -83,9 +84,7 @@ static bool is_sound(const struct arguments *arguments)
     const char *keep = option_value(arguments, "--keep"),
                *merge = option_value(arguments, "--merge");
     if (merge && (keep || option_given(arguments, "--forget")))
-        complain(
-            "--merge makes one of two versions, so there is nothing to keep or to forget: say it "
-            "alone");
+        complain("--merge cannot be combined with --keep or --forget");
     else if (option_given(arguments, "--dry-run") && !merge && !keep &&
              !option_given(arguments, "--forget"))
         complain(
@@ -114,7 +113,7 @@ static enum err carry_out(struct conflicts *c, const struct arguments *arguments
     if (!who || conflicts_may_mean(c, who))
         return conflicts_settle(c, arguments, code);
     complain("no version is by %s. --keep takes the name of a machine, 'others' for those that "
-             "were in reach, 'beside' for the conflict copy, or 'named'",
+             "stayed connected, 'beside' for the conflict copy, or 'named'",
              shell_word(who));
     *code = EXIT_USAGE;
     return OK;
