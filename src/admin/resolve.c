@@ -23,7 +23,8 @@ struct as_path {
     struct store_error home_why;
 };
 
-/* A mount point is not looked at: its cell may be unreachable. */
+/* A mount point is not looked at: its cell may be unreachable. Below one, a home counts only for a
+ * command that takes such a home. */
 static enum err look_at_path(const struct resolving *r, const char *word, struct as_path *out)
 {
     struct stat st;
@@ -35,9 +36,12 @@ static enum err look_at_path(const struct resolving *r, const char *word, struct
     out->is_point = out->place == PATH_IN_VOLUME && strcmp(out->mount.point, out->path) == 0;
     out->exists = out->is_point || (r->flags & RESOLVE_FILE) || lstat(out->path, &st) == 0 ||
                   (errno != ENOENT && errno != ENOTDIR);
-    if (out->exists && !out->is_point && !(r->flags & RESOLVE_FILE))
+    const bool in_volume = r->word && out->place == PATH_IN_VOLUME;
+    if (out->exists && !out->is_point && !(r->flags & RESOLVE_FILE) &&
+        (!in_volume || (r->flags & RESOLVE_LOCAL)))
         out->home_err = home_inspect(out->path, &out->home, &out->home_why);
-    if (out->home_err != OK)
+    if (out->home_err != OK ||
+        (in_volume && out->home == HOME_CELL && !(r->flags & RESOLVE_CELL_HOME)))
         out->home = HOME_MISSING;
     return OK;
 }
@@ -119,8 +123,8 @@ static enum err refuse_path(const struct resolving *r, const struct as_path *pat
         return err_say(r->why, path->home_err, "%s", path->home_why.text);
     if (!path->exists)
         return err_say(r->why, ERR_NOENT,
-                       "there is no volume at %.300s: no such file or directory. To list the "
-                       "mounts and volumes: pactfs status",
+                       "there is no PactFS home or mount at %.300s: no such file or directory. To "
+                       "list the mounts: pactfs status",
                        path->path);
     if (path->place == PATH_COVERED)
         return err_say(r->why, ERR_XDEV,

@@ -112,7 +112,7 @@ static void handover(void *ctx, const char *home, const struct mount_entry *entr
 
 static void handover_named(struct handing *handing, const char *word)
 {
-    const unsigned flags = RESOLVE_PATH_FIRST | RESOLVE_LOCAL | RESOLVE_OFFLINE;
+    const unsigned flags = RESOLVE_PATH_FIRST | RESOLVE_OFFLINE;
     char home[HOME_PATH_MAX];
     struct volume_ref ref;
     struct mount_entry entry;
@@ -120,7 +120,7 @@ static void handover_named(struct handing *handing, const char *word)
         handing->code = EXIT_STOPPED;
     } else if (ref.mount.id[0]) {
         handover(handing, ref.home, &ref.mount);
-    } else if (ref.cell && !ref.by_path && volume_ref_mount(&ref, true, home, &entry)) {
+    } else if (!ref.by_path && volume_ref_mount(&ref, true, home, &entry)) {
         handover(handing, home, &entry);
     } else {
         complain("no running mount of a cell's volume is at %s; pactfs status lists the mounts",

@@ -31,8 +31,9 @@ static int find_node(const char *word, char home[HOME_PATH_MAX], struct client *
     if (resolve_home(word, home, &error) != OK || home_inspect(home, &kind, &error) != OK)
         return complain("%s", error.text);
     if (kind == HOME_MISSING)
-        return complain("there is no PactFS home at %s. Start one with: pactfs up %s", home,
-                        shell_word(home));
+        return complain(
+            "there is no PactFS home at %s. To find the home of a mounted volume: pactfs where DIR",
+            home);
     return client_open(client, home) ? EXIT_DONE : EXIT_STOPPED;
 }
 

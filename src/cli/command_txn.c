@@ -218,8 +218,7 @@ static int compare_places(const struct mounting_place *a, const struct mounting_
 
 /* The mount that the transaction's view covers: the one that was named, also if it is a bind mount.
  * The command's paths through any other would bypass the transaction. */
-static int choose_mount(const struct volume_ref *ref, const char *word,
-                        struct mounting_place *place)
+static int choose_mount(const struct volume_ref *ref, struct mounting_place *place)
 {
     place->volume = ref->id;
     if (ref->mount.at[0])
@@ -227,10 +226,12 @@ static int choose_mount(const struct volume_ref *ref, const char *word,
                         ref->through.point);
     snprintf(place->subdirectory, sizeof place->subdirectory, "%s",
              ref->through.root[0] ? ref->through.root + 1 : "");
-    if (ref->by_path && ref->cell)
+    if (ref->by_path)
         memcpy(place->dir, ref->through.point, sizeof place->dir);
-    else if (!ref->cell || !volume_ref_dir(ref, place->dir)) {
-        complain("no volume of a cell is mounted at %s; pactfs status lists the mounts", word);
+    else if (!volume_ref_dir(ref, place->dir)) {
+        complain(
+            "the volume '%s' is not mounted on this machine. Mount it first: pactfs mount %s DIR",
+            ref->id.name, ref->id.name);
         return EXIT_STOPPED;
     }
     return EXIT_DONE;
@@ -238,7 +239,7 @@ static int choose_mount(const struct volume_ref *ref, const char *word,
 
 static int add_place(const struct arguments *arguments, const char *word, struct places *places)
 {
-    const unsigned flags = RESOLVE_PATH_FIRST | RESOLVE_LOCAL | RESOLVE_OFFLINE;
+    const unsigned flags = RESOLVE_PATH_FIRST | RESOLVE_OFFLINE;
     char home[HOME_PATH_MAX];
     struct volume_ref ref;
     if (places->count > MOUNTING_OTHERS)
@@ -246,7 +247,7 @@ static int add_place(const struct arguments *arguments, const char *word, struct
     struct mounting_place *place = &places->items[places->count];
     if (volume_resolve(arguments, word, flags, &ref) != EXIT_DONE)
         return EXIT_STOPPED;
-    const int chosen = choose_mount(&ref, word, place);
+    const int chosen = choose_mount(&ref, place);
     if (chosen == EXIT_DONE)
         memcpy(home, ref.cell->path, sizeof home);
     volume_ref_free(&ref);

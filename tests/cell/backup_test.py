@@ -94,7 +94,7 @@ class Backup(Backups, Mounting):
         self.assertEqual(code, 0, err)
         subprocess.run([PACTFS, 'backup', '--restore', '-', f'{self.top}/restored'], input=out, check=True, stdout=subprocess.DEVNULL)
         self.assertEqual(tree(f'{self.top}/restored'), expected)
-        self.assertIn('no snapshot', self.pactfs('v', f'{self.top}/backups', '--at', 'never', '--home', self.nodes[0].home, code=2))
+        self.assertIn('neither a snapshot', self.pactfs('v', f'{self.top}/backups', '--at', 'never', '--home', self.nodes[0].home, code=2))
 
     def test_older_state(self):
         """It does not take the place of a newer one."""

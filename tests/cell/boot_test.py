@@ -140,7 +140,7 @@ class Boot(cell.Case):
                 self.gone(by_helper=True)
         for words, options, code, says in ((('cell/v', self.where), ',noautoo', 1, "did you mean 'noauto'"),
                                            (('cell/v', self.where), ',timeout=soon', 1, 'seconds'), (('cell/v', self.where), ',wait=soon', 1, 'seconds'),
-                                           (('cell/v', self.where), ',at=tomorrow', 1, 'no moment'),
+                                           (('cell/v', self.where), ',at=tomorrow', 1, 'nor a time'),
                                            (('cell/v', self.where), ',home=/nowhere', 32, 'pactfs join CODE'),
                                            (('cel/v', self.where), '', 32, 'only these: '),
                                            (('a/v', self.where), '', 32, "no cell 'a'"),  # it is a node

@@ -69,7 +69,7 @@ class Limits(Mounting):
         self.assertIn('4242', self.quota('v'))
         self.quota('remove', 'v', '--user', '4242')
         self.assertIn('no such quota', self.quota('remove', 'v', '--user', '4242', code=1))
-        self.assertIn('no directory here', self.quota('w', code=1))
+        self.assertIn("no volume 'w'", self.quota('w', code=1))
 
     def test_against_one_limit(self):
         self.cell_of(3)

@@ -9,7 +9,7 @@ import signal
 import subprocess
 import uuid as uuids
 
-from harness import cell
+from harness import cell, supervisor
 from harness.cell import PACTFS
 from harness.processes import detach, keepers_of
 from migration_test import Cells
@@ -67,7 +67,7 @@ class Naming(Cells):
             return next(entry['pid'] for entry in entries if entry['dir'] == str(self.path(name)) and entry.get('device'))
         first = pid()
         self.wait_for('a keeper runs', lambda: keepers_of(first))
-        cell.supervisor.expect_exit(first)
+        supervisor.expect_exit(first)
         os.kill(first, signal.SIGKILL)
         self.write(f'{name}/restarted', name)
         self.assertNotEqual(pid(), first)

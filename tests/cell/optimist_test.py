@@ -75,7 +75,7 @@ class Optimist(Mounting):
         cut(self, True)
         for amount in (1, 2, 3):
             self.move(1, amount)
-        self.assertIn('may be undone', self.move(0, 5))
+        self.assertIn('may undo the transaction', self.move(0, 5))
         self.write(1, 'there', 'text')
         self.assertEqual([self.read(side, 'a', 'b') for side in (0, 1)], [['85', '115'], ['84', '116']])
         self.meet(3)

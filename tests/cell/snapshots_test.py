@@ -112,23 +112,23 @@ class Snapshots(Mounting):
         top, other = os.path.join(now, 'd'), os.path.join(now, 'd.vor_dem_Umbau')
         words = ['restore', '--at', 'vor dem Umbau', top]
         changed = tree(top)
-        self.pactfs(*words, says=['beside'])
+        self.pactfs(*words, says=['restored as', '--over'])
         self.assertEqual((tree(other), tree(top)), (state, changed))
         self.assertEqual(os.getxattr(os.path.join(other, 'a'), 'user.note'), b'kept')
         self.pactfs(*words, code=1, says=['--over'])
         shutil.rmtree(other)
-        self.pactfs(*words, '--over', says=['as it was'])
+        self.pactfs(*words, '--over', says=['restored /'])
         self.assertEqual(tree(top), state)
         shutil.rmtree(top)
-        self.pactfs(*words, says=['is back'])
+        self.pactfs(*words, says=['restored /'])
         self.assertEqual(tree(top), state)
-        self.pactfs('restore', '--at', 'vor dem Umbau', os.path.join(now, 'never'), code=1, says=['was not there'])
+        self.pactfs('restore', '--at', 'vor dem Umbau', os.path.join(now, 'never'), code=1, says=['did not exist then'])
         self.assertEqual(os.listdir(now), ['d'])
 
     def test_what_is_removed(self):
         self.volume('v', 'versions = write(1h)\nsnapshots = hourly*2')
         now = self.mount(self.nodes[0]).where
-        self.pactfs('trash', 'v', says=['nothing was removed'])
+        self.pactfs('trash', 'v', says=["the trash of 'v' is empty"])
         self.fill(now)
         os.rename(os.path.join(now, 'd/large'), os.path.join(now, 'd/moved'))
         os.mkdir(os.path.join(os.fsencode(now), b'd/caf\xe9'))
@@ -139,7 +139,7 @@ class Snapshots(Mounting):
         removed = json.loads(self.pactfs('trash', 'v', '--json'))['removed']
         self.assertEqual({one['path'] for one in removed}, {'/d', '/d/e', '/d/a', '/d/e/link', '/d/to-a', '/d/moved', '/d/caf\\xe9'})
         one = next(one for one in removed if one['path'] == '/d')
-        self.pactfs('restore', '--at', one['at'], os.path.join(now, 'd'), says=['is back'])
+        self.pactfs('restore', '--at', one['at'], os.path.join(now, 'd'), says=['restored /'])
         self.assertEqual(set(os.listdir(os.path.join(now, 'd'))), names)
         self.bring_back_to_another_place(now)
         if os.geteuid() == 0:
@@ -176,11 +176,11 @@ class Snapshots(Mounting):
         os.sync()
         removed = json.loads(self.pactfs('trash', 'v', '--json'))['removed'][0]
         self.assertEqual(removed['path'], f'/d/is/{long}')
-        self.pactfs('restore', '--at', removed['at'], os.path.join(is_now, long), says=['is back'])
-        self.pactfs('restore', '--at', 'long', os.path.join(is_now, long), says=['beside'])
+        self.pactfs('restore', '--at', removed['at'], os.path.join(is_now, long), says=['restored /'])
+        self.pactfs('restore', '--at', 'long', os.path.join(is_now, long), says=['restored as', '--over'])
         self.assertEqual([read(os.path.join(is_now, name)) for name in os.listdir(is_now)], [b'long'] * 2)
         self.pactfs('quota', 'set', is_now, '1G')
-        self.pactfs('restore', '--at', removed['at'], is_now, '--over', says=['as it was'])
+        self.pactfs('restore', '--at', removed['at'], is_now, '--over', says=['restored /'])
         self.assertIn('1.0 GiB', self.pactfs('quota', is_now))
 
 

@@ -49,7 +49,7 @@ class Transactions(Mounting):
         self.assertEqual((self.read('file', 1), self.read('d/x', 1)), ('new', 'text\n'))
         # Another client is faster: seen from the second mount, which is outside of the transaction.
         done = self.txn(a, 'sh', '-c', 'cat file; printf faster > "$0/file"; printf slower > file', b, code=75)
-        self.assertIn('nothing of it has happened', done.stderr)
+        self.assertIn('transaction rolled back', done.stderr)
         self.assertEqual(self.read('file'), 'faster')
         # Only reading, it does not matter.
         self.assertEqual(self.txn(a, 'sh', '-c', 'cat file; printf later > "$0/file"; cat file', b).stdout, 'fasterfaster')
@@ -147,7 +147,7 @@ class Locking(Transactions):
         self.assertEqual(self.read('other', 1), 'mine')
         # But not for ever: then the transaction is ended.
         done = self.txn(a, 'sh', '-c', 'cat file; printf now > "$0/file"; printf mine > other', b, code=75)
-        self.assertIn('nothing of it has happened', done.stderr)
+        self.assertIn('transaction rolled back', done.stderr)
         self.assertEqual(self.read('file'), 'now')
 
 

@@ -120,7 +120,7 @@ class Versions(Mounting):
             self.assertEqual(tree(where), state)
         self.refused('v', before, 'has no versions from', 'the earliest are from')
         self.refused('v', '2999-01-01 00:00', 'future')
-        self.refused('v', 'soon', 'no moment', code=2)
+        self.refused('v', 'soon', 'nor a time', code=2)
         for mount in self.mounts:
             self.assertEqual(mount.end(), 0)
 

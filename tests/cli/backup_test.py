@@ -312,7 +312,7 @@ class Backup(volume.Case):
         self.assertEqual([name for name in os.listdir(where) if 'pactfs' in name], [])
         write(file, whole[:-3000])
         self.good('backup', '--check', self.target, code=4)
-        self.assertIn('whole backup is made', self.run_pactfs('backup', self.home, self.target).stderr)
+        self.assertIn('full backup is made', self.run_pactfs('backup', self.home, self.target).stderr)
         write(file, whole)
 
     def test_interrupted(self):

@@ -58,7 +58,7 @@ class Bad(volume.Case):
 
     def test_home_is_missing(self):
         for command in ('scrub', 'explain', 'down', 'sync'):
-            self.refused(command, self.home, says=['no PactFS home', 'pactfs up'])
+            self.assertNotIn('pactfs up', self.refused(command, self.home, says=['no PactFS home']))
         self.good('status', self.home, code=3)
 
     def test_volume_is_not_a_store(self):

@@ -115,17 +115,17 @@ class Quota(volume.Case):
         os.chown(self.path('large'), ANNA, -1)
 
     def test_bad(self):
-        self.bad('quota', 'set', self.mount, code=2, says=['how much', '10G'])
-        self.bad('quota', 'set', self.mount, 'much', code=2, says=["'much' is no size", '10G'])
+        self.bad('quota', 'set', self.mount, code=2, says=['name a limit', '10G'])
+        self.bad('quota', 'set', self.mount, 'much', code=2, says=["'much' is not a size", '10G'])
         self.bad('quota', 'set', self.mount, '1G', 'x', code=2, says=['one argument too many'])
         self.bad('quota', 'set', self.mount, '1G', '--user', 'nobody-here', says=['no user'])
         self.bad('quota', 'set', self.mount, '1G', '--user', '1', '--group', '1', code=2, says=['two quotas'])
-        self.bad('quota', 'set', self.top, '1G', says=['not in a PactFS volume'])
-        self.bad('quota', 'nothing', says=['neither a directory nor a volume'])
+        self.bad('quota', 'set', self.top, '1G', says=['in no mounted volume'])
+        self.bad('quota', 'nothing', says=["no volume 'nothing'"])
         self.bad('quota', 'remove', self.mount, says=['no such quota'])
         self.bad('quota', 'sett', self.mount, '1G', code=2, says=['did you mean', 'quota set'])
         self.write(1, 'file')
-        self.bad('quota', 'set', self.path('file'), '1G', says=['no directory'])
+        self.bad('quota', 'set', self.path('file'), '1G', says=['not a directory'])
 
 
 volume.main()

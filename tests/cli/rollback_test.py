@@ -150,7 +150,7 @@ class Rollback(volume.Case):
         os.makedirs(f'{self.dir}/was a link')
         os.symlink(outside, f'{self.dir}/inner')
         os.symlink(f'{outside}/file', f'{self.dir}/file')
-        self.bad('restore', f'{self.dir}/was a link/file', '--at', 'then', says=['was not there'])
+        self.bad('restore', f'{self.dir}/was a link/file', '--at', 'then', says=['did not exist then'])
         self.over()
         self.assertEqual((tree(self.dir), tree(outside)), (expected, before))
 
