@@ -4,11 +4,13 @@
  */
 #include "cli/labels.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 
 #include "admin/hint.h"
 #include "core/base/assert.h"
+#include "core/contract/nearest.h"
 #include "core/labels/ldap_settings.h"
 #include "io/json.h"
 #include "io/whole_file.h"
@@ -129,8 +131,58 @@ bool labels_where(const struct arguments *arguments, struct text *selector)
     return true;
 }
 
+/* The keys that any of these volumes or nodes has, as those of an object; the caller's. */
+static json_t *keys_in_use(const json_t *rows)
+{
+    json_t *keys = json_object();
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        json_object_update(keys, json_object_get(json_array_get(rows, i), "labels"));
+    return keys;
+}
+
+static void warn_of_key(const char *key, const char *kind, json_t *keys)
+{
+    const char **names = zarray(json_object_size(keys) + 1, sizeof *names), *name;
+    size_t count = 0;
+    json_t *value;
+    json_object_foreach(keys, name, value)
+    {
+        names[count++] = name;
+    }
+    const char *near = nearest_word(key, names);
+    if (near)
+        fprintf(stderr, "pactfs: no %s has a label '%s'; did you mean '%s'?\n", kind, key, near);
+    else
+        fprintf(stderr, "pactfs: no %s has a label '%s'\n", kind, key);
+    free(names);
+}
+
+/* An empty selection has exit code 0, as in release 0.3, so a mistyped key gets a warning. */
+static void warn_of_unknown_keys(const struct cell_home *home, const char *selector, bool of_nodes)
+{
+    json_t *all = of_nodes ? cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS)
+                           : cell_volumes(home, CELL_ASK_MS);
+    json_t *keys = keys_in_use(json_object_get(all, of_nodes ? "nodes" : "volumes"));
+    for (const char *at = selector; answer_ok(all) && *(at += strspn(at, ", "));) {
+        char key[64];
+        snprintf(key, sizeof key, "%.*s", (int)strcspn(at, "!=, "), at);
+        for (char *letter = key; *letter; letter++)
+            *letter = (char)tolower((unsigned char)*letter);
+        if (key[0] && !json_object_get(keys, key))
+            warn_of_key(key, of_nodes ? "node" : "volume", keys);
+        while (*at && *at != ',')
+            at += at[0] == '\\' && at[1] == ',' ? 2 : 1;
+    }
+    json_decref(keys);
+    json_decref(all);
+}
+
 json_t *labels_selected(const struct cell_home *home, json_t *answer, const char *selector)
 {
+    const json_t *volumes = json_object_get(answer, "volumes");
+    if (selector[0] && json_get_true(answer, "selected") &&
+        json_array_size(volumes ? volumes : json_object_get(answer, "nodes")) == 0)
+        warn_of_unknown_keys(home, selector, !volumes);
     if (!selector[0] || !answer_ok(answer) || json_get_true(answer, "selected"))
         return answer;
     json_decref(answer);

@@ -22,7 +22,7 @@ int labels_set_rack(const struct arguments *arguments, const char *path);
  * what is wrong. */
 bool labels_where(const struct arguments *arguments, struct text *selector);
 /* Consumes the answer to a request with this selector, and returns it, or a refusal if the node
- * has not selected. */
+ * has not selected. If nothing matches, it warns of keys that no volume or node has. */
 json_t *labels_selected(const struct cell_home *home, json_t *answer, const char *selector);
 
 /* Does the value of --on select nodes by labels, rather than name them? */

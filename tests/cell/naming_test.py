@@ -140,6 +140,8 @@ class Ways(Naming):
             self.assertEqual(self.read('mnt/docs/file'), 'first', name)
         self.do('restore', 'part/file', '--at', 'markr', code=2, says="'marker'")
         self.do('snapshot', 'delete', 'work', 'markr', code=1, says="'marker'")
+        self.do('volume', 'list', '--where', 'mark=here,Mrak=x', says="no volume has a label 'mrak'")
+        self.do('volume', 'list', '--where', 'marc', says="did you mean 'mark'")
         self.do('txn', './whole', '--', 'sh', '-c', 'echo > whole/undone; exit 9', code=9)
         self.assertFalse(self.path('mnt/undone').exists())
 
@@ -209,6 +211,8 @@ class Namesakes(Naming):
     def means_mounted(self, name, uuid):
         point = f'./{name}.old'
         self.assertEqual(self.answer('volume', 'show', point)['uuid'], uuid)
+        if name == 'renamed':
+            self.wait_for('the mount has the new name', lambda: 'volume="new-name"' in self.do('metrics', point).stdout)
         self.assertEqual(self.answer('where', point)['cell']['name'], 'cloud' if name == 'moved' else 'lab')
         self.write(f'{point}/docs/file', 'changed')
         self.assertFalse(self.answer('backup', point, f'{name}.saved')['whole'])
@@ -226,7 +230,6 @@ class Namesakes(Naming):
         self.assertEqual(self.read(f'{point}/docs/file'), f'{name}.old')
         if name == 'renamed':
             self.do('volume', 'label', 'new-name', says='of=renamed.old')
-            self.do('status', point, says='new-name')
             for called in ('renamed', 'new-name'):
                 self.do('backup', '--restore', 'renamed.saved', f'back-{called}', '--volume', called)
                 self.assertEqual(self.read(f'back-{called}/docs/file'), 'changed')

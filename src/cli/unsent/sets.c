@@ -216,12 +216,13 @@ static void list_one(const char *home, int folder, const char *file, json_t *set
     if (fd < 0)
         return;
     struct set *set = name.is_journal && is_locked(fd) ? NULL : set_read(home, &name, fd);
+    const struct volume_id volume = set ? unsent_file_volume(fd, &name) : (struct volume_id){0};
     close(fd);
     if (set && set->count)
-        json_array_append_new(sets, json_pack("{s:s, s:s, s:s, s:s, s:o}", "id", name.id, "volume",
-                                              name.volume, "name", file, "state",
-                                              name.is_journal ? "pending" : "kept", "files",
-                                              files_of(set)));
+        json_array_append_new(sets, json_pack("{s:s, s:s, s:s, s:s, s:s, s:o}", "id", name.id,
+                                              "volume", name.volume, "uuid", volume.uuid, "name",
+                                              file, "state", name.is_journal ? "pending" : "kept",
+                                              "files", files_of(set)));
     set_free(set);
 }
 

@@ -32,6 +32,7 @@
 #include "node/cell/volumes/guard.h"
 #include "node/cell/volumes/log_repair.h"
 #include "node/cell/volumes/relocate.h"
+#include "node/cell/volumes/rename.h"
 #include "node/logging.h"
 
 #define PATIENCE_NS (1200 * CELL_MS) /* an answer is due within 2 s */

@@ -44,9 +44,6 @@ void request_volume_restore(struct ask *ask);
 void request_volume_move(struct ask *ask);
 void request_hand_over(struct ask *ask);
 
-/* rename.c */
-void request_volume_rename(struct ask *ask);
-
 /* trusted.c */
 void request_replica_key(struct ask *ask);
 

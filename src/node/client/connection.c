@@ -46,6 +46,8 @@ static void called(struct connection *connection, uint32_t from, const struct me
         connection->found_ns = 0; /* it asks again */
     else if (json_object_get(call, "new_nodes"))
         location_add_nodes(connection, json_object_get(call, "new_nodes"));
+    else if (json_object_get(call, "renamed"))
+        connection->found_ns = 0; /* the next tick asks for the volume's name */
     else
         proof_asked(connection, from, message);
     json_decref(call);

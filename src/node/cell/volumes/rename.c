@@ -7,14 +7,16 @@
  *   RN1  One change of the registry rewrites the record, takes the new name and frees the old one.
  *   RN2  A volume is not renamed while it moves: the other cell has reserved its name.
  */
+#include "node/cell/volumes/rename.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/cell/ask.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/registry/edit.h"
-#include "node/cell/requests.h"
 #include "node/cell/volumes/places.h"
 #include "node/journal.h"
 
@@ -109,4 +111,15 @@ void request_volume_rename(struct ask *ask)
     memcpy(renaming->uuid, volume->record.identity.uuid, sizeof renaming->uuid);
     snprintf(renaming->name, sizeof renaming->name, "%s", name);
     edit_begin(&renaming->edit);
+}
+
+static void tell_client(void *ctx, uint32_t peer)
+{
+    const struct bytes text = bytes_from("{\"renamed\":true}");
+    cell_send(ctx, peer, &(struct message){.kind = MESSAGE_CALL, .call.text = text});
+}
+
+void rename_announce(struct cell *cell)
+{
+    transport_clients(cell->transport, tell_client, cell);
 }

@@ -16,6 +16,7 @@
 #include "node/cell/registry/local_copy.h"
 #include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/host.h"
+#include "node/cell/volumes/rename.h"
 #include "node/cell/volumes/trusted.h"
 
 struct cell_volume *volume_of(const struct cell *cell, const uint8_t uuid[16])
@@ -184,6 +185,8 @@ static void volume_changed(struct registry_watch *watch, const struct registry_i
     }
     uint32_t epoch = trusted_epoch(volume->record.charter);
     uint64_t size = volume->contract.size_bytes;
+    char name[RECORD_NAME_MAX];
+    memcpy(name, volume->record.name, sizeof name);
     enum err err = volume_take(volume, item->value);
     if (err != OK) {
         journal_error("the registry's record %.60s is not understood", item->key);
@@ -191,6 +194,8 @@ static void volume_changed(struct registry_watch *watch, const struct registry_i
             forget_volume(cell, volume);
         return;
     }
+    if (volume->revision && strcmp(name, volume->record.name) != 0)
+        rename_announce(cell);
     volume->revision = item->revision;
     volume->seen = true;
     volume->gone = false;
