@@ -467,6 +467,13 @@ static int refuse_mount_point(const struct restoring *r, const struct volume_ref
                     shell_word(r->path));
 }
 
+/* The path then has two pasts: that of the hidden directory, and that of the mounted one. */
+static bool is_bound_into_itself(const struct volume_ref *volume)
+{
+    return strcmp(volume->through.point, volume->origin.point) != 0 &&
+           path_inside(volume->through.point, volume->origin.point);
+}
+
 int command_restore(const struct arguments *arguments)
 {
     struct restoring r = {.at = option_value(arguments, "--at"), .rollback.stop = &interrupted};
@@ -489,6 +496,10 @@ int command_restore(const struct arguments *arguments)
         code = from_local(arguments, &r, dir);
     else if (err != OK)
         code = complain_error(&why, err);
+    else if (is_bound_into_itself(&volume))
+        code = complain(
+            "another directory of the volume is mounted on %s. Unmount that first, or name %s",
+            volume.through.point, r.path);
     else if (strcmp(r.path, volume.origin.point) == 0)
         code = refuse_mount_point(&r, &volume);
     else if (volume.cell)

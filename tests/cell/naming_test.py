@@ -55,7 +55,7 @@ class Naming(Cells):
         self.addCleanup(detach, str(self.path(name)))
 
     def create(self, name, *words):
-        return self.answer('volume', 'create', name, 'replicas=2', 'versions=1h', *words)['uuid']
+        return self.answer('volume', 'create', name, 'replicas=2', 'versions=write(1h)', *words)['uuid']
 
     def mount_at(self, volume, name):
         self.do('mount', volume, str(self.path(name)))
@@ -107,7 +107,7 @@ class Ways(Naming):
                 (['txn', VOLUME, '--', 'echo', 'ran'], 'ran', {'part': 'only the directory /docs'}),
                 (['apply', str(self.path('rule.lua')), VOLUME], 'applied', {'mnt/docs/file': 'directory'}),
                 (['volume', 'show', VOLUME, '--json'], self.uuid), (['volume', 'label', VOLUME], 'mark=here'),
-                (['volume', 'set', VOLUME, 'versions=2h', '--dry-run'], "'work'"), (['volume', 'delete', VOLUME, '--dry-run'], "'work'"),
+                (['volume', 'set', VOLUME, 'versions=write(2h)', '--dry-run'], "'work'"), (['volume', 'delete', VOLUME, '--dry-run'], "'work'"),
                 (['volume', 'rename', VOLUME, 'other', '--dry-run'], "'work' to 'other'")]
 
     def each_way(self, words, says, refused=None):

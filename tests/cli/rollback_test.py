@@ -105,8 +105,10 @@ class Rollback(volume.Case):
 
     def test_mount_point_by_its_name(self):
         """Without a cell, a word cannot be the name of a cell's volume."""
-        for words in (('snapshot', 'list'), ('trash',)):
-            self.bad(*words, os.path.basename(self.mount), cwd=self.top, env={**os.environ, 'PACTFS_HOME': f'{self.top}/none'}, says=['.snapshots'])
+        here = {'cwd': self.top, 'env': {**os.environ, 'PACTFS_HOME': f'{self.top}/none'}}
+        self.snapshot('listed')
+        self.assertEqual(self.good('snapshot', 'list', os.path.basename(self.mount), **here), 'listed\n')
+        self.bad('trash', os.path.basename(self.mount), says=['.snapshots'], **here)
 
     def test_quota_for_one_tree(self):
         self.good('quota', 'set', self.dir, '4M')

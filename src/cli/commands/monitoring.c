@@ -77,19 +77,22 @@ const struct verb monitoring_commands[] = {
      .examples = "pactfs web",
      .run = command_web},
     {.name = "explain",
-     .words = "[VOLUME|HOME]",
+     .words = "[VOLUME|HOME|FILE]",
      .summary = "describe a volume's guarantees in plain sentences",
-     .text = "It opens with a summary: replication, consistency model, durability, behaviour in a "
-             "network partition, and faults tolerated. The details and the state of the replicas "
-             "follow.",
+     .text =
+         "It opens with a summary: replication, consistency model, durability, behaviour in a "
+         "network partition, and faults tolerated. The details and the state of the replicas "
+         "follow. FILE is a contract, as for volume create; a file in a mount means that volume.",
+     .flags = FLAGS(FLAG("--contract", "PRESET|FILE", "explain this contract, not a volume")),
      .examples = "pactfs explain work\n"
-                 "pactfs explain ~/files",
+                 "pactfs explain ~/files\n"
+                 "pactfs explain --contract archive.conf",
      .run = command_explain},
     {.name = "where",
      .words = "VOLUME",
      .summary = "locate a volume: its UUID, cell, nodes and addresses",
-     .text =
-         "VOLUME can be a UUID, or CELL/NAME with any name of a cell that this machine has joined.",
+     .text = "VOLUME can be a UUID, a path in a mount, or CELL/NAME with any name of a cell that "
+             "this machine has joined.",
      .flags = FLAGS(
          FLAG("--trace", NULL, "show each lookup, its answer and latency, and if it was accepted")),
      .examples = "pactfs where work\n"

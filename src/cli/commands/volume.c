@@ -56,6 +56,15 @@ static const struct verb verbs[] = {
      .details = "See docs/guides/labels.md.",
      .examples = "pactfs volume label work project=apollo",
      .as = "volume label $*"},
+    {.name = "rename",
+     .words = "VOLUME NEW-NAME",
+     .summary = "give a volume another name",
+     .text = "Running mounts continue. Labels, snapshots and incremental backups stay with the "
+             "volume. The old name is free at once, so change it in /etc/fstab and in scripts. A "
+             "volume cannot be renamed while it moves.",
+     .flags = FLAGS(DRY_RUN),
+     .examples = "pactfs volume rename work archive",
+     .as = "volume rename $*"},
     {.name = "move",
      .words = "VOLUME [NODE]",
      .summary = "move a volume to another node or cell while it is in use",
