@@ -200,12 +200,14 @@ static enum err no_such_cell(const struct resolving *r, const struct volume_plac
         names[i] = cells[i].name;
     const char *near = count == 1 ? names[0] : nearest_word(place->cell, names);
     if (near)
-        err_say(r->why, ERR_NOENT, "this machine has not joined a cell '%s'; did you mean '%s/%s'?",
+        err_say(r->why, ERR_NOENT,
+                "this machine has not joined a cell '%s'; did you mean '%s/%s'? Otherwise join it "
+                "with: pactfs join CODE",
                 place->cell, near, place->volume);
     else
         err_say(r->why, ERR_NOENT,
                 "this machine has not joined a cell '%s', and %.200s is not in a mounted volume. "
-                "To join a cell: pactfs join CODE",
+                "Join the cell with: pactfs join CODE",
                 place->cell, r->word);
     free(names);
     free(cells);

@@ -352,6 +352,17 @@ static int only_hints(struct looking *looking, const struct store_error *why)
                     hint_sentence(why->text), text_string(&looking->hints));
 }
 
+/* The resolver's sentence suggests a joined cell. */
+static int unknown_cell(struct looking *looking, const struct store_error *why)
+{
+    struct volume_ref ref;
+    struct store_error better;
+    enum err err = volume_find(looking->arguments, looking->arguments->words[0],
+                               RESOLVE_NAME_ONLY | RESOLVE_ANY_STATE, &ref, &better);
+    volume_ref_free(&ref);
+    return only_hints(looking, err == ERR_NOENT ? &better : why);
+}
+
 /* --- */
 
 static int print_local(const struct looking *looking, const struct volume_ref *ref)
@@ -405,7 +416,7 @@ static int look(struct looking *looking)
     if (!place->cell[0] || named)
         home = cell_home_find(looking->arguments, NULL); /* it says why not */
     else if (homes_find(place->cell, some ? usual : NULL, path, &error) != OK)
-        return only_hints(looking, &error);
+        return unknown_cell(looking, &error);
     else if (!(home = cell_home_at(path)))
         complain("the home %s cannot be read", path);
     if (home && named && place->cell[0] && !homes_is_cell(&home->file, place->cell)) {

@@ -186,7 +186,6 @@ class Namesakes(Naming):
         self.lab, cloud = self.new_cell('lab', 2), self.new_cell('cloud', 2)
         self.admin = self.administrator(self.lab, 'admin')
         self.administrator(cloud, 'guest-of-cloud')
-        self.refused_renames(cloud)
         for name, lose_name in (('renamed', lambda: self.do('volume', 'rename', 'renamed', 'new-name')),
                                 ('moved', lambda: self.migrate(self.lab, cloud, volume='moved')),
                                 ('deleted', lambda: self.do('volume', 'delete', 'deleted', '--yes'))):
@@ -199,6 +198,7 @@ class Namesakes(Naming):
                 (self.refuses if name == 'deleted' else self.means_mounted)(name, uuid)
                 self.untouched(name, other)
         self.hoard_follows()
+        self.refused_renames(cloud)
 
     def filled(self, volume, point, *words):
         uuid = self.create(volume, *words)
@@ -257,12 +257,14 @@ class Namesakes(Naming):
         for new, says in (('taken', "'taken' already"), ('work', 'already'), ('a b', 'cannot be the name'), ('x' * 64, 'cannot be the name')):
             self.do('volume', 'rename', 'work', new, code=1, says=says)
         self.do('volume', 'rename', 'work', 'dry', '--dry-run')
-        stalled = self.stall(self.lab, cloud)
+        self.good(cloud[-1], 'isolate', on=True)
+        stalled = self.begin(self.lab, cloud)
+        self.wait_for('the move has begun', lambda: self.state(self.lab[0]) or stalled.poll() is not None)
+        self.assertIsNone(stalled.poll(), stalled.poll() and stalled.stdout.read())
         self.do('volume', 'rename', 'work', 'free', code=1, says='is moving')
         self.do('volume', 'move', 'work', '--cancel')
         self.finish(stalled, 1)
-        self.good(cloud[-1], 'isolate', on=False)
-        self.assertEqual(sorted(row['name'] for row in self.answer('volume', 'list')['volumes']), ['taken', 'work'])
+        self.assertEqual({row['name'] for row in self.answer('volume', 'list')['volumes']} & {'work', 'dry', 'free'}, {'work'})
 
     def hoard_follows(self):
         uuid = self.filled('laptop', 'hoarded', 'offline=yes')

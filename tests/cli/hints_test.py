@@ -84,7 +84,8 @@ class Hints(volume.Case):
         return done.stdout + done.stderr
 
     def test_volume_of_a_home(self):
-        made = self.follow(self.said('status', self.home, code=3), 'up')
+        self.assertNotIn('pactfs up', self.said('status', self.home, code=3))  # it may be mistyped
+        made = self.follow(self.run_pactfs('status', env=dict(self.env, PACTFS_HOME=self.home)).stdout, 'up')
         for line in made[made.index('  try: '):].splitlines():
             self.paste(re.sub(r'^ *(try:|stop:)? *', '', line).replace('SOMETHING', __file__))
         self.follow(self.said('status', self.home, code=3), 'up')
