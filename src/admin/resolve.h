@@ -78,7 +78,7 @@ int volume_resolve(const struct arguments *arguments, const char *word, unsigned
                    struct volume_ref *out);
 void volume_ref_free(struct volume_ref *ref);
 
-/* A running mount that shows the whole volume as it is now, or with `part` also a subdirectory of
+/* A running mount that shows the whole volume as it is now, or else with `part` a subdirectory of
  * it. Returns false if this machine has none; else `home` is the home that it was made from. */
 bool volume_ref_mount(const struct volume_ref *ref, bool part, char home[HOME_PATH_MAX],
                       struct mount_entry *out);

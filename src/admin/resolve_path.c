@@ -152,13 +152,16 @@ static void note_arrived(void *ctx, const char *home, const struct mount_entry *
 bool volume_ref_mount(const struct volume_ref *ref, bool part, char home[HOME_PATH_MAX],
                       struct mount_entry *out)
 {
-    struct mount_search search = {.ref = ref, .part = part, .home = home, .out = out};
+    struct mount_search search = {.ref = ref, .home = home, .out = out};
     INVARIANT(ref->kind == REF_CELL_VOLUME);
     note_mount(&search, ref->home, &ref->mount);
     if (!search.found)
         mounts_each(ref->home, note_own, &search);
     if (!search.found)
         mounts_everywhere(note_arrived, &search);
+    search.part = true;
+    if (!search.found && part)
+        mounts_each(ref->home, note_own, &search);
     return search.found;
 }
 

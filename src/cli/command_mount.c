@@ -15,6 +15,7 @@
 #include "admin/cell_client.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/resolve.h"
 #include "admin/snapshot.h"
 #include "cli/cli.h"
 #include "cli/command_salvage.h"
@@ -161,11 +162,29 @@ static bool mount_with_slash(const struct arguments *arguments, int *code)
     return true;
 }
 
+/* False: the first word is neither a UUID nor a path in the mount of a cell's volume. A path below
+ * the volume's root mounts that directory, as VOLUME/DIR does. */
+static bool mount_by_identity(const struct arguments *arguments, int *code)
+{
+    const char *first = arguments->words[0], *second = arguments->words[1];
+    struct volume_place place;
+    struct store_error why;
+    struct volume_ref ref;
+    const bool is_uuid = volume_place_read(first, &place, &why) == OK && place.by_uuid;
+    if (!second || (!is_uuid && !strchr("/.", first[0])) || is_volume_home(second) ||
+        volume_find(arguments, first, RESOLVE_ANY_STATE, &ref, &why) != OK)
+        return false;
+    *code =
+        mount_cell(arguments, ref.cell, volume_key(&ref.id), ref.inside[0] ? ref.inside + 1 : NULL);
+    volume_ref_free(&ref);
+    return true;
+}
+
 int command_mount(const struct arguments *arguments)
 {
     const char *first = arguments->words[0], *second = arguments->words[1];
     int code;
-    if (mount_with_slash(arguments, &code))
+    if (mount_by_identity(arguments, &code) || mount_with_slash(arguments, &code))
         return code;
     bool named = option_given(arguments, "--home");
     bool local = !named && (is_volume_home(second) || (!second && strchr(first, '/')));
@@ -302,6 +321,46 @@ static int nothing_mounted(const char *word)
     return EXIT_STOPPED;
 }
 
+struct named_mounts {
+    const struct volume_id *volume;
+    struct mount_entry last;
+    unsigned count;
+};
+
+static void count_mount(void *ctx, const struct mount_entry *entry)
+{
+    struct named_mounts *named = ctx;
+    if (!entry->runs || !mounts_shows(entry, named->volume) || !mount_is_point(entry->dir))
+        return;
+    named->last = *entry;
+    named->count++;
+}
+
+/* False: the word names no mounted volume. An existing path never does: it is a mount point or
+ * nothing, so that a second umount of it cannot hit another mount. */
+static bool umount_by_name(const struct arguments *arguments, int *code)
+{
+    const char *word = arguments->words[0];
+    char home[HOME_PATH_MAX];
+    struct store_error why;
+    struct volume_ref ref;
+    struct named_mounts named = {.volume = &ref.id};
+    if (!word || strchr("/.", word[0]) || access(word, F_OK) == 0 || errno != ENOENT ||
+        volume_find(arguments, word, RESOLVE_NAME_ONLY | RESOLVE_OFFLINE, &ref, &why) != OK)
+        return false;
+    memcpy(home, ref.home, sizeof home);
+    volume_ref_mount(&ref, true, home, &named.last); /* it may have come from another cell */
+    mounts_each(home, count_mount, &named);
+    if (named.count == 1)
+        *code = umount_cell(arguments, home, &named.last);
+    else if (named.count > 1)
+        *code =
+            complain("the volume '%s' has %u mounts. Name the mount point, as in: pactfs umount %s",
+                     ref.id.name, named.count, shell_word(named.last.dir));
+    volume_ref_free(&ref);
+    return named.count > 0;
+}
+
 static int unmount(const struct arguments *arguments)
 {
     const char *word = arguments->words[0];
@@ -311,6 +370,8 @@ static int unmount(const struct arguments *arguments)
         return code;
     if (!named && is_volume_home(word))
         return umount_local(arguments, word);
+    if (umount_by_name(arguments, &code))
+        return code;
     struct cell_home *home = named ? cell_home_find(arguments, NULL) : cell_home_look(arguments);
     if (home)
         code = umount_from(arguments, home);

@@ -62,7 +62,10 @@ static json_t *find(const struct mount_entry *mount, const char *word)
         complain("%s has no contents: it is neither a file nor a directory", shell_word(word));
         return NULL;
     }
-    json_t *text = json_string(from); /* none for bytes that are not UTF-8 */
+    /* from the volume's root, also if only a subdirectory is mounted */
+    snprintf(below, sizeof below, "%s%s%s", mount->subdirectory,
+             mount->subdirectory[0] && from[0] ? "/" : "", from);
+    json_t *text = json_string(below); /* none for bytes that are not UTF-8 */
     if (!text) {
         complain("the name of %s is not valid UTF-8, so it cannot be hoarded by itself; hoard the "
                  "directory that it is in",

@@ -84,7 +84,6 @@ class Ways(Naming):
         self.path('mnt/docs/removed').unlink()
         self.do('snapshot', 'create', 'work', 'marker')
         self.do('volume', 'label', 'work', 'mark=here')
-        self.write('rule.lua', 'return "applied"\n')
         self.path('link').symlink_to('mnt/docs')
         self.bind('mnt', 'whole')
         self.bind('mnt/docs', 'part')
@@ -92,25 +91,26 @@ class Ways(Naming):
             for result in [pool.submit(self.each_way, *command) for command in self.commands()]:
                 result.result()
         self.files()
+        self.subdirectory()
+        self.rules()
         self.ambiguous()
         self.contract_files()
         self.local_volume()
 
     def commands(self):
-        """The words, what the output says of the right volume, and the ways that the command refuses."""
+        """The words, and what the output says of the right volume."""
         return [(['top', VOLUME, '--json'], '"work"'), (['status', VOLUME], str(self.path('mnt'))), (['explain', VOLUME], 'offline'),
                 (['metrics', VOLUME], 'volume="work"'), (['log', VOLUME], ''), (['quota', VOLUME], ''), (['where', VOLUME], self.uuid),
                 (['backup', VOLUME, str(self.path('saved'))], "volume 'work'"), (['scrub', VOLUME], ''), (['clean', VOLUME], 'node 1'),
                 (['scrub', VOLUME, '--files'], 'in 1 files'), (['agree', VOLUME], ''), (['trash', VOLUME], '/docs/removed'),
                 (['snapshot', 'list', VOLUME], 'marker'), (['conflicts', VOLUME, '--json'], '"work"'),
                 (['take', '--machines', VOLUME, '--json'], '"work"'), (['handover', VOLUME, '--dry-run'], str(self.path('mnt'))),
-                (['txn', VOLUME, '--', 'echo', 'ran'], 'ran', {'part': 'only the directory /docs'}),
-                (['apply', str(self.path('rule.lua')), VOLUME], 'applied', {'mnt/docs/file': 'directory'}),
+                (['txn', VOLUME, '--', 'echo', 'ran'], 'ran'),
                 (['volume', 'show', VOLUME, '--json'], self.uuid), (['volume', 'label', VOLUME], 'mark=here'),
                 (['volume', 'set', VOLUME, 'versions=write(2h)', '--dry-run'], "'work'"), (['volume', 'delete', VOLUME, '--dry-run'], "'work'"),
                 (['volume', 'rename', VOLUME, 'other', '--dry-run'], "'work' to 'other'")]
 
-    def each_way(self, words, says, refused=None):
+    def each_way(self, words, says):
         def run(home, word, cwd=None):
             done = self.run_as(home, *(word if one is VOLUME else one for one in words), cwd=cwd)
             return done.returncode, done.stdout + done.stderr
@@ -122,9 +122,8 @@ class Ways(Naming):
                 (nowhere, './whole', None), (nowhere, './part', None)]
         for home, word, cwd in ways:
             code, said = run(home, word, cwd)
-            refusal = (refused or {}).get(word.removeprefix('./'))
-            self.assertEqual(code, 1 if refusal else 0, f'{words} with {word}: {said}')
-            self.assertIn(refusal or says, said, f'{words} with {word}')
+            self.assertEqual(code, 0, f'{words} with {word}: {said}')
+            self.assertIn(says, said, f'{words} with {word}')
         for word, advice in (('wrok', "'work'"), ('lab/wrok', "'work'"), ('lub/work', 'lab'), ('f' * 32, 'volume list'),
                              (str(self.path('mnt/none')), 'pactfs status'), (self.top, 'pactfs status')):
             code, said = run(self.admin, word)
@@ -144,6 +143,29 @@ class Ways(Naming):
         self.do('volume', 'list', '--where', 'marc', says="did you mean 'mark'")
         self.do('txn', './whole', '--', 'sh', '-c', 'echo > whole/undone; exit 9', code=9)
         self.assertFalse(self.path('mnt/undone').exists())
+
+    def subdirectory(self):
+        """Its mount follows the directory, though another has taken its path."""
+        self.mount_at('./link', 'sub')
+        self.path('mnt/docs').rename(self.path('mnt/papers'))
+        self.write('mnt/docs/file', 'of another directory')
+        self.do('snapshot', 'create', 'sub', 'renamed')
+        self.write('sub/file', 'changed')
+        self.do('restore', 'sub/file', '--at', 'renamed', '--over')
+        self.assertEqual(self.read('sub/file'), 'first')
+        self.do('umount', 'work', code=1, says='2 mounts')
+        self.do('umount', 'sub')
+
+    def rules(self):
+        uuid = self.answer('volume', 'create', 'lazy', '--contract', 'edge', 'replicas=2')['uuid']
+        self.mount_at(str(uuids.UUID(uuid)), 'edge')
+        self.write('edge/name', 'root')
+        self.write('edge/inner/name', 'inner')
+        self.bind('edge/inner', 'edge-part')
+        self.write('rule.lua', 'return read("name")\n')
+        for word, says in (('lazy', 'root'), ('lab/lazy', 'root'), (uuid, 'root'), ('edge', 'root'), ('edge/inner', 'inner'), ('edge-part', 'inner')):
+            self.assertEqual(self.answer('apply', 'rule.lua', word)['answer'], says)
+        self.do('apply', 'rule.lua', 'lazi', code=1, says="'lazy'")
 
     def ambiguous(self):
         self.mount_at('work', 'decoy')
@@ -187,7 +209,7 @@ class Namesakes(Naming):
         self.admin = self.administrator(self.lab, 'admin')
         self.administrator(cloud, 'guest-of-cloud')
         for name, lose_name in (('renamed', lambda: self.do('volume', 'rename', 'renamed', 'new-name')),
-                                ('moved', lambda: self.migrate(self.lab, cloud, volume='moved')),
+                                ('moved', lambda: self.migrate(self.lab, cloud, '--yes', volume='moved')),
                                 ('deleted', lambda: self.do('volume', 'delete', 'deleted', '--yes'))):
             with self.subTest(name):
                 uuid = self.filled(name, f'{name}.old')
@@ -258,7 +280,7 @@ class Namesakes(Naming):
             self.do('volume', 'rename', 'work', new, code=1, says=says)
         self.do('volume', 'rename', 'work', 'dry', '--dry-run')
         self.good(cloud[-1], 'isolate', on=True)
-        stalled = self.begin(self.lab, cloud)
+        stalled = self.begin(self.lab, cloud, '--yes')
         self.wait_for('the move has begun', lambda: self.state(self.lab[0]) or stalled.poll() is not None)
         self.assertIsNone(stalled.poll(), stalled.poll() and stalled.stdout.read())
         self.do('volume', 'rename', 'work', 'free', code=1, says='is moving')
@@ -269,7 +291,7 @@ class Namesakes(Naming):
     def hoard_follows(self):
         uuid = self.filled('laptop', 'hoarded', 'offline=yes')
         self.do('take', 'laptop')
-        self.do('umount', 'hoarded')
+        self.do('umount', 'lab/laptop')
         self.do('volume', 'rename', 'laptop', 'archive')
         self.create('laptop')
         self.mount_at('laptop', 'empty')
