@@ -302,6 +302,12 @@ See _docs/guides/contracts.md_.
 
 	See docs/guides/labels.md.
 
+*pactfs volume rename* _VOLUME_ _NEW_-_NAME_
+	Give a volume another name. Running mounts continue. Labels, snapshots and incremental backups stay with the volume. The old name is free at once, so change it in /etc/fstab and in scripts. A volume cannot be renamed while it moves.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
 *pactfs volume move* _VOLUME_ [_NODE_]
 	Move a volume to another node or cell while it is in use. NODE becomes the primary. If it has no replica, the primary's replica moves there. The move continues if the command ends.
 
@@ -367,7 +373,7 @@ See _docs/guides/contracts.md_.
 *pactfs volume clean* [_VOLUME_|_HOME_]
 	Reclaim the space of deleted data now. The same as pactfs clean; see below.
 
-*pactfs volume explain* [_VOLUME_|_HOME_]
+*pactfs volume explain* [_VOLUME_|_HOME_|_FILE_]
 	Describe a volume's guarantees in plain sentences. The same as pactfs explain; see below.
 
 *pactfs volume top* [_VOLUME_|_HOME_]
@@ -381,7 +387,7 @@ See _docs/reference/contract-keys.md_.
 *pactfs contract list*
 	List the presets and keys that a contract can have. pactfs(5) describes them in full.
 
-*pactfs contract show* [_VOLUME_|_HOME_]
+*pactfs contract show* [_VOLUME_|_HOME_|_FILE_]
 	Describe a volume's guarantees in plain sentences. The same as pactfs explain; see below.
 
 	Also spelled: contract explain.
@@ -1206,11 +1212,14 @@ See _docs/tutorial/demo.md_.
 	*--dry-run*
 		with *--revoke*: only show what it would do
 
-*pactfs explain* [_VOLUME_|_HOME_]
-	Describe a volume's guarantees in plain sentences. It opens with a summary: replication, consistency model, durability, behaviour in a network partition, and faults tolerated. The details and the state of the replicas follow.
+*pactfs explain* [_VOLUME_|_HOME_|_FILE_]
+	Describe a volume's guarantees in plain sentences. It opens with a summary: replication, consistency model, durability, behaviour in a network partition, and faults tolerated. The details and the state of the replicas follow. FILE is a contract, as for volume create; a file in a mount means that volume.
+
+	*--contract* _PRESET_|_FILE_
+		explain this contract, not a volume
 
 *pactfs where* _VOLUME_
-	Locate a volume: its UUID, cell, nodes and addresses. VOLUME can be a UUID, or CELL/NAME with any name of a cell that this machine has joined.
+	Locate a volume: its UUID, cell, nodes and addresses. VOLUME can be a UUID, a path in a mount, or CELL/NAME with any name of a cell that this machine has joined.
 
 	*--trace*
 		show each lookup, its answer and latency, and if it was accepted
