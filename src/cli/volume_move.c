@@ -17,10 +17,10 @@
 #include "core/contract/traits.h"
 #include "io/json.h"
 
-#define REQUEST_MS      60000
-#define HAND_OVER_TRIES 4u
-#define BLOCKED_MS      500u /* between two attempts while a machine holds the primary up */
-#define BAR             "####################"
+#define REQUEST_MS   60000
+#define HAND_OVER_MS 30000u /* of attempts that fail for a passing reason */
+#define AGAIN_MS     500u
+#define BAR          "####################"
 
 /* --- progress --- */
 
@@ -213,27 +213,34 @@ static void show_blocked(const json_t *blocked)
     json_decref(move);
 }
 
-/* The primary gives up after `failover`, because programs wait meanwhile; so it is asked again. It
- * also says when a machine has held it up for too long. */
+/* The primary gives up after `failover`, because programs wait meanwhile. The target may have to
+ * catch up first, or an election may be under way. */
+static bool may_pass(const json_t *answer)
+{
+    return refusal_code(answer) == ERR_TIMEOUT ||
+           (refusal_code(answer) == ERR_MOVED && !json_object_get(answer, "migration"));
+}
+
+/* The primary says when a machine has held it up for too long. */
 static json_t *ask_hand_over(const struct cell_home *home, const char *name, json_t *to, bool quiet)
 {
-    for (uint32_t timeouts = 0;;) {
+    struct wait wait = {.interval_ms = AGAIN_MS, .silence_ms = HAND_OVER_MS};
+    json_t *answer = NULL;
+    while (wait_next(&wait)) {
+        json_decref(answer);
         json_t *request =
             json_pack("{s:s, s:s, s:O}", "request", "volume-move", "volume", name, "to", to);
-        json_t *answer = cell_ask(home, request, REQUEST_MS);
+        answer = cell_ask(home, request, REQUEST_MS);
         const json_t *blocked = json_object_get(answer, "blocked");
-        bool again = blocked ? !json_get_true(blocked, "overdue")
-                             : refusal_code(answer) == ERR_TIMEOUT && ++timeouts < HAND_OVER_TRIES;
-        if (!again) {
-            volume_move_progress(NULL);
-            return answer;
-        }
+        if (blocked ? json_get_true(blocked, "overdue") : !may_pass(answer))
+            break;
+        if (blocked)
+            wait_heard(&wait);
         if (blocked && !quiet)
             show_blocked(blocked);
-        if (blocked)
-            wait_pause(BLOCKED_MS);
-        json_decref(answer);
     }
+    volume_move_progress(NULL);
+    return answer;
 }
 
 static int hand_over(const struct arguments *arguments, const struct cell_home *home, json_t *to)

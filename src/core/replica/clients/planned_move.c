@@ -5,11 +5,11 @@
 #include "core/fs/inode.h"
 #include "core/replica/clients/private.h"
 
-/* In units of `failover`. */
-#define BACKOFF         4u
-#define SILENCE         5u
-#define SILENCE_OF_FILE 150u
-#define RETRY_NS        UINT64_C(3000000000) /* callers try again sooner than this */
+#define SECOND_NS       UINT64_C(1000000000)
+#define BACKOFF         4u               /* times `failover` */
+#define SILENCE_NS      (10 * SECOND_NS) /* beyond the time between two renewals */
+#define FILE_SILENCE_NS (300 * SECOND_NS)
+#define RETRY_NS        (3 * SECOND_NS) /* callers try again sooner than this */
 
 /* --- blockers --- */
 
@@ -44,7 +44,7 @@ static void found(struct search *search, enum blocker_kind kind, uint64_t id, ui
     struct clients *c = search->c;
     const struct session *session = session_find(c, id);
     bool is_file = kind == BLOCKER_LARGE_WRITE || kind == BLOCKER_OVERWRITTEN;
-    uint64_t patience = (is_file ? SILENCE_OF_FILE : SILENCE) * c->timing.failover;
+    uint64_t patience = c->timing.failover + (is_file ? FILE_SILENCE_NS : SILENCE_NS);
     if (!session || now_ns(c) - session->heard > patience) /* PM3 */
         return;
     if (began < search->oldest)

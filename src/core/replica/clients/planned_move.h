@@ -10,7 +10,7 @@
  *   PM1  The primary gives up its role for a planned move only in a turn without a blocker.
  *   PM2  An attempt delays new transactions for at most F/2 before it is clear or blocked. After a
  *        blocked one they are left alone for 4 F; and no attempt begins beside an old blocker.
- *   PM3  A dead client does not block: after 150 F of silence if it has an open file, else 5 F.
+ *   PM3  A dead client does not block: after 5 minutes if it has an open file, else after 10 s.
  *   PM4  With session semantics, a file that is only leased is not overwritten unnoticed. While
  *        winding down, a change waits for its recalls although the leases have ended. The next
  *        primary commits nothing until clients have had the time to open their files there again
