@@ -4,7 +4,6 @@
 
 With PACTFS_RELEASED, the program of release 0.3, its mounts are tried too.
 """
-import json
 import os
 import pathlib
 import signal
@@ -275,8 +274,7 @@ class BetweenCells(Moves):
     def test_mounts_of_the_last_release(self):
         bound = self.bound_mount(4001, RELEASED)
         self.join(self.cloud, 'other', uid=4002)
-        answer = json.loads(self.finish(self.begin(self.lab, self.cloud, '--force', '--json'), 1))
-        self.assertEqual([(row['machine'], 'release 0.3' in row['why']) for row in answer['stranded']], [('laptop', True)])
+        self.refused('work', 'laptop: its mount is bound to a user and runs release 0.3', '--force')
         bound.end()
         self.create('plain', 'server=stateless')
         mount = Mount(self.join(self.lab, 'desktop'), 'plain', os.path.join(self.top, 'plain'), RELEASED)

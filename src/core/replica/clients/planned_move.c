@@ -9,6 +9,7 @@
 #define BACKOFF         4u               /* times `failover` */
 #define SILENCE_NS      (10 * SECOND_NS) /* beyond the time between two renewals */
 #define FILE_SILENCE_NS (300 * SECOND_NS)
+#define REOPEN_NS       SECOND_NS       /* for a client to find the new primary */
 #define RETRY_NS        (3 * SECOND_NS) /* callers try again sooner than this */
 
 /* --- blockers --- */
@@ -128,12 +129,14 @@ static bool awaits_recall(const struct clients *c)
 }
 
 /* Clients look at their open files once in each `failover`. */
-void planned_move_arrived(struct clients *c)
+bool planned_move_await_files(struct clients *c)
 {
-    if (has_session_semantics(c) && c->session_count > 0)
-        c->leases.inherited_until = now_ns(c) + c->timing.failover * 3 / 2;
-    else
-        clients_inherit_no_leases(c);
+    uint64_t until = now_ns(c) + c->timing.failover + REOPEN_NS;
+    bool awaits = has_session_semantics(c) && c->session_count > 0;
+    INVARIANT(leads(c));
+    if (awaits && c->leases.inherited_until < until)
+        c->leases.inherited_until = until;
+    return awaits;
 }
 
 /* --- an attempt --- */

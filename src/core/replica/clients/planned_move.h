@@ -63,7 +63,7 @@ uint64_t planned_move_blockers(struct clients *c,
 bool planned_move_bars(const struct clients *c);
 /* PM4: must a change wait for this session to answer a recall? */
 bool planned_move_protects(const struct clients *c, const struct session *session);
-/* PM4. This replica has just been handed the role, and no earlier lease lasts. */
-void planned_move_arrived(struct clients *c);
+/* PM4. This replica has just been handed the role. False: changes need not wait for that. */
+bool planned_move_await_files(struct clients *c);
 
 #endif

@@ -303,8 +303,8 @@ static void moved(struct primary *p, uint32_t from, const struct message *m)
         p->agreement->learn(p, view, 0);
     /* Nothing is owed by whoever handed it over. */
     if (m->kind == MESSAGE_TAKE_OVER && m->take_over.leases_ended && p->part == PART_PRIMARY &&
-        p->group.reign_from == m->take_over.view.number)
-        planned_move_arrived(p->clients);
+        p->group.reign_from == m->take_over.view.number && !planned_move_await_files(p->clients))
+        clients_inherit_no_leases(p->clients);
 }
 
 static void resigned(struct primary *p, uint32_t from, const struct message *m)

@@ -149,7 +149,7 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     else
         become_follower(p, view_has(view, p->self));
     if (founds && view->number == p->export.founded && p->part == PART_PRIMARY)
-        planned_move_arrived(p->clients);
+        planned_move_await_files(p->clients);
     if ((looking || p->durability.forgot) && !founds && view->primary == p->self &&
         p->group.whole) {
         MARK(primary_restarted);

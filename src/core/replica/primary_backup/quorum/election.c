@@ -20,6 +20,7 @@
  */
 #include <string.h>
 
+#include "core/replica/clients/planned_move.h"
 #include "core/replica/primary_backup/quorum/voting.h"
 
 #define GIVE_BYTES (256u << 10) /* of records, for one vote request */
@@ -90,6 +91,8 @@ static void elected(struct primary *p)
     tell(&p->group, "%s, by votes", view_print(&p->group.view, text, sizeof text));
     inherit_reign(p);
     become_primary(p);
+    if (!v->replaced) /* no primary was taken for dead */
+        planned_move_await_files(p->clients);
     poll_mark_witnesses(p);
 }
 
