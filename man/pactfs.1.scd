@@ -1371,7 +1371,7 @@ See _docs/tutorial/demo.md_.
 	*--buffer* _SIZE_
 		disconnect a member that lags by this much (default: 16M)
 	*--force*
-		start the group anew if no member answers for ten seconds
+		restart the group if no member answers for ten seconds
 
 *pactfs token* _PATH_
 	Pass causality from one mount to another (presets edge, calendar). It prints the causality token of the mount that holds PATH, which stands for all that this mount has read and written. Send it to a program on another machine, which passes it to *--wait*. Other users of that mount do not wait.

@@ -73,12 +73,11 @@ static enum err take_cell_home(const struct resolving *r)
     if (err != OK || (r->flags & RESOLVE_CELL_HOME))
         return err;
     if (!r->word)
-        return err_say(r->why, ERR_USAGE,
-                       "say which volume: pactfs %s NAME. See: pactfs volume list",
+        return err_say(r->why, ERR_USAGE, "name a volume: pactfs %s NAME. See: pactfs volume list",
                        r->arguments->command);
     return err_say(r->why, ERR_USAGE,
-                   "%.200s is the home of a machine in a cell, not a volume. Say which volume: "
-                   "pactfs %s --home %.200s VOLUME",
+                   "%.200s is the home of a machine in a cell, not a volume. Name a volume: pactfs "
+                   "%s --home %.200s VOLUME",
                    ref->home, r->arguments->command, shell_word(ref->home));
 }
 

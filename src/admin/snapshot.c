@@ -28,8 +28,7 @@ struct errand *snapshot_errand(const struct cell_home *home, const char *volume)
     struct store_error error = {""};
     struct errand *errand = NULL;
     if (!record_name_sound(volume))
-        complain("'%s' cannot be the name of a volume; pactfs volume list says which there are",
-                 volume);
+        complain("'%s' is not a valid volume name; see: pactfs volume list", volume);
     else if (!(errand = errand_open(home->path, volume, &error)))
         complain("%s", error.text);
     return errand;

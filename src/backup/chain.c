@@ -75,7 +75,7 @@ enum err chain_open(const struct shelf *shelf, uint32_t i, struct seal_secret *s
     for (uint32_t k = i; err == OK; k = shelf_before(shelf, k)) {
         const char *path = shelf->list[k].path;
         if (out->count > SHELF_CHAIN_MAX)
-            err = err_say(error, ERR_LIMIT, "%.300s goes on from too many others.", path);
+            err = err_say(error, ERR_LIMIT, "%.300s depends on too many earlier backups.", path);
         else if ((err = add(out, path, secret)) != OK)
             err_say(error, err, "%.300s is damaged or truncated: %s.", path, err_text(err));
         if (k == first)
@@ -100,16 +100,15 @@ enum err chain_open_pipe(int fd, struct seal_secret *secret, struct chain *out,
                                 "the passphrase");
     if (err == ERR_PERM)
         return err_say(error, err,
-                       "the backup is not encrypted, so anybody may have written it. To use it all "
-                       "the same, leave out --key and --encrypt.");
+                       "the backup is not encrypted, so it cannot be authenticated. To use it "
+                       "anyway, leave out --key and --encrypt.");
     if (err != OK)
         return err_say(error, err, "that is no backup that can be read: %s.", err_text(err));
     out->count = 1;
     if (memcmp(archive_begin(out->archives[0])->after, zero, BACKUP_ID) != 0)
-        err =
-            err_say(error, ERR_USAGE,
-                    "this backup goes on from an earlier one. Put both as files into a directory, "
-                    "and restore from there.");
+        err = err_say(error, ERR_USAGE,
+                      "this backup is incremental, and needs an earlier one. Put both as files "
+                      "into a directory, and restore from there.");
     if (err == OK && (err = load(out, out->archives[0])) != OK)
         err_say(error, err, "the backup is damaged or truncated: %s.", err_text(err));
     if (err != OK)

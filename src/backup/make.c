@@ -274,7 +274,8 @@ static int look_at_shelf(struct making *m)
     if (err == ERR_NOT_A_STORE)
         return EXIT_DONE; /* the first */
     if (err == ERR_ACCES)
-        return complain("%s To begin anew, move %s elsewhere", error.text, m->target.dir);
+        return complain("%s To start with a full backup, move %s elsewhere", error.text,
+                        m->target.dir);
     if (err != OK)
         return complain("%s", error.text);
     int code = shelf.count ? check_secret(&shelf) : EXIT_DONE;
@@ -300,8 +301,9 @@ static int look_at_state(struct making *m)
     if (err == ERR_PERM)
         return complain("%s is of backups that are not encrypted; name another file", m->state);
     if (err != OK)
-        return complain("%s is not a backup's state file: %s; to begin anew, remove it", m->state,
-                        err_text(err));
+        return complain(
+            "%s is not a backup's state file: %s; to start with a full backup, remove it", m->state,
+            err_text(err));
     if (memcmp(m->last.volume, m->begin.volume, sizeof m->last.volume) != 0)
         return complain("%s is of another volume; name another file", m->state);
     m->newest_at = m->last.at;

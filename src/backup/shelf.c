@@ -67,8 +67,8 @@ static enum err complain_of(const char *path, enum err err, bool secret, struct 
             path);
     if (err == ERR_PERM)
         return err_say(error, err,
-                       "%.300s is not encrypted, so anybody may have written it. To use it all the "
-                       "same, leave out --key and --encrypt.",
+                       "%.300s is not encrypted, so it cannot be authenticated. To use it anyway, "
+                       "leave out --key and --encrypt.",
                        path);
     if (err == ERR_NEWER_FORMAT)
         return err_say(

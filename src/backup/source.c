@@ -219,8 +219,8 @@ enum err source_open(struct source *source, const char *home, const struct volum
     enum err err = volume ? open_cell(source, home, volume)
                           : node_lines_open(&source->node, &source->loop, home);
     if (err != OK && !volume)
-        err_say(&source->error, err, "the volume in %.300s does not run. Start it with: pactfs up",
-                home);
+        err_say(&source->error, err,
+                "the volume in %.300s is not running. Start it with: pactfs up", home);
     if (err == OK && !volume)
         source->inner = &source->node.executor;
     return err;

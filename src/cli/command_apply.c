@@ -96,10 +96,10 @@ static int refused(const struct applying *a, enum err err)
 {
     if (err == ERR_NOTSUP)
         return complain(
-            "'%s' has no rules yet: a replica is on a node with an earlier version of PactFS",
+            "'%s' cannot run rules yet: a replica is on a node with an earlier version of PactFS",
             a->volume.id.name);
     if (err == ERR_IO || err == ERR_TIMEOUT || err == ERR_UNSURE) {
-        complain("it is not known whether the rule was applied: look at %s", a->dir);
+        complain("it is not known whether the rule was applied: check %s", a->dir);
         return EXIT_UNKNOWN;
     }
     return complain("the rule cannot be applied: %s", err_text(err));

@@ -172,9 +172,9 @@ int umount_local(const struct arguments *arguments, const char *word)
     else if (json_get_true(answer, "lost"))
         code = complain("unmounted, but writing back timed out: the last writes may be lost");
     else if (json_get_true(answer, "was_busy"))
-        printf("unmounted; programs that still used it get errors from now on\n");
+        printf("unmounted; programs that still use it get errors\n");
     else if (json_get_true(answer, "stops"))
-        printf("unmounted; its process ends, as mount(8) had started it\n");
+        printf("unmounted; its process exits, because mount(8) had started it\n");
     else
         printf("unmounted; the volume stays up. Mount it again with: pactfs mount %s %s\n",
                shell_word(state.mount), shell_word(home));

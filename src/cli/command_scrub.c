@@ -173,7 +173,7 @@ static void complain_undone(const json_t *undone, const json_t *chunks)
     if (answer_number(chunks, "origin_bytes"))
         complain("chunks that are still in the volume's old cell were not verified");
     else if (json_is_false(json_object_get(chunks, "complete")))
-        complain("not all copies of chunks were verified: a disk or the primary does not answer");
+        complain("not all replicas of chunks were verified: a disk or the primary does not answer");
     else if (json_array_size(undone) == 0)
         complain("not all replicas were compared, as when the primary or the replicas change "
                  "during a scrub");
@@ -184,7 +184,7 @@ static void complain_undone(const json_t *undone, const json_t *chunks)
 static void print_chunks(const json_t *chunks)
 {
     char bytes[32];
-    printf("chunks: %s in %llu copies were verified",
+    printf("chunks: %s in %llu replicas were verified",
            print_bytes(answer_number(chunks, "bytes"), bytes, sizeof bytes),
            answer_number(chunks, "copies"));
     if (answer_number(chunks, "damaged") && answer_number(chunks, "left"))

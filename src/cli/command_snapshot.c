@@ -70,7 +70,7 @@ static int refused(struct errand *errand, const char *volume, const char *name, 
             volume);
     case ERR_BUSY:
         return complain("'%s' is busy: a large transaction is committing, or a replica has not "
-                        "reported yet; try again in a moment",
+                        "reported yet; try again shortly",
                         volume);
     case ERR_NOSPC:
         return complain("the volume '%s' is full, and a snapshot needs space for old versions. "

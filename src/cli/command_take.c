@@ -91,7 +91,7 @@ static json_t *ask(const struct subject *subject, const char *request, bool forc
     }
     return answer ? answer
                   : json_refusal(ERR_UNREACHABLE,
-                                 "the mount's process ended, or did not answer in time.");
+                                 "the mount's process has exited, or did not answer in time.");
 }
 
 /* --- taking --- */
@@ -387,12 +387,12 @@ int command_take(const struct arguments *arguments)
     if (gone || option_given(arguments, "--machines")) {
         if (arguments->words[0] && !arguments->words[1] && !off)
             return gone ? travellers_dismiss(arguments) : travellers_list(arguments);
-        complain("of which volume? As in: pactfs take %s VOLUME",
+        complain("name a volume, as in: pactfs take %s VOLUME",
                  gone ? "--gone MACHINE" : "--machines");
         return EXIT_USAGE;
     }
     if (!arguments->words[0]) {
-        complain("which volume? As in: pactfs take %sVOLUME", off ? "--off " : "");
+        complain("name a volume, as in: pactfs take %sVOLUME", off ? "--off " : "");
         return EXIT_USAGE;
     }
     if (!off && option_given(arguments, "--force")) {

@@ -281,7 +281,7 @@ int command_txn(const struct arguments *arguments)
     if (choose_numbers(arguments, &retry, &seconds) != EXIT_DONE)
         return EXIT_USAGE;
     if (!arguments->rest || !arguments->rest[0]) {
-        complain("which command? As in: pactfs txn %s -- COMMAND", arguments->words[0]);
+        complain("the command is missing, as in: pactfs txn %s -- COMMAND", arguments->words[0]);
         return EXIT_USAGE;
     }
     if (getenv(TRANSACTION_VARIABLE))

@@ -132,10 +132,9 @@ static int check_one_node(const struct volume_wish *wish)
     int code = volume_wished(wish->contract, wish->words, &contract);
     if (code != EXIT_DONE || !contract_traits(&contract)->replicated)
         return code;
-    return complain(
-        "--on names one node, '%s', and a volume of a cell has replicas on two at least, so that "
-        "one may be lost. Name another as well: pactfs volume create %s --on %s,NODE",
-        wish->nodes[0], wish->name, wish->nodes[0]);
+    return complain("--on names one node, '%s', and a volume of a cell needs at least two. Name "
+                    "another as well: pactfs volume create %s --on %s,NODE",
+                    wish->nodes[0], wish->name, wish->nodes[0]);
 }
 
 static int wished_contract(const struct volume_wish *wish, char text[CONTRACT_PRINT_MAX])
@@ -152,8 +151,9 @@ static int wished_contract(const struct volume_wish *wish, char text[CONTRACT_PR
     if (code != EXIT_DONE)
         return code;
     if (!contract_traits(&contract)->replicated)
-        return complain("preset = local keeps one replica on one machine and needs no cell: make "
-                        "such a volume with pactfs up; a cell's volumes have preset = strong");
+        return complain(
+            "preset = local keeps one replica on one machine and needs no cell: create such a "
+            "volume with pactfs up; in a cell, use preset = strong or another one");
     contract_print_portable(&contract, text, CONTRACT_PRINT_MAX);
     return EXIT_DONE;
 }
@@ -194,7 +194,7 @@ static void print_missing(const char *indent, uint64_t missing, const struct con
     printf("%s%llu of its %u replicas %s no node: ", indent, (unsigned long long)missing,
            contract->replicas, missing == 1 ? "has" : "have");
     if (named)
-        printf("they shall be on certain nodes (--on), and those are too few\n");
+        printf("they are pinned to certain nodes (--on), and those are too few\n");
     else
         say_hint("%llu more %s to join the cell (pactfs invite)\n", (unsigned long long)missing,
                  missing == 1 ? "machine has" : "machines have");
@@ -208,27 +208,26 @@ static void print_created(const json_t *answer, const struct volume_wish *wish, 
     size_t there = json_array_size(json_object_get(json_object_get(answer, "view"), "members"));
     if (contract_parse(bytes_from(text), &contract, &fault) != OK)
         return;
-    printf("volume '%s' is made, with %zu of %u replicas\n", wish->name, there, contract.replicas);
+    printf("volume '%s' is created, with %zu of %u replicas\n", wish->name, there,
+           contract.replicas);
     explain_brief(&contract, &state, print_sentence, NULL);
     uint64_t missing = answer_number(answer, "missing");
     if (missing)
         putchar('\n');
     print_missing("  ", missing, &contract, wish->nodes || wish->selector);
     if (there + missing < contract.replicas)
-        say_hint("\n"
-                 "  the other replicas follow: pactfs volume show %s --watch",
-                 wish->name);
-    say_hint("\n  mount it:   pactfs mount %s DIR      # on any machine of the cell\n"
-             "  in full:    pactfs explain %s\n",
+        say_hint("\n  watch the other replicas join: pactfs volume show %s --watch", wish->name);
+    say_hint("\n"
+             "  mount it:    pactfs mount %s DIR      # on any machine of the cell\n"
+             "  guarantees:  pactfs explain %s\n",
              wish->name, wish->name);
 }
 
 static int refuse_name(const char *name)
 {
-    return complain(
-        "'%s' cannot be the name of a volume: letters, digits, '-', '_' and '.', at most "
-        "%u, not beginning with '-' or '.'",
-        name, RECORD_NAME_MAX - 1);
+    return complain("'%s' is not a valid volume name: use letters, digits, '-', '_' and '.', at "
+                    "most %u, not beginning with '-' or '.'",
+                    name, RECORD_NAME_MAX - 1);
 }
 
 static int volume_create(const struct cell_home *home, const struct volume_wish *wish)
@@ -308,7 +307,7 @@ static int list(const struct arguments *arguments, const struct cell_home *home,
                                      text_string(selector));
     if (answer_ok(answer) && option_given(arguments, "--ldif")) {
         int code = json_is_false(json_object_get(answer, "current"))
-                       ? complain("the registry is out of reach, so the map might be incomplete; "
+                       ? complain("the registry is unreachable, so the map might be incomplete; "
                                   "see: pactfs status")
                        : labels_print_ldif(arguments, home, answer);
         json_decref(answer);
@@ -327,7 +326,7 @@ static int list(const struct arguments *arguments, const struct cell_home *home,
     else if (selector->len)
         printf("no volume matches %s\n", selector->data);
     else
-        say_hint("the cell has no volume yet; make one with: pactfs volume create NAME\n");
+        say_hint("the cell has no volume yet; create one with: pactfs volume create NAME\n");
     json_decref(answer);
     return EXIT_DONE;
 }
@@ -471,7 +470,7 @@ static int send_change(const struct arguments *arguments, const struct cell_home
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     say_hint(
-        "the contract of '%s' is changed; pactfs volume show %s says how far its replicas are\n",
+        "the contract of '%s' is changed; pactfs volume show %s shows the replicas' progress\n",
         name, name);
     print_missing("", answer_number(answer, "missing"), after, json_get_true(answer, "named"));
     json_decref(answer);
@@ -530,8 +529,8 @@ static int do_set(const struct arguments *arguments, const struct cell_home *hom
     if (!answer_ok(volume))
         code = complain_answer(volume);
     else if (!volume_contract(volume, &before))
-        code = complain("the volume's contract was written by a newer version of PactFS; change "
-                        "it with that");
+        code = complain("the volume's contract was written by a newer version of PactFS; upgrade "
+                        "this machine to change it");
     else if (json_object_get(volume, "return")) /* only data=chunks ends the return */
         text = contract_print_returned(&before, returned);
     if (code == EXIT_DONE)
@@ -583,7 +582,8 @@ bool volume_confirmed(const struct arguments *arguments, const char *doing, cons
     if (option_given(arguments, "--yes"))
         return true;
     if (!isatty(STDIN_FILENO)) {
-        complain("%s '%s' needs a yes: on a terminal, or --yes", doing, arguments->words[1]);
+        complain("%s '%s' needs confirmation: run it on a terminal, or add --yes", doing,
+                 arguments->words[1]);
         return false;
     }
     printf("%s Type yes: ", question);
@@ -629,7 +629,7 @@ static int do_delete(const struct arguments *arguments, const struct cell_home *
     struct tm local;
     if (end && localtime_r(&end, &local))
         strftime(until, sizeof until, ", until %Y-%m-%d %H:%M", &local);
-    say_hint("volume '%s' is deleted. It can be had back%s: pactfs volume restore %s\n", name,
+    say_hint("volume '%s' is deleted. It can be restored%s: pactfs volume restore %s\n", name,
              until, name);
     json_decref(answer);
     return EXIT_DONE;
@@ -646,9 +646,9 @@ static int do_restore(const struct arguments *arguments, const struct cell_home 
     if (now[0] && record_uuid(name, uuid))
         name = now;
     if (now[0] && strcmp(now, name) != 0)
-        printf("volume '%s' is back, as '%s'\n", name, now);
+        printf("volume '%s' is restored, as '%s'\n", name, now);
     else
-        printf("volume '%s' is back\n", name);
+        printf("volume '%s' is restored\n", name);
     json_decref(answer);
     return EXIT_DONE;
 }
@@ -663,7 +663,7 @@ static int do_purge(const struct arguments *arguments, const struct cell_home *h
     json_t *request = cell_request("volume-purge", "volume", name);
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), CREATE_MS);
     if (dry_run(arguments))
-        return dry_run_report(arguments, answer, "erase the deleted volume '%s' for good", name);
+        return dry_run_report(arguments, answer, "permanently erase the deleted volume '%s'", name);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     printf("the deleted volume '%s' is purged; the nodes free its space\n", name);

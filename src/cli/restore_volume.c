@@ -44,7 +44,7 @@ static int check_create(const struct arguments *arguments, const json_t *setting
 {
     const char *name = option_value(arguments, "--create");
     if (name && !record_name_sound(name))
-        return complain("'%s' cannot be the name of a volume", name);
+        return complain("'%s' is not a valid volume name", name);
     if (name && !json_get_string(settings, "contract"))
         return complain("this backup has no contract, as none before release 0.4 has; create and "
                         "mount the volume yourself, and leave --create out");

@@ -76,7 +76,7 @@ class Small(Repairing):
             copy.seek(MIB)
             copy.write(b'damage')
         self.pactfs(first, 'scrub', 'v', code=4, says=['1 were missing or damaged, and are replaced'])
-        self.pactfs(first, 'scrub', 'v', says=['clean', 'copies were verified'])
+        self.pactfs(first, 'scrub', 'v', says=['clean', 'replicas were verified'])
 
         self.pactfs(first, 'disk', 'add', f'{first.home}/tls', code=1, says=['same file system'])
         self.pactfs(first, 'disk', 'add', f'{self.top}/none', code=1, says=['No such file'])

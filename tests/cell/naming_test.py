@@ -276,7 +276,7 @@ class Namesakes(Naming):
     def refused_renames(self, cloud):
         self.create('work')
         self.create('taken')
-        for new, says in (('taken', "'taken' already"), ('work', 'already'), ('a b', 'cannot be the name'), ('x' * 64, 'cannot be the name')):
+        for new, says in (('taken', "'taken' already"), ('work', 'already'), ('a b', 'not a valid volume name'), ('x' * 64, 'not a valid volume name')):
             self.do('volume', 'rename', 'work', new, code=1, says=says)
         self.do('volume', 'rename', 'work', 'dry', '--dry-run')
         self.good(cloud[-1], 'isolate', on=True)

@@ -71,7 +71,7 @@ class Rescue(cell.Mounting):
     def test_disk_lost(self):
         alone, frozen, killed = self.left_alone()
         shutil.rmtree(os.path.join(alone.home, 'volumes', self.uuid.replace('-', '')))
-        self.rescue(frozen, code=1, says=['will be lost', 'needs a yes'])
+        self.rescue(frozen, code=1, says=['will be lost', 'needs confirmation'])
         self.rescue(frozen, '--node', alone.name, '--yes', code=1, says=['is unreachable'])
         self.assertEqual({self.state(node)['here'] for node in (frozen, killed)}, {'joining'})
         alone.start()  # with an empty disk

@@ -158,7 +158,7 @@ class Cell(volume.Case):
         create('work', '--contract', 'strng', says=["did you mean 'strong'"])
         create('work', '--contract', 'local', says=['pactfs up'])
         create('work', '--contract', '/nowhere/at/all', says=['neither a preset'])
-        create('wo/rk', says=['cannot be the name'])
+        create('wo/rk', says=['not a valid volume name'])
         create('work', 'failover=100ms', says=['failover = 500ms', 'registry'])
         path = os.path.join(self.top, 'mine')
         with open(path, 'w', encoding='utf-8') as file:
@@ -180,7 +180,7 @@ class Cell(volume.Case):
         self.refused('mount', 'work', '--home', home, says=['pactfs mount --home', ' work DIR'])
         self.refused('mount', 'work', self.top, '--home', home, says=['hidden'])
         self.refused('umount', self.mount, '--home', home, code=3, says=['nothing is mounted'])
-        self.refused('explain', '--home', home, says=['which volume'])
+        self.refused('explain', '--home', home, says=['name a volume'])
         self.assertFalse(os.path.exists(self.mount))
 
     def test_what_a_dead_mount_left(self):

@@ -205,7 +205,7 @@ class Demo(Shown):
         code = self.good('invite', '--home', os.path.join(self.dir, 'alpha')).strip()
         self.bad('join', code, home + '2', code=2, says=['--listen'])
         self.assertIn('gamma', self.good('nodes', '--home', home))
-        self.bad('volume', 'create', 'mine', '--home', home, says=['role', 'node of the cell', 'invite --administrator'])
+        self.bad('volume', 'create', 'mine', '--home', home, says=['Permission denied', 'administrator role', 'node of the cell', 'invite --administrator'])
         self.bad('mount', 'dem', mount, '--home', home, says=["did you mean 'demo'"])
         self.assertFalse(os.path.exists(mount))
         self.good('mount', 'demo', mount, '--home', home)

@@ -62,7 +62,7 @@ const struct verb program_commands[] = {
          FLAG("--no-history", NULL, "do not receive the messages from before joining"),
          FLAG("--keep", "SIZE", "the history that this member keeps in memory (default: 64M)"),
          FLAG("--buffer", "SIZE", "disconnect a member that lags by this much (default: 16M)"),
-         FLAG("--force", NULL, "start the group anew if no member answers for ten seconds")),
+         FLAG("--force", NULL, "restart the group if no member answers for ten seconds")),
      .examples = "pactfs group chat --order causal\n"
                  "pactfs group ledger --follow -- sqlite3\n"
                  "echo 'create table t(x);' | pactfs group ledger --no-history",

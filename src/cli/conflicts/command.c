@@ -28,7 +28,7 @@ static void print_all(const struct conflicts *c)
         if (one->dir)
             table_cell(&table, "%s", shell_word(one->path));
         else
-            table_cell(&table, "what find DIR -inum %llu finds", (unsigned long long)one->ino);
+            table_cell(&table, "inode %llu (find DIR -inum)", (unsigned long long)one->ino);
     }
     table_print(&table, heads);
 }
@@ -59,7 +59,7 @@ static int refused(const char *volume, enum err err)
                         "node with an earlier version of PactFS",
                         volume);
     if (err == ERR_PERM || err == ERR_ACCES)
-        return complain("that conflict is about files of others; root may forget it");
+        return complain("that conflict concerns other users' files; root can forget it");
     return complain("the request to the volume '%s' failed: %s. See: pactfs status", volume,
                     err_text(err));
 }
@@ -72,7 +72,7 @@ static int say_list(const struct arguments *arguments, const struct conflicts *c
             json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", volume, "conflicts", as_json(c)));
     } else if (c->count) {
         print_all(c);
-        say_hint("\nWhen you have looked at them: pactfs conflicts --forget %s\n", volume);
+        say_hint("\nAfter you have reviewed them: pactfs conflicts --forget %s\n", volume);
     } else {
         printf("'%s' has no conflicts\n", volume);
     }
@@ -90,7 +90,7 @@ static bool is_sound(const struct arguments *arguments)
         complain(
             "--dry-run goes with --keep, --merge or --forget; the list changes nothing anyway");
     else if (keep && arguments->word_count == 1)
-        complain("of which files? As in: pactfs conflicts --keep %s %s '*.odt'", shell_word(keep),
+        complain("name the files, as in: pactfs conflicts --keep %s %s '*.odt'", shell_word(keep),
                  arguments->words[0]);
     else if (merge && !merge[strspn(merge, " \t\n")])
         complain("--merge takes 'text', 'union', or a command");

@@ -84,8 +84,8 @@ static const char *remedy(const struct group_link *link)
 {
     static const char *const remedies[GROUP_ENDS] = {
         [GROUP_MISMATCH] = ". Leave --order out, or choose another name",
-        [GROUP_SILENT] = ". Start their nodes, or add --force to start the group anew without its "
-                         "history",
+        [GROUP_SILENT] =
+            ". Start their nodes, or add --force to restart the group without its history",
         [GROUP_NO_HISTORY] = ". Add --no-history to get new messages only, or restart the group "
                              "with a larger --keep",
         [GROUP_TOO_SLOW] = ". Read its output faster, or raise --buffer",
@@ -102,7 +102,7 @@ static int join_through(const struct cell_home *home, const struct group_request
                         home->path, cell_role_name(home->file.role));
     int number = group_link_open(link, home->path, request);
     if (number == ECONNREFUSED) {
-        complain("the node in %s does not run; start it with: pactfs up %s", home->path,
+        complain("the node in %s is not running; start it with: pactfs up %s", home->path,
                  shell_word(home->path));
         return EXIT_STOPPED;
     }
@@ -110,9 +110,9 @@ static int join_through(const struct cell_home *home, const struct group_request
         return complain("cannot join the group '%s': %s%s", request->name, link->error.text,
                         remedy(link));
     if (link->joined.restarted)
-        complain("all earlier members of '%s' have failed; the group starts anew, without their "
-                 "history",
-                 request->name);
+        complain(
+            "all earlier members of '%s' have failed; the group restarts without their history",
+            request->name);
     return EXIT_DONE;
 }
 

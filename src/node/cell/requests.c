@@ -69,8 +69,8 @@ static void request_isolate(struct ask *ask)
     part_mounts(partition, json_object_get(ask->json, "without"));
     if (json_is_true(on) || partition->late_ns || was)
         journal(json_is_true(on)     ? "partitioned on request"
-                : partition->late_ns ? "answers come late, as was asked for"
-                                     : "not partitioned any more");
+                : partition->late_ns ? "delaying answers on request"
+                                     : "no longer partitioned");
     ask_done(ask);
 }
 
@@ -469,21 +469,26 @@ static void dispatch(struct ask *ask)
     }
 }
 
+static const char *missing_role(const struct ask *ask, const struct row *row)
+{
+    if (row->least == GATE_ADMINISTRATOR)
+        return "this command needs the administrator role. Run it on a node of the cell, or join "
+               "with a code that invite --administrator prints there.";
+    if (row->least == GATE_CLIENT && ask->role == GATE_RESTRICTED)
+        return "this machine is restricted to its grants. Run the command on a node of the cell.";
+    if (row->least <= GATE_CLIENT)
+        return "this command needs the client role. Join with a code that invite --client prints "
+               "on a node.";
+    return "it needs the node role.";
+}
+
 /* NULL, or a refusal. */
 static json_t *check_caller(const struct ask *ask, const struct row *row)
 {
     if (!gate_call(ask->role, row->least)) {
         ask->cell->refused.rights++;
-        return refusal_new(
-            ERR_PERM, "'%s' is not for the role of the certificate that was shown. %s",
-            row->spec.name,
-            row->least == GATE_ADMINISTRATOR
-                ? "Run it on a node of the cell; or let this machine join with a code that "
-                  "invite --administrator prints there."
-            : row->least == GATE_CLIENT && ask->role == GATE_RESTRICTED
-                ? "This machine is restricted to its grants; run it on a node of the cell."
-            : row->least <= GATE_CLIENT ? "It is for machines that the cell knows."
-                                        : "It is among nodes only.");
+        return refusal_new(ERR_PERM, "Permission denied (request '%s'): %s", row->spec.name,
+                           missing_role(ask, row));
     }
     if (row->spec.traits & REQUEST_LOCAL && !ask->control)
         return json_refusal(ERR_PERM, "That can be asked only on the node's own machine.");

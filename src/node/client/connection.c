@@ -130,8 +130,7 @@ static void begun(void *ctx, enum err err)
                  connection->volume);
     else if (err != OK)
         snprintf(connection->error.text, sizeof connection->error.text,
-                 "the volume '%s' does not take this machine in: %s.", connection->volume,
-                 err_text(err));
+                 "the volume '%s' refuses this client: %s.", connection->volume, err_text(err));
     if (err != ERR_TIMEOUT || !try_again(connection))
         connection->ready(connection->events.ctx, err);
 }
@@ -222,11 +221,11 @@ static enum err believe(struct connection *connection, const json_t *answer)
                           .said = answer};
     if (connection->judged && !connection->guest &&
         contract_traits(&connection->contract)->byzantine)
-        return err_say(&connection->error, ERR_PERM,
-                       "This machine is bound to one user, and cannot use the volume '%s': its "
-                       "replicas trust the owner's key to act as any user. Let it join with a code "
-                       "of: pactfs invite --client",
-                       connection->volume);
+        return err_say(
+            &connection->error, ERR_PERM,
+            "This machine is bound to one user, and cannot use the volume '%s': its replicas trust "
+            "the owner's key to act as any user. Join with a code from: pactfs invite --client",
+            connection->volume);
     if (!connection->owner)
         trust_owner(connection->home, false, &connection->owner, &none);
     trust.owner = connection->owner;

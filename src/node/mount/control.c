@@ -30,22 +30,22 @@ static const char *trouble(const struct mounting *mounting)
         return mounting->waits_for;
     if (copy_host_alone(mounting) && mounting->connection.refused)
         return "the cell refuses this machine's certificate, which was revoked or has expired: "
-               "programs work on with the copy, and what they change stays there. Let this machine "
-               "join anew with another home, and move the directory 'taken' there";
+               "programs continue offline, and their changes stay in the hoard. Join again with a "
+               "new home, and move the directory 'taken' there";
     if (copy_host_alone(mounting) && mounting->connection.deletion.deleted)
-        return "the volume was deleted: programs work on with the copy, and what they change stays "
-               "there. For a day the volume can be had back: pactfs volume restore NAME";
+        return "the volume was deleted: programs continue offline, and their changes stay in the "
+               "hoard. It can be restored for a day: pactfs volume restore NAME";
     if (mounting->connection.refused && mounting->connection.guest)
-        return "the cell does not take this guest any more: programs get errors. Unmount, and join "
-               "with another code, if there is one where you got the first";
+        return "the cell no longer accepts this guest: programs get errors. Unmount, and join "
+               "again with a new guest code from the cell's administrator";
     if (mounting->connection.refused && mounting->connection.restricted)
         return "the cell refuses this machine's certificate, which was revoked or has expired: "
                "programs get errors. Unmount, and let this machine join anew, with a code of: "
                "pactfs invite --client --restricted";
     if (mounting->connection.refused)
         return "the cell refuses this machine's certificate, which was revoked or has expired: "
-               "programs get errors. Unmount, and let this machine join anew, with a code of: "
-               "pactfs invite --client";
+               "programs get errors. Unmount, and join again, with a code from: pactfs invite "
+               "--client";
     if (mounting->connection.forward.trouble[0])
         return mounting->connection.forward.trouble;
     return mounting->connection.deletion.trouble;
@@ -114,20 +114,19 @@ static void status(struct mounting *mounting, struct control_peer *peer, const j
 }
 
 static const struct figure_member of_remote[] = {
-    {{"pactfs_mount_reachable", FIGURE_GAUGE, "1: a replica answers this mount"},
+    {{"pactfs_mount_reachable", FIGURE_GAUGE, "1 if this mount reaches a replica"},
      FIGURE_MEMBER(struct remote_status, serves)},
-    {{"pactfs_mount_requests_total", FIGURE_COUNTER, "Requests that were sent to replicas"},
+    {{"pactfs_mount_requests_total", FIGURE_COUNTER, "Requests sent to replicas"},
      FIGURE_MEMBER(struct remote_status, requests)},
-    {{"pactfs_mount_requests_repeated_total", FIGURE_COUNTER,
-      "Those that were sent again because no answer came"},
+    {{"pactfs_mount_requests_repeated_total", FIGURE_COUNTER, "Requests that were retransmitted"},
      FIGURE_MEMBER(struct remote_status, repeated)},
     {{"pactfs_mount_answered_here_total", FIGURE_COUNTER,
-      "Requests that were answered under a lease, without asking a replica"},
+      "Cache hits: requests answered under a lease, without asking a replica"},
      FIGURE_MEMBER(struct remote_status, answered)},
     {{"pactfs_mount_leases", FIGURE_GAUGE, "Files and directories that the mount has a lease on"},
      FIGURE_MEMBER(struct remote_status, cached)},
     {{"pactfs_mount_leases_recalled_total", FIGURE_COUNTER,
-      "Leases that were taken back, mostly because others changed the files"},
+      "Leases that were recalled, mostly for other clients' changes"},
      FIGURE_MEMBER(struct remote_status, recalled)},
     {{"pactfs_mount_direct_read_bytes_total", FIGURE_COUNTER,
       "Bytes that the mount read from chunk servers"},
@@ -139,13 +138,13 @@ static const struct figure_member of_remote[] = {
       "Direct reads and writes that had to go through the primary"},
      FIGURE_MEMBER(struct remote_status, direct_fallbacks)},
     {{"pactfs_mount_sessions_total", FIGURE_COUNTER,
-      "How often the mount introduced itself; more than once: it had been forgotten"},
+      "Sessions that the mount has opened; more than one means that a session expired"},
      FIGURE_MEMBER(struct remote_status, sessions_begun)},
     {{NULL, NULL, NULL}, 0, 0}};
 
 static const struct figure silent = {
     "pactfs_mount_silent_seconds", FIGURE_GAUGE,
-    "For how long nothing that was asked has been answered; 0: nothing waits"};
+    "Time since the last answer while requests are waiting; 0 if none is"};
 
 static void metrics(struct mounting *mounting, struct control_peer *peer, const json_t *request)
 {

@@ -163,7 +163,7 @@ static const char *unfit(const struct mounting *mounting)
     if (connection->guest)
         return "this machine is a guest of the cell, and guests cannot hoard.";
     if (connection->restricted)
-        return "this machine is restricted to its grants, and a copy could not be withdrawn with "
+        return "this machine is restricted to its grants, and a hoard could not be withdrawn with "
                "them. Let it join with a code of: pactfs invite --client";
     if (connection->judged)
         return "this machine is bound to one user, and a hoard has the files of all users. Join "

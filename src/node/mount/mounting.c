@@ -214,7 +214,7 @@ static void unmounted(void *ctx, const struct mount_closed *how)
 static void too_late(uv_timer_t *timer)
 {
     struct mounting *mounting = timer->data;
-    journal_error("the stop did not finish in time; ending anyway");
+    journal_error("shutdown did not finish in time; exiting anyway");
     entry_remove(&mounting->entry);
     _exit(1);
 }
@@ -279,7 +279,7 @@ static void on_signal(uv_signal_t *handle, int number)
 static void on_unmounted(void *ctx)
 {
     struct mounting *mounting = OWNER(ctx, struct mounting, connection);
-    journal("%s was unmounted from outside", mounting->options->dir);
+    journal("%s was unmounted by another program", mounting->options->dir);
     mounting_stop(mounting);
 }
 
@@ -348,7 +348,7 @@ static const char *lock_gap_here(void *ctx)
 {
     const struct mounting *mounting = OWNER(ctx, struct mounting, connection);
     if (mounting->as_of || mounting->connection.guest || is_nolock(mounting))
-        return "this mount is read-only, and its locks hold on this machine alone";
+        return "this mount is read-only, and its locks hold only on this machine";
     if (copy_host_alone(mounting))
         return "this machine is disconnected, so other machines do not see its locks. Reconnect it";
     return lock_gap(ctx);
@@ -429,38 +429,36 @@ static void recalled(void *ctx, const uint64_t *inos, uint32_t count, uint64_t t
 static void renewed(void *ctx)
 {
     (void)ctx;
-    journal_error("the session had ended: changes that were under way then have failed");
+    journal_error("the session has expired: changes that were under way have failed");
 }
 
 static void resumed(void *ctx, uint32_t changes)
 {
     (void)ctx;
-    journal("the session had been suspended, and goes on with %u unsent changes", changes);
+    journal("the session was suspended, and resumes with %u unsent changes", changes);
 }
 
 static void locks_lost(void *ctx, uint32_t count)
 {
     (void)ctx;
-    journal_error(
-        "this machine was out of reach, and others wanted what it held: %u locks are lost; "
-        "programs "
-        "that go on as if they had them get errors",
-        count);
+    journal_error("this machine was unreachable, and other clients took its locks: %u locks are "
+                  "lost; programs that rely on them get errors",
+                  count);
 }
 
 static void forgot(void *ctx)
 {
     (void)ctx;
-    journal_error("no replica in reach has all that programs here had seen: they go on with what "
-                  "there is, and the rest comes back with the replica that has it. Calls still "
-                  "wait for the changes of awaited causality tokens");
+    journal_error("no reachable replica has everything that programs here had seen: they continue "
+                  "with older data until that replica returns. Calls still wait for the changes of "
+                  "awaited causality tokens");
 }
 
 static void failed(void *ctx, enum err err)
 {
     ((struct mounting *)ctx)->attributes.failures++;
     /* IO is what programs get for any change that was lost: it does not mean a disk here. */
-    journal_error("a change that programs took for made could not be made: %s",
+    journal_error("write-back of an acknowledged change failed: %s",
                   err == ERR_IO ? "the replicas did not confirm it; the primary's log says why"
                   : err == ERR_ABORTED ? "another machine has changed the file meanwhile"
                                        : err_text(err));
@@ -494,7 +492,7 @@ static void on_tick(uv_timer_t *timer)
         (void)listen_to_commands(mounting);
     if (!mounting->ready && !service_awaited(mounting->options->ready_fd)) {
         snprintf(mounting->connection.error.text, sizeof mounting->connection.error.text,
-                 "who wanted the mount has ended before it was usable.");
+                 "the command that started the mount exited before it was ready.");
         mounting_fail(mounting);
         return;
     }
@@ -681,9 +679,9 @@ static bool refuse_guest(struct mounting *mounting)
     if (!mounting->connection.guest || (!transacts && !mounting->options->at_ns))
         return false;
     snprintf(mounting->connection.error.text, sizeof mounting->connection.error.text,
-             "this machine is a guest of the cell, and reads its volumes as they are; %s is for "
-             "machines that the cell knows.",
-             transacts ? "a transaction" : "what was there earlier");
+             "this machine is a guest of the cell, and can only read the current state; %s is for "
+             "members of the cell.",
+             transacts ? "a transaction" : "reading earlier states");
     mounting_fail(mounting);
     return true;
 }

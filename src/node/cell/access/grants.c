@@ -219,7 +219,7 @@ static enum err check_target(const struct cell_volume *volume, const char *direc
         return err_say(why, ERR_NOTSUP,
                        "The volume '%s' cannot be granted: %s. Use a volume with another contract.",
                        name,
-                       volume->sound ? "bft replicas admit whoever has the owner's key"
+                       volume->sound ? "bft replicas admit every client that has the owner's key"
                                      : "this node cannot read its contract");
     if (directory && !scope_path_valid(bytes_from(directory)))
         return err_say(why, ERR_USAGE,
