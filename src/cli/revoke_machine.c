@@ -98,7 +98,7 @@ static int revoke_named(const struct arguments *arguments, const struct cell_hom
     if (dry_run(arguments))
         return dry_run_report(arguments,
                               json_pack("{s:b, s:O}", "ok", 1, "serials", matches->valid),
-                              "revoke the %zu valid certificates of '%s' for good",
+                              "permanently revoke the %zu valid certificates of '%s'",
                               json_array_size(matches->valid), name);
     json_t *done = json_array();
     json_t *refusal = revoke_all(home, name, done);
