@@ -1032,6 +1032,38 @@ See _docs/tutorial/demo.md_.
 	*--dry-run*
 		show what would happen, and change nothing
 
+## kubernetes
+
+Form and join a cell from the pods of a cluster.
+See _docs/guides/kubernetes.md_.
+
+*pactfs kubernetes join*
+	Give a pod its home, with the invitation in a Secret. For an init container. It waits up to ten minutes for an invitation under the Secret's key 'code', and leaves a home that exists as it is.
+
+	*--secret* _NAME_
+		the Secret, in the pod's namespace
+	*--name* _NAME_
+		the machine's name (default: the host name)
+	*--listen* _ADDR_[:_PORT_]
+		for a node: its stable DNS name
+	*--cell* _NAME_
+		create this cell if the Secret knows of none
+	*--expect* _N_
+		only when N pods have an empty disk (default: 3)
+
+*pactfs kubernetes invite*
+	Keep valid invitations in Secrets. Runs until SIGTERM, with the home of a node or an administrator.
+
+	*--nodes* _SECRET_
+		for one node, valid for an hour
+	*--administrators* _SECRET_
+		for one administrator, valid for a week
+	*--clients* _SECRET_
+		for any number of clients, valid for a week
+
+*pactfs kubernetes ready*
+	Check that this node and its replicas take part in the cell. For a readiness probe. Exits with 1 unless the node reaches the registry, and none of its replicas is away or catching up.
+
 ; end generated nouns
 
 # ONE-WORD COMMANDS
