@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test test-all chaos accidents reconcile guest sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
+.PHONY: all run stop demo test test-all chaos accidents reconcile guest kubernetes image sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -48,6 +48,9 @@ guest: ## what needs QEMU: mounts at boot, the NFS server, live migration
 	@scripts/deps build test all guest
 	@scripts/build $(BUILD) product
 	@for test in tests/guest/*_test.py; do PACTFS_BUILD=$(CURDIR)/$(BUILD) "$$test" || exit; done
+
+kubernetes: ## the image and the manifests on a real Kubernetes, whose programs must be in PATH; needs root
+	@scripts/kubernetes $(BUILD)
 
 bench: all ## measure beside the peers, and write docs/reference/benchmarks.md; needs root and an idle machine
 	@scripts/deps build test bench guest
@@ -97,6 +100,10 @@ uninstall: ## take away what make install has put there
 deb: ## packages for Debian, in deb/
 	@scripts/deps build deb
 	@scripts/deb
+
+image: all ## an OCI image, in build/pactfs-image.tar
+	@scripts/deps image
+	@scripts/image $(PACTFS) $(BUILD)/pactfs-image.tar
 
 deps: ## install every Debian package that any target needs
 	@scripts/deps build test all bench fuzz lint

@@ -1,0 +1,130 @@
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: pactfs-cell
+---
+# The pods note here that the cell exists, and keep an invitation for the next node.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: pactfs-node
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: pactfs-cell
+rules:
+  - {apiGroups: [""], resources: [secrets], resourceNames: [pactfs-node, pactfs-administrator], verbs: [get, patch]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: pactfs-cell
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pactfs-cell}
+subjects:
+  - {kind: ServiceAccount, name: pactfs-cell}
+---
+# Gives each pod a name that outlives its address. Nodes must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: pactfs
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: cell}
+  ports:
+    - {name: pactfs, port: 4700}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: pactfs
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: cell}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: pactfs
+spec:
+  serviceName: pactfs
+  replicas: 3
+  podManagementPolicy: Parallel # no node is ready without a majority
+  minReadySeconds: 10
+  selector:
+    matchLabels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: cell}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: cell}
+    spec:
+      serviceAccountName: pactfs-cell
+      priorityClassName: system-cluster-critical
+      nodeSelector: {kubernetes.io/os: linux}
+      terminationGracePeriodSeconds: 60
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: cell}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 4700
+        runAsGroup: 4700
+        fsGroup: 4700
+        fsGroupChangePolicy: OnRootMismatch # or kubelet opens the keys to the group at each start
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        - name: join
+          image: localhost/pactfs:0.4.0
+          args:
+            - kubernetes
+            - join
+            - --secret=pactfs-node
+            - --name=$(POD)
+            - --listen=$(POD).pactfs.$(NAMESPACE).svc.cluster.local
+            - --cell=kubernetes
+            - --expect=3
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+          securityContext: &confined
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - &home {name: home, mountPath: /var/lib/pactfs}
+      containers:
+        - name: node
+          image: localhost/pactfs:0.4.0
+          args: [serve]
+          ports:
+            - {name: pactfs, containerPort: 4700}
+          readinessProbe:
+            exec:
+              command: [pactfs, kubernetes, ready]
+            periodSeconds: 5
+            timeoutSeconds: 15
+          resources:
+            requests: {cpu: 100m, memory: 512Mi}
+          securityContext: *confined
+          volumeMounts: [*home]
+        - name: invite
+          image: localhost/pactfs:0.4.0
+          args: [kubernetes, invite, --nodes, pactfs-node, --administrators, pactfs-administrator]
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          securityContext: *confined
+          volumeMounts: [*home]
+  volumeClaimTemplates:
+    - metadata:
+        name: home
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 20Gi}

@@ -1,0 +1,69 @@
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: pactfs-controller
+spec:
+  replicas: 1
+  strategy: {type: Recreate}
+  selector:
+    matchLabels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: controller}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: controller}
+    spec:
+      serviceAccountName: pactfs-controller
+      priorityClassName: system-cluster-critical
+      nodeSelector: {kubernetes.io/os: linux}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 4700
+        runAsGroup: 4700
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        - name: join
+          image: localhost/pactfs:0.4.0
+          args: [kubernetes, join, --secret, pactfs-administrator]
+          securityContext: &confined
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - &home {name: home, mountPath: /var/lib/pactfs}
+      containers:
+        - name: controller
+          image: localhost/pactfs:0.4.0
+          args: [csi, controller, --endpoint, "unix:///csi/csi.sock"]
+          resources: &small
+            requests: {cpu: 10m, memory: 32Mi}
+          securityContext: *confined
+          volumeMounts:
+            - *home
+            - &socket {name: socket, mountPath: /csi}
+        # The home ends with the pod, so this keeps an invitation ready for the next pod, and one for new hosts.
+        - name: invite
+          image: localhost/pactfs:0.4.0
+          args: [kubernetes, invite, --administrators, pactfs-administrator, --clients, pactfs-client]
+          resources: *small
+          securityContext: *confined
+          volumeMounts: [*home]
+        - name: provisioner
+          image: registry.k8s.io/sig-storage/csi-provisioner:v5.3.0
+          args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=120s]
+          resources: *small
+          securityContext: *confined
+          volumeMounts: [*socket]
+        - name: resizer
+          image: registry.k8s.io/sig-storage/csi-resizer:v1.14.0
+          args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=120s, --handle-volume-inuse-error=false]
+          resources: *small
+          securityContext: *confined
+          volumeMounts: [*socket]
+        - name: snapshotter
+          image: registry.k8s.io/sig-storage/csi-snapshotter:v8.3.0
+          args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=120s]
+          resources: *small
+          securityContext: *confined
+          volumeMounts: [*socket]
+      volumes:
+        - {name: home, emptyDir: {}}
+        - {name: socket, emptyDir: {}}

@@ -1,0 +1,116 @@
+# What runs on every host. A host is a client of the cell, and can read no invitation but a client's.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: pactfs-host
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: pactfs-host
+rules:
+  - {apiGroups: [""], resources: [secrets], resourceNames: [pactfs-client], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: pactfs-host
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pactfs-host}
+subjects:
+  - {kind: ServiceAccount, name: pactfs-host}
+---
+# The node plugin answers kubelet.
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: pactfs-plugin
+spec:
+  selector:
+    matchLabels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: plugin}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: plugin}
+    spec:
+      serviceAccountName: pactfs-host
+      priorityClassName: system-node-critical
+      nodeSelector: {kubernetes.io/os: linux}
+      tolerations:
+        - operator: Exists
+      hostPID: true # a mount must see the processes that call it
+      hostNetwork: true # a mount outlives the pod's network
+      dnsPolicy: ClusterFirstWithHostNet
+      initContainers:
+        - name: join
+          image: localhost/pactfs:0.4.0
+          args: [kubernetes, join, --secret, pactfs-client]
+          securityContext: {privileged: true}
+          volumeMounts:
+            - &home {name: home, mountPath: /var/lib/pactfs}
+      containers:
+        - name: plugin
+          image: localhost/pactfs:0.4.0
+          args:
+            - csi
+            - node
+            - --endpoint=unix:///var/lib/kubelet/plugins/csi.pactfs.org/csi.sock
+            - --registration=/var/lib/kubelet/plugins_registry/csi.pactfs.org-reg.sock
+            - --mounter=/var/lib/kubelet/plugins/csi.pactfs.org/mounter.sock
+            - --node-id=$(HOST)
+          env:
+            - {name: HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          securityContext: {privileged: true}
+          volumeMounts:
+            - *home
+            - {name: kubelet, mountPath: /var/lib/kubelet, mountPropagation: Bidirectional}
+      volumes:
+        - {name: home, hostPath: {path: /var/lib/pactfs-csi, type: DirectoryOrCreate}}
+        - {name: kubelet, hostPath: {path: /var/lib/kubelet, type: Directory}}
+---
+# The mount service starts the mounts' processes. They leave its cgroup, and its next pod takes them over.
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: pactfs-mounter
+spec:
+  selector:
+    matchLabels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: mounter}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: mounter}
+    spec:
+      serviceAccountName: pactfs-host
+      priorityClassName: system-node-critical
+      nodeSelector: {kubernetes.io/os: linux}
+      tolerations:
+        - operator: Exists
+      hostPID: true # a mount must see the processes that call it
+      hostNetwork: true # a mount outlives the pod's network
+      dnsPolicy: ClusterFirstWithHostNet
+      initContainers:
+        - name: join
+          image: localhost/pactfs:0.4.0
+          args: [kubernetes, join, --secret, pactfs-client]
+          securityContext: {privileged: true}
+          volumeMounts:
+            - &home {name: home, mountPath: /var/lib/pactfs}
+      containers:
+        - name: mounter
+          image: localhost/pactfs:0.4.0
+          args:
+            - csi
+            - mounter
+            - --endpoint=unix:///var/lib/kubelet/plugins/csi.pactfs.org/mounter.sock
+            - --cgroups=/host/cgroup
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          securityContext: {privileged: true}
+          volumeMounts:
+            - *home
+            - {name: kubelet, mountPath: /var/lib/kubelet, mountPropagation: Bidirectional}
+            - {name: cgroups, mountPath: /host/cgroup}
+      volumes:
+        - {name: home, hostPath: {path: /var/lib/pactfs-csi, type: DirectoryOrCreate}}
+        - {name: kubelet, hostPath: {path: /var/lib/kubelet, type: Directory}}
+        - {name: cgroups, hostPath: {path: /sys/fs/cgroup, type: Directory}}
