@@ -328,27 +328,6 @@ void mounts_everywhere(void (*each)(void *ctx, const char *home, const struct mo
         endmntent(table);
 }
 
-bool mounts_above(const struct arguments *arguments, char dir[HOME_PATH_MAX],
-                  char home[HOME_PATH_MAX], struct mount_entry *entry)
-{
-    struct cell_home *given = cell_home_look(arguments);
-    bool found = false;
-    for (;;) {
-        if (given && mounts_find(given->path, dir, entry) && entry->runs) {
-            snprintf(home, HOME_PATH_MAX, "%s", given->path);
-            found = true;
-        } else if (mounts_home_of(dir, home)) {
-            found = mounts_find(home, dir, entry);
-        }
-        char *slash = strrchr(dir, '/');
-        if (found || !slash || slash == dir)
-            break;
-        *slash = 0;
-    }
-    free(given);
-    return found;
-}
-
 bool mounts_volume_at(const char *dir, char home[HOME_PATH_MAX])
 {
     return find_process(dir, home, serves);

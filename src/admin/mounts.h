@@ -39,10 +39,6 @@ bool mounts_find(const char *home, const char *dir, struct mount_entry *out);
 bool mounts_home_of(const char *dir, char home[HOME_PATH_MAX]);
 /* The home of the one volume that is mounted at `dir`, by its process. False: likewise. */
 bool mounts_volume_at(const char *dir, char home[HOME_PATH_MAX]);
-/* The mount of a cell's volume in which `dir` is, which becomes where that is mounted; and the home
- * that it was made from. False: it is in none. */
-bool mounts_above(const struct arguments *arguments, char dir[HOME_PATH_MAX],
-                  char home[HOME_PATH_MAX], struct mount_entry *entry);
 /* Is it a mount of this volume? By the name only if a UUID is unknown. */
 bool mounts_shows(const struct mount_entry *entry, const struct volume_id *volume);
 /* Where a mount that runs shows this volume of a cell as it is now. When none does, *dir stays. */

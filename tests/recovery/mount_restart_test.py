@@ -339,7 +339,7 @@ class Restart(site.Case):
             self.kill(*self.nodes)
         self.unmount_after(accident)
 
-    def test_a_forced_umount_reports_unsent_changes(self):
+    def leave_unsent_changes(self):
         self.begin()
         self.node.create('v', 'replicas=2', 'failover=10s')
         self.here = self.node.mount('v')
@@ -352,7 +352,17 @@ class Restart(site.Case):
         self.node.release_mount(self.here)
         self.assertIn('the next mount sends them', self.node.run('umount', '--force', self.here, code=1).stderr)
         self.up(*self.nodes)
+
+    def test_a_forced_umount_reports_unsent_changes(self):
+        self.leave_unsent_changes()
         self.assertEqual(site.read(f'{self.node.mount("v")}/file'), b'unsent')
+
+    def test_unsent_changes_follow_a_renamed_volume(self):
+        self.leave_unsent_changes()
+        self.node.run('volume', 'rename', 'v', 'renamed')
+        self.node.create('v', 'replicas=2')
+        self.assertEqual(os.listdir(self.node.mount('v')), [])
+        self.assertEqual(site.read(f'{self.node.mount("renamed")}/file'), b'unsent')
 
     def test_umount_works_while_a_restart_asks_for_its_session(self):
         """A mount of `edge` starts with the registry alone, so its calls wait in the client."""

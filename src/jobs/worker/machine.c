@@ -16,6 +16,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/mounts.h"
+#include "admin/resolve.h"
 #include "admin/volume_state.h"
 #include "core/contract/duration.h"
 #include "core/labels/labels.h"
@@ -158,11 +159,14 @@ static void add_node_name(struct worker *worker)
 
 static void find_names(struct worker *worker, const struct arguments *arguments)
 {
-    char dir[HOME_PATH_MAX], home[HOME_PATH_MAX], noise[JOB_ID_LEN + 1];
-    struct mount_entry entry;
-    memcpy(dir, worker->queue.volume.dir, sizeof dir);
-    if (mounts_above(arguments, dir, home, &entry))
-        worker->home = cell_home_at(home);
+    char noise[JOB_ID_LEN + 1];
+    struct volume_ref ref;
+    struct store_error why;
+    if (volume_find(arguments, worker->queue.volume.dir, RESOLVE_FILE | RESOLVE_OFFLINE, &ref,
+                    &why) == OK &&
+        ref.mount.id[0])
+        worker->home = cell_home_at(ref.home);
+    volume_ref_free(&ref);
     add_node_name(worker);
     queue_new_id(noise);
     snprintf(worker->id, sizeof worker->id, "%.100s.%s", fields_get(&worker->fixed, "node"),
