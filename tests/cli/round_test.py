@@ -168,7 +168,7 @@ class Round(volume.Case):
         self.assertEqual(*(re.sub(r'\d+ MiB', 'N MiB', ' '.join(text.split())) for text in (self.good('explain', self.mount), live)))
         self.down()
         self.assertIn('not running', self.good('explain', self.home))
-        self.bad('explain', self.mount, says=['no PactFS home at'])
+        self.bad('explain', self.mount, says=['is not a PactFS home'])
 
     def test_scrub(self):
         self.up()

@@ -359,6 +359,7 @@ class Restart(site.Case):
 
     def test_unsent_changes_follow_a_renamed_volume(self):
         self.leave_unsent_changes()
+        until('the node knows the cell again', lambda: self.node.run('volume', 'rename', 'v', 'renamed', '--dry-run', code=None).returncode == 0)
         self.node.run('volume', 'rename', 'v', 'renamed')
         self.node.create('v', 'replicas=2')
         self.assertEqual(os.listdir(self.node.mount('v')), [])
