@@ -30,7 +30,7 @@ static void names(void **state)
     (void)state;
     const struct address_list loopback = {1, {"127.0.1.1"}}, six = {1, {"::1"}};
     const struct address_list both = {2, {"127.0.1.1", "10.0.0.5"}};
-    judged("debian:4700", &loopback, &one, "'debian' leads to 127.0.1.1");
+    judged("debian:4700", &loopback, &one, "'debian' resolves to 127.0.1.1");
     judged("debian:4700", &loopback, &one, "--listen 10.0.0.5:4700");
     judged("debian:4700", &loopback, &many, "it has 10.0.0.5, 172.17.0.1, fd00::5");
     judged("debian:4700", &six, &none, "no address that others could reach");
