@@ -146,7 +146,7 @@ class Guide(Cells):
         refused('work', 'truncated', code[:-9])
         refused('work', 'the cell that has the volume', self.code(self.lab))
         refused('nothing', 'no volume')
-        self.pactfs(lab, 'join', code.removeprefix('VOLUME-'), os.path.join(self.top, 'intruder'), code=1, says='not known')
+        self.pactfs(lab, 'join', code.removeprefix('VOLUME-'), os.path.join(self.top, 'intruder'), code=1, says='invitation is unknown')
         for name, words, says in (('big', ['replicas=3', 'least=1'], '2 running nodes'), ('twin', ['replicas=2'], "a volume 'twin' already"),
                                   ('lazy', ['--contract', 'edge', 'replicas=2'], 'copy the files'), ('taken', ['apart=yes', 'replicas=2'], 'offline = yes')):
             self.pactfs(lab, 'volume', 'create', name, *words)
