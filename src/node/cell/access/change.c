@@ -44,7 +44,7 @@ static bool is_obsolete(struct cell *cell, const struct mirror_entry *entry)
         of_grant ? json_object_get(access->grants, entry->key + strlen(ACCESS_GRANT_KEYS)) : NULL;
     if (grant) /* a volume that is newer than this node's list has no old grant */
         return cell->volumes_known && !grant_volume(cell, grant) &&
-               now_s(cell) - json_get_integer(grant, "created") > CELL_DELETED_S;
+               now_s(cell) - json_get_integer(grant, "created") > REMOVED_S;
     json_t *record = json_loadb((const char *)entry->value.data, entry->value.len, 0, NULL);
     const json_int_t removed = json_get_integer(record, "removed");
     const bool of_deleted_machine = of_grant && json_get_integer(record, "machine") > 0;
