@@ -113,7 +113,7 @@ class Addresses(unittest.TestCase):
         # As Debian's installer writes it.
         a.know('127.0.1.1 debian', f'{a.address} alpha', '10.47.2.1 alpha')
         b.know('10.47.2.3 alpha', '10.47.2.1 alpha')
-        self.refused(["'debian' leads to 127.0.1.1", f'--listen {a.address}:4700'], a, 'init', a.home, '--listen', 'debian')
+        self.refused(["'debian' resolves to 127.0.1.1", f'--listen {a.address}:4700'], a, 'init', a.home, '--listen', 'debian')
         self.refused(['not an address of this machine', a.address], a, 'init', a.home, '--listen', '10.47.0.99')
         # A name with two addresses. The other machine knows the second, and one where nobody is.
         a.run('init', a.home, '--listen', 'alpha', '--name', 'a', '--no-start')
