@@ -277,6 +277,7 @@ enum err resolve_place(const struct resolving *r, const struct volume_place *pla
     enum err err = ref->cell ? OK : find_home(r, place);
     if (err != OK)
         return err;
+    INVARIANT(ref->cell != NULL);
     memcpy(ref->home, ref->cell->path, sizeof ref->home);
     resolve_hints(r);
     return resolve_in_cell(r);
