@@ -70,9 +70,9 @@ bool export_decode(struct bytes field, struct text *value)
     if (!begins(field, HEX_OPENING) || field.len % 2 == 0 || field.data[field.len - 1] != '"')
         return false;
     for (size_t at = strlen(HEX_OPENING); at + 1 < field.len; at += 2) {
-        const char *high = memchr(digits, field.data[at], 16),
-                   *low = memchr(digits, field.data[at + 1], 16);
-        if (!high || !low)
+        const char *high = memchr(digits, field.data[at], sizeof digits),
+                   *low = memchr(digits, field.data[at + 1], sizeof digits);
+        if (!high || !low || !*high || !*low)
             return false;
         text_add_bytes(value, &(uint8_t){(uint8_t)((high - digits) << 4 | (low - digits))}, 1);
     }
