@@ -15,7 +15,7 @@
  *
  * Its state, in numbers; a key that is missing means 0:
  *     publishing    files that were closed and are still being published (session semantics)
- *     unpublished   how often publishing has failed. The latest cases follow as "NUMBER PIDNS", with
+ *     unpublished   how often publishing has failed. The latest follow as "NUMBER PIDNS", with
  *                   the key "refused" if close(2) returned the error, and else "dropped"
  *     failures      changes that were acknowledged and then lost, since its process started
  *     stalled       the volume does not answer
