@@ -45,8 +45,8 @@ bool job_path_follow(const char *from, const char *path, const struct link_reade
         size_t target_len = strlen(target), left = strlen(at) + 1;
         if (++links > LINKS_MAX || target_len + left > sizeof rest)
             return false;
-        memmove(rest + target_len, at, left);
-        memcpy(rest, target, target_len);
+        memcpy(target + target_len, at, left);
+        memcpy(rest, target, target_len + left);
         at = rest;
         out[target[0] == '/' ? 0 : end] = 0;
     }
