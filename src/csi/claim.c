@@ -119,6 +119,21 @@ bool claim_list(struct rpc *call, const char *selector, struct claim **out, size
     return true;
 }
 
+/* A row of the list has the node's verdict, but not the evidence for it. */
+struct volume_health claim_health(const struct claim *claim)
+{
+    const char *verdict = json_get_string(claim->report, "health");
+    if (!verdict)
+        return volume_health(claim->report);
+    struct volume_health health = {.state = strcmp(verdict, "healthy") == 0    ? HEALTH_HEALTHY
+                                            : strcmp(verdict, "degraded") == 0 ? HEALTH_DEGRADED
+                                            : strcmp(verdict, "unavailable") == 0
+                                                ? HEALTH_UNAVAILABLE
+                                                : HEALTH_UNKNOWN};
+    snprintf(health.text, sizeof health.text, "%s", answer_text(claim->report, "health_text"));
+    return health;
+}
+
 /* --- changing --- */
 
 bool claim_label(struct rpc *call, struct claim *claim, const char *const *words)

@@ -19,6 +19,7 @@
 #include "core/contract/contract.h"
 #include "csi/rpc.h"
 #include "node/client/errand.h"
+#include "node/volume_health.h"
 
 #define LABEL_STATE     DRIVER_NAME "/state"
 #define LABEL_ORIGIN    DRIVER_NAME "/origin"
@@ -45,6 +46,9 @@ bool claim_find(struct rpc *call, const char *volume, struct claim *out);
 bool claim_find_usable(struct rpc *call, struct claim *out);
 /* All that match a label selector and are not deleted, in the order of their UUIDs. */
 bool claim_list(struct rpc *call, const char *selector, struct claim **out, size_t *count);
+
+/* Of its report. */
+struct volume_health claim_health(const struct claim *claim);
 
 /* Applies "KEY=VALUE" words, ended by NULL, and updates the claim. With no word, it only replaces
  * what a node remembered with what the registry holds (CL4). */

@@ -45,7 +45,7 @@ static Csi__VolumeReport *describe(struct rpc *call, const struct claim *claim)
 
 static Csi__VolumeReport *describe_with_health(struct rpc *call, const struct claim *claim)
 {
-    const struct volume_health health = volume_health(claim->report);
+    const struct volume_health health = claim_health(claim);
     Csi__VolumeReport *report = describe(call, claim);
     Csi__Condition *condition = ARENA_NEW(&call->arena, Csi__Condition);
     csi__condition__init(condition);

@@ -37,6 +37,7 @@ static bool read_origin(struct rpc *call, const Csi__Origin *origin, const char 
 static bool read_wish(struct rpc *call, struct wish *wish)
 {
     const Csi__CreateVolume *request = call->request;
+    *wish = (struct wish){.origin = ""};
     if (!parameters_check_name(call, request->name.len) ||
         !capabilities_check(call, request->capabilities, request->n_capabilities))
         return false;

@@ -12,7 +12,6 @@
 #include "core/fs/snapshots.h"
 #include "csi/paging.h"
 #include "csi/parameters.h"
-#include "node/volume_health.h"
 
 #define BUSY_MS   10000u /* a large transaction is over by then */
 #define RETRY_MS  250u
@@ -187,8 +186,7 @@ static bool check_name_unused(struct rpc *call, const struct claim *own, const c
     if (!claim_list(call, LABEL_SNAPSHOTS, &others, &count))
         return false;
     for (const struct claim *other = others; other < others + count; other++) {
-        if (strcmp(other->uuid, own->uuid) == 0 ||
-            volume_health(other->report).state == HEALTH_UNAVAILABLE)
+        if (strcmp(other->uuid, own->uuid) == 0 || claim_health(other).state == HEALTH_UNAVAILABLE)
             continue;
         if (!list_of(call, other, &listing))
             rpc_forgive(call, call->status);

@@ -161,6 +161,12 @@ class Controller(driver.Case):
         condition = self.controller.call('ControllerGetVolume', {1: volume})[2][2]
         self.assertEqual(condition.number(1), 1)
         self.assertIn('2 of 3', condition.text(2))
+        whole = self.controller.create('two', parameters={'replicas': '2'})
+
+        def abnormal():
+            return {row[1].text(2): row[2][2].number(1) for row in self.controller.call('ListVolumes').all(1)}
+        until('the list shows the other as healthy', lambda: not abnormal()[whole])
+        self.assertEqual(abnormal()[volume], 1)
 
     def test_names_and_pages(self):
         self.admin.run('volume', 'create', 'mine')
