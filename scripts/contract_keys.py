@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, Callable
 
 TOP = Path(__file__).resolve().parent.parent
+BASE = 'strong'
 Table = dict[str, list[dict[str, Any]]]
 
 
@@ -35,9 +36,17 @@ def markdown_keys(table: Table) -> list[str]:
 
 
 def markdown_defaults(table: Table) -> list[str]:
-    presets = table['presets']
-    rows = [[f"`{k['name']}`", *(defaults(p).get(k['name'], '') for p in presets)] for k in table['keys']]
-    return markdown(['key', *(f"`{p['name']}`" for p in presets)], [row for row in rows if any(row[1:])])
+    """The values of BASE, and how each other preset differs from them."""
+    keys = [k['name'] for k in table['keys']]
+    values = {p['name']: defaults(p) for p in table['presets']}
+    base = values.pop(BASE)
+
+    def line(name: str, own: dict[str, str], known: dict[str, str]) -> str:
+        differing = ', '.join(f'`{key}={own[key]}`' for key in keys if key in own and own[key] != known.get(key))
+        missing = ', '.join(f'`{key}`' for key in keys if key in known and key not in own)
+        return f'- `{name}`: {differing}' + (f'; without {missing}' if missing else '')
+
+    return ['', line(BASE, base, {}), *(line(name, own, base) for name, own in values.items()), '']
 
 
 def scdoc(text: str) -> str:
