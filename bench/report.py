@@ -45,6 +45,10 @@ COMMANDS = (
     ('Chunks beside the log', 'The workloads of the first section with `data = chunks`, in rounds of their own.', ['bench/chunks.py']),
     ('Backups beside restic', 'A full backup of a local volume, then incremental ones after 4 KiB have changed.',
      ['bench/backup.py', 'build/pactfs', '--files', '3000', '--large', '256', '--rounds', '3']))
+CLAIMS = ('The driver was measured once by hand, unoptimised and on a busy machine: 100 `strong` claims on three nodes, one after another, through\n'
+          'gRPC without kubelet. From `CreateVolume` to a published mount took 0.61 s in the median, and 0.91 s at most. Each node then had about\n'
+          '250 MiB resident. One idle mount with its keeper had a proportional set size of 8.3 MiB, and each of 100 had 5.5 MiB. Their resident\n'
+          'sizes, which count shared libraries in both, add up to 30 MiB. The 100 idle mounts used 13% of a core.')
 FURTHER = {'changes.py': 'changes a second of any contract, `bft` by default', 'orders.py': 'each `order` and `sync` of active replication',
            'whole_file.py': 'a large file behind a slow link, from the disk cache and from a hoard',
            'reads.py': 'rereading small files', 'repair.py': 'state transfer, and client latency meanwhile',
@@ -79,6 +83,11 @@ def transcript(method: str, command: list[str], _: argparse.Namespace) -> list[s
     return [method, printed if printed.startswith('|') else f'```console\n$ {typed}\n{printed}\n```']
 
 
+def kubernetes(_: argparse.Namespace) -> list[str]:
+    size = output('make', '-s', 'image').strip().split(', ', 1)[1]
+    return [f'The files of `make image` have {size}.', CLAIMS]
+
+
 def further(_: argparse.Namespace) -> list[str]:
     return ['These take longer, and are not part of this run. The first lines of each give its method and options.',
             '\n'.join(['| Program | Measures |', '|---|---|', *(f'| `bench/{name}` | {what} |' for name, what in FURTHER.items())])]
@@ -87,7 +96,8 @@ def further(_: argparse.Namespace) -> list[str]:
 SECTIONS: dict[str, Callable[[argparse.Namespace], list[str]]] = {
     THROUGHPUT: throughput.beside_peers, DISTANCE: throughput.distant, 'Parallel clients': throughput.parallel,
     'Throughput of other presets': throughput.presets, 'Repeated work': throughput.repeated,
-    **{heading: functools.partial(transcript, method, command) for heading, method, command in COMMANDS}, 'Further benchmarks': further}
+    **{heading: functools.partial(transcript, method, command) for heading, method, command in COMMANDS}, 'Kubernetes': kubernetes,
+    'Further benchmarks': further}
 
 
 def sections_of(page: Path) -> dict[str, str]:

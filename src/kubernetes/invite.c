@@ -68,27 +68,42 @@ static bool names_too_few(const struct cell_home *home, const struct invitation 
     return running > invitation->address_count;
 }
 
-static const char *digest_of(const char *code, char out[DIGEST_TEXT])
+/* The digest is the same for every spelling of a code. False: it is no invitation. */
+static bool read_code(const char *code, struct invitation *out, char digest[DIGEST_TEXT])
 {
-    certificate_digest(code, strlen(code), out);
-    return out;
+    struct invitation_fault fault;
+    if (invitation_parse(bytes_from(code), out, &fault) != OK)
+        return false;
+    certificate_digest(out->secret, sizeof out->secret, digest);
+    return true;
 }
 
 static bool is_due(const struct cell_home *home, const struct supply *supply)
 {
     const char *code = secret_value(&supply->secret, KEY_CODE);
     const char *renew = secret_value(&supply->secret, KEY_RENEW);
+    const char *made = secret_value(&supply->secret, KEY_MADE);
     struct invitation invitation;
-    struct invitation_fault fault;
     char digest[DIGEST_TEXT];
     if (!code || supply->suspect)
         return true;
-    const char *made = secret_value(&supply->secret, KEY_MADE);
-    if (!renew || !made || strcmp(made, digest_of(code, digest)) != 0)
+    if (!renew || !made || !read_code(code, &invitation, digest) || strcmp(made, digest) != 0)
         return supply->kind->role != ROLE_CLIENT; /* KI3 */
-    return strtoll(renew, NULL, 10) <= (long long)time(NULL) ||
-           invitation_parse(bytes_from(code), &invitation, &fault) != OK ||
-           names_too_few(home, &invitation);
+    return strtoll(renew, NULL, 10) <= (long long)time(NULL) || names_too_few(home, &invitation);
+}
+
+static enum err store(struct supply *supply, const char *code, struct store_error *error)
+{
+    long long renew = (long long)time(NULL) + supply->kind->minutes * 60LL / RENEW_PART;
+    struct invitation invitation;
+    char digest[DIGEST_TEXT];
+    if (!read_code(code, &invitation, digest))
+        return err_say(error, ERR_DECODE,
+                       "the cell's invitation is not understood; upgrade this pod");
+    return secret_change(&supply->secret,
+                         json_pack("{s:s, s:s, s:o}", KEY_CODE, code, KEY_MADE, digest, KEY_RENEW,
+                                   json_sprintf("%lld", renew)),
+                         error);
 }
 
 static enum err replace(const struct cell_home *home, struct supply *supply, const char *authority,
@@ -96,6 +111,11 @@ static enum err replace(const struct cell_home *home, struct supply *supply, con
 {
     const struct kind *kind = supply->kind;
     INVARIANT(kind->minutes <= WEEK); /* KI1 */
+    /* First, or a pod that may not write would make a new invitation in every round. */
+    enum err err =
+        secret_change(&supply->secret, json_pack("{s:s}", KEY_AUTHORITY, authority), error);
+    if (err != OK)
+        return err;
     json_t *request = json_pack("{s:s, s:s, s:I}", "request", "invite", "role",
                                 cell_role_name(kind->role), "minutes", (json_int_t)kind->minutes);
     if (kind->role == ROLE_CLIENT)
@@ -103,14 +123,8 @@ static enum err replace(const struct cell_home *home, struct supply *supply, con
     json_t *answer = cell_ask(home, request, CELL_ASK_MS);
     if (!answer_ok(answer))
         return refused(answer, error);
-    long long renew = (long long)time(NULL) + kind->minutes * 60LL / RENEW_PART;
-    const char *code = answer_text(answer, "code");
-    char digest[DIGEST_TEXT];
-    json_t *changes =
-        json_pack("{s:s, s:s, s:o, s:s}", KEY_CODE, code, KEY_MADE, digest_of(code, digest),
-                  KEY_RENEW, json_sprintf("%lld", renew), KEY_AUTHORITY, authority);
+    err = store(supply, answer_text(answer, "code"), error);
     json_decref(answer);
-    enum err err = secret_change(&supply->secret, changes, error);
     if (err != OK)
         return err;
     supply->suspect = false;

@@ -16,6 +16,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "admin/wait.h"
 #include "core/base/text.h"
@@ -76,7 +77,7 @@ static enum err create_cell(struct joiner *joiner, struct store_error *error)
     if (err != OK)
         return err;
     const char *founder = secret_value(&joiner->secret, KEY_FOUNDER);
-    if (!founder || strcmp(founder, joiner->name) != 0)
+    if (!founder || strcasecmp(founder, joiner->name) != 0)
         return err_say(error, ERR_BUSY, "%.80s creates the cell",
                        founder ? founder : "another pod");
     const struct setup_init init = {
@@ -126,6 +127,18 @@ static enum err join_cell(struct joiner *joiner, struct store_error *error)
     return err;
 }
 
+/* A client's home outlives an installation, whose successor starts with an empty Secret. */
+static enum err await_cell(const struct joiner *joiner, struct store_error *error)
+{
+    struct cell_home *home = cell_home_at(joiner->home);
+    bool is_client = home && home->file.role == ROLE_CLIENT;
+    free(home);
+    if (!is_client || secret_value(&joiner->secret, KEY_AUTHORITY) ||
+        secret_value(&joiner->secret, KEY_CODE))
+        return OK;
+    return err_say(error, ERR_NOENT, "the Secret %s names no cell yet", joiner->secret.name);
+}
+
 /* KJ3 */
 static enum err confirm_home(struct joiner *joiner, struct store_error *error)
 {
@@ -157,6 +170,8 @@ static enum err take_step(struct joiner *joiner, struct store_error *error)
     }
     if (err == OK)
         err = discard_spent(joiner, error);
+    if (err == OK)
+        err = await_cell(joiner, error);
     return err == OK ? confirm_home(joiner, error) : err;
 }
 

@@ -15,6 +15,15 @@
 
 static volatile sig_atomic_t code_on_signal;
 
+static bool invites_elsewhere(const struct secret *secret, const uint8_t *fingerprint)
+{
+    const char *code = secret_value(secret, KEY_CODE);
+    struct invitation invitation;
+    struct invitation_fault fault;
+    return code && invitation_parse(bytes_from(code), &invitation, &fault) == OK &&
+           memcmp(invitation.fingerprint, fingerprint, sizeof invitation.fingerprint) != 0;
+}
+
 enum err pod_authority(const char *home, const struct secret *secret, char out[AUTHORITY_TEXT],
                        struct store_error *error)
 {
@@ -26,7 +35,7 @@ enum err pod_authority(const char *home, const struct secret *secret, char out[A
     if (err != OK)
         return err;
     hex_print(fingerprint, sizeof fingerprint, out);
-    if (!recorded || strcmp(recorded, out) == 0)
+    if (recorded ? strcmp(recorded, out) == 0 : !invites_elsewhere(secret, fingerprint))
         return OK;
     return err_say(
         error, ERR_CERTIFICATE,

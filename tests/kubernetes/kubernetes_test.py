@@ -309,6 +309,7 @@ class Story(unittest.TestCase):
         run(PACTFS, 'init', home, '--listen', HOST_ADDRESS, '--cell', 'outside')
         cluster.kubectl('apply', '-k', str(MANIFESTS / 'driver'))
         code = run(PACTFS, 'invite', '--administrator', '--home', home)
+        cluster.wait('the hosts to wait', lambda: pods('mounter') and 'no cell yet' in log_of(pods('mounter')[0]['metadata']['name'], 'join'))
         set_secret('pactfs-administrator', code=code)
         wait_ready('controller')
         cluster.wait("the next controller's invitation", lambda: secret('pactfs-administrator').get('code', code) != code)
@@ -336,6 +337,9 @@ class Story(unittest.TestCase):
             set_secret(name, renew='0')
             cluster.wait(f'a new invitation in {name}', lambda: secret(name)['code'] != old)
         renew('pactfs-client')
+        standing = secret('pactfs-administrator')
+        renew('pactfs-client')
+        self.assertEqual(secret('pactfs-administrator'), standing)
         for host in ('second', 'third'):
             run(PACTFS, 'join', secret('pactfs-client')['code'], f'/var/lib/{host}', '--name', host)
         own = run(PACTFS, 'invite', '--client', '--reusable', '--home', OUTSIDE)
