@@ -11,7 +11,7 @@ import subprocess
 import sys
 from typing import Any, Callable
 
-from contract_keys import TOP, markdown, with_part
+from contract_keys import TOP, markdown_list, with_part
 
 Row = dict[str, Any]
 Table = dict[str, list[Row]]
@@ -68,16 +68,15 @@ def scdoc_released(table: Table) -> list[str]:
 
 
 def markdown_nouns(table: Table) -> list[str]:
-    return markdown(['Noun', 'Verbs'],
-                    [[f"[`{noun['names'][0]}`](../{noun['guide']})", ', '.join(verb['names'][0] for verb in noun['verbs'])]
-                     for noun in table['nouns']])
+    return markdown_list([[f"[`{noun['names'][0]}`](../{noun['guide']})", ', '.join(verb['names'][0] for verb in noun['verbs'])]
+                          for noun in table['nouns']])
 
 
 def markdown_commands(table: Table) -> list[str]:
-    """Those that the table of nouns does not show already."""
+    """Those that the list of nouns does not show already."""
     shown = {verb['same'] for noun in table['nouns'] for verb in noun['verbs']} | {'help'}
-    return markdown(['Command', 'Purpose'], [[f"`{verb['names'][0]}`", verb['summary']] for verb in table['commands']
-                                             if verb['summary'] and verb['names'][0] not in shown])
+    return markdown_list([[f"`{verb['names'][0]}`", verb['summary']] for verb in table['commands']
+                          if verb['summary'] and verb['names'][0] not in shown])
 
 
 def markdown_short(table: Table) -> list[str]:

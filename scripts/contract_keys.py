@@ -25,8 +25,12 @@ def markdown(heads: list[str], rows: list[list[str]]) -> list[str]:
     return ['', *(f"| {' | '.join(row)} |" for row in [heads, ['---'] * len(heads), *rows]), '']
 
 
+def markdown_list(rows: list[list[str]]) -> list[str]:
+    return ['', *(f'- {term}: {text}' for term, text in rows), '']
+
+
 def markdown_presets(table: Table) -> list[str]:
-    return markdown(['preset', 'what it is'], [[f"`{p['name']}`", p['meaning']] for p in table['presets']])
+    return markdown_list([[f"`{p['name']}`", p['meaning']] for p in table['presets']])
 
 
 def markdown_keys(table: Table) -> list[str]:
@@ -41,12 +45,12 @@ def markdown_defaults(table: Table) -> list[str]:
     values = {p['name']: defaults(p) for p in table['presets']}
     base = values.pop(BASE)
 
-    def line(name: str, own: dict[str, str], known: dict[str, str]) -> str:
+    def row(name: str, own: dict[str, str], known: dict[str, str]) -> list[str]:
         differing = ', '.join(f'`{key}={own[key]}`' for key in keys if key in own and own[key] != known.get(key))
         missing = ', '.join(f'`{key}`' for key in keys if key in known and key not in own)
-        return f'- `{name}`: {differing}' + (f'; without {missing}' if missing else '')
+        return [f'`{name}`', differing + (f'; without {missing}' if missing else '')]
 
-    return ['', line(BASE, base, {}), *(line(name, own, base) for name, own in values.items()), '']
+    return markdown_list([row(BASE, base, {}), *(row(name, own, base) for name, own in values.items())])
 
 
 def scdoc(text: str) -> str:
