@@ -379,91 +379,6 @@ struct mount_options mounting_mount_options(struct connection *connection)
                                   .ctx = connection};
 }
 
-static uint32_t knows(void *ctx, uint64_t *inos, uint32_t count)
-{
-    struct mounting *mounting = ctx;
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < count && mounting->agent; i++)
-        if (agent_knows(mounting->agent, inos[i]))
-            inos[kept++] = inos[i];
-    return kept;
-}
-
-/* Of inodes without a name. The primary asks again about those that are held. */
-static uint32_t holds(void *ctx, uint64_t *inos, uint32_t count)
-{
-    struct mounting *mounting = ctx;
-    const uint32_t known = knows(ctx, inos, count);
-    if (mounting->mount)
-        mount_evict(mounting->mount, inos, known);
-    return known;
-}
-
-static void forgotten(void *ctx, uint64_t token)
-{
-    struct mounting *mounting = ctx;
-    if (mounting->connection.stack.remote)
-        remote_forgotten(mounting->connection.stack.remote, token);
-}
-
-void mounting_recalled(struct mounting *mounting, const uint64_t *inos, uint32_t count,
-                       uint64_t token)
-{
-    struct mount_recalled what = {
-        .inos = inos, .count = count, .token = token, .done = forgotten, .ctx = mounting};
-    if (mounting->mount)
-        mount_recall(mounting->mount, &what);
-    else
-        forgotten(mounting, token);
-}
-
-static void recalled(void *ctx, const uint64_t *inos, uint32_t count, uint64_t token)
-{
-    struct mounting *mounting = ctx;
-    if (mounting->connection.stack.editions)
-        sharing_recalled(mounting, inos, count, token);
-    else
-        mounting_recalled(mounting, inos, count, token);
-}
-
-static void renewed(void *ctx)
-{
-    (void)ctx;
-    journal_error("the session has expired: changes that were under way have failed");
-}
-
-static void resumed(void *ctx, uint32_t changes)
-{
-    (void)ctx;
-    journal("the session was suspended, and resumes with %u unsent changes", changes);
-}
-
-static void locks_lost(void *ctx, uint32_t count)
-{
-    (void)ctx;
-    journal_error("this machine was unreachable, and other clients took its locks: %u locks are "
-                  "lost; programs that rely on them get errors",
-                  count);
-}
-
-static void forgot(void *ctx)
-{
-    (void)ctx;
-    journal_error("no reachable replica has everything that programs here had seen: they continue "
-                  "with older data until that replica returns. Calls still wait for the changes of "
-                  "awaited causality tokens");
-}
-
-static void failed(void *ctx, enum err err)
-{
-    ((struct mounting *)ctx)->attributes.failures++;
-    /* IO is what programs get for any change that was lost: it does not mean a disk here. */
-    journal_error("write-back of an acknowledged change failed: %s",
-                  err == ERR_IO ? "the replicas did not confirm it; the primary's log says why"
-                  : err == ERR_ABORTED ? "another machine has changed the file meanwhile"
-                                       : err_text(err));
-}
-
 /* --- from time to time --- */
 
 static enum err listen_to_commands(struct mounting *mounting)
@@ -808,17 +723,7 @@ static void prepare_connection(struct mounting *mounting, const struct mounting_
     mounting->connection.ready = reached;
     mounting->connection.patience_ns = options->patience_ns;
     mounting->connection.waits = waits;
-    mounting->connection.events = (struct remote_options){.failed = failed,
-                                                          .holds = holds,
-                                                          .recalled = recalled,
-                                                          .renewed = renewed,
-                                                          .resumed = resumed,
-                                                          .locks_lost = locks_lost,
-                                                          .forgot = forgot,
-                                                          .ctx = mounting};
-    mounting->connection.knows = knows;
-    if (options->at_ns) /* what it knows may be long gone */
-        mounting->connection.events.holds = mounting->connection.knows = NULL;
+    client_events_attach(mounting);
     connection_aim(&mounting->connection, &options->volume);
 }
 

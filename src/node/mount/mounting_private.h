@@ -5,6 +5,7 @@
  *   mounting.c        the life: start, serving, the stop
  *   connection.h      the way to the volume
  *   entry.c           the files in HOME/mounts
+ *   client_events.c   recalls and losses
  *   control.c         what the process is asked
  *   restarts.c        taking over from a dead process; keeper.c starts the next
  *   sharing.c         files that are seen as they were closed
@@ -109,6 +110,11 @@ void mounting_fail(struct mounting *mounting);
 void mounting_mount(struct mounting *mounting, void (*mounted)(struct mounting *mounting));
 /* Of a mount that shows the volume, and asks always; `ctx` is the connection. */
 struct mount_options mounting_mount_options(struct connection *connection);
+
+/* --- client_events.c --- */
+
+/* Before the connection is opened. */
+void client_events_attach(struct mounting *mounting);
 /* The kernel is to let go of what it was told of these inodes. */
 void mounting_recalled(struct mounting *mounting, const uint64_t *inos, uint32_t count,
                        uint64_t token);
