@@ -20,7 +20,7 @@ void service_waits(int ready_fd, const char *sentence);
 bool service_awaited(int ready_fd);
 /* The same when it cannot start: a refusal. Who started it by hand reads it. */
 void service_failed(int ready_fd, enum err code, const char *sentence);
-/* From now on `report` tells the latter, instead of standard error. The process may _exit after it. */
+/* From now on `report` tells that, instead of standard error. The process may _exit after it. */
 void service_report_failures(void (*report)(enum err code, const char *sentence));
 /* The answer to who wants to unmount what is in use; and what to say of an unmount, in the log. */
 json_t *service_in_use(const char *dir, const struct mount_closed *how);

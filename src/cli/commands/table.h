@@ -87,11 +87,13 @@ struct released {
 #define DRY_RUN     FLAG("--dry-run", NULL, "show what would happen, and change nothing")
 #define YES         FLAG("--yes", NULL, "do not ask for confirmation")
 #define READY_FD    HIDDEN("--ready-fd", "FD")
-#define ALLOW_OTHER FLAG("--allow-other", NULL, "open the mount to other users, as root's mounts are")
+#define ALLOW_OTHER FLAG("--allow-other", NULL, \
+                         "open the mount to other users, as root's mounts are")
 #define MOUNT_FLAGS FLAG("--nosuid", NULL, "as in mount(8); so are --nodev and --noexec"), \
                     HIDDEN("--nodev", NULL), HIDDEN("--noexec", NULL)
 #define LOG_LEVEL   FLAG("--log", "error|info|debug", "the log level (default: info)")
-#define LOG_SLOW    FLAG("--slow", "DURATION", "log operations that take this long, such as 500ms; or off")
+#define LOG_SLOW    FLAG("--slow", "DURATION", \
+                         "log operations that take this long, such as 500ms; or off")
 /* clang-format on */
 
 #define TIME_TEXT     "TIME is like '2026-12-21 09:30', 2026-12-21T09:30:00Z or '10m ago'."
