@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test test-all chaos accidents reconcile guest kubernetes image sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
+.PHONY: all run stop demo test test-all chaos accidents reconcile guest kubernetes arm64 image sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -48,6 +48,10 @@ guest: ## what needs QEMU: mounts at boot, the NFS server, live migration
 	@scripts/deps build test all guest
 	@scripts/build $(BUILD) product
 	@for test in tests/guest/*_test.py; do PACTFS_BUILD=$(CURDIR)/$(BUILD) "$$test" || exit; done
+
+arm64: ## cross-build, and run the unit tests and the stored volumes under qemu-user; needs root
+	@scripts/deps build test arm64
+	@scripts/arm64
 
 kubernetes: ## the image and the manifests on a real Kubernetes, whose programs must be in PATH; needs root
 	@scripts/kubernetes $(BUILD)
@@ -110,7 +114,7 @@ deps: ## install every Debian package that any target needs
 
 clean: ## remove what was built; volumes (.pactfs, mnt) stay
 	@if [ -x $(PACTFS) ] && [ -d "$(HOME_DIR)" ]; then $(PACTFS) down --force "$(HOME_DIR)"; fi
-	rm -rf $(BUILD) build-asan build-fuzz
+	rm -rf $(BUILD) build-asan build-fuzz build-arm64
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):[^#]*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 18
