@@ -90,7 +90,7 @@ def kubernetes(_: argparse.Namespace) -> list[str]:
 
 def further(_: argparse.Namespace) -> list[str]:
     return ['These take longer, and are not part of this run. The first lines of each give its method and options.',
-            '\n'.join(['| Program | Measures |', '|---|---|', *(f'| `bench/{name}` | {what} |' for name, what in FURTHER.items())])]
+            '\n'.join(f'- `bench/{name}`: {what}' for name, what in FURTHER.items())]
 
 
 SECTIONS: dict[str, Callable[[argparse.Namespace], list[str]]] = {
