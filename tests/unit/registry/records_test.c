@@ -179,12 +179,19 @@ static void volumes_come_back(void **state)
 
 static void invitations_come_back(void **state)
 {
-    struct record_invite invite = {ROLE_CLIENT, INT64_MIN, -1, true}, back;
+    struct record_invite invite = {.role = ROLE_CLIENT,
+                                   .expires = INT64_MIN,
+                                   .uid = -1,
+                                   .used = true,
+                                   .reusable = true,
+                                   .name = "fleet"};
+    struct record_invite back;
     assert_int_equal(record_decode_invite(record_encode_invite(&invite, *state), &back), OK);
     assert_int_equal(back.role, ROLE_CLIENT);
     assert_true(back.expires == INT64_MIN);
     assert_int_equal(back.uid, -1);
-    assert_true(back.used);
+    assert_true(back.used && back.reusable);
+    assert_string_equal(back.name, "fleet");
 }
 
 static void views_come_back(void **state)
