@@ -122,7 +122,7 @@ static enum err join_cell(struct joiner *joiner, struct store_error *error)
         return err_say(
             error, err,
             "the cell has a node '%s', but this pod's disk is empty. Attach that node's "
-            "disk; or, if it is lost for good, run in another node's pod: pactfs leave %s",
+            "disk; or, if it is permanently lost, run in another node's pod: pactfs leave %s",
             joiner->name, joiner->name);
     return err;
 }

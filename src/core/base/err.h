@@ -35,21 +35,21 @@
     X(STALE, ESTALE, "the file no longer exists")                                 \
     X(LOOP, ELOOP, "a directory cannot be moved into itself")                     \
     X(BUSY, EBUSY, "in use")                                                      \
-    X(XDEV, EXDEV, "it would count for the limit of another directory")           \
+    X(XDEV, EXDEV, "it would count for the quota of another directory")           \
     X(TXTBSY, ETXTBSY, "the file is being executed")                              \
     /* resources */                                                               \
     X(NOSPC, ENOSPC, "the disk under the store is full")                          \
     X(NOMEM, ENOMEM, "out of memory")                                             \
-    X(DQUOT, EDQUOT, "the limit of a user, a group or a directory is reached")    \
+    X(DQUOT, EDQUOT, "a user, group or directory quota is exceeded")              \
     X(LIMIT, ENOBUFS, "a limit of the volume is reached")                         \
-    X(AGAIN, EAGAIN, "not possible right now without waiting")                    \
+    X(AGAIN, EAGAIN, "the operation would block")                                 \
     /* locks */                                                                   \
     X(HELD, EAGAIN, "another program holds a lock there")                         \
-    X(DEADLOCK, EDEADLK, "whoever holds the lock waits for this program")         \
+    X(DEADLOCK, EDEADLK, "deadlock: the lock's holder waits for this program")    \
     X(NOLCK, ENOLCK, "this machine holds too many locks")                         \
-    X(LOCK_LOST, EIO, "a lock was lost while the volume was out of reach")        \
+    X(LOCK_LOST, EIO, "a lock was lost while the volume was unreachable")         \
     /* control flow inside the core; never reaches an edge */                     \
-    X(QUEUED, EAGAIN, "the lock will be given later")                             \
+    X(QUEUED, EAGAIN, "the lock will be granted later")                           \
     X(NEED, EIO, "the workspace lacks an object")                                 \
     X(CONFLICT, EAGAIN, "the objects that were read have changed since")          \
     /* disks and stores */                                                        \
@@ -72,20 +72,20 @@
     X(USAGE, EINVAL, "the request is not understood")                             \
     X(CONTRACT, EINVAL, "the contract is not legal")                              \
     X(UNREACHABLE, ECONNREFUSED, "no PactFS is running there")                    \
-    X(MOUNT, EIO, "the mount could not be made")                                  \
+    X(MOUNT, EIO, "the mount failed")                                             \
     X(TIMEOUT, ETIMEDOUT, "no answer in time")                                    \
     /* groups of replicas */                                                      \
     X(LOG_GONE, EIO, "the log does not reach back that far")                      \
     X(MOVED, EAGAIN, "another replica is the primary")                            \
-    X(NO_VIEW, EIO, "too few replicas are in reach")                              \
-    X(UNSURE, EIO, "it cannot be said any more whether the change was made")      \
+    X(NO_VIEW, EIO, "too few replicas are reachable")                             \
+    X(UNSURE, EIO, "it is not known whether the change was made")                 \
     X(SESSION, ESTALE, "the session has ended")                                   \
-    X(REGISTRY, EIO, "the registry is not in reach")                              \
+    X(REGISTRY, EIO, "the registry is unreachable")                               \
     X(CERTIFICATE, EACCES, "the certificate is not accepted")                     \
     X(NO_VOLUME, ENOENT, "there is no such volume in the cell")                   \
-    X(CHUNK, EIO, "no copy of a chunk can be read")                               \
+    X(CHUNK, EIO, "no replica of a chunk can be read")                            \
     /* taken along in part. Not EIO, which databases take for damage */           \
-    X(ELSEWHERE, ENETUNREACH, "the contents are in the cell, out of reach")
+    X(ELSEWHERE, ENETUNREACH, "the contents are not hoarded on this machine")
 
 enum err {
     OK = 0,
