@@ -26,7 +26,8 @@ enum err secret_read(struct secret *secret, struct store_error *error);
  * and CONFLICT: the Secret has changed since it was read, and is left alone. */
 enum err secret_change(struct secret *secret, json_t *changes, struct store_error *error);
 
-/* In small letters, as settings.h makes it; valid until the next read or change. NULL: the key is missing or empty. */
+/* In small letters, as settings.h makes it; valid until the next read or change. NULL: the key is
+ * missing or empty. */
 const char *secret_value(const struct secret *secret, const char *key);
 
 #endif

@@ -8,6 +8,7 @@ The provisioner, resizer and snapshotter are replaced by containers that only wa
 and their changes of the API with their service account.
 """
 import base64
+import contextlib
 import glob
 import json
 import os
@@ -209,6 +210,16 @@ class Story(unittest.TestCase):
             for status in pod['status']['initContainerStatuses'] + pod['status']['containerStatuses']:
                 self.assertEqual(status['restartCount'], 0, log_of(pod['metadata']['name'], status['name']))
         cluster.wait("the driver's registration", lambda: cluster.get(f'/apis/storage.k8s.io/v1/csinodes/{HOST}')['spec']['drivers'])
+        self.check_sysctls()
+
+    def check_sysctls(self):
+        """A mount raises a sysctl if it can. The comparison at the end misses that on a host where another mount has done so."""
+        writable = {}
+        for process in glob.glob('/proc/[0-9]*'):
+            with contextlib.suppress(OSError):
+                if (name := text_of(f'{process}/cmdline')).startswith('/usr/bin/pactfs\0csi'):
+                    writable[name] = not os.statvfs(f'{process}/root/proc/sys/fs').f_flag & os.ST_RDONLY
+        self.assertEqual(list(writable.values()), [False] * 3, writable)
 
     def test_2_each_pod_reads_only_its_own_invitation(self):
         allowed = {'default': (), 'pactfs-host': ('client',), 'pactfs-controller': ('client', 'administrator')}
