@@ -90,8 +90,12 @@ static bool is_decided(bool cancelled, bool view_changed)
     move.record_revision = RECORD_REVISION + cancelled;
     move.view_revision = manager->revision + view_changed;
     assert_true(record_uuid(strchr(manager->key, '/') + 1, record.other.subject));
-    const struct departure_options options = {manager->env, &manager->net, &move.registry,
-                                              manager_of,   say,           manager};
+    const struct departure_options options = {.env = manager->env,
+                                              .net = &manager->net,
+                                              .registry = &move.registry,
+                                              .manager = manager_of,
+                                              .say = say,
+                                              .ctx = manager};
     struct departure *departure = departure_new(&options, &record, RECORD_REVISION);
     for (unsigned i = 0; i < 200 && !move.asked; i++) {
         manager_pass(manager, FAILOVER / 20);
