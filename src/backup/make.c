@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "admin/dry_run.h"
+#include "admin/own_grants.h"
 #include "admin/snapshot.h"
 #include "backup/backup.h"
 #include "backup/paths.h"
@@ -558,6 +559,11 @@ static int back_up(struct making *m)
     return code;
 }
 
+static bool lacks_grant(const struct place *place)
+{
+    return place->of_cell && own_grants_refuse(place->home, place->volume, NEED_WHOLE_VOLUME);
+}
+
 static int make(struct making *m)
 {
     const struct place *place = &m->place;
@@ -581,6 +587,7 @@ static int make(struct making *m)
     int code = m->source.connection.guest
                    ? complain("this machine is a guest, and guests make no backups; copy what you "
                               "may read from a mount of the volume")
+               : lacks_grant(place)    ? EXIT_FAILED
                : dry_run(m->arguments) ? preview(m)
                                        : back_up(m);
     target_close(&m->target);

@@ -10,6 +10,7 @@
 #include "admin/caches.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "cli/access/lost_grant.h"
 #include "cli/cell_status.h"
 #include "cli/taken.h"
 #include "cli/time_warnings.h"
@@ -27,6 +28,7 @@
 struct found_mounts {
     const char *home;
     json_t *mounts;
+    bool lacks_grant; /* one of them does */
 };
 
 /* What its process has to say for itself. */
@@ -59,6 +61,10 @@ static void add_mount(void *ctx, const struct mount_entry *entry)
     if (entry->at[0])
         json_object_set_new(one, "at", json_string(entry->at));
     add_trouble(found->home, entry, one);
+    const char *cause = lost_grant(found->home, entry);
+    if (cause)
+        json_object_set_new(one, "trouble", json_sprintf("programs get errors: %s", cause));
+    found->lacks_grant |= cause != NULL;
     json_array_append_new(found->mounts, one);
 }
 
@@ -387,7 +393,7 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
     json_t *answer;
     struct own own = {json_array(), taken_all(home->path), caches_list(home->path),
                       worker_notes_read(home->path), unsent_sets(home->path)};
-    struct found_mounts found = {home->path, own.mounts};
+    struct found_mounts found = {.home = home->path, .mounts = own.mounts};
     mounts_each(home->path, add_mount, &found);
     if (!home->file.node) {
         answer = status_for_client(home);
@@ -400,7 +406,7 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
     }
     int code = answer_ok(answer) ? print_whole(arguments, home, answer, &own)
                                  : at_rest(arguments, home, answer, &own);
-    if (json_get_true(answer, "volumes_incomplete"))
+    if (json_get_true(answer, "volumes_incomplete") || (code == EXIT_DONE && found.lacks_grant))
         code = EXIT_FAILED;
     json_decref(answer);
     json_decref(own.mounts);

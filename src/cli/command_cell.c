@@ -14,6 +14,7 @@
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/own_grants.h"
 #include "admin/progress.h"
 #include "admin/wait.h"
 #include "cli/access/access.h"
@@ -331,6 +332,32 @@ static int joined(const struct arguments *arguments, const char *home,
     return EXIT_DONE;
 }
 
+/* Is it the home of a client whose certificate the cell refuses, or that the cell has deleted? */
+static bool is_excluded(const char *path)
+{
+    struct cell_home *home = cell_home_at(path);
+    bool excluded = false;
+    if (home && home->file.role == ROLE_CLIENT) {
+        json_t *status = cell_ask(home, cell_request("status", NULL, NULL), CELL_ASK_MS);
+        json_t *own = answer_ok(status) ? own_grants(path, NULL) : NULL;
+        excluded = strcmp(answer_text(status, "code"), err_name(ERR_CERTIFICATE)) == 0 ||
+                   json_get_true(own, "machine_deleted");
+        json_decref(own);
+        json_decref(status);
+    }
+    free(home);
+    return excluded;
+}
+
+/* A mount learns only at its start whether it is restricted. */
+static void refuse_mount(void *ctx, const struct mount_entry *entry)
+{
+    int *code = ctx;
+    if (entry->runs)
+        *code = complain("a mount still uses the old certificate; first run: pactfs umount %s",
+                         shell_word(entry->dir));
+}
+
 int command_join(const struct arguments *arguments)
 {
     char home[HOME_PATH_MAX];
@@ -341,6 +368,9 @@ int command_join(const struct arguments *arguments)
     int code = check_code(arguments, invitation);
     if (code == EXIT_DONE)
         code = new_home(arguments, arguments->words[1], home, true);
+    const bool again = code == EXIT_DONE && is_excluded(home);
+    if (again)
+        mounts_each(home, refuse_mount, &code);
     if (code == EXIT_DONE) {
         struct setup_join join = {.home = home,
                                   .code = invitation,
@@ -349,7 +379,8 @@ int command_join(const struct arguments *arguments)
                                   .timeout_ms = JOIN_MS,
                                   .patience_ms = PROGRESS_MS,
                                   .waits = say_join_waits};
-        enum err err = setup_join(&join, &made, &error);
+        enum err err =
+            again ? setup_rejoin(&join, &made, &error) : setup_join(&join, &made, &error);
         code = err == OK ? joined(arguments, home, &made) : complain_error(&error, err);
     }
     free(invitation);

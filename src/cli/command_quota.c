@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/own_grants.h"
 #include "cli/cli.h"
 #include "cli/inode_paths.h"
 #include "cli/quota_place.h"
@@ -25,9 +26,13 @@
 #define NAME_MOST 64u
 #define DEEP_MOST 2048u /* directories in each other */
 
-static int explain_errno(const struct quota_place *place, int number)
+static int explain_errno(const struct quota_place *place, int number, enum grant_need need)
 {
+    const struct volume_ref *volume = &place->volume;
     struct store_error why;
+    if ((number == EPERM || number == EACCES || number == EROFS) && volume->cell &&
+        own_grants_refuse(volume->cell->path, volume->id.name, need))
+        return EXIT_FAILED;
     switch (number) {
     case EOPNOTSUPP:
         if (quota_place_offers(place, &why) != OK)
@@ -109,7 +114,7 @@ static int set(const struct arguments *arguments, const struct quota_place *plac
     snprintf(value, sizeof value, "bytes=%llu files=%llu", (unsigned long long)bytes,
              (unsigned long long)files);
     if (quota_place_set(place, name, value) != 0)
-        return explain_errno(place, errno);
+        return explain_errno(place, errno, NEED_NO_SQUASH);
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b}", "ok", 1));
     return EXIT_DONE;
@@ -124,7 +129,7 @@ static int remove_limit(const struct arguments *arguments, const struct quota_pl
     if (quota_place_remove(place, name) != 0)
         return errno == ENODATA
                    ? complain("there is no such quota; see: pactfs quota %s", arguments->words[1])
-                   : explain_errno(place, errno);
+                   : explain_errno(place, errno, NEED_NO_SQUASH);
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b}", "ok", 1));
     return EXIT_DONE;
@@ -337,7 +342,7 @@ static int show(const struct arguments *arguments, const struct quota_place *pla
     if (!one && place->whole && (number == EPERM || number == EACCES))
         number = add_own(&l);
     if (number && number != ENODATA)
-        code = explain_errno(place, number);
+        code = explain_errno(place, number, NEED_WHOLE_VOLUME);
     else
         print_listing(&l);
     inode_paths_free(&l.paths);

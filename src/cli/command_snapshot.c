@@ -8,10 +8,12 @@
 #include <string.h>
 #include <sys/xattr.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/own_grants.h"
 #include "admin/snapshot.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
@@ -40,10 +42,19 @@ static int refuse_missing(struct errand *errand, const char *volume, const char 
     return EXIT_FAILED;
 }
 
+/* With root squash, root is refused like any other user. */
+static bool lacks_grant(const char *home, const char *volume, enum err err)
+{
+    if (err == ERR_PERM && geteuid() == 0)
+        return own_grants_refuse(home, volume, NEED_NO_SQUASH);
+    return (err == ERR_ACCES || err == ERR_READ_ONLY) &&
+           own_grants_refuse(home, volume, NEED_WRITABLE_VOLUME);
+}
+
 static int refused(struct errand *errand, const char *volume, const char *name, enum err err)
 {
     output_code(err_name(err));
-    if (errand_refuses(errand, FEATURE_SNAPSHOTS))
+    if (errand_refuses(errand, FEATURE_SNAPSHOTS) || lacks_grant(errand_home(errand), volume, err))
         return EXIT_FAILED;
     switch (err) {
     case ERR_EXIST:
@@ -214,6 +225,9 @@ static enum err set_in_cell(const struct volume_ref *volume, const char *value)
     op->name = bytes_from(FS_SNAPSHOTS_SETTING);
     op->value = bytes_from(value);
     enum err err = errand_do(errand), closed = errand_close(errand);
+    if ((err == ERR_ACCES || err == ERR_READ_ONLY) &&
+        own_grants_refuse(volume->cell->path, volume->id.name, NEED_NO_SQUASH))
+        return ERR_FAILED;
     return err != OK ? err : closed;
 }
 

@@ -325,6 +325,9 @@ static int list(const struct arguments *arguments, const struct cell_home *home,
         volume_print_list(volumes);
     else if (selector->len)
         printf("no volume matches %s\n", selector->data);
+    else if (is_restricted_home(home->path))
+        say_hint("this machine is restricted, and has no grant on a volume. An administrator gives "
+                 "one with: pactfs grant create\n");
     else
         say_hint("the cell has no volume yet; create one with: pactfs volume create NAME\n");
     json_decref(answer);

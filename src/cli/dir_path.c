@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/cell_client.h"
+#include "admin/own_grants.h"
 #include "core/base/assert.h"
 #include "core/fs/snapshots.h"
 #include "node/mount/time_text.h"
@@ -80,8 +82,44 @@ static const char *find(struct dir_paths *paths, uint64_t ino, unsigned depth)
     return inode_paths_note(&paths->known, ino, NULL, ""); /* unless it was found */
 }
 
+enum err dir_paths_walk(struct dir_paths *paths, const char *path, uint64_t *ino)
+{
+    char name[FS_NAME_MAX + 1];
+    const char *above = inode_paths_note(&paths->known, FS_ROOT_INO, "", "");
+    *ino = FS_ROOT_INO;
+    for (path += strspn(path, "/"); *path; path += strspn(path, "/")) {
+        const size_t len = strcspn(path, "/");
+        if (len > FS_NAME_MAX)
+            return ERR_NAMETOOLONG;
+        snprintf(name, sizeof name, "%.*s", (int)len, path);
+        ask(paths, FS_LOOKUP, *ino)->name = bytes_from(name);
+        enum err err = errand_do(paths->errand);
+        const struct fs_attr *attr = &errand_result(paths->errand)->attr;
+        if (err != OK || !S_ISDIR(attr->mode))
+            return err != OK ? err : ERR_NOTDIR;
+        *ino = attr->ino;
+        above = inode_paths_note(&paths->known, *ino, above, name);
+        path += len;
+    }
+    return OK;
+}
+
+/* A restricted client cannot list the directories above its grants. */
+static void note_grants(struct dir_paths *paths)
+{
+    json_t *own = own_grants(errand_home(paths->errand), errand_volume(paths->errand));
+    const json_t *grants = json_object_get(own, "grants");
+    uint64_t ino;
+    for (size_t i = 0; i < json_array_size(grants); i++)
+        (void)dir_paths_walk(paths, answer_text(json_array_get(grants, i), "directory"), &ino);
+    json_decref(own);
+    paths->knows_grants = true;
+}
+
 const char *dir_path(struct dir_paths *paths, uint64_t ino)
 {
+    if (!paths->knows_grants)
+        note_grants(paths);
     return find(paths, ino, 0);
 }
 

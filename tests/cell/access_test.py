@@ -8,6 +8,7 @@ The case with an older node runs if PACTFS_RELEASED names the program of a relea
 import errno
 import fcntl
 import json
+import mmap
 import os
 import pathlib
 import unittest
@@ -129,9 +130,6 @@ class TwoNodes(Case):
             web.run('txn', a, '--', 'sh', '-ec', f'cd {a}; mkdir d; echo one > d/f; mv d/f g; cat file')
             self.assertEqual((work / 'projects/a/g').read_text(), 'one\n')
             self.assertIn('denied', self.refused(web, 'txn', top, '--', 'cat', b / 'file'))
-            self.refused(web, 'backup', 'create', 'work', self.path('partial'))
-            web.run('backup', 'restore', self.path('partial'), self.path('restored'), code=None)
-            self.assertFalse(os.path.exists(self.path('restored', 'projects/b')))
             self.assertEqual(self.send(web, primary, 'work'), 'reply ACCES')
 
         with self.subTest('read-only'):
@@ -186,6 +184,143 @@ class TwoNodes(Case):
         admin.run('grant', 'create', 'work', '--machine', 'web')
         self.wait_for('the mount works again', lambda: error_of(save, b / 'again', 'again') is None)
         self.assertEqual((work / 'projects/b/again').read_text(), 'again')
+
+    def test_commands_under_a_directory_grant(self):
+        admin, web, work = self.admin, self.web, self.work
+        with self.subTest('no grant'):
+            self.assertIn('no grant', web.run('volume', 'list').stdout)
+        for directory in ('projects/a', 'e'):
+            admin.run('grant', 'create', f'work/{directory}', '--machine', 'web')
+        for file in (work / 'hr/pay', work / 'projects/a/sub/gone'):
+            file.parent.mkdir()
+            save(file, 'text')
+            file.unlink()
+        os.rename(work / 'hr', work / 'e')
+        admin.run('snapshot', 'create', 'work', 'then')
+        trash = web.json('trash', 'list', 'work')['removed']
+        with self.subTest('the trash has no name that was never granted'):
+            self.assertEqual([os.path.basename(one['path']) for one in trash], ['gone'])
+        with self.subTest('paths in the trash'):
+            self.assertEqual(trash[0]['path'], '/projects/a/sub/gone')
+        a = pathlib.Path(web.mount('work/projects/a'))
+        with self.subTest('restore a snapshot'):
+            save(a / 'file', 'changed')
+            web.run('restore', a / 'file', '--at', 'then', '--overwrite')
+            self.assertEqual((a / 'file').read_text(), 'of a')
+        with self.subTest('restore a time'):
+            web.run('restore', a / 'sub/gone', '--at', trash[0]['at'])
+            self.assertEqual((a / 'sub/gone').read_text(), 'text')
+        with self.subTest('the snapshots of the root'):
+            then = pathlib.Path(web.mount('work'), '.snapshots/then')
+            self.assertEqual((then / 'projects/a/file').read_text(), 'of a')
+            self.assertEqual([error_of(os.listdir, then), error_of(os.stat, then / 'projects/b'), error_of(os.rmdir, then)], ['EACCES'] * 3)
+        admin.run('volume', 'create', 'notes', 'preset=offline', 'replicas=2')
+        admin.run('grant', 'create', 'notes/a', '--machine', 'web')
+        for words in (('backup', 'create', 'work', self.path('partial')), ('snapshot', 'create', 'work', 'mine'), ('conflict', 'list', 'notes'),
+                      ('quota', 'show', 'work'), ('quota', 'set', a, '1G')):
+            with self.subTest(words[:2]):
+                self.assertIn('grant on the whole volume', self.refused(web, *words))
+        with self.subTest('no backup is left'):
+            self.assertFalse(os.path.exists(self.path('partial')))
+        with self.subTest('read-only'):
+            admin.run('grant', 'delete', 'work/e')
+            admin.run('grant', 'set', 'work/projects/a', '--read-only')
+            admin.run('grant', 'create', 'work', '--machine', 'web', '--read-only')
+            self.assertIn('writable grant', self.refused(web, 'snapshot', 'delete', 'work', 'then'))
+
+    def test_status_names_a_lost_grant(self):
+        admin, web, a = self.admin, self.web, self.work / 'projects/a'
+        admin.run('grant', 'create', 'work/projects/a', '--machine', 'web')
+        mounts = [web.mount('work'), web.mount('work/projects/a')]
+
+        def expect(*causes):
+            status = web.json('status', code=1 if any(causes) else 0)
+            troubles = {one['dir']: one.get('trouble', '') for one in status['mounts']}
+            for where, cause in zip(mounts, causes):
+                self.assertRegex(troubles[where], cause or '^$')
+        expect(None, None)
+        os.rename(a, a.parent / 'old')
+        expect('renamed', 'renamed')
+        a.mkdir()
+        expect(None, 'mount it again')
+        admin.run('grant', 'create', 'work/projects/b', '--machine', 'web')
+        admin.run('grant', 'delete', 'work/projects/a')
+        expect(None, 'is gone')
+        admin.run('grant', 'delete', 'work/projects/b')
+        expect('grant create', 'grant create')
+        admin.run('machine', 'delete', 'web')
+        expect('join again', 'join again')
+
+    def revoke(self, name):
+        for row in self.admin.json('certificates')['certificates']:
+            if row['name'] == name:
+                self.admin.run('certificates', '--revoke', row['serial'])
+
+    def test_unmounting_after_a_revocation(self):
+        plain = self.machine('plain').join(self.admin, role='client')
+        clean, dirty = plain.mount('work'), plain.mount('work')
+        self.assertEqual(site.read(f'{clean}/projects/a/file'), b'of a')
+        save(f'{clean}/synced', 'synced')
+        with open(f'{dirty}/projects/b/file', 'r+b') as file:
+            memory = mmap.mmap(file.fileno(), 0)
+        self.assertEqual(memory[:], b'of b')
+        memory[:2] = b'OF'
+        self.revoke('plain')
+        for where in (clean, dirty):
+            self.wait_for('the refusal', lambda where=where: error_of(os.mkdir, f'{where}/d') and 'refuses' in plain.mount_status(where)['trouble'])
+        memory.close()
+        plain.release_mount(dirty)
+        said = plain.run('umount', dirty, code=None).stderr
+        if (self.work / 'projects/b/file').read_text() != 'OF b':  # the kernel may write a page at any time
+            self.assertIn('may be lost', said)
+        plain.umount(clean)
+
+    def test_joining_again(self):
+        admin = self.admin
+        plain = self.machine('plain').join(admin, role='client')
+        key = pathlib.Path(plain.home, 'tls/client.key')
+        old_key, code = key.read_text(), admin.invite('--client', '--restricted')
+        with self.subTest('a client in good standing stays as it is'):
+            self.assertIn('another home', self.refused(plain, 'join', code, plain.home))
+        where = plain.mount('work')
+        self.revoke('plain')
+        self.wait_for('the refusal', lambda: not plain.succeeds('volume', 'list'))
+        self.wait_for('both nodes refuse it', lambda: error_of(os.mkdir, f'{where}/d') and 'refuses' in plain.mount_status(where)['trouble'])
+        self.assertIn('pactfs umount', self.refused(plain, 'join', code, plain.home))
+        plain.release_mount(where)
+        plain.run('umount', where, code=None)
+        plain.run('join', code, plain.home, '--name', 'plain')
+        self.assertNotEqual(key.read_text(), old_key)
+        admin.run('grant', 'create', 'work/projects/a', '--machine', 'plain')
+        where = plain.mount('work')
+        self.assertEqual((site.read(f'{where}/projects/a/file'), error_of(os.listdir, where)), (b'of a', 'EACCES'))
+
+        admin.run('machine', 'delete', 'web')
+        self.web.run('join', admin.invite('--client', '--restricted'), self.web.home)
+        admin.run('grant', 'create', 'work', '--machine', 'web')
+        self.assertEqual(site.read(f'{self.web.mount("work")}/projects/b/file'), b'of b')
+
+    def test_a_hoard_outlasts_joining_again(self):
+        admin = self.admin
+        here = self.projects('notes', 'preset=offline', 'replicas=2')
+        laptop = self.machine('laptop').join(admin, role='client')
+        where = laptop.mount('notes')
+        laptop.run('hoard', 'create', where)
+        admin.umount(str(here))
+        admin.umount(str(self.work))
+        self.down(*self.nodes)
+        save(f'{where}/unsent', 'kept')
+        laptop.release_mount(where)
+        laptop.run('umount', where, code=None)
+        self.up(*self.nodes)
+        admin.wait_healthy('notes')
+        self.revoke('laptop')
+        self.wait_for('the refusal', lambda: not laptop.succeeds('volume', 'list'))
+        here = pathlib.Path(admin.mount('notes'))
+        self.assertFalse((here / 'unsent').exists())
+        laptop.run('join', admin.invite('--client'), laptop.home)
+        laptop.mount('notes')
+        self.wait_for('the reintegration', lambda: (here / 'unsent').exists() and (here / 'unsent').read_text() == 'kept')
 
     def test_a_reader_caches(self):
         self.admin.run('grant', 'create', 'work', '--machine', 'web', '--read-only')

@@ -11,7 +11,7 @@ cell_env = environment({'PACTFS_NEXT': pactfs_next.full_path(),
   'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path(), 'CROWD_TOOL': crowd_tool.full_path(), 'LIBRARY_TOOL': library_tool.full_path(),
   'FSX': fsx_exe.full_path(), 'POSIX': posix_exe.full_path()})
 foreach name : ['cell', 'away', 'boot', 'mount', 'subdirectory', 'invitations', 'leaving', 'locks', 'scrub', 'rescue', 'crowd', 'upgrade', 'external', 'certificate', 'twins', 'txn', 'joint', 'versions', 'snapshots', 'sharing', 'limits', 'library', 'stateless', 'placement', 'move', 'migration', 'planned_move', 'direct', 'labels', 'ring', 'quorum', 'active', 'optimist', 'names', 'naming', 'guest', 'access', 'backup', 'backup_access', 'wal', 'commits', 'records', 'jobs', 'jobs_shell', 'many_volumes', 'bft', 'stranded', 'lease', 'loss', 'deleted', 'witness', 'web']
-  test('cell_' + name, python, suite: name in ['many_volumes', 'joint'] ? ['cell', 'heavy'] : 'cell', args: files(name + '_test.py'), depends: [cell_tool, crowd_tool, library_tool, pactfs, pactfs_next, fsx_exe, posix_exe], env: cell_env, timeout: {'twins': 18000, 'planned_move': 600, 'many_volumes': 1200}.get(name, 300),
+  test('cell_' + name, python, suite: name in ['many_volumes', 'joint'] ? ['cell', 'heavy'] : 'cell', args: files(name + '_test.py'), depends: [cell_tool, crowd_tool, library_tool, pactfs, pactfs_next, fsx_exe, posix_exe], env: cell_env, timeout: {'twins': 18000, 'access': 600, 'planned_move': 600, 'many_volumes': 1200}.get(name, 300),
     is_parallel: name != 'crowd', priority: name != 'crowd' ? 0 : -1)
 endforeach
 test('cell_grammar', python, suite: 'cell', args: files('grammar_test.py'), depends: pactfs, env: cell_env, timeout: 300)

@@ -26,7 +26,7 @@ ALLOWED = {
     'the log of an open file whose changes are published, refused, or held by the process or its disk cache': {
         'node/mount/edition_files.c': 1},
     'a home or file whose creation did not finish': {
-        'io/nofollow.c': 1, 'io/whole_file.c': 1, 'node/cell/machines/join.c': 1, 'node/cell/machines/setup.c': 7,
+        'io/nofollow.c': 1, 'io/whole_file.c': 1, 'node/cell/machines/join.c': 2, 'node/cell/machines/setup.c': 7,
         'node/client/seen_file.c': 1, 'node/home.c': 6},
     'sockets, markers, hints and temporary certificates': {
         'node/cell/volumes/scrub.c': 1,

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "admin/hint.h"
+#include "admin/own_grants.h"
 #include "cli/cli.h"
 #include "cli/conflicts/conflicts.h"
 #include "core/replica/reconcile/replay.h"
@@ -51,6 +52,13 @@ static json_t *as_json(const struct conflicts *c)
 }
 
 /* --- all of it --- */
+
+static bool lacks_grant(const struct volume_ref *volume, enum err err)
+{
+    return (err == ERR_ACCES || err == ERR_READ_ONLY) &&
+           own_grants_refuse(volume->cell->path, volume->id.name,
+                             err == ERR_ACCES ? NEED_WHOLE_VOLUME : NEED_WRITABLE_VOLUME);
+}
 
 static int refused(const char *volume, enum err err)
 {
@@ -135,7 +143,8 @@ int command_conflicts(const struct arguments *arguments)
     enum err err = conflicts_read(&c);
     if (err == OK)
         err = carry_out(&c, arguments, &code);
-    bool said = err != OK && errand_refuses(c.errand, FEATURE_CONFLICTS);
+    bool said =
+        err != OK && (lacks_grant(&volume, err) || errand_refuses(c.errand, FEATURE_CONFLICTS));
     enum err closed = errand_close(c.errand);
     if (err == OK)
         err = closed;

@@ -263,6 +263,8 @@ bool reply_failed(struct call *call)
 {
     if (call->request.err == OK)
         return false;
+    if (call->request.op.code == FS_WRITE && call->kernel.writes_page)
+        call->mount->how.pages_lost = true;
     fuse_reply_err(call->req, err_errno(error_of(call)));
     call_end(call);
     return true;

@@ -256,7 +256,7 @@ static void refuse(struct mount *mount)
     struct mount_closed how = mount->how;
     how.refused = true;
     mount->closing = false;
-    mount->how = (struct mount_closed){0};
+    mount->how = (struct mount_closed){.pages_lost = how.pages_lost};
     mount->closed(mount->closed_ctx, &how);
 }
 

@@ -115,10 +115,11 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
 
 /* What mount_close and mount_leave found. */
 struct mount_closed {
-    bool refused;   /* mount_leave only: it is in use, and goes on as before */
-    bool was_busy;  /* programs still used it: it was detached, and they get errors from now on */
-    bool timed_out; /* the kernel did not let go in time: the connection was cut, and what programs
+    bool refused;    /* mount_leave only: it is in use, and goes on as before */
+    bool was_busy;   /* programs still used it: it was detached, and they get errors from now on */
+    bool timed_out;  /* the kernel did not let go in time: the connection was cut, and what programs
                        had written last may be lost */
+    bool pages_lost; /* at some time, the write-back of a page of the kernel failed */
     char users[MOUNT_USERS_TEXT]; /* "vim (process 812) has /mnt/notes open; ..."; "": nobody whom
                                      this user may look at */
 };

@@ -59,6 +59,11 @@ static void wait_for(struct errand *errand, const bool *what)
 
 /* --- asking --- */
 
+const char *errand_home(const struct errand *errand)
+{
+    return errand->connection.forward.home;
+}
+
 enum err errand_offers(const struct errand *errand, enum feature feature, struct store_error *why)
 {
     return contract_offers(&errand->connection.contract, feature, errand->connection.volume, why);

@@ -30,8 +30,8 @@ static const char *trouble(const struct mounting *mounting)
         return mounting->waits_for;
     if (copy_host_alone(mounting) && mounting->connection.refused)
         return "the cell refuses this machine's certificate, which was revoked or has expired: "
-               "programs continue offline, and their changes stay in the hoard. Join again with a "
-               "new home, and move the directory 'taken' there";
+               "programs continue offline, and their changes stay in the hoard. Unmount, and join "
+               "again, with a code from: pactfs invite --client";
     if (copy_host_alone(mounting) && mounting->connection.deletion.deleted)
         return "the volume was deleted: programs continue offline, and their changes stay in the "
                "hoard. It can be restored for a day: pactfs volume restore NAME";

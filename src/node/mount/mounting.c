@@ -129,12 +129,23 @@ static void let_go(uv_timer_t *timer)
     other_volumes_close(mounting, close_cache);
 }
 
+/* Once the cell refuses a mount, each sync fails, also with nothing to write. The losses of an
+ * earlier process are not known here. */
+static bool was_refused_clean(const struct mounting *mounting)
+{
+    const struct connection *connection = &mounting->connection;
+    return (connection->refused || connection->deletion.deleted) && !copy_host_alone(mounting) &&
+           !mounting->journal.region.restarts && !mounting->attributes.failures &&
+           !mounting->pages_lost && !remote_owes(connection->stack.remote);
+}
+
 static void written_back(struct request *request)
 {
     struct mounting *mounting = request->ctx;
-    if (request->err != OK)
+    const bool lost = request->err != OK && !was_refused_clean(mounting);
+    if (lost)
         journal_error("not everything could be written back: %s", err_text(request->err));
-    mounting->lost |= request->err != OK;
+    mounting->lost |= lost;
     request_free(request);
     uv_timer_start(&mounting->later, let_go, 0, 0);
 }
@@ -202,6 +213,7 @@ static void unmounted(void *ctx, const struct mount_closed *how)
     mounting->mount = NULL;
     mounting->was_busy = how->was_busy;
     mounting->lost = how->timed_out;
+    mounting->pages_lost = how->pages_lost;
     service_unmounted(how);
     if (how->timed_out)
         transacting_broken(mounting);

@@ -94,8 +94,9 @@ struct mounting {
     char waits_for[sizeof((struct store_error){0}.text)]; /* while it starts; "": nothing */
     uint64_t started_ns;
     bool was_busy, ready, stopping, ended;
-    bool leaving; /* it ends if nobody uses the mount */
-    bool lost;    /* not everything that programs had written could be written back */
+    bool leaving;    /* it ends if nobody uses the mount */
+    bool pages_lost; /* as in struct mount_closed */
+    bool lost;       /* not everything that programs had written could be written back */
     int exit_code;
 };
 

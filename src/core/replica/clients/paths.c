@@ -31,6 +31,7 @@
 #include "core/wire/scopes.h"
 
 #define DEPTH_MAX 65536u /* ends the climb in a damaged tree */
+#define LIST_NAME ".snapshots"
 
 /* One question: may the call's user use this inode in that state? */
 struct check {
@@ -404,6 +405,13 @@ static enum err check_operands(struct call *call, struct scope_use *uses)
     return err;
 }
 
+/* A client shows the snapshots where the volume has no file of their name. */
+static bool seeks_snapshots(const struct fs_op *op)
+{
+    return op->code == FS_LOOKUP && op->ino == FS_ROOT_INO && op->name.len == strlen(LIST_NAME) &&
+           memcmp(op->name.data, LIST_NAME, op->name.len) == 0;
+}
+
 static enum err check_confined(struct call *call)
 {
     const struct fs_op *op = &call->request.op;
@@ -417,6 +425,8 @@ static enum err check_confined(struct call *call)
     if (err != OK || names_nothing || traverses(call))
         return err;
     err = check_operands(call, uses);
+    if (err == ERR_ACCES && seeks_snapshots(op))
+        return ERR_NOENT;
     if (err == OK && (uses[0].squashed || uses[1].squashed))
         confinement_squash(call, reads_snapshot(call, &at) ? at : STAMP_MAX);
     return err;
@@ -487,7 +497,9 @@ static void filter_trash(struct call *call)
                                   call_is_confined(call) ? &use : NULL};
         struct check then = now;
         then.at = (struct stamp){stamp_time(entry.removed_ns - 1000), UINT32_MAX}; /* 1 us before */
-        if (passable(&now, entry.dir) != OK && passable(&then, entry.dir) != OK)
+        /* CF1 of confinement.c: a directory may have entered a scope after the removal. */
+        const bool open_now = !call_is_confined(call) && passable(&now, entry.dir) == OK;
+        if (!open_now && passable(&then, entry.dir) != OK)
             continue;
         if (use.squashed && cred_of(call)->uid == 0 && entry.attr.uid != SCOPE_NOBODY)
             continue; /* trash.c has listed every user's for root */

@@ -70,6 +70,8 @@ void request_grant_list(struct ask *ask)
     const json_t *own = client ? access_machine(ask->cell, client) : NULL;
     json_t *list = json_array(), *answer = json_pack("{s:b, s:o}", "ok", 1, "grants", list), *grant;
     size_t bytes = 0;
+    if (client && !own)
+        json_object_set_new(answer, "machine_deleted", json_true());
     json_object_foreach(access_table(ask->cell)->grants, id, grant)
     {
         if ((after && strcmp(id, after) <= 0) || !grant_volume(ask->cell, grant) ||

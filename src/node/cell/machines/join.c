@@ -9,10 +9,12 @@
  * A guest keeps the code, and comes back with it when its certificate has expired: it may have been
  * off for months.
  */
+#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 #include <uv.h>
@@ -380,19 +382,106 @@ static enum err run(const struct setup_join *options, struct joining *joining,
     return err;
 }
 
-enum err setup_join(const struct setup_join *options, struct setup_made *made,
-                    struct store_error *error)
+/* --- a client joins again --- */
+
+static bool is_own_cell(const struct joining *joining, const char *home)
+{
+    char path[HOME_PATH_MAX + 32];
+    uint8_t fingerprint[32];
+    struct store_error none;
+    snprintf(path, sizeof path, "%s/tls/ca.crt", home);
+    return authority_fingerprint(path, fingerprint, &none) == OK &&
+           memcmp(fingerprint, joining->invitation.fingerprint, sizeof fingerprint) == 0;
+}
+
+static enum err replace_file(const struct setup *setup, const char *name, struct store_error *error)
+{
+    char from[HOME_PATH_MAX + 32], to[HOME_PATH_MAX + 32];
+    snprintf(from, sizeof from, "%s/%s", setup->tls, name);
+    snprintf(to, sizeof to, "%s/tls/%s", setup->home.path, name);
+    char *text = whole_file_read(from, NULL);
+    enum err err = text ? whole_file_write(to, bytes_from(text), 0600, error)
+                        : err_say(error, ERR_IO, "cannot read %.300s.", from);
+    if (text)
+        explicit_bzero(text, strlen(text));
+    free(text);
+    return err;
+}
+
+/* The old key may be why the certificate was revoked, so another is made in tls/new. It stays there
+ * until all is done, so that a repeated call asks for the same (S3). */
+static enum err replace_identity(const struct setup_join *options, struct joining *joining,
+                                 struct store_error *error)
+{
+    struct setup *setup = &joining->setup;
+    json_t *answer = NULL;
+    snprintf(setup->tls, sizeof setup->tls, "%s/tls/new", setup->home.path);
+    if (mkdir(setup->tls, 0700) != 0 && errno != EEXIST)
+        return err_say(error, err_from_errno(errno), "cannot create %.300s.", setup->tls);
+    enum err err = ask_in_turn(options, joining, &answer, error);
+    if (err == OK)
+        err = keep_certificates(joining, answer, error);
+    if (err == OK)
+        err = take_answer(joining, answer, error);
+    if (err == OK)
+        err = cell_file_save(setup->home.path, joining->file, error);
+    if (err == OK)
+        err = replace_file(setup, "client.key", error);
+    if (err == OK)
+        err = replace_file(setup, "client.crt", error);
+    if (err == OK)
+        home_remove_tree(setup->tls);
+    json_decref(answer);
+    return err;
+}
+
+static enum err run_again(const struct setup_join *options, struct joining *joining,
+                          struct store_error *error)
+{
+    const struct home_open_options open = {.path = options->home, .cell = true};
+    struct cell_file *old = zalloc(sizeof *old);
+    const bool fits = cell_file_load(options->home, old, error) == OK && old->role == ROLE_CLIENT &&
+                      joining->invitation.role == ROLE_CLIENT &&
+                      is_own_cell(joining, options->home);
+    if (fits && !options->name)
+        memcpy(joining->file->self, old->self, sizeof old->self);
+    free(old);
+    if (!fits)
+        return run(options, joining, error);
+    enum err err = home_open(&open, &joining->setup.home, error);
+    if (err != OK)
+        return err;
+    err = replace_identity(options, joining, error);
+    home_close(&joining->setup.home);
+    return err;
+}
+
+static enum err
+join_by(enum err (*way)(const struct setup_join *, struct joining *, struct store_error *),
+        const struct setup_join *options, struct setup_made *made, struct store_error *error)
 {
     struct joining joining = {.held = -1};
     joining.file = zalloc(sizeof *joining.file);
     memset(made, 0, sizeof *made);
     enum err err = describe(options, &joining, error);
     if (err == OK)
-        err = run(options, &joining, error);
+        err = way(options, &joining, error);
     if (err == OK)
         error->text[0] = '\0';
     setup_tell(joining.file, made);
     memcpy(made->fingerprint, joining.invitation.fingerprint, sizeof made->fingerprint);
     free(joining.file);
     return err;
+}
+
+enum err setup_join(const struct setup_join *options, struct setup_made *made,
+                    struct store_error *error)
+{
+    return join_by(run, options, made, error);
+}
+
+enum err setup_rejoin(const struct setup_join *options, struct setup_made *made,
+                      struct store_error *error)
+{
+    return join_by(run_again, options, made, error);
 }

@@ -86,6 +86,23 @@ static void clear(const struct setup *setup)
     home_remove_tree(registry);
 }
 
+static enum err refuse_whole(const char *home, struct store_error *error)
+{
+    struct cell_file *file = zalloc(sizeof *file);
+    const bool has_node = cell_file_load(home, file, error) != OK || file->role == ROLE_NODE;
+    free(file);
+    if (has_node)
+        return err_say(error, ERR_EXIST,
+                       "%.300s is the home of a machine in a cell already. Start it with: "
+                       "pactfs serve '%.100s'",
+                       home, home);
+    return err_say(error, ERR_EXIST,
+                   "%.200s is the home of a machine in a cell already. Name another home with "
+                   "--home DIR. A client can join again in its own home, with a client's code of "
+                   "the same cell, once that cell has revoked or deleted it.",
+                   home);
+}
+
 enum err setup_begin(struct setup *setup, const char *home, const char *words,
                      struct store_error *error)
 {
@@ -98,10 +115,7 @@ enum err setup_begin(struct setup *setup, const char *home, const char *words,
     snprintf(setup->tls, sizeof setup->tls, "%s/tls", setup->home.path);
     if (cell_file_there(setup->home.path)) {
         home_close(&setup->home);
-        return err_say(error, ERR_EXIST,
-                       "%.300s is the home of a machine in a cell already. Start it with: "
-                       "pactfs serve '%.100s'",
-                       home, home);
+        return refuse_whole(home, error);
     }
     snprintf(making, sizeof making, "%s/making", setup->home.path);
     char *before = whole_file_read(making, NULL);

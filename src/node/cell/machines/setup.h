@@ -6,7 +6,7 @@
  * Law
  *   S1  A home has cell.json, and is whole, or it has `making` and is not: then the same call may
  *       be made again, and goes on (join) or begins anew (init).
- *   S2  A home that is whole, or is something else, is not changed.
+ *   S2  A home that is whole, or is something else, is not changed, except by setup_rejoin.
  *   S3  An invitation is used up by the certificate that was given for it. The same home may ask
  *       for that again with the same code until the invitation expires; nobody else can.
  */
@@ -54,6 +54,10 @@ enum err setup_init(const struct setup_init *options, struct setup_made *made,
                     struct store_error *error);
 enum err setup_join(const struct setup_join *options, struct setup_made *made,
                     struct store_error *error);
+/* Gives a client's home another key, certificate and name; all else stays. No mount of it may run.
+ * Fails as setup_join does for a whole home, unless the code is for a client of the same cell. */
+enum err setup_rejoin(const struct setup_join *options, struct setup_made *made,
+                      struct store_error *error);
 
 /* Of a guest, whose certificates last for days: when that in `home` has expired, the machine asks
  * for another, with the code that it keeps there. OK also when there is nothing to do. Errors as of
