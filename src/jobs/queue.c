@@ -21,6 +21,9 @@
 
 #define SHARED_MODE 01777
 
+const char *const area_names[AREAS] = {"out", "in", "tmp", "vartmp", "shm"};
+const char *const area_paths[AREAS] = {JOB_OUT, JOB_IN, "/tmp", "/var/tmp", "/dev/shm"};
+
 /* --- the queue --- */
 
 static enum err check_locks(const struct queue *queue, struct store_error *error)

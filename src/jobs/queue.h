@@ -9,7 +9,7 @@
  *     checkpoints/      root's: CRIU images
  *
  * The first four are sticky and writable by all; a job's directory is its owner's alone. An
- * attempt has stdout, stderr, out/, workdir/, and `status` with the fields worker, node, moves and
+ * attempt has stdout, stderr, out/, workdir/, tmp/, vartmp/, shm/, and `status` with the fields worker, node, moves and
  * warning..., and at its end exit, error or cancelled, or the wish of a move.
  */
 #ifndef PACTFS_JOBS_QUEUE_H
@@ -24,6 +24,11 @@
 #define JOB_WORKDIR "workdir" /* in an attempt: what the job has made or changed in $PACTFS_IN */
 
 /* queue.c */
+/* A job's own directories: their names in an attempt, and their paths in the sandbox. Those from
+ * AREA_TMP on are for temporary files. */
+enum { AREA_OUT, AREA_IN, AREA_TMP, AREA_VAR_TMP, AREA_SHM, AREAS };
+extern const char *const area_names[AREAS], *const area_paths[AREAS];
+
 struct queue {
     const char *name; /* as the user wrote it */
     char path[HOME_PATH_MAX];

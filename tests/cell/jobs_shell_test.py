@@ -119,8 +119,44 @@ class Shell(jobs_test.Case):
         self.assertEqual([(result / 'out' / name).read_text() for name in ('file', 'dir/f', 'd/absolute', 'relative', 'volume', 'closed')],
                          ['tmp', 'tmp', 'own', 'own', 'volume', 'closed'])
         self.assertEqual(os.readlink(result / 'out/relative'), 'own')
-        for says in 'out/pipe is a named pipe', 'out/dangling is a link to /nowhere', 'out/loop is a link', 'deleted: /tmp/d/f':
+        for says in 'out/pipe is a named pipe', 'out/dangling is a link to /nowhere', 'out/loop is a link', 'only in its result: /tmp/d':
             self.assertIn(says, warnings)
+
+    def check_directories_above_a_mount(self):
+        self.serve('--allow', f'root,{ANNA}')
+        for user in 0, ANNA:
+            source = f'{self.directory(f"{self.work}/moves{user}", 0o777)}/precious'
+            write(source, 'precious', user)
+            for place in self.top, os.path.dirname(self.work), '/dev', '/run', '/job':
+                self.assertRegex(self.shell(f'mv {source} {place}/moved', user=user, code=1).stderr, 'Read-only|Permission denied')
+                self.assertEqual(read(source), 'precious')
+
+    def check_temporary_files_are_kept(self):
+        self.serve('--allow', f'root,{ANNA}')
+        for user, place, kept in (0, '/tmp/f', 'tmp/f'), (0, '/var/tmp/f', 'vartmp/f'), (ANNA, '/dev/shm/f', 'shm/f'), (ANNA, '~/.f', 'tmp/.f'):
+            source = f'{self.directory(f"{self.work}/from/{kept}", 0o777)}/precious'
+            write(source, 'precious', user)
+            where = re.search(r'left in \S+ are in (.*)', self.shell(f'mv {source} {place}', user=user).stderr)
+            self.assertTrue(where, place)
+            self.assertTrue(where[1].endswith(f'/result/{os.path.dirname(kept)}'), where)
+            self.assertEqual(read(f'{where[1]}/{os.path.basename(kept)}'), 'precious')
+        self.assertEqual(self.shell('cd; mkdir -p empty/d .cache hsperfdata_root; mkfifo pipe; mktemp >.cache/f; echo 1 >hsperfdata_root/1').stderr, '')
+        self.assertEqual(self.shell('[ -e /dev/shm/n ] && exec cat /dev/shm/n; echo kept >/dev/shm/n; exit 85', '--checkpoint', 'USR1').stdout, 'kept\n')
+
+    def check_temporary_files_beyond_the_bound(self):
+        self.serve()
+        result, warnings = self.result('cd /tmp; truncate -s 257M big; mkdir many; seq 1000 | split -l1 -a3 - many/; echo small >small')
+        self.assertIn('were deleted: /tmp/big, /tmp/many.', warnings)
+        self.assertEqual(os.listdir(result / 'tmp'), ['small'])
+
+    def check_log_right_after_cancel(self):
+        self.serve()
+        job = self.submit(f'cd $PACTFS_OUT; touch $(seq 30); echo part >p; touch {self.queue}.runs; sleep 1000')
+        self.wait_for('it runs', lambda: os.path.exists(f'{self.queue}.runs'))
+        self.jobs('--cancel', job)
+        said = self.jobs('--log', job).stderr
+        self.assertIn('files are in ', said)
+        self.assertEqual(read(said.split('files are in ')[1].strip() + '/p'), 'part\n')
 
     def check_background_processes(self):
         self.serve()
@@ -300,6 +336,8 @@ class Shell(jobs_test.Case):
         self.directory(self.queue, 0o1777)
         self.assertRegex(self.serve(user=ANNA, scratch=self.directory(f'{self.top}/annas', 0o1777)).name, r'^alpha\.')
         self.shell('true', '--on', 'alpha', '--needs', 'gpu=yes', '--near', self.work, user=ANNA)
+        result, _ = self.result(f'echo kept >/dev/shm/f; ! touch {self.top}/f && ! touch /dev/f', user=ANNA)
+        self.assertEqual(read(result / 'shm/f'), 'kept\n')
 
     def check_listing_on_a_bound_client(self):
         home = f'{self.top}/bound'

@@ -4,18 +4,23 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/file.h>
 #include <unistd.h>
 
+#include "admin/wait.h"
 #include "cli/run/run.h"
 #include "io/json.h"
 #include "io/json_name.h"
 
-#define TRIES 3 /* an attempt is renamed when it ends */
+#define TRIES      3 /* an attempt is renamed when it ends */
+#define STORING_MS 10000u
 
 static bool has_files(const struct job *job, const char *entry)
 {
     int dir = dir_open(job->dir, entry);
     bool has = file_exists(dir, "out") || file_exists(dir, JOB_WORKDIR);
+    for (int area = AREA_TMP; area < AREAS; area++)
+        has |= file_exists(dir, area_names[area]);
     file_close(&dir);
     return has;
 }
@@ -120,10 +125,32 @@ static int print_as_text(const struct job *job, const struct fields *names, uint
     return EXIT_DONE;
 }
 
+static bool is_locked(const struct job *job)
+{
+    int fd = job_lock(job, LOCK_SH);
+    bool held = fd < 0 && errno == EWOULDBLOCK;
+    file_close(&fd);
+    return held;
+}
+
+/* The worker of a cancelled job stores its files when it notices, and holds the lock until then. */
+static void await_files(struct job *job)
+{
+    if (!job_look(job) || !job->state.finished || !job->state.newest[ENTRY_ATTEMPT])
+        return;
+    for (struct wait wait = {.interval_ms = 20, .deadline_ms = STORING_MS}; wait_next(&wait);)
+        if (!is_locked(job))
+            return;
+    fprintf(stderr,
+            "pactfs: warning: the worker has not stored all files of job %s yet. Try again later\n",
+            job->id);
+}
+
 int job_print_log(struct job *job, bool json)
 {
     uint32_t done = 0;
     int code = -1;
+    await_files(job);
     for (int i = 0; i < TRIES && code < 0 && job_look(job); i++) {
         struct fields names = {0};
         const struct job_state before = job->state;

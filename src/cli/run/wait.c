@@ -50,6 +50,10 @@ void job_print_notes(const struct job *job, const char *entry)
                 "pactfs: the files that the job wrote in its working directory are in "
                 "%s/%s/%s/%s/" JOB_WORKDIR "\n",
                 job->queue->path, part, job->id, entry);
+    for (int area = AREA_TMP; area < AREAS; area++)
+        if (file_exists(dir, area_names[area]))
+            fprintf(stderr, "pactfs: the files that the job left in %s are in %s/%s/%s/%s/%s\n",
+                    area_paths[area], job->queue->path, part, job->id, entry, area_names[area]);
     fields_free(&status);
     file_close(&dir);
 }

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -57,6 +58,50 @@ bool init_read_line(int fd, char line[INIT_LINE_MAX])
             return true;
         }
     return false;
+}
+
+/* --- /dev/shm --- */
+
+/* One byte and one descriptor. */
+struct parcel {
+    struct msghdr message;
+    struct iovec data;
+    char byte;
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
+};
+
+static struct cmsghdr *parcel_prepare(struct parcel *parcel)
+{
+    *parcel = (struct parcel){.message = {.msg_iov = &parcel->data,
+                                          .msg_iovlen = 1,
+                                          .msg_control = parcel->control,
+                                          .msg_controllen = sizeof parcel->control},
+                              .data = {&parcel->byte, 1}};
+    return (struct cmsghdr *)(void *)parcel->control;
+}
+
+static void send_shm(void)
+{
+    struct parcel parcel;
+    struct cmsghdr *header = parcel_prepare(&parcel);
+    int dir = dir_open(AT_FDCWD, area_paths[AREA_SHM]);
+    header->cmsg_len = CMSG_LEN(sizeof dir);
+    header->cmsg_level = SOL_SOCKET;
+    header->cmsg_type = SCM_RIGHTS;
+    memcpy(CMSG_DATA(header), &dir, sizeof dir);
+    sendmsg(INIT_SHM, &parcel.message, MSG_NOSIGNAL); /* the worker reports a failure */
+    file_close(&dir);
+}
+
+int init_receive_shm(int socket)
+{
+    struct parcel parcel;
+    struct cmsghdr *header = parcel_prepare(&parcel);
+    int dir = -1;
+    if (recvmsg(socket, &parcel.message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) == 1 &&
+        header->cmsg_type == SCM_RIGHTS && header->cmsg_len == CMSG_LEN(sizeof dir))
+        memcpy(&dir, CMSG_DATA(header), sizeof dir);
+    return dir;
 }
 
 /* --- the command --- */
@@ -313,6 +358,7 @@ int sandbox_init(const struct arguments *arguments)
     if (getpid() != 1 || !fields_read(INIT_JOB, &init.job))
         return complain("only a worker starts job-init; see: pactfs run --help");
     prctl(PR_SET_DUMPABLE, 0); /* a job of the same user cannot reach its descriptors */
+    send_shm();
     close_range(INIT_JOB, ~0u, 0);
     sigemptyset(&signals);
     sigaddset(&signals, SIGCHLD);

@@ -6,16 +6,20 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
 #include "jobs/worker/worker.h"
 
 #define WARNINGS_MAX 20u
-#define FOLLOWED_MAX 2u /* links to directories within each other; they may form a cycle */
-#define NAMED_MAX    5u /* files of /tmp in a warning */
+#define FOLLOWED_MAX 2u   /* links to directories within each other; they may form a cycle */
+#define NAMED_MAX    5u   /* files of /tmp in a warning */
+#define KEPT_MIB     256u /* of temporary files */
+#define KEPT_FILES   1000u
 
 struct storing {
     const struct sandbox *box;
@@ -190,6 +194,8 @@ static bool store_link(const struct storing *storing, struct place from, int to,
     struct stat st;
     if (readlinkat(from.dir, from.name, text, sizeof text - 1) <= 0)
         return false;
+    if (storing->area >= AREA_TMP) /* a copy of its target would escape the bound */
+        return symlinkat(text, to, name) == 0;
     snprintf(dir, sizeof dir, "%.*s", (int)(strrchr(from.path, '/') - from.path), from.path);
     bool ends = job_path_follow(dir, text, &(struct link_reader){read_link, &following}, end);
     if (ends && (is_in_volume(storing->job, end) || is_of_machine(storing->box->worker, end)))
@@ -241,10 +247,11 @@ static bool store_entry(const struct storing *storing, struct place from, int to
     if (S_ISLNK(st.st_mode))
         return store_link(storing, from, to, name);
     if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) {
-        status_warn(storing->status, "%s is a %s, and is not in the result", from.path,
-                    S_ISFIFO(st.st_mode)   ? "named pipe"
-                    : S_ISSOCK(st.st_mode) ? "socket"
-                                           : "device");
+        if (storing->area < AREA_TMP)
+            status_warn(storing->status, "%s is a %s, and is not in the result", from.path,
+                        S_ISFIFO(st.st_mode)   ? "named pipe"
+                        : S_ISSOCK(st.st_mode) ? "socket"
+                                               : "device");
         return true;
     }
     struct place inner = from;
@@ -281,47 +288,134 @@ static bool store_area(const struct storing *storing, int inputs, int attempt, c
 
 /* --- temporary files --- */
 
-/* Counts up to NAMED_MAX + 1. Hidden files in /tmp, which is $HOME, are mere caches. */
-static void name_files(int dir, const char *path, unsigned depth, struct fields *found)
+struct amount {
+    uint64_t bytes, files;
+};
+
+struct keeping {
+    struct amount room;
+    struct fields kept, too_large; /* "path" */
+};
+
+/* What ordinary programs leave at the top of /tmp, which is also $HOME, and of /dev/shm. */
+static bool is_litter(const char *name)
+{
+    static const char *const patterns[] = {"hsperfdata_*", ".java",    ".cache",
+                                           ".npm",         ".nv",      ".wget-hsts",
+                                           ".lesshst",     ".X*-lock", "node-compile-cache",
+                                           "sem.mp-*"};
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
+        if (fnmatch(patterns[i], name, 0) == 0)
+            return true;
+    return false;
+}
+
+/* Adds a tree to *sum. False: not all of it could be read. */
+static bool measure(int dir, const char *name, unsigned depth, struct amount *sum)
 {
     struct fields names = {0};
-    struct text inner = {0};
     struct stat st;
-    if (depth < TREE_DEPTH_MAX)
-        dir_names(dir, &names);
-    for (uint32_t i = 0; i < names.count && found->count <= NAMED_MAX; i++) {
-        const char *name = names.list[i].value;
-        if ((depth == 0 && name[0] == '.') || fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
-            continue;
-        text_clear(&inner);
-        text_add(&inner, "%s/%s", path, name);
-        int below = S_ISDIR(st.st_mode) ? dir_open(dir, name) : -1;
-        if (below >= 0)
-            name_files(below, inner.data, depth + 1, found);
-        else if (S_ISREG(st.st_mode) && st.st_size > 0)
-            fields_add(found, "path", inner.data);
-        file_close(&below);
+    if (depth == TREE_DEPTH_MAX || fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
+        return false;
+    sum->files++;
+    if (S_ISREG(st.st_mode) && __builtin_add_overflow(sum->bytes, st.st_size, &sum->bytes))
+        sum->bytes = UINT64_MAX;
+    if (!S_ISDIR(st.st_mode))
+        return true;
+    int inner = open_own(dir, name, &st);
+    bool good = dir_names(inner, &names);
+    for (uint32_t i = 0; good && i < names.count; i++)
+        good = measure(inner, names.list[i].value, depth + 1, sum);
+    fields_free(&names);
+    file_close(&inner);
+    return good;
+}
+
+/* A failure costs only this entry: another attempt would repeat the job's writes. */
+static bool store_temporary(const struct storing *storing, struct place from, int attempt)
+{
+    int to = dir_make(attempt, area_names[storing->area], 0700);
+    bool good = to >= 0 && store_entry(storing, from, to, from.name) && fsync(to) == 0;
+    if (!good) {
+        status_warn(storing->status,
+                    "the job's temporary %.300s was deleted, because it cannot be stored: %s",
+                    from.path, strerror(errno));
+        tree_remove(to, from.name);
+        unlinkat(attempt, area_names[storing->area], AT_REMOVEDIR);
     }
-    text_free(&inner);
+    file_close(&to);
+    return good;
+}
+
+/* Each entry at the top is kept whole or not at all. One without any data is left out. */
+static void keep_area(const struct storing *storing, int attempt, struct keeping *keeping)
+{
+    const int dir = storing->box->areas[storing->area];
+    struct fields names = {0};
+    struct text path = {0};
+    fchmod(dir, 0755); /* the job may have locked itself out */
+    dir_names(dir, &names);
+    for (uint32_t i = 0; i < names.count; i++) {
+        const char *name = names.list[i].value;
+        struct amount size = {0};
+        if (is_litter(name) || (measure(dir, name, 1, &size) && !size.bytes))
+            continue;
+        text_clear(&path);
+        text_add(&path, "%s/%s", area_paths[storing->area], name);
+        if (size.bytes > keeping->room.bytes || size.files > keeping->room.files) {
+            fields_add(&keeping->too_large, "path", path.data);
+        } else if (store_temporary(storing, (struct place){dir, name, path.data, -1, 1, 0},
+                                   attempt)) {
+            fields_add(&keeping->kept, "path", path.data);
+            keeping->room.bytes -= size.bytes;
+            keeping->room.files -= size.files;
+        }
+    }
+    text_free(&path);
     fields_free(&names);
 }
 
-static void warn_of_temporary_files(const struct sandbox *box, struct fields *status)
+static const char *list_paths(const struct fields *paths, struct text *list)
 {
-    struct fields found = {0};
+    text_clear(list);
+    for (uint32_t i = 0; i < paths->count && i < NAMED_MAX; i++)
+        text_add(list, "%s%.150s", i ? ", " : "", paths->list[i].value);
+    if (paths->count > NAMED_MAX)
+        text_add(list, ", and %u more", paths->count - NAMED_MAX);
+    return text_string(list);
+}
+
+/* Temporary files must not fill the queue's volume. */
+static uint64_t room_in_bytes(int attempt)
+{
+    struct statvfs fs;
+    const uint64_t most = (uint64_t)KEPT_MIB << 20;
+    const uint64_t half =
+        fstatvfs(attempt, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize / 2 : most;
+    return half < most ? half : most;
+}
+
+static void keep_temporary_files(const struct sandbox *box, const struct job *job, int attempt,
+                                 struct fields *status)
+{
+    const uint64_t bytes = room_in_bytes(attempt);
+    struct keeping keeping = {.room = {bytes, KEPT_FILES}};
     struct text list = {0};
     for (int area = AREA_TMP; area < AREAS; area++)
-        name_files(box->areas[area], area_paths[area], 0, &found);
-    for (uint32_t i = 0; i < found.count; i++)
-        text_add(&list, "%s%.150s", i ? ", " : "",
-                 i < NAMED_MAX ? found.list[i].value : "and more");
-    if (found.count)
+        keep_area(&(struct storing){box, job, status, area}, attempt, &keeping);
+    if (keeping.kept.count)
         status_warn(status,
-                    "the job's private temporary files were deleted: %s. Write results to a volume "
-                    "or to $PACTFS_OUT",
-                    list.data);
+                    "the job's temporary directories are private, so these files are only in its "
+                    "result: %s",
+                    list_paths(&keeping.kept, &list));
+    if (keeping.too_large.count)
+        status_warn(status,
+                    "the result has space for %u MiB in %u temporary files, so these were deleted: "
+                    "%s. Write results to a volume or to $PACTFS_OUT",
+                    (unsigned)(bytes >> 20), KEPT_FILES, list_paths(&keeping.too_large, &list));
     text_free(&list);
-    fields_free(&found);
+    fields_free(&keeping.kept);
+    fields_free(&keeping.too_large);
 }
 
 bool results_store(const struct sandbox *box, const struct job *job, int attempt,
@@ -335,6 +429,6 @@ bool results_store(const struct sandbox *box, const struct job *job, int attempt
         store_area(&(struct storing){box, job, status, AREA_IN}, inputs, attempt, JOB_WORKDIR);
     file_close(&inputs);
     if (good)
-        warn_of_temporary_files(box, status);
+        keep_temporary_files(box, job, attempt, status);
     return good;
 }

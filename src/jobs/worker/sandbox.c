@@ -10,6 +10,7 @@
 #include <sys/file.h>
 #include <sys/fsuid.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -21,9 +22,6 @@
 #include "jobs/worker/worker.h"
 
 #define SWEEP_AFTER_S 10 /* a new directory is locked by then */
-
-const char *const area_names[AREAS] = {"out", "in", "tmp", "vartmp"};
-const char *const area_paths[AREAS] = {JOB_OUT, JOB_IN, "/tmp", "/var/tmp"};
 
 /* --- the command line --- */
 
@@ -51,6 +49,71 @@ static void add_privileges(struct fields *line, const struct sandbox *box)
     }
 }
 
+/* Does the job see a volume or a directory of the machine there? */
+static bool is_bound(const struct sandbox *box, const char *path)
+{
+    for (uint32_t i = 0; i < box->worker->shown.count; i++)
+        if (job_path_within(path, box->worker->shown.list[i].value))
+            return true;
+    for (uint32_t i = 0; i < box->bindings.count; i++)
+        if (job_path_within(path, box->bindings.list[i].path))
+            return true;
+    return false;
+}
+
+/* Of /tmp/a/b/mount, that is /tmp/a. */
+static void note_scaffold(const struct sandbox *box, const char *path, struct fields *scaffolds)
+{
+    char top[JOB_PATH_MAX];
+    for (int area = AREA_TMP; area < AREAS; area++) {
+        const size_t len = strlen(area_paths[area]);
+        const bool below = job_path_within(path, area_paths[area]) && path[len];
+        const char *end = below ? strchr(path + len + 1, '/') : NULL;
+        if (!end)
+            continue;
+        snprintf(top, sizeof top, "%.*s", (int)(end - path), path);
+        if (!is_bound(box, top) && !fields_have(scaffolds, "dir", top))
+            fields_add(scaffolds, "dir", top);
+    }
+}
+
+/* A scaffold is a directory that exists only to hold mount points and links. It looks like the
+ * user's directory of that name, so a write to it must fail (J9). Those in a temporary directory
+ * need a file system of their own for that. */
+static void find_scaffolds(const struct sandbox *box, const struct job *job,
+                           struct fields *scaffolds)
+{
+    struct job_volume volume;
+    const char *path, *target;
+    for (uint32_t i = 0; i < box->worker->shown.count; i++)
+        note_scaffold(box, box->worker->shown.list[i].value, scaffolds);
+    for (uint32_t at = 0; job_next_volume(&job->fields, &at, &volume);)
+        note_scaffold(box, volume.path, scaffolds);
+    for (uint32_t at = 0; job_next_link(&job->fields, &at, &path, &target);)
+        note_scaffold(box, path, scaffolds);
+}
+
+static void add_mounts(struct fields *line, const struct sandbox *box, const struct job *job)
+{
+    struct fields scaffolds = {0};
+    find_scaffolds(box, job, &scaffolds);
+    for (int area = 0; area < AREAS; area++)
+        if (area == AREA_SHM)
+            LINE_ADD(line, "--perms", "1777", "--tmpfs", area_paths[area]);
+        else
+            sandbox_add_own(line, box, "--bind", area_names[area], area_paths[area]);
+    for (uint32_t i = 0; i < scaffolds.count; i++)
+        LINE_ADD(line, "--perms", "0755", "--tmpfs", scaffolds.list[i].value);
+    system_add(line, box, job->owner);
+    bindings_add(line, box, job);
+    for (uint32_t i = 0; i < scaffolds.count; i++)
+        LINE_ADD(line, "--remount-ro", scaffolds.list[i].value);
+    if (!is_bound(box, "/dev"))
+        LINE_ADD(line, "--remount-ro", "/dev");
+    LINE_ADD(line, "--remount-ro", "/");
+    fields_free(&scaffolds);
+}
+
 static void build_line(struct fields *line, const struct sandbox *box, const struct job *job,
                        gid_t group)
 {
@@ -58,16 +121,12 @@ static void build_line(struct fields *line, const struct sandbox *box, const str
     INVARIANT(geteuid() == 0 || geteuid() == job->owner); /* J4 */
     LINE_ADD(line, "bwrap", "--unshare-pid", "--unshare-net", "--unshare-ipc", "--unshare-uts",
              "--as-pid-1", "--die-with-parent", "--new-session", "--clearenv", "--chdir", "/",
-             "--proc", "/proc", "--dev", "/dev", "--perms", "1777", "--tmpfs", "/dev/shm", "--dir",
-             "/job", "--dir", "/run", "--info-fd");
+             "--proc", "/proc", "--dev", "/dev", "--dir", "/job", "--dir", "/run", "--info-fd");
     fields_add_number(line, "word", INIT_INFO);
     add_privileges(line, box);
-    for (int area = 0; area < AREAS; area++)
-        sandbox_add_own(line, box, "--bind", area_names[area], area_paths[area]);
-    system_add(line, box, job->owner);
-    bindings_add(line, box, job);
+    add_mounts(line, box, job);
     STATIC_ASSERT(INIT_PROGRAM == 6, "the path below");
-    LINE_ADD(line, "--remount-ro", "/", "--", "/proc/self/fd/6", "job-init");
+    LINE_ADD(line, "--", "/proc/self/fd/6", "job-init");
     fields_add_number(line, "word", job->owner);
     fields_add_number(line, "word", group);
     fields_add(line, "word", job->id);
@@ -159,17 +218,34 @@ static enum err await_init(struct sandbox *box, int info, struct store_error *er
                    len > 0 ? said : "");
 }
 
+/* With --bind /dev/shm, that directory is the machine's, and the job's own stays empty. */
+static enum err adopt_shm(struct sandbox *box, int socket, struct store_error *error)
+{
+    if (is_bound(box, area_paths[AREA_SHM]))
+        return OK;
+    file_close(&box->areas[AREA_SHM]);
+    box->areas[AREA_SHM] = init_receive_shm(socket);
+    return box->areas[AREA_SHM] >= 0
+               ? OK
+               : err_say(error, ERR_IO, "the sandbox cannot be created: its /dev/shm is missing");
+}
+
 static enum err start(struct sandbox *box, const struct job *job, struct store_error *error)
 {
-    int fds[INIT_FDS];
+    int fds[INIT_FDS], shm[2] = {-1, -1};
     memset(fds, -1, sizeof fds);
-    if (open_descriptors(box, job, fds) && (box->bwrap = fork()) == 0)
+    const bool paired = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, shm) == 0;
+    fds[INIT_SHM] = shm[1];
+    if (paired && open_descriptors(box, job, fds) && (box->bwrap = fork()) == 0)
         exec_bwrap(box, job, fds);
     for (int i = 0; i < INIT_INFO; i++)
         file_close(&fds[i]);
     enum err err = box->bwrap > 0
                        ? await_init(box, fds[INIT_INFO], error)
                        : err_say(error, ERR_IO, "the sandbox cannot start: %s", strerror(errno));
+    if (err == OK)
+        err = adopt_shm(box, shm[0], error);
+    file_close(&shm[0]);
     file_close(&fds[INIT_INFO]);
     return err;
 }
@@ -195,7 +271,7 @@ enum err sandbox_make(struct sandbox *box, const struct worker *worker, const st
 {
     *box = (struct sandbox){.worker = worker,
                             .dir = -1,
-                            .areas = {-1, -1, -1, -1},
+                            .areas = {-1, -1, -1, -1, -1},
                             .criu = -1,
                             .orders = -1,
                             .events = -1,

@@ -64,17 +64,17 @@ enum err machine_check_disk(const struct worker *worker, struct store_error *err
 /* The descriptors of init. It reads lines "start", "restore PIPE PIPE", "signal N", "dump" and
  * "check". It writes "ready", "killed NAMES" of background processes, "exit CODE", and "criu-ok" or
  * "criu-failed" when CRIU has ended. At "frozen" (dumped, or restored but not yet running) CRIU
- * waits for the line "go" or "no". */
-enum { INIT_ORDERS = 3, INIT_EVENTS, INIT_JOB, INIT_PROGRAM, INIT_INFO, INIT_FDS };
+ * waits for the line "go" or "no". Before "ready" it sends a descriptor of its /dev/shm through the
+ * socket INIT_SHM, so that the files there outlive the sandbox. */
+enum { INIT_ORDERS = 3, INIT_EVENTS, INIT_JOB, INIT_PROGRAM, INIT_SHM, INIT_INFO, INIT_FDS };
 #define INIT_LINE_MAX 128u
 #define INIT_JOB_PID  300 /* Linux never reuses lower numbers, so they are free for a restore */
 #define INIT_CRIU_DIR "/run/criu"
 
 /* False at the end of the pipe. */
 bool init_read_line(int fd, char line[INIT_LINE_MAX]);
-
-enum { AREA_OUT, AREA_IN, AREA_TMP, AREA_VAR_TMP, AREAS }; /* the job's own directories */
-extern const char *const area_names[AREAS], *const area_paths[AREAS];
+/* From the other end of INIT_SHM, without waiting. -1: there is none. */
+int init_receive_shm(int socket);
 
 /* The volumes of a sandbox. */
 struct bindings {
@@ -148,7 +148,7 @@ void bindings_close(struct bindings *bindings);
 
 /* --- results.c --- */
 
-/* Stores $PACTFS_OUT and the changes in $PACTFS_IN in an attempt's directory, durably. Adds
+/* Stores $PACTFS_OUT, the changes in $PACTFS_IN and temporary files in an attempt's directory, durably. Adds
  * warnings to its status. Call it as the job's owner, after sandbox_stop. False: with errno. */
 bool results_store(const struct sandbox *box, const struct job *job, int attempt,
                    struct fields *status);
