@@ -273,6 +273,55 @@ static int add_place(const struct arguments *arguments, const char *word, struct
     return EXIT_DONE;
 }
 
+/* --- other mounts of the volumes --- */
+
+/* They stay ordinary clients, through which the command can see the committed state. */
+struct bypasses {
+    const struct places *places;
+    json_t *points; /* a set */
+};
+
+static bool add_bypass(void *ctx, const struct path_mount *mount)
+{
+    struct bypasses *found = ctx;
+    for (uint32_t i = 0; i < found->places->count; i++)
+        if (strcmp(mount->point, found->places->items[i].dir) == 0 ||
+            lies_in(mount->point, found->places->items[i].dir))
+            return false;
+    json_object_set_new_nocheck(found->points, mount->point, json_true());
+    return false;
+}
+
+static void add_bypasses(void *ctx, const char *home, const struct mount_entry *entry)
+{
+    const struct bypasses *found = ctx;
+    struct path_mount mount;
+    (void)home;
+    if (entry->at[0] || entry->committed) /* read-only */
+        return;
+    for (uint32_t i = 0; i < found->places->count; i++)
+        if (mounts_shows(entry, &found->places->items[i].volume) &&
+            path_mount_find(entry->dir, &mount) == PATH_IN_VOLUME)
+            path_mount_each(mount.device, add_bypass, ctx);
+}
+
+static void warn_of_bypasses(const struct places *places)
+{
+    struct bypasses found = {places, json_object()};
+    struct text list = {0};
+    const char *point;
+    json_t *unused;
+    mounts_everywhere(add_bypasses, &found);
+    json_object_foreach(found.points, point, unused)
+        text_add(&list, "%s%s", list.len ? ", " : "", point);
+    if (list.len)
+        complain("warning: the transaction does not cover other mounts of its volumes. Changes "
+                 "through them take effect at once, and are not rolled back: %s",
+                 text_string(&list));
+    text_free(&list);
+    json_decref(found.points);
+}
+
 int command_txn(const struct arguments *arguments)
 {
     static struct places places;
@@ -311,5 +360,6 @@ int command_txn(const struct arguments *arguments)
                                               .end = end}};
     if (places.items[0].subdirectory[0])
         attempt.options.subdirectory = places.items[0].subdirectory;
+    warn_of_bypasses(&places);
     return run(&attempt, retry);
 }
