@@ -43,8 +43,8 @@ struct making {
     struct backup_begin last;
     uint64_t newest_at; /* the state that it has, also if this one is full; 0: there is none */
     bool goes_on, sealed;
-    bool supersedes; /* a later one is damaged, so a backup is due even without changes */
-    bool same_settings;
+    bool supersedes;    /* a later one is damaged, so a backup is due even without changes */
+    bool same_settings; /* including the volume's name */
     uint8_t head[SEAL_HEAD];
     uint64_t *again;
     uint32_t again_count;
@@ -221,7 +221,8 @@ static enum err take_last(struct making *m, const char *path)
     err = archive_index(archive);
     const uint64_t *again = archive_again(archive, &count);
     m->last = *archive_begin(archive);
-    m->same_settings = same_bytes(m->last.settings, m->begin.settings);
+    m->same_settings = same_bytes(m->last.settings, m->begin.settings) &&
+                       same_bytes(m->last.name, bytes_from(m->place.volume));
     m->last.name = m->last.settings = (struct bytes){NULL, 0};
     m->goes_on = err == OK;
     m->sealed = archive_head(archive) != NULL;

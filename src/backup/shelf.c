@@ -4,6 +4,7 @@
  */
 #include "backup/shelf.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -17,9 +18,13 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/base/hex.h"
+#include "core/base/text.h"
+#include "node/mount/time_text.h"
 
-#define ENDING    ".pactfs"
-#define SECOND_NS INT64_C(1000000000)
+#define ENDING        ".pactfs"
+#define SECOND_NS     INT64_C(1000000000)
+#define FOLDER_DIGITS 8 /* of the UUID, in the name of a folder */
+#define CHOICES_SAID  4u
 
 void shelf_free(struct shelf *shelf)
 {
@@ -301,47 +306,114 @@ uint32_t shelf_last_number(const struct shelf *shelf)
 
 /* --- choosing --- */
 
-static bool is_named(const struct shelved *one, const char *volume)
+/* How a word names a backup's volume. The best way that any volume has is the one that counts. */
+enum naming { NAMED_NOT, NAMED_BY_PREFIX, NAMED_EARLIER, NAMED_BY_FOLDER, NAMED_NOW };
+
+static bool same_volume(const struct shelved *a, const struct shelved *b)
 {
-    char uuid[UUID_TEXT];
-    hex_print_uuid(one->begin.volume, uuid);
-    return !volume || strcmp(one->name, volume) == 0 ||
-           (strlen(volume) >= 8 && strncmp(uuid, volume, strlen(volume)) == 0);
+    return memcmp(a->begin.volume, b->begin.volume, sizeof a->begin.volume) == 0;
 }
 
-/* A volume may have been renamed between two backups, and its chain has both names. */
-static bool is_of_named(const struct shelf *shelf, const struct shelved *one, const char *volume)
+static bool is_newest(const struct shelf *shelf, uint32_t i)
 {
-    for (uint32_t i = 0; i < shelf->count; i++)
-        if (memcmp(shelf->list[i].begin.volume, one->begin.volume, sizeof one->begin.volume) == 0 &&
-            is_named(&shelf->list[i], volume))
-            return true;
-    return false;
+    return i + 1 == shelf->count || !same_volume(&shelf->list[i], &shelf->list[i + 1]);
+}
+
+/* With or without its hyphens, in either case. */
+static bool begins_uuid(const struct shelved *one, const char *word)
+{
+    char digits[2 * sizeof one->begin.volume + 1];
+    const char *next = hex_print(one->begin.volume, sizeof one->begin.volume, digits);
+    for (; *word; word++)
+        if (*word != '-' && tolower((unsigned char)*word) != *next++)
+            return false;
+    return next > digits;
+}
+
+static bool begins_folder(const struct shelved *one, const char *word, bool whole)
+{
+    const char *end = strrchr(one->path, '/');
+    size_t len = strlen(word);
+    while (end && end > one->path && end[-1] == '/')
+        end--;
+    const char *folder = end;
+    while (folder && folder > one->path && folder[-1] != '/')
+        folder--;
+    while (len && word[len - 1] == '/')
+        len--;
+    if (!folder || len == 0 || len > (size_t)(end - folder) || strncmp(folder, word, len) != 0)
+        return false;
+    /* NAME-UUID is shortened only in its UUID: "work" does not mean a volume "work-2". */
+    return len == (size_t)(end - folder) ||
+           (!whole && len + FOLDER_DIGITS > (size_t)(end - folder) && end - folder > FOLDER_DIGITS);
+}
+
+static enum naming naming_of(const struct shelf *shelf, uint32_t i, const char *word)
+{
+    const struct shelved *one = &shelf->list[i];
+    const bool called = !word || strcmp(one->name, word) == 0;
+    if (called && is_newest(shelf, i))
+        return NAMED_NOW;
+    if (called)
+        return NAMED_EARLIER;
+    if (begins_folder(one, word, true))
+        return NAMED_BY_FOLDER;
+    return begins_uuid(one, word) || begins_folder(one, word, false) ? NAMED_BY_PREFIX : NAMED_NOT;
+}
+
+static void keep_named(struct shelf *shelf, const char *word, enum naming best)
+{
+    uint32_t kept = 0, first = 0;
+    bool named = false;
+    for (uint32_t i = 0; i < shelf->count; i++) {
+        named |= naming_of(shelf, i, word) == best;
+        if (!is_newest(shelf, i))
+            continue;
+        for (; named && first <= i; first++)
+            shelf->list[kept++] = shelf->list[first];
+        first = i + 1;
+        named = false;
+    }
+    shelf->count = kept;
+}
+
+static enum err say_choices(const struct shelf *shelf, enum err err, const char *lead,
+                            struct store_error *error)
+{
+    struct text choices = {0};
+    char id[FOLDER_DIGITS + 1], when[TIME_TEXT_MAX];
+    unsigned said = 0;
+    for (uint32_t i = 0; i < shelf->count && said <= CHOICES_SAID; i++) {
+        const struct shelved *one = &shelf->list[i];
+        if (is_newest(shelf, i) && said++ < CHOICES_SAID)
+            text_add(&choices, "%s--volume %s ('%.40s', %s)", choices.len ? ", " : "",
+                     hex_print(one->begin.volume, FOLDER_DIGITS / 2, id), one->name,
+                     time_print((uint64_t)one->begin.made, when));
+    }
+    err_say(error, err, "%s; choose with %s%s.", lead, text_string(&choices),
+            said > CHOICES_SAID ? ", or another from pactfs backup list" : "");
+    text_free(&choices);
+    return err;
 }
 
 enum err shelf_choose(struct shelf *shelf, const char *volume, struct store_error *error)
 {
-    uint32_t kept = 0;
+    enum naming best = NAMED_NOT;
+    char lead[128];
     if (shelf->count == 0)
         return err_say(error, ERR_CORRUPT, "none of the backups can be read.");
-    bool *chosen = zarray(shelf->count, sizeof *chosen);
     for (uint32_t i = 0; i < shelf->count; i++)
-        chosen[i] =
-            is_named(&shelf->list[i], volume) || is_of_named(shelf, &shelf->list[i], volume);
-    for (uint32_t i = 0; i < shelf->count; i++)
-        if (chosen[i])
-            shelf->list[kept++] = shelf->list[i];
-    free(chosen);
-    if (kept == 0)
-        return err_say(error, ERR_NOENT, "there is no backup of a volume '%.200s'.", volume);
-    shelf->count = kept;
-    const struct shelved *first = &shelf->list[0], *last = &shelf->list[kept - 1];
-    if (memcmp(first->begin.volume, last->begin.volume, sizeof first->begin.volume) == 0)
+        if (naming_of(shelf, i, volume) > best)
+            best = naming_of(shelf, i, volume);
+    if (best == NAMED_NOT) {
+        snprintf(lead, sizeof lead, "there is no backup of a volume '%.64s'", volume);
+        return say_choices(shelf, ERR_NOENT, lead, error);
+    }
+    keep_named(shelf, volume, best);
+    INVARIANT(shelf->count > 0);
+    if (same_volume(&shelf->list[0], &shelf->list[shelf->count - 1]))
         return OK;
-    return err_say(error, ERR_USAGE,
-                   "there are backups of several volumes, '%.100s' and '%.100s' among them; say "
-                   "which with --volume NAME, or the beginning of its UUID.",
-                   first->name, last->name);
+    return say_choices(shelf, ERR_USAGE, "there are backups of several volumes", error);
 }
 
 /* Others may lie between: of standard output that was cut off, say. */

@@ -67,8 +67,8 @@ uint32_t shelf_last_number(const struct shelf *shelf);
 /* Sets needed[k] for the backups from the i-th on, and for those that they are based on. */
 void shelf_mark_needed(const struct shelf *shelf, uint32_t i, bool *needed);
 void shelf_free(struct shelf *shelf);
-/* Leaves those of one volume: by name or UUID; NULL: there has to be only one volume. With a
- * sentence. */
+/* Leaves those of one volume: by the name in its newest backup, else by its folder, an earlier
+ * name, or the beginning of its UUID or folder; NULL: there has to be only one. With a sentence. */
 enum err shelf_choose(struct shelf *shelf, const char *volume, struct store_error *error);
 /* The one that the i-th, which is not whole, goes on from; shelf->count: it is not there. */
 uint32_t shelf_before(const struct shelf *shelf, uint32_t i);

@@ -17,6 +17,7 @@
 #include "cli/cli.h"
 #include "cli/restore_volume.h"
 #include "core/base/assert.h"
+#include "core/base/hex.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "io/whole_file.h"
@@ -126,18 +127,45 @@ static json_t *shelf_json(const struct shelf *shelf, const bool *unusable)
                             (double)one->begin.made / 1e9, "whole", one->whole, "sealed",
                             one->sealed, "size", (json_int_t)one->size, "file",
                             json_name(one->path), "unusable", unusable[i]));
+        char uuid[2 * sizeof one->begin.volume + 1];
+        hex_print(one->begin.volume, sizeof one->begin.volume, uuid);
+        json_object_set_new(json_array_get(list, i), "uuid", json_string(uuid));
     }
     return json_pack("{s:b, s:o}", "ok", 1, "backups", list);
 }
 
+static bool has_namesake(const struct shelf *shelf, const struct shelved *one)
+{
+    for (uint32_t i = 0; i < shelf->count; i++)
+        if (memcmp(shelf->list[i].begin.volume, one->begin.volume, sizeof one->begin.volume) != 0 &&
+            strcmp(shelf->list[i].name, one->name) == 0)
+            return true;
+    return false;
+}
+
+/* Is a name not enough to tell the volumes apart? */
+static bool needs_uuids(const struct shelf *shelf)
+{
+    for (uint32_t i = 0; i < shelf->count; i++)
+        if ((i == 0 || strcmp(shelf->list[i].name, shelf->list[i - 1].name) != 0) &&
+            has_namesake(shelf, &shelf->list[i]))
+            return true;
+    return false;
+}
+
 static void print_shelf(const struct shelf *shelf, const bool *unusable)
 {
+    const bool uuids = needs_uuids(shelf);
+    char id[9];
     static const char *const heads[] = {"VOLUME", "BACKUP", "MADE", "SIZE", "", NULL};
     struct table table = {.columns = 5, .indent = ""};
     char when[TIME_TEXT_MAX], size[32];
     for (uint32_t i = 0; i < shelf->count; i++) {
         const struct shelved *one = &shelf->list[i];
-        table_cell(&table, "%s", one->name);
+        if (uuids)
+            table_cell(&table, "%s (%s)", one->name, hex_print(one->begin.volume, 4, id));
+        else
+            table_cell(&table, "%s", one->name);
         table_cell(&table, "%u", one->begin.number);
         table_cell(&table, "%s", time_print((uint64_t)one->begin.made, when));
         table_cell(&table, "%s", print_bytes(one->size, size, sizeof size));
@@ -145,6 +173,9 @@ static void print_shelf(const struct shelf *shelf, const bool *unusable)
                    one->sealed ? ", encrypted" : "", unusable[i] ? ", UNUSABLE" : "");
     }
     table_print(&table, heads);
+    if (uuids)
+        printf("Several volumes had the same name. To restore one, give --volume the digits in "
+               "parentheses.\n");
 }
 
 static int backup_list(const struct arguments *arguments, struct seal_secret *secret)

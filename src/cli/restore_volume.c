@@ -4,6 +4,9 @@
  */
 #include "cli/restore_volume.h"
 
+#include <dirent.h>
+#include <errno.h>
+#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -40,7 +43,32 @@ static int run_command(const struct arguments *outer, const char *words[8])
     return code == EXIT_DONE ? command->run(&arguments) : code;
 }
 
-static int check_create(const struct arguments *arguments, const json_t *settings)
+/* Before the volume is created, so that a refused mount leaves none behind. */
+static int check_mount_point(const char *dir)
+{
+    char parent[HOME_PATH_MAX];
+    const struct dirent *entry;
+    DIR *folder = opendir(dir);
+    if (!folder) {
+        const int number = errno;
+        snprintf(parent, sizeof parent, "%s", dir);
+        if (number == ENOTCONN || (number == ENOENT && access(dirname(parent), W_OK) == 0))
+            return EXIT_DONE; /* mounting clears a dead mount, and creates the directory */
+        return complain("the new volume cannot be mounted at %s: %s. Name another directory", dir,
+                        strerror(errno));
+    }
+    do
+        entry = readdir(folder);
+    while (entry && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0));
+    const bool empty = !entry;
+    closedir(folder);
+    return empty ? EXIT_DONE
+                 : complain("%s is not empty, so the new volume cannot be mounted there. Name an "
+                            "empty or a new directory, or leave --create out",
+                            dir);
+}
+
+static int check_create(const struct arguments *arguments, const json_t *settings, const char *dir)
 {
     const char *name = option_value(arguments, "--create");
     if (name && !record_name_sound(name))
@@ -48,7 +76,7 @@ static int check_create(const struct arguments *arguments, const json_t *setting
     if (name && !json_get_string(settings, "contract"))
         return complain("this backup has no contract, as none before release 0.4 has; create and "
                         "mount the volume yourself, and leave --create out");
-    return EXIT_DONE;
+    return name ? check_mount_point(dir) : EXIT_DONE;
 }
 
 static int create(const struct arguments *arguments, const char *name, const char *contract)
@@ -72,7 +100,7 @@ int restore_volume_create(const struct arguments *arguments, const struct restor
     if (!name)
         return EXIT_DONE;
     json_t *settings = settings_of(r);
-    int code = check_create(arguments, settings);
+    int code = check_create(arguments, settings, r->dir);
     if (code == EXIT_DONE &&
         (create(arguments, name, json_get_string(settings, "contract")) != EXIT_DONE ||
          run_command(arguments, (const char *[8]){"mount", name, r->dir}) != EXIT_DONE))
@@ -166,7 +194,7 @@ int restore_dry_run(const struct arguments *arguments, struct restore *r)
 {
     struct place place;
     json_t *settings = settings_of(r);
-    if (check_create(arguments, settings) != EXIT_DONE) {
+    if (check_create(arguments, settings, r->dir) != EXIT_DONE) {
         json_decref(settings);
         return EXIT_FAILED;
     }

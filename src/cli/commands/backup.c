@@ -40,7 +40,7 @@ static const struct verb verbs[] = {
              "Exit code 4: an older backup was restored, because a newer one cannot be read.",
      .flags = FLAGS(FLAG("--at", "TIME", "the last backup made by then, instead of the newest"),
                     FLAG("--only", "PATH", "only this file or directory"),
-                    FLAG("--volume", "NAME", "which volume, if TARGET has several"),
+                    FLAG("--volume", "NAME", "which volume, by name, folder or start of its UUID"),
                     OVERWRITE("--replace", "overwrite existing files; otherwise they stay"),
                     FLAG("--create", "NAME", "first create this volume, and mount it at DIR"),
                     FLAG("--files-only", NULL, "restore no contract, quotas or labels"), ENCRYPTION,
