@@ -540,6 +540,12 @@ int command_invite(const struct arguments *arguments)
 
 /* --- nodes --- */
 
+/* It has just joined, and has not recorded its version yet. */
+static bool is_starting(const json_t *node)
+{
+    return json_get_true(node, "joining") && strcmp(answer_text(node, "version"), "unknown") == 0;
+}
+
 static void print_nodes(const json_t *answer)
 {
     static const char *const heads[] = {"NODE",     "NAME", "ADDRESS", "STATE", "REGISTRY",
@@ -556,7 +562,10 @@ static void print_nodes(const json_t *answer)
         table_cell(&table, "%llu", answer_number(node, "number"));
         table_cell(&table, "%s", answer_text(node, "name"));
         table_cell(&table, "%s", answer_text(node, "address"));
-        table_cell(&table, "%s%s%s", alive ? "running" : "away",
+        table_cell(&table, "%s%s%s",
+                   alive               ? "running"
+                   : is_starting(node) ? "joining"
+                                       : "away",
                    json_get_true(node, "read_only") ? ", disk REFUSES WRITES" : "",
                    json_get_true(node, "leaving") ? ", leaving" : "");
         table_cell(&table, "%s", json_get_true(node, "registry") ? "member" : "");
@@ -587,6 +596,8 @@ static void print_versions(const json_t *answer)
     json_array_foreach(json_object_get(answer, "nodes"), i, node)
     {
         uint64_t version = answer_number(node, "wire_version");
+        if (is_starting(node))
+            continue;
         least = version < least ? version : least;
         most = version > most ? version : most;
     }
@@ -595,7 +606,7 @@ static void print_versions(const json_t *answer)
     printf("Versions differ; the cell uses the older protocol until these nodes are upgraded:");
     json_array_foreach(json_object_get(answer, "nodes"), i, node)
     {
-        if (answer_number(node, "wire_version") == least)
+        if (answer_number(node, "wire_version") == least && !is_starting(node))
             printf(" %s", answer_text(node, "name"));
     }
     putchar('\n');

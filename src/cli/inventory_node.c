@@ -7,6 +7,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
+#include "admin/wait.h"
 #include "cli/inventory.h"
 #include "cli/labels.h"
 #include "cli/line/line.h"
@@ -145,7 +146,7 @@ int node_show(const struct arguments *arguments)
 
 struct replacement {
     const struct arguments *arguments;
-    const struct survey *survey;
+    struct survey *survey;
     const json_t *old, *new;
 };
 
@@ -214,16 +215,39 @@ static int each_pinned(const struct replacement *r,
     return code;
 }
 
+/* A node that has just joined needs some seconds to announce itself and its version. */
+static int await_joined(struct survey *survey, const char *word)
+{
+    struct wait wait = {.interval_ms = 200, .deadline_ms = WAIT_FAILOVER_MS};
+    while (wait_next(&wait)) {
+        json_decref(survey->nodes);
+        survey->nodes =
+            cell_ask_patiently(survey->home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
+        if (!answer_ok(survey->nodes))
+            return complain_answer(survey->nodes);
+        const json_t *node = find_node(survey, word);
+        if (!node)
+            return complain("the new machine must join first. Run pactfs cell invite here, and "
+                            "pactfs cell join CODE --listen ADDR there");
+        if (!json_get_true(node, "joining"))
+            break;
+        if (wait_announce(&wait, 1000))
+            complain("waiting for %s, which has just joined", answer_text(node, "name"));
+    }
+    return EXIT_DONE;
+}
+
 static int replace(struct replacement *r)
 {
+    if (!find_node(r->survey, r->arguments->words[0]) ||
+        await_joined(r->survey, r->arguments->words[1]) != EXIT_DONE)
+        return EXIT_FAILED;
     r->old = find_node(r->survey, r->arguments->words[0]);
     if (!r->old)
         return EXIT_FAILED;
     const char *old = answer_text(r->old, "name");
     r->new = find_node(r->survey, r->arguments->words[1]);
-    if (!r->new)
-        return complain("the new machine must join first. Run pactfs cell invite here, and "
-                        "pactfs cell join CODE --listen ADDR there");
+    INVARIANT(r->new);
     if (r->new == r->old)
         return complain("%s cannot replace itself; name another node", old);
     if (!json_get_true(r->new, "alive") || json_get_true(r->new, "leaving"))

@@ -84,10 +84,29 @@ static const char *name_of(struct cell *cell, uint32_t node)
 
 /* --- nodes --- */
 
-/* Releases before 0.4 record only their wire version, which is their minor number. */
-static json_t *release_json(const struct record_node *node)
+#define JOINING_NS INT64_C(60000000000) /* a new node that takes longer counts as down */
+
+/* A node is enrolled with the oldest wire version, and records its own once it runs. */
+static bool is_as_enrolled(const struct record_node *node)
 {
-    return node->release[0] ? json_string(node->release) : json_sprintf("0.%u", node->wire_version);
+    return !node->release[0] && node->wire_version == WIRE_OLDEST;
+}
+
+/* `total` is 0 until the node has been seen running. */
+static bool is_joining(const struct cell *cell, const struct cell_node *node)
+{
+    return (is_as_enrolled(&node->record) || !node->total) &&
+           node->record.joined > cell_wall(cell) - JOINING_NS;
+}
+
+/* Releases before 0.4 record only their wire version, which is their minor number. */
+static json_t *release_json(const struct cell *cell, const struct cell_node *node)
+{
+    if (node->record.release[0])
+        return json_string(node->record.release);
+    if (is_as_enrolled(&node->record) && (!node->total || is_joining(cell, node)))
+        return json_string("unknown");
+    return json_sprintf("0.%u", node->record.wire_version);
 }
 
 json_t *report_nodes(struct cell *cell)
@@ -106,7 +125,9 @@ json_t *report_nodes(struct cell *cell)
                       "disk_available",
                       json_number(node->total ? node->available : node->record.disk_available),
                       "replicas", json_number(replicas_of(cell, node->record.number)), "version",
-                      release_json(&node->record)));
+                      release_json(cell, node)));
+        if (is_joining(cell, node))
+            json_object_set_new(json_array_get(nodes, i), "joining", json_true());
         if (node_read_only(cell, node->record.number))
             json_object_set_new(json_array_get(nodes, i), "read_only", json_true());
     }
