@@ -550,7 +550,7 @@ See _docs/guides/backup.md_.
 	*--only* _PATH_
 		only this file or directory
 	*--volume* _NAME_
-		which volume, if TARGET has several
+		which volume, by name, folder or start of its UUID
 	*--overwrite*, *--replace*
 		overwrite existing files; otherwise they stay
 	*--create* _NAME_

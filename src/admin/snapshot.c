@@ -156,7 +156,7 @@ static int refuse_undated(const char *volume, const json_t *period)
     char from[TIME_TEXT_MAX], to[TIME_TEXT_MAX];
     return complain("a clock was wrong, so the timestamps of '%s' do not tell its state at that "
                     "time; this holds from %s until %s. Name a snapshot instead, or choose a "
-                    "file's version with: pactfs versions FILE",
+                    "file's version with: pactfs version list FILE",
                     volume,
                     answer_number(period, "from") ? time_print(answer_number(period, "from"), from)
                                                   : "an unknown time",

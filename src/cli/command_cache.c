@@ -109,7 +109,7 @@ static int list(const struct command_state *state)
         printf("\nUnpublished changes:\n");
         table_print(&drafts, (const char *const[]){"ID", "VOLUME", "NAME", "INODE", "WRITTEN",
                                                    "SAVED", "CAUSE"});
-        say_hint("\nTo write them into a file: pactfs cache --recover ID FILE\n");
+        say_hint("\nTo write them into a file: pactfs cache recover ID FILE\n");
     }
     return code;
 }

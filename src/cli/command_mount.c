@@ -19,6 +19,7 @@
 #include "admin/snapshot.h"
 #include "cli/cli.h"
 #include "cli/command_salvage.h"
+#include "cli/taken.h"
 #include "cli/unmount_preview.h"
 #include "cli/volume.h"
 #include "core/registry/records.h"
@@ -214,6 +215,16 @@ int command_mount(const struct arguments *arguments)
     return code;
 }
 
+static void note_hoarded_changes(const char *home, const struct mount_entry *entry)
+{
+    json_t *hoard =
+        entry->at[0] ? NULL : taken_find(home, entry->uuid[0] ? entry->uuid : entry->volume);
+    if (answer_number(hoard, "tentative"))
+        printf("the hoard has changes that the cell lacks. They stay on this machine, and are sent "
+               "when the volume is mounted and the cell is reachable\n");
+    json_decref(hoard);
+}
+
 static int umount_cell(const struct arguments *arguments, const char *home,
                        const struct mount_entry *entry)
 {
@@ -244,6 +255,8 @@ static int umount_cell(const struct arguments *arguments, const char *home,
             entry->at[0] ? shell_word(entry->at) : "", entry->subdirectory[0] ? " --subdir " : "",
             entry->subdirectory[0] ? shell_word(entry->subdirectory) : "", entry->volume,
             shell_word(entry->dir));
+    if (code == EXIT_DONE)
+        note_hoarded_changes(home, entry);
     json_decref(answer);
     return code;
 }

@@ -194,7 +194,7 @@ static int put_over(struct restoring *r)
 
 static int say_both_there(const struct restoring *r)
 {
-    return complain("%s and %s both exist; remove one of them, or overwrite with --over", r->path,
+    return complain("%s and %s both exist; remove one of them, or use --overwrite", r->path,
                     r->beside);
 }
 
@@ -205,7 +205,7 @@ static int name_copy(const struct restoring *r, struct entry_at draft)
         say_quotas(r);
     } else if (errno == EEXIST && renameat2(draft.dir, draft.name, draft.dir, last_name(r->beside),
                                             RENAME_NOREPLACE) == 0) {
-        printf("restored as %s. Use --over to overwrite %s\n", shell_word(r->beside), r->path);
+        printf("restored as %s. Use --overwrite to replace %s\n", shell_word(r->beside), r->path);
     } else {
         return errno == EEXIST ? say_both_there(r)
                                : complain("%s cannot be restored: %s", r->path, strerror(errno));
@@ -474,16 +474,31 @@ static bool is_bound_into_itself(const struct volume_ref *volume)
            path_inside(volume->through.point, volume->origin.point);
 }
 
+static int ask_for_moment(const struct arguments *arguments)
+{
+    const unsigned flags = RESOLVE_FILE | RESOLVE_LOCAL | RESOLVE_OFFLINE;
+    struct volume_ref volume;
+    struct store_error why;
+    const bool found = volume_find(arguments, arguments->words[0], flags, &volume, &why) == OK;
+    const char *name = !found ? "VOLUME" : shell_word(volume.through.point);
+    complain("name a snapshot or a time: pactfs restore %s --at TIME|SNAPSHOT",
+             shell_word(arguments->words[0]));
+    complain("to list the snapshots: pactfs snapshot list %s", name);
+    if (!found || volume.cell)
+        complain("to list deleted files, with their times: pactfs trash list %s", name);
+    if (found)
+        volume_ref_free(&volume);
+    return EXIT_USAGE;
+}
+
 int command_restore(const struct arguments *arguments)
 {
     struct restoring r = {.at = option_value(arguments, "--at"), .rollback.stop = &interrupted};
     struct volume_ref volume;
     struct store_error why;
     char dir[HOME_PATH_MAX];
-    if (!r.at) {
-        complain("name a snapshot or a time: pactfs restore PATH --at TIME|SNAPSHOT");
-        return EXIT_USAGE;
-    }
+    if (!r.at)
+        return ask_for_moment(arguments);
     int code = named_path(arguments->words[0], r.path);
     if (code != EXIT_DONE)
         return code;

@@ -239,11 +239,11 @@ static int may_remove(const struct arguments *arguments, const struct subject *s
     if (copy->left)
         return complain("the hoard of '%s' has %llu changes that the cell lacks. To keep them, "
                         "mount it while the cell is reachable: pactfs mount %s DIR. To discard "
-                        "them: pactfs take --off --force %s",
+                        "them: pactfs hoard delete --force %s",
                         name, (unsigned long long)copy->left, name, name);
     return complain("the mount of '%s' ended uncleanly, so its hoard may have changes that the "
                     "cell lacks. To keep them, mount it while the cell is reachable: pactfs mount "
-                    "%s DIR. To discard them: pactfs take --off --force %s",
+                    "%s DIR. To discard them: pactfs hoard delete --force %s",
                     name, name, name);
 }
 
@@ -254,9 +254,9 @@ static int remove_copy(const struct arguments *arguments, const struct subject *
     struct store_error error = {""};
     int code;
     if (!copy_home_find(subject->home, key_of(subject), &copy))
-        return complain("this machine does not hoard '%s'; pactfs take --list lists its hoards",
+        return complain("this machine does not hoard '%s'; pactfs hoard list lists its hoards",
                         subject->volume);
-    enum err err = copy_home_lock(&copy, "pactfs take --off", &error);
+    enum err err = copy_home_lock(&copy, "pactfs hoard delete", &error);
     if (err != OK)
         code = complain_error(&error, err);
     else
@@ -362,7 +362,7 @@ static int list(const struct arguments *arguments)
     if (json_array_size(all))
         table_print(&table, heads);
     else
-        say_hint("this machine hoards nothing. To hoard a volume: pactfs take VOLUME\n");
+        say_hint("this machine hoards nothing. To hoard a volume: pactfs hoard create VOLUME\n");
     json_decref(all);
     return EXIT_DONE;
 }
@@ -374,7 +374,7 @@ int command_take(const struct arguments *arguments)
     bool dry = option_given(arguments, "--dry-run");
     if (dry && !option_given(arguments, "--gone") &&
         (!off || (arguments->words[0] && arguments->words[1]))) {
-        complain("--dry-run is for deleting a whole hoard: pactfs take --off --dry-run VOLUME");
+        complain("--dry-run is for deleting a whole hoard: pactfs hoard delete --dry-run VOLUME");
         return EXIT_USAGE;
     }
     if (lists && (off || arguments->words[0])) {
@@ -387,12 +387,12 @@ int command_take(const struct arguments *arguments)
     if (gone || option_given(arguments, "--machines")) {
         if (arguments->words[0] && !arguments->words[1] && !off)
             return gone ? travellers_dismiss(arguments) : travellers_list(arguments);
-        complain("name a volume, as in: pactfs take %s VOLUME",
-                 gone ? "--gone MACHINE" : "--machines");
+        complain("name a volume, as in: pactfs hoard %s",
+                 gone ? "forget VOLUME MACHINE" : "show VOLUME");
         return EXIT_USAGE;
     }
     if (!arguments->words[0]) {
-        complain("name a volume, as in: pactfs take %sVOLUME", off ? "--off " : "");
+        complain("name a volume, as in: pactfs hoard %s VOLUME", off ? "delete" : "create");
         return EXIT_USAGE;
     }
     if (!off && option_given(arguments, "--force")) {

@@ -267,10 +267,10 @@ static void say_list(const struct past_file *file, const struct file_version *al
     }
     print_all(all, count);
     if (more)
-        say_hint("\nThere are earlier ones: pactfs versions %s --all\n", path);
+        say_hint("\nThere are earlier ones: pactfs version list %s --all\n", path);
     const struct file_version *last = &all[count > 1 && !file->gone ? 1 : 0];
-    say_hint("\nTo print one: pactfs versions %s --show %s; to restore it: --restore %s\n", path,
-             version_name(last, name), name);
+    say_hint("\nTo print one: pactfs version show %s %s\n", path, version_name(last, name));
+    say_hint("To restore it: pactfs version restore %s %s\n", path, name);
 }
 
 static int list(const struct arguments *arguments, const struct past_file *file)
@@ -334,7 +334,7 @@ static int choose_then(const struct past_file *file, const char *text, struct fi
     uint64_t now = time_now(), ns;
     if (!time_parse(text, now, &ns) || ns > now) {
         complain("'%s' is neither a version number nor a time such as '10m ago'. To list the "
-                 "versions: pactfs versions %s",
+                 "versions: pactfs version list %s",
                  text, shell_word(file->path));
         return EXIT_USAGE;
     }
@@ -354,7 +354,7 @@ static int choose(const struct past_file *file, const char *text, struct file_ve
         return choose_then(file, text, out);
     enum err err = find_version(file, number, 0, out);
     if (err == ERR_NOENT)
-        return complain("no version %s of %s is kept. To list them: pactfs versions %s", text,
+        return complain("no version %s of %s is kept. To list them: pactfs version list %s", text,
                         file->path, shell_word(file->path));
     return err == OK ? EXIT_DONE : refused(file, err);
 }
@@ -409,7 +409,7 @@ static int not_read(const struct past_file *file, const char *version, enum err 
 {
     if (err == ERR_SNAPSHOT_GONE || err == ERR_STALE || err == ERR_NOENT)
         return complain("the volume '%s' does not have version %s of %s any more. To list them: "
-                        "pactfs versions %s",
+                        "pactfs version list %s",
                         file->volume.id.name, version, file->path, shell_word(file->path));
     return complain("version %s of %s cannot be read: %s", version, file->path, err_text(err));
 }
@@ -545,7 +545,7 @@ static int not_brought(const struct past_file *file, const char *text, enum err 
                         "versions %s --show %s > FILE",
                         file->path, err_text(err), path, text);
     case ERR_IO:
-        complain("it is not known whether %s was restored. Check with: pactfs versions %s",
+        complain("it is not known whether %s was restored. Check with: pactfs version list %s",
                  file->path, path);
         return EXIT_UNKNOWN;
     default:

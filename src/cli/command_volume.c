@@ -607,6 +607,32 @@ static bool may_delete(const struct arguments *arguments, const json_t *volume)
     return volume_confirmed(arguments, "deleting", question);
 }
 
+struct users {
+    const struct volume_id *volume;
+    uint64_t mounts;
+};
+
+static void count_mount(void *ctx, const struct mount_entry *entry)
+{
+    struct users *users = ctx;
+    users->mounts += entry->runs && mounts_shows(entry, users->volume);
+}
+
+/* A stateless volume has no sessions, so this home's mounts are counted too. */
+static void warn_of_clients(const struct cell_home *home, const json_t *volume)
+{
+    const struct volume_id id = volume_id_of(volume);
+    struct users users = {.volume = &id};
+    mounts_each(home->path, count_mount, &users);
+    const uint64_t sessions = answer_number(volume, "sessions");
+    const unsigned long long clients = sessions > users.mounts ? sessions : users.mounts;
+    if (clients)
+        complain(
+            "warning: '%s' is in use by %llu client%s (%llu mounted here). Mounts of a deleted "
+            "volume get errors",
+            id.name, clients, clients == 1 ? "" : "s", (unsigned long long)users.mounts);
+}
+
 static int do_delete(const struct arguments *arguments, const struct cell_home *home)
 {
     char until[64] = "";
@@ -615,6 +641,8 @@ static int do_delete(const struct arguments *arguments, const struct cell_home *
     const struct volume_id id = volume_id_of(volume);
     const char *name = id.name;
     int code = answer_ok(volume) ? EXIT_DONE : complain_answer(volume);
+    if (code == EXIT_DONE && !answer_number(volume, "deleted"))
+        warn_of_clients(home, volume);
     if (code == EXIT_DONE && !dry_run(arguments) && !may_delete(arguments, volume))
         code = EXIT_FAILED;
     json_decref(volume);

@@ -50,7 +50,7 @@ static int say(const char *volume, const json_t *changes, bool more, bool json)
                              more));
     } else if (json_array_size(changes) || more) {
         print_changes(changes);
-        say_hint("%s\nOnly this machine has these changes. They are lost with: pactfs take --off "
+        say_hint("%s\nOnly this machine has these changes. They are lost with: pactfs hoard delete "
                  "--force %s\n",
                  more ? "and more\n" : "", volume);
     } else {
@@ -68,7 +68,7 @@ int take_lost_say(const char *home, const struct volume_id *id, const json_t *to
                                      json_get_true(told, "more"), json)
                                : complain_answer(told);
     if (!copy_home_find(home, volume_key(id), &copy))
-        return complain("this machine does not hoard '%s'; pactfs take --list lists its hoards",
+        return complain("this machine does not hoard '%s'; pactfs hoard list lists its hoards",
                         volume);
     bool settled = copy_home_settled(&copy), certain = copy.left > 0;
     copy_home_free(&copy);

@@ -164,7 +164,7 @@ int travellers_list(const struct arguments *arguments)
             json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", volume, "machines", as_json(&t)));
     } else if (good && count_there(&t)) {
         print_all(&t);
-        say_hint("\nIf a machine's hoard is permanently lost: pactfs take --gone MACHINE %s\n",
+        say_hint("\nIf a machine's hoard is permanently lost: pactfs hoard forget %s MACHINE\n",
                  volume);
     } else if (good) {
         printf("no machine hoards '%s'\n", volume);
@@ -193,9 +193,8 @@ static int say_dismissed(const struct arguments *arguments, const char *volume, 
         return complain("the request to the volume '%s' failed: %s. See: pactfs status", volume,
                         err_text(err));
     if (!count)
-        return complain(
-            "no machine '%s' hoards '%s'; pactfs take --machines %s lists those that do", word,
-            volume, volume);
+        return complain("no machine '%s' hoards '%s'; pactfs hoard show %s lists those that do",
+                        word, volume, volume);
     if (dry_run(arguments))
         return dry_run_report(arguments, NULL,
                               "stop waiting for '%s'; its changes could no longer be merged", word);

@@ -416,7 +416,9 @@ void volume_add_sizes(const struct cell_home *home, json_t *volumes)
 static void add_size(struct table *table, const json_t *volume, const struct contract *c)
 {
     char live[32], most[32];
-    bool known = json_object_get(volume, "live_bytes") != NULL;
+    /* A witness stores only its votes. */
+    bool known = json_object_get(volume, "live_bytes") &&
+                 strcmp(answer_text(volume, "here"), "witness") != 0;
     uint64_t in_chunks = answer_number(json_object_get(volume, "chunks"), "bytes");
     print_bytes(answer_number(volume, "live_bytes") + in_chunks, live, sizeof live);
     if (known && c->size_bytes)

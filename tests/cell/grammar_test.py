@@ -111,6 +111,74 @@ class Grammar(site.Case):
         self.assertTrue(other.json('down', '--home', machine.home)['ok'])
         self.assertFalse(os.path.ismount(self.path('list')))
 
+    def test_what_a_new_user_is_told(self):
+        first, second, third = self.cell(3)
+        first.create('work', 'replicas=2', 'versions=close')
+        where = first.mount('work', where=self.path('w'))
+        os.mkdir(f'{where}/dir')
+        site.write(f'{where}/dir/file', b'of arch')
+        for part in (self.other_mounts, self.hints, self.renamed_backups):
+            with self.subTest(part.__name__):
+                part(first, where)
+        with self.subTest('the size on a witness'):
+            first.create('mirrored', '--contract', 'mirror', 'witness=n3')
+            site.write(f"{first.mount('mirrored')}/file", os.urandom(2 << 20))
+            for node in (first, second, third):
+                row, = (line for line in node.run('status').stdout.splitlines() if line.startswith('mirrored'))
+                self.assertNotIn(' bytes', row, node)
+        with self.subTest('an offline hoard'):
+            first.create('trip', 'replicas=2', 'offline=yes', '--on', 'n1,n2')
+            laptop = self.machine('laptop').join(first, role='client')
+            trip = laptop.mount('trip')
+            laptop.run('hoard', 'create', 'trip')
+            for node in (first, second):
+                node.pause()
+            site.write(f'{trip}/note', b'offline')
+            laptop.release_mount(trip)
+            said = laptop.run('umount', trip).stdout
+            for node in (first, second):
+                node.resume()
+            self.assertIn('They stay on this machine', said)
+            self.assertIn('pactfs hoard delete --force trip', laptop.run('hoard', 'delete', 'trip', code=1).stderr)
+
+    def other_mounts(self, node, where):
+        self.assertEqual(node.run('txn', where, '--', 'true').stderr, '')
+        part, bound = node.mount('work/dir', where=self.path('part')), self.path('bound')
+        os.mkdir(bound)
+        subprocess.run(['mount', '--bind', where, bound], check=True)
+        said = node.run('txn', where, '--', 'true').stderr
+        subprocess.run(['umount', bound], check=True)
+        self.assertEqual(set(said.strip().partition('not rolled back: ')[2].split(', ')), {part, bound})
+        self.assertIn('2 mounted here', node.run('volume', 'delete', 'work', '--dry-run').stderr)
+
+    def hints(self, node, where):
+        self.assertIn(f'pactfs trash list {where}', node.run('restore', f'{where}/dir/gone', code=2).stderr)
+        self.assertIn(f'pactfs version restore {where}/dir/file 1', node.run('version', 'list', f'{where}/dir/file').stdout)
+
+    def renamed_backups(self, node, where):
+        target = self.path('backups')
+        node.run('backup', 'create', 'work', target)
+        folder, = (name for name in os.listdir(target) if name.startswith('work-'))
+        node.run('volume', 'rename', 'work', 'arch')
+        node.create('work', 'replicas=2')
+        site.write(f"{node.mount('work', where=self.path('new'))}/file", b'of work')
+        node.run('backup', 'create', 'work', target)
+        self.assertIn(f'--volume {folder[5:]}', node.run('backup', 'restore', target, self.path('none'), '--volume', 'work', code=1).stderr)
+        self.assertIn(f'work ({folder[5:]})', node.run('backup', 'list', target).stdout)
+        node.run('backup', 'create', 'arch', target)
+        for word, name in (('work', 'file'), ('arch', 'dir'), (folder, 'dir'), (folder[:-1], 'dir'), (folder[5:-1].upper(), 'dir')):
+            node.run('backup', 'restore', target, self.path(f'out-{word}'), '--volume', word)
+            self.assertEqual(os.listdir(self.path(f'out-{word}')), [name], word)
+        self.assertIn('not empty', node.run('backup', 'restore', target, self.path('out-work'), '--volume', 'arch', '--create', 'v', code=1).stderr)
+        self.assertNotIn('v', [row['name'] for row in node.json('volume', 'list')['volumes']])
+
+    def test_replace_by_a_node_that_has_just_joined(self):
+        first, _, old = self.cell(3)
+        self.machine('n4').join(first)
+        self.assertNotRegex(first.run('node', 'list').stdout, r' 0\.1\s|Versions differ')
+        old.expect_exit()
+        first.run('node', 'replace', 'n3', 'n4')
+
     def test_replace_a_node(self):
         first, old, third, new = self.cell(4)
         first.create('both', 'replicas=2', '--on', 'n2,n4')

@@ -64,7 +64,7 @@ class Loss(Mounting):
                              [b'new text', b'our text', b'our text'])
         self.wait_for('the files are named', lambda: set(self.kept()) == {'changed', 'truncated'})
         number, = set(self.kept().values())
-        self.assertIn(f'--recover {number}', self.command('status'))
+        self.assertIn(f' recover {number}', self.command('status'))
         self.command('unsent', '--discard', number, '--dry-run')
         self.command('unsent', '--recover', number, f'{self.top}/out')
         self.assertEqual(Path(self.top, 'out/files/changed').read_bytes(), b'new text')

@@ -79,7 +79,7 @@ static const struct verb verbs[] = {
                     FLAG("--force", NULL, "with --to: move although some mounts cannot follow"),
                     FLAG("--cancel", NULL, "stop a move"), YES, DRY_RUN),
      .examples = "pactfs volume move work delta --from alpha\n"
-                 "pactfs volume move work --to PF04G...",
+                 "pactfs volume move work --to VOLUME-PF04G...",
      .as = "volume move $*"},
     {.name = "delete",
      .words = "VOLUME",

@@ -190,7 +190,7 @@ enum err copy_home_make(const struct copy_home_new *options, struct copy_home *o
     if (access(last, F_OK) == 0)
         return err_say(
             error, ERR_EXIST,
-            "a failed hoard is still in %.300s. Remove it first: pactfs take --off %.64s", last,
+            "a failed hoard is still in %.300s. Remove it first: pactfs hoard delete %.64s", last,
             json_get_string(options->known, "name"));
     home_remove_tree(out->path); /* of one that was cut off */
     out->known = json_deep_copy(options->known);

@@ -282,7 +282,7 @@ static void broke(void *ctx, enum err err)
              host->home.path, err_text(err),
              needed
                  ? "Programs get errors. Repair the disk, then unmount and mount the volume again"
-                 : "It is not used any more. To start again: pactfs take --off ",
+                 : "It is not used any more. To start again: pactfs hoard delete ",
              needed ? "" : name);
     note_trouble(host, text);
     if (!needed && host->state == COPY_OPEN)
@@ -373,7 +373,7 @@ static void cannot_open(struct copy_host *host)
     else
         snprintf(error->text, sizeof error->text,
                  "the hoard of '%.64s' cannot be used: %.220s It may have changes that the cell "
-                 "lacks. To discard it: pactfs take --off --force %.64s",
+                 "lacks. To discard it: pactfs hoard delete --force %.64s",
                  name, host->error.text[0] ? host->error.text : err_text(host->err), name);
     copy_home_free(&host->home);
     host->state = COPY_NONE;
@@ -572,7 +572,7 @@ void copy_host_drop(struct mounting *mounting, struct control_peer *peer, const 
         why = "this mount has no hoard, or it is being created or removed.";
     else if (!follower_has_part(host->follower))
         why = "the whole volume is hoarded. To hoard only a part, remove the hoard first: pactfs "
-              "take --off VOLUME";
+              "hoard delete VOLUME";
     else if (!copy_part_sound(paths))
         why = "these paths are not in the volume.";
     if (why)
@@ -733,8 +733,8 @@ void copy_host_give_up(struct mounting *mounting, struct control_peer *peer, boo
     else if (status.state != APART_TOGETHER && !force)
         snprintf(text, sizeof text,
                  "the hoard has %llu changes that the cell lacks. Wait until pactfs status shows "
-                 "that they are reintegrated; --dry-run lists them. To discard them: pactfs take "
-                 "--off --force %s",
+                 "that they are reintegrated; --dry-run lists them. To discard them: pactfs hoard "
+                 "delete --force %s",
                  (unsigned long long)status.tentative, mounting->connection.volume);
     if (text[0]) {
         control_finish_json(peer,

@@ -154,7 +154,7 @@ void copy_part_drop(struct mounting *mounting, struct control_peer *peer, const 
         size_t place = place_of(all, one);
         if (place == SIZE_MAX) {
             snprintf(text, sizeof text,
-                     "'%.300s' is not a hoarded path. To list them: pactfs take --list", path);
+                     "'%.300s' is not a hoarded path. To list them: pactfs hoard list", path);
             json_decref(all);
             control_finish_json(peer, json_refusal(ERR_NOENT, text));
             return;

@@ -63,7 +63,7 @@ static const char *why_not(enum err err)
 {
     return err == ERR_EXIST
                ? "a duplicate of this hoard (a restored backup, a cloned disk) has reintegrated "
-                 "first. Save the files that you need elsewhere, then: pactfs take --off --force"
+                 "first. Save the files that you need elsewhere, then: pactfs hoard delete --force"
                : err_text(err);
 }
 
