@@ -146,7 +146,8 @@ class Boot(cell.Case):
                                            (('a/v', self.where), '', 32, "no cell 'a'"),  # it is a node
                                            (('cell:/v', self.where), '', 32, "a node 'cell'"),
                                            (('cell/w', self.where), '', 32, "no volume 'w'"),
-                                           (('cell/v/sub', self.where), '', 32, 'CELL/VOLUME'),
+                                           (('cell/v/sub', self.where), '', 32, "'sub' of the volume 'v': it does not exist"),
+                                           (('cell/v?', self.where), '', 32, 'CELL/VOLUME'),
                                            (('cell/v', self.where + '/none'), '', 32, 'mkdir -p'),
                                            (('cell/v', self.helper), '', 32, 'not a directory'),
                                            (('cell/v',), '', 1, 'usage:')):

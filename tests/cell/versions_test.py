@@ -110,7 +110,7 @@ class Versions(Mounting):
             self.assertEqual(refused.exception.errno, errno.EROFS)
         done = subprocess.run([PACTFS, 'txn', '--home', self.nodes[0].home, mounts[0], '--', 'true'], text=True, timeout=60,
                               stderr=subprocess.PIPE, check=False)
-        self.assertEqual((done.returncode, 'as it was' in done.stderr), (1, True), done.stderr)
+        self.assertEqual((done.returncode, 'of an earlier state' in done.stderr), (1, True), done.stderr)
         status = subprocess.run([PACTFS, 'status', self.nodes[0].home], text=True, timeout=60, stdout=subprocess.PIPE, check=False)
         self.assertEqual(status.stdout.count(', as of 20'), len(mounts), status.stdout)
         # What has not been read yet comes from another primary.

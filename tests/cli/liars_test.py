@@ -97,7 +97,7 @@ class Liars(demo_test.Shown):
         self.bad('mount', 'demo', mount, '--home', home, says=['trusted.json', 'registry is faulty'])
         with open(os.path.join(home, 'trusted.json'), 'w', encoding='utf-8') as file:
             file.write('{"demo": "0000')
-        self.bad('mount', 'demo', mount, '--home', home, says=['trusted.json cannot be read'])
+        self.bad('mount', 'demo', mount, '--home', home, says=['trusted.json, the list of volumes that this machine trusts, cannot be read'])
 
     def locks(self, here, there):
         """Of two machines one at a time has it; the other one gets it as soon as it is given back."""

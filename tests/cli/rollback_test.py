@@ -34,7 +34,7 @@ class Rollback(volume.Case):
     def test_every_kind_of_inode(self):
         stored_test.fill(self.dir)
         expected = self.snapshot()
-        self.assertIn('beside', self.good('restore', self.dir, '--at', 'then'))
+        self.assertIn(f'restored as {self.dir}.then', self.good('restore', self.dir, '--at', 'then'))
         self.assertEqual(tree(f'{self.dir}.then'), expected)
         shutil.rmtree(f'{self.dir}/many')
         write(f'{self.dir}/holes', os.urandom(2 << 20))
