@@ -9,8 +9,9 @@
  *     checkpoints/      root's: CRIU images
  *
  * The first four are sticky and writable by all; a job's directory is its owner's alone. An
- * attempt has stdout, stderr, out/, workdir/, tmp/, vartmp/, shm/, and `status` with the fields worker, node, moves and
- * warning..., and at its end exit, error or cancelled, or the wish of a move.
+ * attempt has stdout, stderr, out/, workdir/, tmp/, vartmp/, shm/, and `status` with the fields
+ * worker, node, moves and warning..., and at its end exit, error or cancelled, or the wish of a
+ * move.
  */
 #ifndef PACTFS_JOBS_QUEUE_H
 #define PACTFS_JOBS_QUEUE_H

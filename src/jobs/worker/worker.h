@@ -148,8 +148,9 @@ void bindings_close(struct bindings *bindings);
 
 /* --- results.c --- */
 
-/* Stores $PACTFS_OUT, the changes in $PACTFS_IN and temporary files in an attempt's directory, durably. Adds
- * warnings to its status. Call it as the job's owner, after sandbox_stop. False: with errno. */
+/* Stores $PACTFS_OUT, the changes in $PACTFS_IN and temporary files in an attempt's directory,
+ * durably. Adds warnings to its status. Call it as the job's owner, after sandbox_stop. False: with
+ * errno. */
 bool results_store(const struct sandbox *box, const struct job *job, int attempt,
                    struct fields *status);
 __attribute__((format(printf, 2, 3))) void status_warn(struct fields *status, const char *format,
