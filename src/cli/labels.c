@@ -182,6 +182,7 @@ json_t *labels_selected(const struct cell_home *home, json_t *answer, const char
     const json_t *volumes = json_object_get(answer, "volumes");
     const bool sees_labels = home->file.role != ROLE_GUEST;
     if (selector[0] && sees_labels && json_get_true(answer, "selected") &&
+        !json_object_get(answer, "moved") &&
         json_array_size(volumes ? volumes : json_object_get(answer, "nodes")) == 0)
         warn_of_unknown_keys(home, selector, !volumes);
     if (!selector[0] || !answer_ok(answer) || json_get_true(answer, "selected"))
