@@ -220,7 +220,7 @@ class Stalled(Cells):
         self.assertIn('still needs', old.run('volume', 'rescue', 'v', '--yes', '--force', code=1).stderr)
         self.kill(*self.new)
         repair()
-        until('the new cell is silent', lambda: 'is not heard' in self.shown(old))
+        until('the new cell is silent', lambda: 'which does not answer, and still needs' in self.shown(old))
         self.assertIn('--force', old.run('volume', 'rescue', 'v', '--yes', code=1).stderr)
         self.assertIn("has left for the cell 'new'", old.run('volume', 'rescue', 'v', '--yes', '--force').stdout)
         self.assertEqual(moving.result().returncode, 1)
