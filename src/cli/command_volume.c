@@ -641,7 +641,9 @@ static int do_delete(const struct arguments *arguments, const struct cell_home *
     const struct volume_id id = volume_id_of(volume);
     const char *name = id.name;
     int code = answer_ok(volume) ? EXIT_DONE : complain_answer(volume);
-    if (code == EXIT_DONE && !answer_number(volume, "deleted"))
+    const bool can_confirm =
+        dry_run(arguments) || option_given(arguments, "--yes") || isatty(STDIN_FILENO);
+    if (code == EXIT_DONE && can_confirm && !answer_number(volume, "deleted"))
         warn_of_clients(home, volume);
     if (code == EXIT_DONE && !dry_run(arguments) && !may_delete(arguments, volume))
         code = EXIT_FAILED;
