@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * command_volume.c: pactfs volume create, list, show, set, label, rename, delete, restore, move.
+ * command_volume.c: pactfs volume create, list, show, set, label, rename, and all verbs' table.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -18,6 +18,7 @@
 #include "cli/labels.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
+#include "cli/volume_delete.h"
 #include "cli/volume_migrate.h"
 #include "cli/volume_replace.h"
 #include "core/contract/keys.h"
@@ -577,133 +578,6 @@ static int do_rename(const struct arguments *arguments, const struct cell_home *
     return EXIT_DONE;
 }
 
-/* --- delete, restore --- */
-
-bool volume_confirmed(const struct arguments *arguments, const char *doing, const char *question)
-{
-    char line[16] = "";
-    if (option_given(arguments, "--yes"))
-        return true;
-    if (!isatty(STDIN_FILENO)) {
-        complain("%s '%s' needs confirmation: run it on a terminal, or add --yes", doing,
-                 arguments->words[1]);
-        return false;
-    }
-    printf("%s Type yes: ", question);
-    fflush(stdout);
-    if (fgets(line, sizeof line, stdin) && strcmp(line, "yes\n") == 0)
-        return true;
-    complain("nothing is changed");
-    return false;
-}
-
-static bool may_delete(const struct arguments *arguments, const json_t *volume)
-{
-    char question[256], bytes[32];
-    snprintf(question, sizeof question,
-             "Delete the volume '%.64s', with %s of data? Its mounts get errors from then on.",
-             answer_text(volume, "name"),
-             print_bytes(answer_number(volume, "live_bytes"), bytes, sizeof bytes));
-    return volume_confirmed(arguments, "deleting", question);
-}
-
-struct users {
-    const struct volume_id *volume;
-    uint64_t mounts;
-};
-
-static void count_mount(void *ctx, const struct mount_entry *entry)
-{
-    struct users *users = ctx;
-    users->mounts += entry->runs && mounts_shows(entry, users->volume);
-}
-
-/* A stateless volume has no sessions, so this home's mounts are counted too. */
-static void warn_of_clients(const struct cell_home *home, const json_t *volume)
-{
-    const struct volume_id id = volume_id_of(volume);
-    struct users users = {.volume = &id};
-    mounts_each(home->path, count_mount, &users);
-    const uint64_t sessions = answer_number(volume, "sessions");
-    const unsigned long long clients = sessions > users.mounts ? sessions : users.mounts;
-    if (clients)
-        complain(
-            "warning: '%s' is in use by %llu client%s (%llu mounted here). Mounts of a deleted "
-            "volume get errors",
-            id.name, clients, clients == 1 ? "" : "s", (unsigned long long)users.mounts);
-}
-
-static int do_delete(const struct arguments *arguments, const struct cell_home *home)
-{
-    char until[64] = "";
-    json_t *volume =
-        cell_ask(home, cell_request("volume-show", "volume", arguments->words[1]), CELL_ASK_MS);
-    const struct volume_id id = volume_id_of(volume);
-    const char *name = id.name;
-    int code = answer_ok(volume) ? EXIT_DONE : complain_answer(volume);
-    const bool can_confirm =
-        dry_run(arguments) || option_given(arguments, "--yes") || isatty(STDIN_FILENO);
-    if (code == EXIT_DONE && can_confirm && !answer_number(volume, "deleted"))
-        warn_of_clients(home, volume);
-    if (code == EXIT_DONE && !dry_run(arguments) && !may_delete(arguments, volume))
-        code = EXIT_FAILED;
-    json_decref(volume);
-    if (code != EXIT_DONE)
-        return code;
-    json_t *request = cell_request("volume-delete", "volume", id.uuid);
-    if (option_given(arguments, "--force"))
-        json_object_set_new(request, "force", json_true());
-    json_t *answer = cell_ask(home, dry_run_request(arguments, request), CREATE_MS);
-    if (dry_run(arguments))
-        return dry_run_report(arguments, answer, "delete '%s', and erase it a day later", name);
-    if (option_given(arguments, "--json") || !answer_ok(answer))
-        return print_answer(answer);
-    time_t end = (time_t)answer_number(answer, "until");
-    struct tm local;
-    if (end && localtime_r(&end, &local))
-        strftime(until, sizeof until, ", until %Y-%m-%d %H:%M", &local);
-    say_hint("volume '%s' is deleted. It can be restored%s: pactfs volume restore %s\n", name,
-             until, name);
-    json_decref(answer);
-    return EXIT_DONE;
-}
-
-static int do_restore(const struct arguments *arguments, const struct cell_home *home)
-{
-    const char *name = arguments->words[1];
-    json_t *answer = cell_ask(home, cell_request("volume-restore", "volume", name), CREATE_MS);
-    if (option_given(arguments, "--json") || !answer_ok(answer))
-        return print_answer(answer);
-    const char *now = answer_text(answer, "name");
-    uint8_t uuid[16];
-    if (now[0] && record_uuid(name, uuid))
-        name = now;
-    if (now[0] && strcmp(now, name) != 0)
-        printf("volume '%s' is restored, as '%s'\n", name, now);
-    else
-        printf("volume '%s' is restored\n", name);
-    json_decref(answer);
-    return EXIT_DONE;
-}
-
-static int do_purge(const struct arguments *arguments, const struct cell_home *home)
-{
-    const char *name = arguments->words[1];
-    if (!dry_run(arguments) &&
-        !volume_confirmed(arguments, "purging",
-                          "Erase the deleted volume? It cannot be restored then."))
-        return EXIT_FAILED;
-    json_t *request = cell_request("volume-purge", "volume", name);
-    json_t *answer = cell_ask(home, dry_run_request(arguments, request), CREATE_MS);
-    if (dry_run(arguments))
-        return dry_run_report(arguments, answer, "permanently erase the deleted volume '%s'", name);
-    if (option_given(arguments, "--json") || !answer_ok(answer))
-        return print_answer(answer);
-    printf("the deleted volume '%s' is purged; the nodes free its space\n", name);
-    json_decref(answer);
-    return EXIT_DONE;
-}
-
 /* --- pactfs volume WORD --- */
 
 static const struct verb {
@@ -738,9 +612,9 @@ static const struct verb {
      2,
      2,
      {"--yes", "--force", "--dry-run"},
-     do_delete},
-    {"purge", "volume purge NAME [--yes]", 2, 2, {"--yes", "--dry-run"}, do_purge},
-    {"restore", "volume restore NAME", 2, 2, {NULL}, do_restore},
+     volume_delete},
+    {"purge", "volume purge NAME [--yes]", 2, 2, {"--yes", "--dry-run"}, volume_purge},
+    {"restore", "volume restore NAME", 2, 2, {NULL}, volume_restore},
     {"move",
      "volume move NAME NODE [--from NODE] [--yes], NAME --to CODE [--force], or NAME --cancel",
      2,
@@ -788,7 +662,7 @@ static bool options_fit(const struct arguments *arguments, const struct verb *ve
  * takes a bare word for a directory: run twice, it would hit the volume that it runs in. */
 static int run_on_volume(const struct arguments *arguments, const struct verb *verb)
 {
-    const bool erases = verb->run == do_delete || verb->run == do_purge;
+    const bool erases = verb->run == volume_delete || verb->run == volume_purge;
     struct arguments resolved = *arguments;
     struct volume_ref ref;
     int code = volume_resolve(arguments, arguments->words[1],

@@ -53,6 +53,7 @@ cli_sources += files(
   'time_warnings.c',
   'travellers.c',
   'unmount_preview.c',
+  'volume_delete.c',
   'volume_migrate.c',
   'volume_move.c',
   'volume_owner.c',
