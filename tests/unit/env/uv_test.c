@@ -268,6 +268,8 @@ static void memory_of_a_batch_goes(void **state)
     struct world *w = *state;
     char path[512], file[512];
     struct env_index *index;
+    if (getenv("PACTFS_EMULATED"))
+        skip(); /* /proc shows the emulator's memory */
     index_path(w, path, file);
     assert_int_equal(w->env->ops->index_open(w->env, path, &index), OK);
     size_t before = private_bytes();
@@ -618,6 +620,8 @@ static int filtered_child(void **state)
 static void workers_read_when_rings_are_forbidden(void **state)
 {
     int status;
+    if (getenv("PACTFS_EMULATED"))
+        skip(); /* qemu-user refuses seccomp filters */
     pid_t child = fork();
     if (child == 0)
         _exit(uv_loop_fork(env_uv_loop(((struct world *)*state)->env)) ? 3 : filtered_child(state));
