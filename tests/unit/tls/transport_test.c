@@ -74,6 +74,8 @@ static void heads_are_packed(void **state)
 static void heads_stay_unpacked_on_a_fast_link(void **state)
 {
     (void)state;
+    if (getenv("PACTFS_EMULATED"))
+        skip(); /* qemu-user returns 4 bytes of TCP_INFO, so no link is measured */
     struct arena arena;
     struct transport_options options = ends_options(&ends.end[0], "node-1", 1);
     options.fast_bytes_per_s = 1;
