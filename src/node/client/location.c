@@ -365,6 +365,7 @@ void location_tell_limits(struct connection *connection)
     if (connection->stack.remote)
         remote_limit(connection->stack.remote,
                      (struct remote_limits){.asks_to_write = connection->limited,
+                                            .keeps_no_answers = connection->limited,
                                             .avoids_root =
                                                 connection->squashed && connection->names_callers});
 }

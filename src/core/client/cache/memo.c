@@ -58,9 +58,9 @@ struct remembered {
 
 static bool may_be_kept(const struct remote *remote, const struct fs_op *op)
 {
-    return remote->options.alone && answer_is_read(op) && !op->txn && op->code != FS_LOCK &&
-           op->cred.group_count <= GROUPS_MOST && op->name.len <= FS_NAME_MAX &&
-           op->name2.len <= FS_NAME_MAX;
+    return remote->options.alone && !remote->limits.keeps_no_answers && answer_is_read(op) &&
+           !op->txn && op->code != FS_LOCK && op->cred.group_count <= GROUPS_MOST &&
+           op->name.len <= FS_NAME_MAX && op->name2.len <= FS_NAME_MAX;
 }
 
 /* All that an answer may depend on. */

@@ -131,8 +131,9 @@ void remote_refuse(struct remote *remote, enum err err);
 void remote_hope(struct remote *remote);
 /* What the grants of a restricted client mean for its requests. */
 struct remote_limits {
-    bool asks_to_write; /* only a replica says whether a file may be opened for writing */
-    bool avoids_root;   /* user 0 is sent as SCOPE_NO_CALLER (core/wire/scopes.h) */
+    bool asks_to_write;    /* only a replica says whether a file may be opened for writing */
+    bool keeps_no_answers; /* grants change without a change of the volume (cache/memo.c) */
+    bool avoids_root;      /* user 0 is sent as SCOPE_NO_CALLER (core/wire/scopes.h) */
 };
 void remote_limit(struct remote *remote, struct remote_limits limits);
 
