@@ -106,7 +106,7 @@ static enum err read_list(struct errand *errand, json_t *all[FS_SNAPSHOTS_MAX], 
         end = result->end || !result->entry_count;
     }
     if (*count)
-        qsort(all, *count, sizeof *all, by_time);
+        qsort(all, *count, sizeof(json_t *), by_time);
     return err;
 }
 
