@@ -57,3 +57,10 @@ size_t utf8_count(const char *text)
     }
     return count;
 }
+
+bool utf8_valid(const char *text)
+{
+    for (size_t len; *text && (len = utf8_decode(text, UTF8_MAX, NULL)) > 0;)
+        text += len;
+    return *text == 0;
+}

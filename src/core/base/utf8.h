@@ -5,6 +5,7 @@
 #ifndef PACTFS_BASE_UTF8_H
 #define PACTFS_BASE_UTF8_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -23,5 +24,7 @@ size_t utf8_printable(const void *at, size_t left);
 size_t utf8_encode(uint32_t code, uint8_t *out);
 /* The characters of a string; each invalid byte counts as one. */
 size_t utf8_count(const char *text);
+/* Whether the whole string is UTF-8, as JSON requires. */
+bool utf8_valid(const char *text);
 
 #endif

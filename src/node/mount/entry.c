@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/utf8.h"
 #include "io/fuse/mounted.h"
 #include "io/json.h"
 #include "io/nofollow.h"
@@ -41,14 +42,6 @@ static int redirect(const struct entry *entry, int flags)
     return failed ? -1 : 0;
 }
 
-/* What others read of this mount is JSON. */
-static bool is_utf8(const char *name)
-{
-    json_t *json = json_string(name);
-    json_decref(json);
-    return json != NULL;
-}
-
 /* In a container that starts again, processes get the same IDs again. */
 static void choose_id(struct entry *entry, const char *dir)
 {
@@ -65,7 +58,7 @@ enum err entry_open(struct mounting *mounting)
 {
     struct entry *entry = &mounting->entry;
     char path[HOME_PATH_MAX + 16];
-    if (!is_utf8(mounting->options->dir))
+    if (!utf8_valid(mounting->options->dir)) /* the entry is JSON */
         return err_say(&mounting->connection.error, ERR_INVAL,
                        "the mount point's name is not UTF-8; choose another directory.");
     snprintf(path, sizeof path, "%s/mounts", mounting->options->home);

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <jansson.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdio.h>
@@ -17,22 +16,16 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/base/utf8.h"
 #include "io/fuse/point.h"
 #include "io/nofollow.h"
 #include "io/os/process.h"
-
-static bool is_utf8(const char *text)
-{
-    json_t *json = json_string(text);
-    json_decref(json);
-    return json != NULL;
-}
 
 enum err subdirectory_parse(const char *text, char out[SUBDIRECTORY_MAX], struct store_error *error)
 {
     size_t used = 0;
     out[0] = 0;
-    if (!is_utf8(text))
+    if (!utf8_valid(text))
         return err_say(error, ERR_USAGE, "the subdirectory's path is not UTF-8. Rename it first.");
     for (const char *name = text; *name; name += strspn(name, "/")) {
         const size_t length = strcspn(name, "/");

@@ -36,8 +36,12 @@ static void malformed(void **state)
         "\x80",     "\xc0\xaf",  "\xe0\x9f\xbf", "\xf0\x8f\xbf\xbf", "\xf4\x90\x80\x80",
         "\xe2\x82", "\xe2(\xac", "\xff",         "\xf5\x80\x80\x80"};
     (void)state;
-    for (size_t i = 0; i < sizeof samples / sizeof *samples; i++)
+    for (size_t i = 0; i < sizeof samples / sizeof *samples; i++) {
         assert_int_equal(utf8_decode(samples[i], UTF8_MAX, NULL), 0);
+        assert_false(utf8_valid(samples[i]));
+    }
+    assert_true(utf8_valid("") && utf8_valid("a\n\xc3\xa9"));
+    assert_false(utf8_valid("a\xc3\xa9\xff"));
     assert_int_equal(utf8_count("a\xc3\xa9\xff\xe2\x82\xac"), 4);
 }
 
