@@ -24,6 +24,7 @@
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
+#include "core/base/assert.h"
 #include "io/os/process.h"
 #include "node/mount/mounting.h"
 
@@ -136,7 +137,12 @@ static int report(const struct mounting_end *end, uint32_t tries)
                      "replica accepts conflicting writes, reintegration may undo the transaction; "
                      "pactfs conflicts lists it then");
         return EXIT_DONE;
+    case TRANSACTION_INTERRUPTED:
+        return complain("transaction rolled back: %s",
+                        end->text[0] ? end->text
+                                     : "it was stopped or unmounted before its command ended");
     case TRANSACTION_ROLLED_BACK:
+        INVARIANT(end->status != 0);
         return WIFEXITED(end->status) ? WEXITSTATUS(end->status) : 128 + WTERMSIG(end->status);
     case TRANSACTION_OVERTAKEN:
         complain("transaction rolled back: it conflicted with other writers (%u of %u attempts). "

@@ -61,6 +61,15 @@ class Subdirectory(site.Case):
         self.node.run('txn', where, '--', 'touch', f'{where}/order', code=None)
         self.assertEqual(os.listdir(f'{self.whole}/projects/a'), [])
 
+    def test_a_transaction_fails_unless_its_command_has_ended(self):
+        where = self.node.mount('work/projects/a')
+        os.rename(f'{self.whole}/projects/a', f'{self.whole}/moved')
+        self.assertIn('Mount it again', self.node.run('txn', where, '--', 'touch', f'{where}/order', code=1).stderr)
+        self.node.umount(where)
+        script = f'touch {self.whole}/order; umount {self.whole}; exec sleep {PATIENCE_S}'
+        self.assertIn('rolled back', self.node.run('txn', self.whole, '--', 'sh', '-ec', script, code=1).stderr)
+        self.assertEqual(sorted(os.listdir(self.whole)), ['file', 'moved', 'projects'])
+
     def test_df_shows_the_quota_and_waits_for_no_cell(self):
         self.node.run('quota', 'set', f'{self.whole}/projects/a', '8M')
         where = self.node.mount('work/projects/a')

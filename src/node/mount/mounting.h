@@ -33,6 +33,7 @@ enum mounting_outcome {
     TRANSACTION_NOT_BEGUN = 0, /* `text` says why */
     TRANSACTION_COMMITTED,
     TRANSACTION_ROLLED_BACK, /* the command failed: `status`, as waitpid gives it */
+    TRANSACTION_INTERRUPTED, /* the command did not start, or not end; `text` may say why */
     TRANSACTION_OVERTAKEN,   /* others had changed what it read */
     TRANSACTION_GONE,        /* its primary failed */
     TRANSACTION_TOO_LARGE,

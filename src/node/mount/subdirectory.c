@@ -90,6 +90,8 @@ static int bind_directory(struct subdirectory *subdirectory)
     const int root = open(subdirectory->staging, O_PATH | O_CLOEXEC);
     const int dir = root < 0 ? -1 : open_without_links(root, subdirectory->path);
     int failure = dir < 0 ? errno : check_directory(subdirectory, dir, &st);
+    if (failure == ENOENT && subdirectory->covers)
+        failure = ESTALE;
     snprintf(source, sizeof source, "/proc/thread-self/fd/%d", dir);
     if (dir >= 0 && !failure) {
         subdirectory->top = (struct fs_attr){.ino = st.st_ino,
@@ -137,7 +139,7 @@ static const char *cause_of(int failure)
     case ENOTDIR:
         return "the path contains a file or a symbolic link. Name the directory itself";
     case ESTALE:
-        return "it was renamed after it was mounted. Mount it again by its new path";
+        return "it was renamed or removed after it was mounted. Mount it again by its new path";
     case EACCES:
         return "permission denied. Check its mode, and this machine's grants: pactfs grant list";
     default:

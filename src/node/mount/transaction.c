@@ -271,7 +271,9 @@ static enum mounting_outcome outcome_of(const struct transacting *t, enum err er
         return TRANSACTION_TOO_LARGE;
     if (broken != OK)
         return TRANSACTION_REFUSED;
-    if (!t->ended || t->status != 0)
+    if (!t->ended)
+        return TRANSACTION_INTERRUPTED;
+    if (t->status != 0)
         return TRANSACTION_ROLLED_BACK;
     return err == OK                            ? TRANSACTION_COMMITTED
            : err == ERR_IO || err == ERR_UNSURE ? TRANSACTION_UNKNOWN
