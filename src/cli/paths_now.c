@@ -10,6 +10,7 @@
 #include "cli/paths_now.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -38,6 +39,7 @@ struct search {
     char **dirs; /* to be looked at; malloc'ed */
     uint32_t count, room, names;
     uint64_t until;
+    bool incomplete; /* a directory could not be read */
 };
 
 static bool has_its_name(const struct search *s, const json_t *one)
@@ -69,12 +71,22 @@ static void compare(struct search *s, uint64_t ino, const char *path)
     }
 }
 
+/* NULL at the end, and after an error. */
+static const struct dirent *next_name(struct search *s, DIR *names)
+{
+    errno = 0;
+    const struct dirent *one = readdir(names);
+    s->incomplete |= !one && errno;
+    return one;
+}
+
 static void look_in(struct search *s, const char *above)
 {
     char full[HOME_PATH_MAX];
     snprintf(full, sizeof full, "%s/%s", s->dir, above);
     DIR *names = opendir(full);
-    for (const struct dirent *one; names && s->left && (one = readdir(names));) {
+    s->incomplete |= !names;
+    for (const struct dirent *one; names && s->left && (one = next_name(s, names));) {
         char *path;
         if (strcmp(one->d_name, ".") == 0 || strcmp(one->d_name, "..") == 0)
             continue;
@@ -112,10 +124,11 @@ static bool look_everywhere(struct search *s)
     for (uint32_t i = 0; i < s->count; i++)
         free(s->dirs[i]);
     s->count = 0;
+    s->incomplete = false;
     look_later(s, allocated(strdup("")));
     while (next < s->count && s->left && s->names < NAMES_MOST && (uint64_t)time_now() < s->until)
         look_in(s, s->dirs[next++]);
-    return next == s->count;
+    return next == s->count && !s->incomplete;
 }
 
 static void find(const char *dir, json_t *paths)

@@ -8,7 +8,8 @@
 #include <jansson.h>
 
 /* Each of `paths`, [{"ino", "path"}], gets "now": its path in the mount at `dir`, null when it is
- * gone; or nothing, when it was not found soon. What was renamed is looked for by its inode. */
+ * gone; or nothing, when it was not found soon, or may be in a directory that cannot be read. What
+ * was renamed is looked for by its inode. */
 void paths_now_find(const char *dir, json_t *paths);
 
 #endif

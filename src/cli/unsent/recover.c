@@ -115,9 +115,11 @@ static int recover_file(const struct set *set, const struct set_inode *inode, in
         printf("%s was deleted in the volume, so it has only the unsent writes\n", path);
     if (inode->now || inode->created || inode->gone)
         return EXIT_DONE;
-    return complain("%s has only the unsent writes, with holes between: %s", path,
-                    set->mount[0] ? "it was not found in time. Look for it with find -inum"
-                                  : "mount the volume for the rest of it");
+    return complain(
+        "%s has only the unsent writes, with holes between: %s", path,
+        set->mount[0]
+            ? "it was not found in time, or a directory is unreadable. Look for it with find -inum"
+            : "mount the volume for the rest of it");
 }
 
 /* --- the list --- */
