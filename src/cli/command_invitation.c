@@ -13,6 +13,7 @@
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "cli/labels.h"
 #include "io/json.h"
 
 /* The answer has only those that `word` names, if it is not NULL. */
@@ -37,8 +38,9 @@ static json_t *ask_invitations(const struct cell_home *home, const char *word)
 
 static void print_invitations(const json_t *all)
 {
-    static const char *const heads[] = {"ID", "NAME", "ROLE", "USES", "EXPIRES"};
-    struct table table = {.columns = 5};
+    static const char *const heads[] = {"ID", "NAME", "ROLE", "USES", "EXPIRES", "LABELS"};
+    struct table table = {.columns = 6};
+    struct text labels = {0};
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *one = json_array_get(all, i);
         const time_t expires = (time_t)answer_number(one, "expires");
@@ -48,11 +50,14 @@ static void print_invitations(const json_t *all)
             strftime(until, sizeof until, "%Y-%m-%d %H:%M", &local);
         table_cell(&table, "%s", answer_text(one, "id"));
         table_cell(&table, "%s", answer_text(one, "name")[0] ? answer_text(one, "name") : "-");
-        table_cell(&table, "%s", answer_text(one, "role"));
+        table_cell(&table, "%s%s", json_get_true(one, "restricted") ? "restricted " : "",
+                   answer_text(one, "role"));
         table_cell(&table, "%s", json_get_true(one, "reusable") ? "reusable" : "once");
         table_cell(&table, "%s", until);
+        table_cell(&table, "%s", labels_text(one, &labels));
     }
     table_print(&table, heads);
+    text_free(&labels);
 }
 
 int command_invitation_list(const struct arguments *arguments)

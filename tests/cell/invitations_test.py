@@ -43,6 +43,7 @@ class Invitations(site.Case):
     def test_each_machine_of_a_restricted_invitation_is_restricted(self):
         self.node.run('volume', 'create', 'v', 'replicas=2')
         invitation = self.node.invite('--client', '--restricted', '--reusable', '--label', 'team=red')
+        self.assertRegex(self.node.run('invitation', 'list').stdout, 'restricted client +reusable .* team=red')
         for name in ('a', 'b'):
             self.assertEqual(self.joined(name, invitation).json('volume', 'list')['volumes'], [])
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "node/cell/labels/labels.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/machines/guests.h"
 #include "node/cell/machines/revoked.h"
@@ -44,11 +45,12 @@ static json_t *describe(const struct cell *cell, const struct registry_item *ite
     if (!id || record_decode_invite(item->value, &invite) != OK || invite.used ||
         !invite_is_current(cell, &invite) || serial_revoked(cell, id))
         return NULL;
-    return json_pack("{s:o, s:s, s:s, s:b, s:I}", "id",
+    return json_pack("{s:o, s:s, s:s, s:b, s:I, s:b, s:o}", "id",
                      json_sprintf("%llx", (unsigned long long)id), "name", invite.name, "role",
                      cell_role_name((enum node_role)invite.role), "reusable",
                      invite.reusable || invite.role == ROLE_GUEST, "expires",
-                     (json_int_t)(invite.expires / 1000000000));
+                     (json_int_t)(invite.expires / 1000000000), "restricted", invite.restricted,
+                     "labels", labels_json(invite.labels));
 }
 
 static void finish(struct invitation_request *request, enum err err, const char *field)
