@@ -12,6 +12,7 @@
 #include "admin/group.h"
 #include "admin/mounts.h"
 #include "admin/resolve.h"
+#include "cli/access/lost_grant.h"
 #include "cli/cli.h"
 #include "core/wire/features.h"
 #include "io/fuse/ledger.h"
@@ -81,6 +82,9 @@ static int replace(const struct handing *handing, const char *home, const struct
         return complain("%s was mounted by release 0.3 or earlier, which cannot hand it over. "
                         "Unmount it, and mount it again",
                         entry->dir);
+    const char *lost = option_given(arguments, "--force") ? NULL : lost_grant(home, entry);
+    if (lost)
+        return complain("%s keeps its process: %s", entry->dir, lost);
     json_t *request =
         json_pack("{s:s, s:s, s:i, s:b}", "request", "handover", "program", handing->program,
                   "layout", (int)LEDGER_LAYOUT, "force", option_given(arguments, "--force"));

@@ -236,6 +236,9 @@ static int may_remove(const struct arguments *arguments, const struct subject *s
     const char *name = subject->volume;
     if (copy_home_settled(copy) || option_given(arguments, "--force"))
         return EXIT_DONE;
+    const char *obstacle = taken_obstacle(subject->home);
+    if (obstacle)
+        return complain("%s. To discard them: pactfs hoard delete --force %s", obstacle, name);
     if (copy->left)
         return complain("the hoard of '%s' has %llu changes that the cell lacks. To keep them, "
                         "mount it while the cell is reachable: pactfs mount %s DIR. To discard "

@@ -12,6 +12,7 @@
 #include "admin/resolve.h"
 #include "cli/take_paths.h"
 #include "io/json.h"
+#include "io/tls/identity.h"
 #include "node/mount/copy_home.h"
 
 #define LOOK_MS 2000 /* a mount that runs answers within this time */
@@ -30,6 +31,20 @@ json_t *taken_ask(const char *home, const struct mount_entry *entry)
         json_object_set_new(copy, "dir", json_string(entry->dir));
     }
     return copy;
+}
+
+const char *taken_obstacle(const char *home)
+{
+    char file[HOME_PATH_MAX + 32];
+    struct identity identity;
+    struct store_error ignored;
+    snprintf(file, sizeof file, "%s/tls/client.crt", home);
+    if (identity_load(file, &identity, &ignored) != OK ||
+        (!identity.machine && identity.uid == IDENTITY_UID_ANY))
+        return NULL;
+    return "this machine is now restricted or bound to one user, so it cannot send the hoard's "
+           "changes. To send them, have its certificate revoked, and join again with a code from: "
+           "pactfs invite --client";
 }
 
 /* --- with the mounts of the home --- */
@@ -57,6 +72,9 @@ static json_t *describe(const char *home, const struct copy_home *copy)
         taken = json_pack("{s:s, s:n, s:b}", "state", "unmounted", "dir", "safe", settled);
         json_object_set_new(taken, "tentative",
                             settled || copy->left ? json_number(copy->left) : json_null());
+        const char *obstacle = settled ? NULL : taken_obstacle(home);
+        if (obstacle)
+            json_object_set_new(taken, "trouble", json_string(obstacle));
     }
     if (json_object_get(copy->known, "paths"))
         json_object_set(taken, "paths", json_object_get(copy->known, "paths"));

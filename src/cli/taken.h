@@ -24,6 +24,8 @@ json_t *taken_all(const char *home);
 json_t *taken_find(const char *home, const char *volume);
 /* The same, as the process of its mount says; NULL: that has no copy, or does not answer. */
 json_t *taken_ask(const char *home, const struct mount_entry *entry);
+/* Why no mount of this home can send a hoard's changes, and the way out; NULL: a mount can. */
+const char *taken_obstacle(const char *home);
 /* "safe to unplug", or a sentence on what is not as it should be; returns buf. */
 const char *taken_words(const json_t *taken, char *buf, size_t size);
 

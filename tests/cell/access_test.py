@@ -11,6 +11,7 @@ import json
 import mmap
 import os
 import pathlib
+import signal
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -239,6 +240,10 @@ class TwoNodes(Case):
             for where, cause in zip(mounts, causes):
                 self.assertRegex(troubles[where], cause or '^$')
         expect(None, None)
+        admin.run('volume', 'delete', 'work', '--yes', '--force')
+        expect('volume restore', 'volume restore')
+        admin.run('volume', 'restore', 'work')
+        self.wait_for('the mounts work again', lambda: not any(error_of(os.stat, path) for path in (a, mounts[1], f'{mounts[0]}/projects/a/file')))
         os.rename(a, a.parent / 'old')
         expect('renamed', 'renamed')
         a.mkdir()
@@ -250,6 +255,39 @@ class TwoNodes(Case):
         expect('grant create', 'grant create')
         admin.run('machine', 'delete', 'web')
         expect('join again', 'join again')
+
+    def test_a_mount_outlasts_its_process_without_a_grant(self):
+        admin, web = self.admin, self.web
+        admin.run('grant', 'create', 'work', '--machine', 'web')
+        where = web.mount('work')
+        file = self.enterContext(open(f'{where}/projects/a/file', 'rb', buffering=0))
+        admin.run('grant', 'delete', 'work')
+        self.assertIn('keeps its process', self.refused(web, 'handover', where))
+        old = web.release_mount(where)
+        os.kill(*old, signal.SIGKILL)
+        self.wait_for('the new process waits', lambda: 'no grant' in web.mount_status(where).get('trouble', ''))
+        admin.run('grant', 'create', 'work', '--machine', 'web')
+        web.await_successor(where, old)
+        self.assertEqual(file.read(), b'of a')
+
+    def test_unsent_changes_stay_until_their_file_can_be_read(self):
+        admin, web = self.admin, self.web
+        here = self.projects('drafts', 'replicas=2', 'share=session')
+        admin.run('grant', 'create', 'drafts', '--machine', 'web')
+        where = web.mount('drafts')
+        file = os.open(f'{where}/projects/a/file', os.O_WRONLY)
+        os.write(file, b'OF')
+        save(here / 'projects/a/file', 'of another')
+        web.crash_mount(where)
+        self.assertRaises(OSError, os.close, file)
+        kept, = self.wait_for('the changes are kept', lambda: web.json('unsent', 'list', code=None)['unsent'])
+        admin.run('grant', 'delete', 'drafts')
+        self.wait_for('its leases have ended', lambda: error_of(os.listdir, where))
+        self.assertIn('stay in the home', self.refused(web, 'unsent', 'recover', kept['id'], self.path('early')))
+        admin.run('grant', 'create', 'drafts', '--machine', 'web')
+        self.wait_for('the mount works again', lambda: not error_of(os.listdir, where))
+        web.run('unsent', 'recover', kept['id'], self.path('late'))
+        self.assertEqual(site.read(self.path('late/files/projects/a/file')), b'OF a')
 
     def revoke(self, name):
         for row in self.admin.json('certificates')['certificates']:
@@ -318,6 +356,11 @@ class TwoNodes(Case):
         self.wait_for('the refusal', lambda: not laptop.succeeds('volume', 'list'))
         here = pathlib.Path(admin.mount('notes'))
         self.assertFalse((here / 'unsent').exists())
+        laptop.run('join', admin.invite('--client', '--restricted'), laptop.home, '--name', 'laptop')
+        self.assertIn("cannot send the hoard's changes", laptop.run('status').stdout)
+        self.assertIn("cannot send the hoard's changes", self.refused(laptop, 'hoard', 'delete', 'notes'))
+        self.revoke('laptop')
+        self.wait_for('the refusal', lambda: not laptop.succeeds('volume', 'list'))
         laptop.run('join', admin.invite('--client'), laptop.home)
         laptop.mount('notes')
         self.wait_for('the reintegration', lambda: (here / 'unsent').exists() and (here / 'unsent').read_text() == 'kept')

@@ -67,6 +67,9 @@ static const char *judge(const char *home, const struct mount_entry *entry, cons
                "code from: pactfs invite --client --restricted";
     if (!json_array_size(grants))
         return "its grant is gone. An administrator gives another with: pactfs grant create";
+    if (json_get_true(json_array_get(grants, 0), "volume_deleted"))
+        return "its volume was deleted. For a day, an administrator can undo that with: pactfs "
+               "volume restore";
     if (entry->at[0])
         return NULL; /* it has the paths of that time */
     snprintf(id.name, sizeof id.name, "%s", entry->volume);

@@ -137,6 +137,8 @@ int machine_delete(const struct arguments *arguments)
         return dry_run_report(arguments, answer, "take all rights from '%s', and free its name",
                               name);
     if (prints_text(arguments, answer))
-        printf("deleted: '%s' reaches no volume any more, and its name is free\n", name);
+        printf("deleted: '%s' reaches no volume any more, and its name is free. Grants that it "
+               "had: %llu; a new machine of this name inherits none\n",
+               name, answer_number(json_object_get(answer, "machine"), "grants"));
     return access_changed(arguments, answer);
 }

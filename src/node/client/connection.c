@@ -255,7 +255,8 @@ static void found(struct connection *connection, const json_t *answer)
                  connection->volume);
     else
         location_explain(connection);
-    bool final = json_get_true(answer, "ok") || location_refused(answer);
+    /* An existing mount outlasts a deleted volume or a withdrawn grant: both can come back. */
+    bool final = json_get_true(answer, "ok") || (location_refused(answer) && !connection->resumes);
     if (final || !try_again(connection))
         connection->ready(connection->events.ctx, ERR_UNREACHABLE);
 }

@@ -40,8 +40,9 @@ static const char *trouble(const struct mounting *mounting)
                "again with a new guest code from the cell's administrator";
     if (mounting->connection.refused && mounting->connection.restricted)
         return "the cell refuses this machine's certificate, which was revoked or has expired: "
-               "programs get errors. Unmount, and join again, with a code from: pactfs invite "
-               "--client --restricted";
+               "programs get errors. Unmount, and join again under a new name or after pactfs "
+               "machine "
+               "delete, with a code from: pactfs invite --client --restricted";
     if (mounting->connection.refused)
         return "the cell refuses this machine's certificate, which was revoked or has expired: "
                "programs get errors. Unmount, and join again, with a code from: pactfs invite "

@@ -230,6 +230,9 @@ static json_t *objection(struct mounting *mounting, bool force)
     if (!copy_host_alone(mounting) && connection_stalled(&mounting->connection))
         return refusal_new(ERR_UNREACHABLE, "its volume is unreachable, and the new process would "
                                             "wait for it. Try again later, or use --force.");
+    if (!copy_host_alone(mounting) && mounting->connection.deletion.deleted)
+        return refusal_new(ERR_NO_VOLUME, "%s. The new process would wait for the volume.",
+                           mounting->connection.deletion.trouble);
     if (needs_session(mounting))
         return refusal_new(
             ERR_BUSY, "programs hold locks or wait for calls, and it has no journal (the home is "

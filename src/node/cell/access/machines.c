@@ -40,7 +40,8 @@ enum err access_choose_name(struct cell *cell, const char *wanted, bool numbers,
         if (!numbers)
             return err_say(why, ERR_EXIST,
                            "There is a restricted client '%s' already. Choose another name with "
-                           "--name, or have an administrator run: pactfs machine delete %s",
+                           "--name. Or have an administrator note its grants, and delete it with "
+                           "them: pactfs machine delete %s",
                            wanted, wanted);
         snprintf(out, RECORD_NAME_MAX, "%.50s-%u", wanted, n);
     }
