@@ -21,7 +21,9 @@ class Lease(Mounting):
     def begin(self, preset, **options):
         self.cell_of(3)
         self.good(self.nodes[0], 'volume-create', name='v', contract=f'preset = {preset}\nfailover = 1s\nlease = 6s\npage-cache = on\n')
-        self.move('v', self.nodes[1].number)
+        witnesses = [one['node'] for one in self.good(self.nodes[0], 'volume-show', volume='v')['replicas'] if one.get('witness')]
+        self.primary = next(node for node in self.nodes[1:] if node.number not in witnesses)
+        self.move('v', self.primary.number)
         self.writer, self.reader = self.mount(self.nodes[0]), self.mount(self.nodes[0], **options)
         self.file = os.open(f'{self.writer.where}/file', os.O_WRONLY | os.O_CREAT | os.O_APPEND)
         self.addCleanup(os.close, self.file)
@@ -40,7 +42,7 @@ class Lease(Mounting):
         """The stopped mount answers no recall, and its kernel goes on answering by itself."""
         self.assertEqual(os.fstat(self.seen).st_size, 1)
         self.reader.process.send_signal(signal.SIGSTOP)
-        self.nodes[1].end(signal.SIGKILL)
+        self.primary.end(signal.SIGKILL)
         os.write(self.file, b'2')
         os.fsync(self.file)
         with subprocess.Popen(['stat', '--format=%s', '-'], stdin=self.seen, stdout=subprocess.PIPE) as look:
