@@ -181,6 +181,16 @@ void lineage_recorded(struct lineage *lineage, const struct store_record *record
     lineage->changed = lineage->changed || store_record_changes_files(record);
 }
 
+void lineage_replayed(struct lineage *lineage, const struct store_record *record)
+{
+    if (lineage->replayed && open_gap(lineage))
+        lineage->gap_count--;
+    lineage_recorded(lineage, record);
+    lineage->replayed = true;
+    begin_gap(lineage);
+    INVARIANT(open_gap(lineage) != NULL);
+}
+
 static void set_state(struct lineage *l, struct tenure *tenure, enum tenure_state state)
 {
     INVARIANT(state != TENURE_COMPLETE || l->current); /* LN2 */

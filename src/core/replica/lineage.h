@@ -9,7 +9,8 @@
  *   current     since its process started, it has been shown to hold all that is committed
  *   tenure      its membership in one view; complete if it was still current at the view's end
  *   gap         the stamps between the last record before a start and the first after it. If the
- *               store came from an old disk image, the forgotten records lie there
+ *               store came from an old disk image, the forgotten records lie there. If records
+ *               from before the start are replayed first, a second gap follows the last of them
  *   covers      it holds every change of files that the other may have acknowledged
  *
  * Invariants
@@ -54,6 +55,8 @@ struct lineage {
     struct log_position start; /* of the first start after which no file has changed, */
     bool changed;              /* unless one has since the last start */
     bool current;
+    bool replayed; /* a record since the last start is older than that start */
+    bool diverged; /* it is proven to have a change that the others lack */
     /* what the store has of it */
     bool history_unsaved;
     struct stamp saved_last;
@@ -66,6 +69,8 @@ void lineage_load(struct lineage *lineage, struct store *store);
 /* --- for the replica manager --- */
 
 void lineage_recorded(struct lineage *lineage, const struct store_record *record);
+/* The same for a record that was made before this start, and is applied only now. */
+void lineage_replayed(struct lineage *lineage, const struct store_record *record);
 /* The replica is a member of `view`, and its log is that view's. NULL: that is not so now. */
 void lineage_follow(struct lineage *lineage, const struct view *view);
 /* The primary has committed the records up to this one. */

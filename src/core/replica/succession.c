@@ -72,6 +72,8 @@ enum succession_verdict succession_superseded(const struct succession *s, struct
 
 enum succession_verdict succession_without_views(const struct succession *s)
 {
+    if (s->own->diverged)
+        return SUCCESSION_PRESERVE;
     enum succession_verdict verdict = s->count ? SUCCESSION_PRESERVE : SUCCESSION_WAIT;
     for (const struct succession_peer *peer = s->peers; peer < s->peers + s->count; peer++) {
         if (stamp_less(peer->lineage.last, s->own->last))

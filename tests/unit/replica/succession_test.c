@@ -194,6 +194,29 @@ static void gaps_decide_without_views(void **state)
     assert_int_equal(succession_without_views(&t->s), SUCCESSION_PRESERVE);
 }
 
+static void replayed_records_hide_no_gap(void **state)
+{
+    struct scene *t = *state;
+    restart(t->other);
+    for (uint64_t time = 11; time < 12 + LINEAGE_GAPS; time++)
+        lineage_replayed(t->other, &(struct store_record){.stamp = {time, 1}});
+    append(t->other, 90);
+    append(&t->own, 15);
+    assert_int_equal(succession_without_views(&t->s), SUCCESSION_REDUNDANT);
+    append(&t->own, 50);
+    assert_int_equal(succession_without_views(&t->s), SUCCESSION_PRESERVE);
+    assert_int_equal(t->other->gap_count, 2);
+}
+
+static void diverged_replica_is_preserved(void **state)
+{
+    struct scene *t = *state;
+    append(t->other, 20);
+    assert_int_equal(succession_without_views(&t->s), SUCCESSION_REDUNDANT);
+    t->own.diverged = true;
+    assert_int_equal(succession_without_views(&t->s), SUCCESSION_PRESERVE);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -207,6 +230,8 @@ int main(void)
         TEST(forgotten_history_proves_nothing),
         TEST(old_registry_is_corrected),
         TEST(gaps_decide_without_views),
+        TEST(replayed_records_hide_no_gap),
+        TEST(diverged_replica_is_preserved),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

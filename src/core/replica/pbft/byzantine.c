@@ -205,9 +205,14 @@ static enum err look_at_charter(struct byzantine *b)
     return right ? OK : ERR_CONTRACT;
 }
 
+/* After a start, the batches that were under way come first, with their old stamps. */
 static void recorded(void *ctx, const struct store_record *record)
 {
-    lineage_recorded(ctx, record);
+    const struct byzantine *b = ctx;
+    if (stamp_wall_ns(record->stamp) < b->started_wall_ns)
+        lineage_replayed(b->options.lineage, record);
+    else
+        lineage_recorded(b->options.lineage, record);
 }
 
 static enum err make(const struct rm_options *options, struct store *store,
@@ -234,7 +239,8 @@ static enum err make(const struct rm_options *options, struct store *store,
     }
     if (options->lineage) {
         lineage_load(options->lineage, store); /* an empty store has got its first record */
-        store_on_record(store, recorded, options->lineage);
+        b->started_wall_ns = b->env->ops->wall_ns(b->env);
+        store_on_record(store, recorded, b);
     }
     b->env->ops->timer_start(b->env, &b->tick, 0);
     *out = &b->face;

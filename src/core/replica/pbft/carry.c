@@ -15,6 +15,7 @@
  *        old. So there are never many more than clients that were there lately have.
  */
 #include "core/base/stamp.h"
+#include "core/replica/lineage.h"
 #include "core/replica/pbft/private.h"
 #include "core/store/write_set.h"
 
@@ -671,6 +672,8 @@ void carry_out(struct byzantine *b, struct sheet *sheet, const struct certificat
         return;
     }
     if (!b->head.done && memcmp(c->batch.chain, b->head.chain, SIGN_DIGEST) != 0) {
+        if (b->options.lineage)
+            b->options.lineage->diverged = true;
         copy_begin(b, "the others have another volume");
         return;
     }

@@ -126,6 +126,7 @@ struct byzantine {
     uint8_t volume[16];
     uint32_t self; /* place in the charter */
     uint64_t size; /* of the contract, in bytes; 0: none. See room.c */
+    uint64_t started_wall_ns;
     struct arena arena;
 
     struct head head;
