@@ -175,7 +175,8 @@ void dial(struct transport *t, struct node_place *node)
     struct sockaddr_storage address;
     socklen_t len;
     uint64_t now = transport_now(t);
-    if (node->conn || node->attempt || node->resolving)
+    /* Closing waits for no look-up, so a later one would outlive the transport. */
+    if (t->closing || node->conn || node->attempt || node->resolving)
         return;
     if (now < node->next_ms) {
         turn_due(t, node->next_ms);

@@ -149,6 +149,7 @@ static void free_all(struct transport *t)
 {
     for (uint32_t i = 0; i < t->node_room; i++)
         if (t->nodes[i]) {
+            INVARIANT(!t->nodes[i]->resolving);
             outbox_clear(&t->nodes[i]->waiting);
             free(t->nodes[i]);
         }

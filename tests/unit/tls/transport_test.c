@@ -315,6 +315,25 @@ static void nobody_there(void **state)
     assert_string_equal(transport_trouble(one->t, 2), "");
 }
 
+static void note_closed(void *ctx)
+{
+    ((struct end *)ctx)->closed = true;
+}
+
+static void closing_looks_up_no_name(void **state)
+{
+    (void)state;
+    struct end *one = ends_open(0, "node-1", 1);
+    transport_place(one->t, 2, "localhost:1");
+    assert_int_equal(ends_send(one, 2, "waits"), OK);
+    const unsigned requests = ends.loop.active_reqs.count;
+    transport_close(one->t, 0, note_closed, one);
+    transport_place(one->t, 2, "localhost:2"); /* dials, as the timer does during the grace */
+    one->t = NULL;
+    assert_int_equal(ends.loop.active_reqs.count, requests);
+    ENDS_UNTIL(one->closed && ends.loop.active_reqs.count == 0);
+}
+
 static void names_and_nonsense(void **state)
 {
     (void)state;
@@ -379,6 +398,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(both_at_once, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(comes_back, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(nobody_there, ends_begin, ends_end),
+        cmocka_unit_test_setup_teardown(closing_looks_up_no_name, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(names_and_nonsense, ends_begin, ends_end),
         cmocka_unit_test_setup_teardown(closing_sends, ends_begin, ends_end),
     };
