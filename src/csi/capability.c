@@ -87,6 +87,8 @@ bool capability_read(struct rpc *call, const Csi__Capability *given, struct capa
     if (!check_kind(call, given) || !take_flags(call, given->files, &flags))
         return false;
     out->noexec = flags.given[FLAG_NOEXEC];
+    out->sync = flags.given[FLAG_SYNC];
+    out->dirsync = flags.given[FLAG_DIRSYNC];
     out->read_only = flags.given[FLAG_RO] || given->mode->value == MODE_ONE_READER ||
                      given->mode->value == MODE_MANY_READERS;
     for (size_t i = 0; i < FLAGS_PASSED; i++)

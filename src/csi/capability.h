@@ -11,6 +11,7 @@
 
 struct capability {
     bool read_only, noexec; /* of the published mount */
+    bool sync, dirsync;     /* the staging mount must have them */
     /* Of mount(8), for the staging mount: each with a comma before it, and cache=SIZE last. */
     char flags[CAPABILITY_FLAGS_MAX];
 };

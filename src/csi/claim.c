@@ -85,8 +85,8 @@ bool claim_find_usable(struct rpc *call, struct claim *out)
         return rpc_fail(call, GRPC_NOT_FOUND, "the volume '%s' is an unfinished copy", out->name);
     return out->state != CLAIM_RELEASED ||
            rpc_fail(call, GRPC_NOT_FOUND,
-                    "the claim of '%s' was deleted, and the volume stays only for its snapshots. "
-                    "To use it again: pactfs volume label %s " LABEL_STATE "=ready",
+                    "the claim of '%s' was deleted. To use the volume again: pactfs volume label "
+                    "%s " LABEL_STATE "=ready",
                     out->name, out->name);
 }
 

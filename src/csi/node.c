@@ -190,6 +190,22 @@ static bool bind_target(struct rpc *call, const char *from, const char *to,
                     error == ENOSYS ? "that needs Linux 5.12 or later" : strerror(error));
 }
 
+/* kubelet stages once for all PersistentVolumes of one handle, with the options of the first. */
+static bool check_options(struct rpc *call, const struct point *staged,
+                          const struct capability *wanted)
+{
+    const char *difference = staged->read_only && !wanted->read_only ? "with ro"
+                             : staged->noexec && !wanted->noexec     ? "with noexec"
+                             : wanted->sync && !staged->sync         ? "without sync"
+                             : wanted->dirsync && !staged->dirsync   ? "without dirsync"
+                                                                     : NULL;
+    return !difference ||
+           rpc_fail(call, GRPC_FAILED_PRECONDITION,
+                    "this host has mounted the volume %s. Give all PersistentVolumes of one "
+                    "volumeHandle the same mountOptions, and set readOnly in the pod instead",
+                    difference);
+}
+
 /* kubelet does not stage again when the staging mount has died, so this does. */
 static bool publish(struct rpc *call)
 {
@@ -210,8 +226,11 @@ static bool publish(struct rpc *call)
                         "the mount at %s is not visible here. The node plugin and the mount "
                         "service need mountPropagation: Bidirectional",
                         from);
-    wanted.read_only |= capability.read_only || request->read_only;
-    wanted.noexec |= capability.noexec;
+    capability.read_only |= request->read_only;
+    if (!check_options(call, &wanted, &capability))
+        return false;
+    wanted.read_only = capability.read_only;
+    wanted.noexec = capability.noexec;
     return bind_target(call, from, to, &wanted);
 }
 

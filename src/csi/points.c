@@ -50,7 +50,9 @@ struct point point_look(const char *dir, const struct handle *handle)
         point = (struct point){.kind = ours ? POINT_OURS : POINT_FOREIGN,
                                .device = makedev(entry.major, entry.minor),
                                .read_only = mount_option(entry.options, "ro") != NULL,
-                               .noexec = mount_option(entry.options, "noexec") != NULL};
+                               .noexec = mount_option(entry.options, "noexec") != NULL,
+                               .sync = mount_option(entry.fs_options, "sync") != NULL,
+                               .dirsync = mount_option(entry.fs_options, "dirsync") != NULL};
     }
     mount_table_close(&table);
     return point;

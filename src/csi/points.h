@@ -15,6 +15,7 @@ struct point {
     enum { POINT_EMPTY, POINT_OURS, POINT_FOREIGN } kind; /* ours: of the handle */
     dev_t device;
     bool read_only, noexec;
+    bool sync, dirsync; /* of the file system, so the same for all its mounts */
 };
 
 /* Resolves the links in all but the last component of an absolute path. False with errno. */

@@ -78,6 +78,19 @@ class Node(driver.Case):
         self.node.unstage('v', self.path('never/there'))
         self.assertEqual(os.listdir(self.path('')), [])
 
+    def test_no_pod_gets_other_options_than_it_asked_for(self):
+        volume = self.controller.create('options')
+        staging, target = self.node.stage(volume, self.path('staging'), 'ro', 'noexec', 'sync'), self.path('pod')
+        for says, *flags in (('with ro', 'noexec'), ('with noexec', 'ro'), ('without dirsync', 'ro', 'noexec', 'dirsync')):
+            with self.refused('FAILED_PRECONDITION', says):
+                self.node.publish(volume, staging, target, *flags)
+        self.node.publish(volume, staging, target, 'noexec', 'sync', read_only=True)
+        self.node.unpublish(volume, target)
+        self.node.unstage(volume, staging)
+        with self.refused('FAILED_PRECONDITION', 'without sync'):
+            self.node.publish(volume, self.node.stage(volume, staging), target, 'sync')
+        self.node.unstage(volume, staging)
+
     def test_life_of_a_mount(self):
         volume, other = self.controller.create('life'), self.controller.create('other')
         staging = self.path('staging')
