@@ -23,6 +23,7 @@
 #include "io/json.h"
 #include "kubernetes/commands.h"
 #include "kubernetes/pod.h"
+#include "node/cell/machines/departed.h"
 #include "node/cell/machines/setup.h"
 #include "node/journal.h"
 
@@ -146,6 +147,10 @@ static enum err confirm_home(struct joiner *joiner, struct store_error *error)
     const char *key;
     json_t *value;
     INVARIANT(cell_file_there(joiner->home));
+    if (departed_home(joiner->home)) /* KJ4 */
+        return err_say(error, ERR_CERTIFICATE,
+                       "this disk's node has left the cell. To join as a new node, delete this "
+                       "pod's claim, and then the pod");
     enum err err = pod_authority(joiner->home, &joiner->secret, authority, error);
     if (err != OK || !joiner->listen || secret_value(&joiner->secret, KEY_AUTHORITY))
         return err;

@@ -314,7 +314,16 @@ class Story(unittest.TestCase):
             one['name'] for one in pactfs('volume', 'show', self.volume)['replicas'] if one['part'] in ('primary', 'backup')) == list(NODES))
         self.check_data('shared')
 
-    def test_7_the_driver_alone_serves_an_existing_cell(self):
+    def test_7_the_disk_of_a_node_that_has_left_is_refused_with_advice(self):
+        cluster.create(disk_for('pactfs-3'))
+        cluster.kubectl('-n', 'pactfs', 'scale', 'statefulset', 'pactfs', '--replicas=4')
+        wait_ready('cell', 4)
+        pactfs('leave', 'pactfs-3')
+        cluster.wait('the node to know it', lambda: os.path.exists(f'{DISKS}/pactfs-3/home/tls/revoked'))
+        cluster.kubectl('-n', 'pactfs', 'delete', 'pod', 'pactfs-3')
+        cluster.wait('the advice', lambda: cluster.get(f'{OURS}/pods/pactfs-3') and "delete this pod's claim" in log_of('pactfs-3', 'join'))
+
+    def test_8_the_driver_alone_serves_an_existing_cell(self):
         cluster.kubectl('delete', '-k', str(MANIFESTS / 'cell'))
         home = OUTSIDE
         run(PACTFS, 'init', home, '--listen', HOST_ADDRESS, '--cell', 'outside')
@@ -342,7 +351,7 @@ class Story(unittest.TestCase):
         wait_unmounted()
         controller().delete(handle)
 
-    def test_8_invitations_are_renewed_unless_a_person_wrote_them(self):
+    def test_9_invitations_are_renewed_unless_a_person_wrote_them(self):
         def renew(name):
             old = secret(name)['code']
             set_secret(name, renew='0')

@@ -51,7 +51,7 @@ metadata:
   name: pactfs
 spec:
   serviceName: pactfs
-  replicas: 3
+  replicas: 3 # change it in your kustomization.yaml: each apply undoes kubectl scale
   podManagementPolicy: Parallel # no node is ready without a majority
   minReadySeconds: 10
   selector:

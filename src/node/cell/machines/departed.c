@@ -17,6 +17,7 @@
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/manager.h"
 
+#define NOTE      "revoked" /* in the folder of the certificates */
 #define ASK_TICKS 4u
 #define ASK_MS    3000u
 
@@ -48,7 +49,7 @@ static void ask_somebody(struct cell *cell, uint64_t turn)
 /* That it was told so once: the next start says it at once. */
 static void note_path(const struct cell *cell, char path[HOME_PATH_MAX + 32])
 {
-    snprintf(path, HOME_PATH_MAX + 32, "%s/revoked", cell->tls);
+    snprintf(path, HOME_PATH_MAX + 32, "%s/" NOTE, cell->tls);
 }
 
 static void say(const struct cell *cell, struct store_error *error)
@@ -68,6 +69,13 @@ enum err departed_begin(const struct cell *cell, struct store_error *error)
         return OK;
     say(cell, error);
     return ERR_CERTIFICATE;
+}
+
+bool departed_home(const char *home)
+{
+    char path[HOME_PATH_MAX + 32];
+    snprintf(path, sizeof path, "%s/tls/" NOTE, home);
+    return access(path, F_OK) == 0;
 }
 
 static void depart(struct cell *cell)

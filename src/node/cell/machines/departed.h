@@ -5,6 +5,7 @@
 #ifndef PACTFS_NODE_CELL_DEPARTED_H
 #define PACTFS_NODE_CELL_DEPARTED_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "core/store/store.h"
@@ -13,6 +14,9 @@ struct cell;
 
 /* CERTIFICATE with a sentence: this home's node was told before that it is not in the cell. */
 enum err departed_begin(const struct cell *cell, struct store_error *error);
+
+/* The same question, for a home whose node does not run. */
+bool departed_home(const char *home);
 
 /* Once a second, with how many came before: ends the process, with a sentence, when the node is no
  * longer in the cell. */
