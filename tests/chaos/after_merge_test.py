@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """After a merge a mount serves the right version, whole: to SQLite connections that go on writing, beside a version that is still open,
-from its caches, and of large files. Arguments: Offline, Edge, Calendar, Optimistic (default: two cases; all with PACTFS_SOAK=1).
+from its caches, and of large files. Arguments: Offline, Edge, Calendar, Optimistic (default: three cases; all with PACTFS_SOAK=1).
 """
 import contextlib
 import itertools
@@ -166,5 +166,5 @@ if __name__ == '__main__':
     if two_sides.why_not():
         print(f'skipped: {two_sides.why_not()}')
         sys.exit(77)
-    QUICK = ['Offline.test_no_commit_is_lost', 'Edge.test_files_are_whole']
+    QUICK = ['Offline.test_no_commit_is_lost', 'Optimistic.test_no_commit_is_lost', 'Edge.test_files_are_whole']
     two_sides.mm.main(defaultTest=None if os.environ.get('PACTFS_SOAK') else QUICK, warnings='ignore')

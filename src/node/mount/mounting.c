@@ -342,7 +342,7 @@ static const char *lock_gap(void *ctx)
 static bool merges(void *ctx)
 {
     const struct contract *contract = &((const struct connection *)ctx)->contract;
-    return contract->apart || contract_traits(contract)->independent;
+    return contract->apart || contract_is_lazy(contract);
 }
 
 static bool shares_chunks(void *ctx)
