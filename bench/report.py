@@ -45,15 +45,14 @@ COMMANDS = (
     ('Chunks beside the log', 'The workloads of the first section with `data = chunks`, in rounds of their own.', ['bench/chunks.py']),
     ('Backups beside restic', 'A full backup of a local volume, then incremental ones after 4 KiB have changed.',
      ['bench/backup.py', 'build/pactfs', '--files', '3000', '--large', '256', '--rounds', '3']))
-CLAIMS = ('The driver was measured once by hand, unoptimised and on a busy machine: 100 `strong` claims on three nodes, one after another, through\n'
-          'gRPC without kubelet. From `CreateVolume` to a published mount took 0.61 s in the median, and 0.91 s at most. Each node then had about\n'
-          '250 MiB resident. One idle mount with its keeper had a proportional set size of 8.3 MiB, and each of 100 had 5.5 MiB. Their resident\n'
-          'sizes, which count shared libraries in both, add up to 30 MiB. The 100 idle mounts used 13% of a core.')
+CLAIMS = ('Three nodes get 100 `strong` claims, one after another, through gRPC without kubelet. The proportional set size (PSS) divides\n'
+          'shared libraries among the processes; the resident size (RSS) counts them in each.')
 FURTHER = {'changes.py': 'changes a second of any contract, `bft` by default', 'orders.py': 'each `order` and `sync` of active replication',
            'whole_file.py': 'a large file behind a slow link, from the disk cache and from a hoard',
            'reads.py': 'rereading small files', 'repair.py': 'state transfer, and client latency meanwhile',
            'many_files.py': 'a replicated volume with [millions of files](../internals/scale.md#many-files)',
            'scale.py': 'memory, disk space and start-up with a million files', 'snapshot.py': 'a snapshot of a million files',
+           'threads.py': "each thread's share of a node's processor time",
            'starved.py': 'small files when every process gets a fifth of a core', 'group.py': 'sixteen replicas under load',
            'peers_apart.py': 'offline clients beside Unison and Syncthing', 'taken.py': 'hoarding a million files',
            'multicast.py': '`pactfs group` beside corosync', 'labels.py': 'selecting among a thousand volumes', 'liars.py': '`bft` with a faulty replica',
@@ -83,9 +82,9 @@ def transcript(method: str, command: list[str], _: argparse.Namespace) -> list[s
     return [method, printed if printed.startswith('|') else f'```console\n$ {typed}\n{printed}\n```']
 
 
-def kubernetes(_: argparse.Namespace) -> list[str]:
+def kubernetes(options: argparse.Namespace) -> list[str]:
     size = output('make', '-s', 'image').strip().split(', ', 1)[1]
-    return [f'The files of `make image` have {size}.', CLAIMS]
+    return [f'The files of `make image` have {size}.', *transcript(CLAIMS, ['bench/claims.py'], options)]
 
 
 def further(_: argparse.Namespace) -> list[str]:
