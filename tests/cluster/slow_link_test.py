@@ -213,7 +213,7 @@ class SlowLinks(unittest.TestCase):
         """A backup that stops under load is expelled. It catches up over the slow link, and that changes the view once."""
         where, = self.begin('strong', 1)
         blocks = 48 if SOAK else 6
-        backup = next(node for node in self.nodes[1:] if node.number != self.view['primary'])
+        backup = next(node for node in self.nodes[1:] if node.number in set(self.view['members']) - {self.view['primary']})
         for machine in self.nodes:
             machine.limit('100mbit' if SOAK else '20mbit')
         with ThreadPoolExecutor(1) as pool:
