@@ -50,6 +50,12 @@ class Contracts(unittest.TestCase):
                 for row in json.loads(said.stdout)['scenarios']:
                     self.assertGreater(row['transactions'], 10, row)
 
+    def test_short_transactions_run_without_hoards_too(self):
+        """A hoard is not serialisable. Swarm testing shortens the transactions of some seeds to one operation."""
+        said = sim(*contract('offline'), 'contract-transactions', '--seed', '1', '--set', 'length=1s', '--set', 'acts=1', '--transcript')
+        self.assertEqual(said.returncode, 0, said.stdout)
+        self.assertNotRegex(said.stdout, r'(?m)^ *[\d.]+ +hoard ')
+
     def test_a_file_is_the_same_as_its_settings(self):
         def traces(words):
             said = sim(*words, 'contract-registers', '--seed', '1', '--set', 'length=1s', '--trace', '--json')

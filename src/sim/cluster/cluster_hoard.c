@@ -16,8 +16,9 @@ bool cluster_hoards(const struct cluster *cluster)
     const struct scenario *s = cluster_run(cluster)->scenario;
     bool plain = s->workload == WORKLOAD_REGISTER || s->workload == WORKLOAD_LIST ||
                  s->workload == WORKLOAD_SET;
-    return cluster->contract.apart && plain && s->acts == 1 && !cluster->place.registry &&
-           !cluster->place.manager && !cluster->options.close_to_open && !cluster->options.seals;
+    return cluster->contract.apart && scenario_option_number(s, "hoards", 1) && plain &&
+           s->acts == 1 && !cluster->place.registry && !cluster->place.manager &&
+           !cluster->options.close_to_open && !cluster->options.seals;
 }
 
 /* --- the nodes' view of the network --- */

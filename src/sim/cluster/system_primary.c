@@ -18,6 +18,7 @@
  *          turns-ms        one node after another is away for so long or twice that; 0: none is
  *          places-ms       one node after another loses its replica, so seldom; 0: none
  *          away-ms         one agent after another is in trouble for so long or twice that; 0: none
+ *          hoards          0: no agent hoards, although the contract lets it; 1 by default
  *          detour          1: its trouble is that it reaches every replica but the primary
  *          repair-kib      sent a second to a replica that is repaired; 0: no bound
  *          lockers         so many machines with programs that lock parts of a file, and that are
@@ -87,69 +88,19 @@ static uint64_t option(const struct scenario *s, const char *key, uint64_t other
 }
 
 static const char *const option_keys[] = {
-    "least",
-    "failover-ms",
-    "agents",
-    "slots",
-    "patience-ms",
-    "turns-ms",
-    "away-ms",
-    "repair-kib",
-    "registry-loss",
-    "segment-bytes",
-    "overlay-bytes",
-    "replay-bytes",
-    "pending-bytes",
-    "clean-percent",
-    "spare-segments",
-    "unsynced-ms",
-    "pad",
-    "messages",
-    "registry-inside",
-    "again",
-    "atime",
-    "lockers",
-    "lock-bursts",
-    "near",
-    "stateless",
-    "answers",
-    "write-back",
-    "synced",
-    "record-bytes",
-    "volumes",
-    "three-phase",
-    "mixed",
-    "lost-clients",
-    "die-in",
-    "first-away-ms",
-    "look-back-ms",
-    "sole",
-    "votes",
-    "witnesses",
-    "places-ms",
-    "remote",
-    "limits-ms",
-    "snapshots",
-    "forced",
-    "leases",
-    "rules",
-    "detour",
-    "latency-ms",
-    "mean-latency-ms",
-    "cells",
-    "moves-ms",
-    "step-faults",
-    "appenders",
-    "sharing",
-    "chunks",
-    "chunks-after-ms",
-    "chunks-least",
-    "chunk-faults-ms",
-    "cold-data",
-    "cold-s3",
-    "data-nodes",
-    "racks",
-    "distance-ms",
+    "least",          "failover-ms",     "agents",       "slots",           "patience-ms",
+    "turns-ms",       "away-ms",         "hoards",       "repair-kib",      "registry-loss",
+    "segment-bytes",  "overlay-bytes",   "replay-bytes", "pending-bytes",   "clean-percent",
+    "spare-segments", "unsynced-ms",     "pad",          "messages",        "registry-inside",
+    "again",          "atime",           "lockers",      "lock-bursts",     "near",
+    "stateless",      "answers",         "write-back",   "synced",          "record-bytes",
+    "volumes",        "three-phase",     "mixed",        "lost-clients",    "die-in",
+    "first-away-ms",  "look-back-ms",    "sole",         "votes",           "witnesses",
+    "places-ms",      "remote",          "limits-ms",    "snapshots",       "forced",
+    "leases",         "rules",           "detour",       "latency-ms",      "mean-latency-ms",
+    "cells",          "moves-ms",        "step-faults",  "appenders",       "sharing",
+    "chunks",         "chunks-after-ms", "chunks-least", "chunk-faults-ms", "cold-data",
+    "cold-s3",        "data-nodes",      "racks",        "distance-ms",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -178,7 +129,8 @@ static const char *refuses(const struct scenario *s)
                    "timestamp), "
                    "and numbers: least, failover-ms, "
                    "agents, "
-                   "slots, patience-ms, turns-ms, away-ms, repair-kib, registry-loss, messages, "
+                   "slots, patience-ms, turns-ms, away-ms, hoards, repair-kib, registry-loss, "
+                   "messages, "
                    "segment-bytes, "
                    "overlay-bytes, replay-bytes, pending-bytes, clean-percent, spare-segments, "
                    "unsynced-ms, pad, again";

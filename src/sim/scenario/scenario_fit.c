@@ -183,8 +183,10 @@ static void fit_tokens(struct fitting *f)
  * becomes a conflict copy. */
 static void fit_offline(struct fitting *f)
 {
-    offer_tree(f, "linearisable"); /* these two without hoards */
-    offer_transactions(f, "strict-serialisable");
+    struct fitting connected = *f;
+    scenario_set_option(&connected.base, "hoards", 0);
+    offer_tree(&connected, "linearisable");
+    offer_transactions(&connected, "strict-serialisable");
     scenario_set_option(&f->base, "away-ms", 5 * f->contract->failover_ns / 2000000);
     set(&f->base, "length", "25s");
     set(&f->base, "think", "150ms");
