@@ -105,8 +105,10 @@ void process_keep_only(const int *fds, size_t count)
             closefrom(from);
             return;
         }
-        for (; from < next; from++)
-            close(from);
+        /* ThreadSanitizer takes close(2) in a thread's private table for a race. */
+        if (from < next && close_range((unsigned)from, (unsigned)next - 1, 0) != 0)
+            for (; from < next; from++) /* before Linux 5.9 */
+                close(from);
         from = next + 1;
     }
 }
