@@ -56,6 +56,17 @@ class Contracts(unittest.TestCase):
         self.assertEqual(said.returncode, 0, said.stdout)
         self.assertNotRegex(said.stdout, r'(?m)^ *[\d.]+ +hoard ')
 
+    def test_write_back_has_a_slot_beside_a_transaction(self):
+        said = sim(*contract('strong'), 'contract-transactions', '--seeds', '1-10', '--no-shrink', *(
+            f'--set={key}' for key in ('swarm=no', 'keys=2', 'acts=2', 'length=1s', 'think=20ms', 'durable=0%', 'syncs=8%',
+                                       'option.agents=1', 'option.slots=1')))
+        self.assertEqual(said.returncode, 0, said.stdout + said.stderr)
+
+    def test_a_refusal_may_rest_on_a_change_that_is_lost(self):
+        """With this seed a full disk refuses a mkdir, which an unlink of another program has seen."""
+        said = sim(*contract('offline'), 'contract-tree', '--seed', '75', '--no-shrink')
+        self.assertEqual(said.returncode, 0, said.stdout)
+
     def test_a_file_is_the_same_as_its_settings(self):
         def traces(words):
             said = sim(*words, 'contract-registers', '--seed', '1', '--set', 'length=1s', '--trace', '--json')

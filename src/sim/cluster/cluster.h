@@ -105,6 +105,7 @@ struct cluster_client {
     uint32_t attempts;           /* how often it was aborted */
     bool busy, durable;          /* its transaction is under way; answered when it is durable */
     bool begun;                  /* the agent has the request */
+    bool outlived_loss;          /* meanwhile its agent has lost a change that it had answered */
 };
 
 extern const struct rm_ops cluster_sole; /* cluster_sole.c: for nodes = 1 */

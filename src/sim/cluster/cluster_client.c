@@ -104,12 +104,14 @@ static bool is_refusal(const struct deed *deed, enum err err)
     return deed_locks(deed) && (err == ERR_HELD || err == ERR_LOCK_LOST);
 }
 
-/* Whether the change has taken effect is not known when its fsync fails. */
+/* Whether the change has taken effect is not known when its fsync fails. A refusal has nothing to
+ * make durable, so its fsync succeeds although it may rest on a lost change (run_lost). */
 static void client_synced(struct request *request)
 {
     struct cluster_client *client = (struct cluster_client *)(void *)request;
+    const bool is_void = client->outlived_loss && deed_act(&client->deed)->fault;
     if (request->err == OK)
-        client_end(client, OUTCOME_DONE);
+        client_end(client, is_void ? OUTCOME_FAILED : OUTCOME_DONE);
     else
         client_fail(client, ERR_IO);
 }
@@ -232,6 +234,7 @@ void cluster_submit(struct system *system, uint32_t number, uint32_t txn, bool d
     INVARIANT(!client->busy);
     client->busy = true;
     client->attempts = 0;
+    client->outlived_loss = false;
     client->begun = false;
     deed_begin(&client->deed, txn);
     client->arrival.fire = arrive;
@@ -323,8 +326,10 @@ static void on_failed(void *ctx, enum err err)
         run_broken(cluster_run(agent->cluster), "error",
                    "a change that was answered has failed: %s", err_name(err));
     for (uint32_t i = 0; i < cluster_run(agent->cluster)->scenario->clients; i++)
-        if (agent->cluster->clients[i].agent == agent)
+        if (agent->cluster->clients[i].agent == agent) {
+            agent->cluster->clients[i].outlived_loss = true;
             run_lost(cluster_run(agent->cluster), i);
+        }
 }
 
 static void on_begun(void *ctx, enum err err)

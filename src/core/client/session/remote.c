@@ -208,6 +208,9 @@ static const struct cache_policy *policy_of(const struct remote_options *options
 enum err remote_new(const struct remote_options *options, struct remote **out)
 {
     uint32_t slot_count = options->slots ? options->slots : SLOTS_DEFAULT;
+    /* A request may wait for the recall of this client's own lease, and so for its write-back. */
+    if (options->behind && slot_count == 1)
+        slot_count = 2;
     INVARIANT(slot_count <= REMOTE_SLOTS_MAX && options->node_count > 0);
     INVARIANT(!options->caches || !options->stateless || options->lazy);
     INVARIANT(!options->tokens || (options->behind && options->read_one));
