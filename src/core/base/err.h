@@ -62,7 +62,7 @@
     X(DAMAGED_RECORD, EIO, "a record that had been made durable is damaged")      \
     X(INDEX, EIO, "the index of the store cannot be read")                        \
     X(LOCKED, EBUSY, "the store is in use by another process")                    \
-    X(READ_ONLY, EROFS, "the store cannot be written")                            \
+    X(READ_ONLY, EROFS, "the store or the grant permits no writes")               \
     X(FAILED, EIO, "the store stopped after a disk error")                        \
     X(SNAPSHOT_GONE, ESTALE, "that version is no longer kept")                    \
     X(ABORTED, EAGAIN, "others have changed what the transaction had read")       \
