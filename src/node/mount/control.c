@@ -41,8 +41,7 @@ static const char *trouble(const struct mounting *mounting)
     if (mounting->connection.refused && mounting->connection.restricted)
         return "the cell refuses this machine's certificate, which was revoked or has expired: "
                "programs get errors. Unmount, and join again under a new name or after pactfs "
-               "machine "
-               "delete, with a code from: pactfs invite --client --restricted";
+               "machine delete, with a code from: pactfs invite --client --restricted";
     if (mounting->connection.refused)
         return "the cell refuses this machine's certificate, which was revoked or has expired: "
                "programs get errors. Unmount, and join again, with a code from: pactfs invite "

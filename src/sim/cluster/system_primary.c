@@ -130,8 +130,7 @@ static const char *refuses(const struct scenario *s)
                    "and numbers: least, failover-ms, "
                    "agents, "
                    "slots, patience-ms, turns-ms, away-ms, hoards, repair-kib, registry-loss, "
-                   "messages, "
-                   "segment-bytes, "
+                   "messages, segment-bytes, "
                    "overlay-bytes, replay-bytes, pending-bytes, clean-percent, spare-segments, "
                    "unsynced-ms, pad, again";
     if (s->nodes > GROUP_MAX)
