@@ -52,7 +52,6 @@ FURTHER = {'changes.py': 'changes a second of any contract, `bft` by default', '
            'reads.py': 'rereading small files', 'repair.py': 'state transfer, and client latency meanwhile',
            'many_files.py': 'a replicated volume with [millions of files](../internals/scale.md#many-files)',
            'scale.py': 'memory, disk space and start-up with a million files', 'snapshot.py': 'a snapshot of a million files',
-           'threads.py': "each thread's share of a node's processor time",
            'starved.py': 'small files when every process gets a fifth of a core', 'group.py': 'sixteen replicas under load',
            'peers_apart.py': 'offline clients beside Unison and Syncthing', 'taken.py': 'hoarding a million files',
            'multicast.py': '`pactfs group` beside corosync', 'labels.py': 'selecting among a thousand volumes', 'liars.py': '`bft` with a faulty replica',

@@ -2,14 +2,15 @@
 # SPDX-License-Identifier: MIT
 """The threads of a node: busy volumes get their own, and chunk data has its own connections.
 
-PACTFS_SOAK=1 adds a cell that does a little of everything while every volume has its thread.
-tests/tools/thread_sanitizer.py runs that one under ThreadSanitizer.
+PACTFS_SOAK=1 adds each thread's share of the processor time, and a cell that does a little of everything while every volume has its
+thread. tests/tools/thread_sanitizer.py runs that one under ThreadSanitizer.
 """
 import collections
 import glob
 import os
 import signal
 import subprocess
+import sys
 import unittest.mock
 
 from harness import cell
@@ -18,6 +19,15 @@ from chunks_test import write
 from harness.cell import PACTFS, Writer
 
 VARIABLE = 'PACTFS_VOLUME_LOOPS'
+LOAD = '''
+import itertools, os, sys
+where, size = sys.argv[1], int(sys.argv[2])
+data = os.urandom(size)
+for number in itertools.count():
+    with open(f'{where}/{number % 16}', 'wb') as file:
+        file.write(data)
+        os.fsync(file.fileno())
+'''
 
 
 def processor_ns(node):
@@ -97,6 +107,37 @@ class Busy(Threads):
         done = subprocess.run([PACTFS, 'serve', node.home], capture_output=True, text=True, timeout=cell.PATIENCE_S, check=False)
         self.assertEqual(done.returncode, 1)
         self.assertIn('auto, always or never', done.stderr)
+
+
+@SOAK
+class Shares(Threads):
+    def largest_share(self, size, *keys):
+        """Of any thread of any node, in percent, while two volumes with the same primary get synced files of that size."""
+        self.cell_on_disks(3, 3000)
+        for name in 'vw':
+            where = self.mounted(name, *keys)
+            self.move(name, 1)
+            load = subprocess.Popen([sys.executable, '-c', LOAD, where, str(size)])
+            self.addCleanup(load.wait)
+            self.addCleanup(load.kill)
+
+        def spend(seconds):
+            before = [processor_ns(node) for node in self.nodes]
+            self.wait_for('the load', lambda: (processor_ns(self.nodes[0]) - before[0]).total() > seconds * 1e9)
+            return [processor_ns(node) - was for node, was in zip(self.nodes, before)]
+        spend(1)
+        shares = [[(name, round(100 * ns / spent.total())) for (name, _), ns in spent.most_common(5)] for spent in spend(2)]
+        print(f'files of {size} bytes', *keys, *shares, sep='\n  ')
+        return max(node[0][1] for node in shares)
+
+    def test_small_files(self):
+        self.assertLessEqual(self.largest_share(4096), 60)
+
+    def test_large_files(self):
+        self.assertLessEqual(self.largest_share(8 << 20), 60)
+
+    def test_large_files_in_chunks(self):
+        self.assertLessEqual(self.largest_share(32 << 20, 'data=chunks'), 60)
 
 
 @SOAK
