@@ -32,13 +32,18 @@ bool may_invite(const struct cell_file *file)
     return file->role != ROLE_CLIENT && file->role != ROLE_GUEST;
 }
 
-bool is_restricted_home(const char *path)
+bool home_client_identity(const char *path, struct identity *out)
 {
     char file[HOME_PATH_MAX + 32];
-    struct identity identity;
     struct store_error none;
     snprintf(file, sizeof file, "%s/tls/client.crt", path);
-    return identity_load(file, &identity, &none) == OK && identity.machine != 0;
+    return identity_load(file, out, &none) == OK;
+}
+
+bool is_restricted_home(const char *path)
+{
+    struct identity identity;
+    return home_client_identity(path, &identity) && identity.machine != 0;
 }
 
 enum err cell_home_load(const char *word, struct cell_home **out, struct store_error *error)

@@ -34,6 +34,10 @@ enum err cell_home_load(const char *word, struct cell_home **out, struct store_e
 /* May "pactfs invite" be said to whoever works with this home? */
 bool may_invite(const struct cell_file *file);
 
+struct identity;
+
+/* From the client certificate of this home. False: it has none that can be read. */
+bool home_client_identity(const char *path, struct identity *out);
 /* Has the machine with this home joined as a restricted client? */
 bool is_restricted_home(const char *path);
 

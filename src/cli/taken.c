@@ -35,11 +35,8 @@ json_t *taken_ask(const char *home, const struct mount_entry *entry)
 
 const char *taken_obstacle(const char *home)
 {
-    char file[HOME_PATH_MAX + 32];
     struct identity identity;
-    struct store_error ignored;
-    snprintf(file, sizeof file, "%s/tls/client.crt", home);
-    if (identity_load(file, &identity, &ignored) != OK ||
+    if (!home_client_identity(home, &identity) ||
         (!identity.machine && identity.uid == IDENTITY_UID_ANY))
         return NULL;
     return "this machine is now restricted or bound to one user, so it cannot send the hoard's "
