@@ -47,6 +47,7 @@
 #define WINDOW_MOST   (16u << 20)
 
 _Static_assert(QUANTUM_MOST <= FRAMES_COUNT_MOST, "a segment's length fits its header");
+_Static_assert(QUANTUM_MOST < OFFLOAD_RECORDS * OUTBOX_CHUNK, "one job can send a segment");
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -76,16 +77,16 @@ void bulk_begin(struct conn *conn)
     conn->in.bulk = &bulk->in;
 }
 
-static void dequeue(struct conn *conn, uint64_t len)
+static void count_dequeued(const struct conn *conn, uint64_t len)
 {
     if (conn->peer >= TRANSPORT_GUESTS)
         conn->transport->guests_queued -= len;
-    outbox_consume(&conn->bulk.queue, len);
 }
 
 void bulk_end(struct conn *conn)
 {
-    dequeue(conn, conn->bulk.queue.bytes);
+    count_dequeued(conn, conn->bulk.queue.bytes);
+    outbox_clear(&conn->bulk.queue);
 }
 
 /* --- how much may go --- */
@@ -106,7 +107,7 @@ static void look_at_socket(struct conn *conn)
 static uint64_t segment_size(struct conn *conn, uint64_t wanted)
 {
     struct bulk *bulk = &conn->bulk;
-    if (conn->sealed.bytes > 0)
+    if (seal_is_blocked(conn))
         return 0;
     if (conn->state == CONN_RETIRED) /* the other end may acknowledge nothing any more */
         return least(wanted, QUANTUM_MOST);
@@ -178,14 +179,8 @@ bool bulk_pump(struct conn *conn)
     uint64_t size;
     while (queue->bytes > 0 && (size = segment_size(conn, queue->bytes)) > 0) {
         begin_segment(conn, size);
-        while (size > 0) {
-            struct bytes next = outbox_peek(queue);
-            size_t len = least(next.len, size);
-            if (!seal_bytes(conn, next.data, len))
-                return false;
-            dequeue(conn, len);
-            size -= len;
-        }
+        outbox_move_first(&conn->plain, queue, size);
+        count_dequeued(conn, size);
         if (!seal_flush(conn))
             return false;
     }
@@ -279,7 +274,7 @@ static bool put_as_it_is(struct conn *conn, const struct env_iov *pieces, uint32
     uint8_t head[FRAMES_HEAD];
     struct rest rest = {{head, sizeof head}, pieces, sizeof head + len};
     frames_put_head(head, len);
-    if (!write_through(conn, &rest))
+    if (!offload_suits(conn, len) && !write_through(conn, &rest))
         return false;
     while (rest.len > 0) {
         struct bytes next = rest_take(&rest, rest.len);

@@ -80,6 +80,7 @@ void conn_end(struct conn *conn)
     struct transport *t = conn->transport;
     if (conn->state == CONN_ENDED)
         return;
+    (void)offload_recall(conn);
     peers_ended(conn);
     conn->state = CONN_ENDED;
     if (conn->in_flush)
@@ -150,7 +151,7 @@ static bool conn_may_read(struct conn *conn)
 {
     if (conn->state == CONN_HANDSHAKE || conn->state == CONN_LINGERING)
         return !conn->in_shaking;
-    if ((conn->state != CONN_OPEN && conn->state != CONN_RETIRED) || conn->eof)
+    if ((conn->state != CONN_OPEN && conn->state != CONN_RETIRED) || conn->eof || conn->lent)
         return false;
     if (conn->peer < TRANSPORT_GUESTS)
         return true;
@@ -171,7 +172,7 @@ void conn_update(struct conn *conn)
         events |= UV_WRITABLE;
     if (may && conn->unread)
         turn_again(conn);
-    conn->unread = !may && conn->state == CONN_OPEN;
+    conn->unread = !may && conn->state == CONN_OPEN && !conn->lent;
     if (conn->unread)
         events |= UV_DISCONNECT; /* or its end would not be noticed */
     if (events == conn->events)
@@ -314,6 +315,8 @@ void conn_count_record(struct conn *conn)
 /* The buffers go with the next record: SSL_free_buffers is unsafe before OpenSSL 3.0.14. */
 void conn_sweep(struct conn *conn)
 {
+    if (conn->lent) /* OF1 */
+        return;
     if (conn->lately >= BUSY_RECORDS)
         SSL_set_mode(conn->ssl, SSL_MODE_RELEASE_BUFFERS);
     conn->lately = 0;
@@ -429,7 +432,7 @@ void conn_read(struct conn *conn)
         left -= got < left ? got : left;
         if (got > 0 && conn->anybody && uv_hrtime() >= conn->transport->anybody_until)
             left = 0;
-        if (got > 0 && conn->drained && !SSL_has_pending(conn->ssl))
+        if (got > 0 && conn->drained && !conn->lent && !SSL_has_pending(conn->ssl))
             break; /* the poll reports what comes later */
     }
     if (conn->state == CONN_ENDED)
@@ -478,10 +481,11 @@ void conn_relieved(struct conn *conn)
 void conn_retire(struct conn *conn)
 {
     struct transport *t = conn->transport;
+    bool stands = offload_recall(conn);
     conn->state = CONN_RETIRED;
     conn->deadline_ms = transport_now(t) + t->options.handshake_ms;
     turn_due(t, conn->deadline_ms);
-    if (seal_flush(conn))
+    if (stands && seal_flush(conn))
         conn_relieved(conn);
     else
         conn_end(conn);

@@ -109,6 +109,34 @@ void outbox_move(struct outbox *to, struct outbox *from)
     from->bytes = 0;
 }
 
+static void move_chunk(struct outbox *to, struct outbox *from)
+{
+    struct outbox_chunk *chunk = from->first;
+    struct outbox one = {.first = chunk, .last = chunk, .bytes = chunk->end - chunk->start};
+    from->first = chunk->next;
+    if (!from->first)
+        from->last = NULL;
+    from->bytes -= one.bytes;
+    chunk->next = NULL;
+    outbox_move(to, &one);
+}
+
+void outbox_move_first(struct outbox *to, struct outbox *from, size_t len)
+{
+    INVARIANT(len <= from->bytes);
+    while (len > 0) {
+        struct bytes next = outbox_peek(from);
+        size_t n = next.len < len ? next.len : len;
+        if (n == next.len && n >= OUTBOX_CHUNK / 2) {
+            move_chunk(to, from);
+        } else {
+            outbox_add(to, next.data, n);
+            outbox_consume(from, n);
+        }
+        len -= n;
+    }
+}
+
 void outbox_clear(struct outbox *outbox)
 {
     outbox_consume(outbox, outbox->bytes);

@@ -38,6 +38,8 @@ int outbox_pieces(const struct outbox *outbox, struct iovec *pieces, int most);
 void outbox_consume(struct outbox *outbox, size_t len);
 /* Everything in `from`, behind what is in `to`. */
 void outbox_move(struct outbox *to, struct outbox *from);
+/* Likewise its first `len` bytes. Only short pieces are copied, which then share a record. */
+void outbox_move_first(struct outbox *to, struct outbox *from, size_t len);
 void outbox_clear(struct outbox *outbox);
 void outbox_spare_free(struct outbox_spare *spare);
 

@@ -8,7 +8,7 @@
  *
  * Small messages are copied and leave at the end of the loop's turn, many in one record and one
  * system call; those of LARGE bytes and more are encrypted at once from where they are, without a
- * copy, for as long as the socket takes them.
+ * copy, for as long as the socket takes them. Between nodes, workers take larger ones (offload.h).
  *
  * Keys of AES-GCM are good for 2^24.5 full records (RFC 8446, 5.5). OpenSSL leaves the counting to
  * its user, and connections last for months. The end that has counted enough, both ways together,
@@ -30,12 +30,21 @@ uint64_t seal_waiting(const struct conn *conn)
     return conn->plain.bytes + conn->sealed.bytes + conn->bulk.queue.bytes;
 }
 
+bool seal_is_blocked(const struct conn *conn)
+{
+    return conn->sealed.bytes > 0 || conn->lent;
+}
+
 /* --- the socket under TLS, as OpenSSL sees it --- */
 
 static int bio_write(BIO *bio, const char *data, int len)
 {
     struct conn *conn = BIO_get_data(bio);
     struct transport *t = conn->transport;
+    if (conn->lent) {
+        offload_put(conn->lent, data, (size_t)len);
+        return len;
+    }
     if (t->cipher_len > 0 && (t->cipher_of != conn || t->cipher_len + (size_t)len > CIPHER_ROOM))
         seal_push(t->cipher_of);
     INVARIANT((size_t)len <= CIPHER_ROOM);
@@ -53,6 +62,7 @@ static int bio_read(BIO *bio, char *data, int len)
 {
     struct conn *conn = BIO_get_data(bio);
     ssize_t n;
+    INVARIANT(!conn->lent); /* OF1 */
     do
         n = recv(conn->fd, data, (size_t)len, MSG_DONTWAIT);
     while (n < 0 && errno == EINTR);
@@ -169,7 +179,8 @@ static bool renew_keys(struct conn *conn)
 static bool encrypt(struct conn *conn, const void *data, size_t len)
 {
     size_t done;
-    if (ERR_peek_error()) /* clearing an empty queue is not cheap */
+    INVARIANT(!conn->lent); /* OF1 */
+    if (ERR_peek_error())   /* clearing an empty queue is not cheap */
         ERR_clear_error();
     if (!renew_keys(conn))
         return false;
@@ -179,10 +190,21 @@ static bool encrypt(struct conn *conn, const void *data, size_t len)
     return conn->transport->cipher_len < CIPHER_PUSH || seal_push(conn);
 }
 
+static bool lend(struct conn *conn)
+{
+    if (!seal_push(conn) || !renew_keys(conn))
+        return false;
+    if (!seal_is_blocked(conn))
+        offload_begin(conn);
+    return true;
+}
+
 static bool encrypt_plain(struct conn *conn)
 {
     bool may = conn->state == CONN_OPEN || conn->state == CONN_RETIRED;
-    while (may && conn->sealed.bytes == 0 && conn->plain.bytes > 0) {
+    if (!seal_is_blocked(conn) && offload_suits(conn, conn->plain.bytes))
+        return lend(conn);
+    while (may && !seal_is_blocked(conn) && conn->plain.bytes > 0) {
         struct bytes next = outbox_peek(&conn->plain);
         if (!encrypt(conn, next.data, next.len))
             return false;
@@ -199,7 +221,7 @@ bool seal_flush(struct conn *conn)
 /* One piece, without a copy for as long as the socket takes it. */
 static bool put_large(struct conn *conn, const uint8_t *data, size_t len)
 {
-    while (len > 0 && conn->plain.bytes == 0 && conn->sealed.bytes == 0) {
+    while (len > 0 && conn->plain.bytes == 0 && !seal_is_blocked(conn)) {
         size_t n = len < OUTBOX_CHUNK ? len : OUTBOX_CHUNK;
         if (!encrypt(conn, data, n))
             return false;

@@ -381,6 +381,7 @@ void transport_close(struct transport *t, uint64_t grace_ms, void (*done)(void *
     t->done_ctx = ctx;
     listen_close(t);
     data_close(t, grace_ms);
+    offload_close(t);
     for (uint32_t i = 0; i < t->node_room; i++)
         if (t->nodes[i])
             dial_forget(t->nodes[i]);

@@ -9,6 +9,7 @@
  *     conn.c       a connection's life: handshake, reading, its end
  *     seal.c       its writing half: from outboxes through TLS to the socket
  *     bulk.c       data in segments, so that control messages overtake it
+ *     offload.c    workers that encrypt and send large amounts
  *     data.c       connections and threads for the messages of chunk servers
  *     packed.c     heads of messages made short
  *     peers.c      who is connected: nodes, guests; laws T2, T5
@@ -23,6 +24,7 @@
 
 #include "io/tls/bulk.h"
 #include "io/tls/data.h"
+#include "io/tls/offload.h"
 #include "io/tls/packed.h"
 #include "io/tls/private.h"
 #include "io/tls/verify.h"
@@ -86,6 +88,7 @@ struct conn {
     struct outbox plain, sealed;
     struct packed_end packed;
     struct bulk bulk;
+    struct offload_job *lent; /* NULL: no worker has it */
     uint64_t deadline_ms, opened_ms;
     uint64_t progress_ms; /* when the socket last took something */
     uint64_t part_ms;     /* when an unfinished message began, or last grew by PART_STEP */
@@ -163,6 +166,7 @@ struct transport {
     uint32_t generation, next_slot;
     uint32_t resolving;
     struct data_side data;
+    struct offload offload;
 
     struct outbox_spare spare;
     struct conn *cipher_of;
@@ -237,6 +241,8 @@ void conn_relieved(struct conn *conn);
 /* --- seal.c --- */
 enum err seal_start(struct conn *conn); /* NOMEM */
 uint64_t seal_waiting(const struct conn *conn);
+/* Nothing more is encrypted now: the socket is full, or a worker has the connection. */
+bool seal_is_blocked(const struct conn *conn);
 /* A message in pieces, now or in this turn of the loop. */
 void seal_message(struct conn *conn, const struct env_iov *pieces, int count, uint32_t len);
 /* Bytes of the stream, behind all others; without a copy if they can leave. False: it broke. */

@@ -13,6 +13,8 @@ test('transport_bounds', executable('bounds_test', 'bounds_test.c', 'raw.c', 'en
   suite: 'unit', timeout: 120)
 test('transport_bulk', executable('bulk_test', 'bulk_test.c', 'raw.c', 'ends.c', 'cell.c', dependencies: [tls_dep, cmocka]),
   suite: 'unit', timeout: 120)
+test('transport_offload', executable('offload_test', 'offload_test.c', 'ends.c', 'cell.c', dependencies: [tls_dep, cmocka]),
+  suite: 'unit', timeout: 120)
 test('transport_data', executable('data_test', 'data_test.c', 'raw.c', 'ends.c', 'cell.c', dependencies: [tls_dep, cmocka]),
   suite: 'unit', timeout: 120)
 executable('transport_bench', meson.project_source_root() / 'bench/transport.c', dependencies: tls_dep, build_by_default: false)
