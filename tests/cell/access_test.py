@@ -313,6 +313,15 @@ class TwoNodes(Case):
             self.assertIn('may be lost', said)
         plain.umount(clean)
 
+    def test_a_revoked_machine_learns_that_its_name_is_taken(self):
+        self.admin.run('grant', 'create', 'work', '--machine', 'web')
+        where = self.web.mount('work')
+        self.revoke('web')
+        self.wait_for('the refusal', lambda: error_of(os.mkdir, f'{where}/d') and 'refuses' in self.web.mount_status(where)['trouble'])
+        logs = ''.join(log.read_text() for log in pathlib.Path(self.web.home, 'mounts').glob('*.log'))
+        for said in (self.web.mount_status(where)['trouble'], logs):
+            self.assertIn('under a new name or after pactfs machine delete', said)
+
     def test_joining_again(self):
         admin = self.admin
         plain = self.machine('plain').join(admin, role='client')

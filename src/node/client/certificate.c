@@ -161,7 +161,8 @@ static void look_for_refusal(struct connection *connection, uint64_t now)
         sentence,
         connection->guest ? "join again with a new guest code from the cell's administrator."
         : connection->restricted
-            ? "join again, with a code from: pactfs invite --client --restricted"
+            ? "join again under a new name or after pactfs machine delete, with a code from: "
+              "pactfs invite --client --restricted"
             : "join again, with a code from: pactfs invite --client");
     remote_refuse(connection->stack.remote, ERR_CERTIFICATE);
 }
