@@ -151,6 +151,7 @@ class Everything(Threads):
         writers = [self.writer(where) for where in places]
         write(f'{places[0]}/file', 0, 44)
         self.wait_for('chunks', lambda: all(self.copies(node) for node in self.nodes))
+        write(f'{places[1]}/large', 0, 24)  # workers send it to the other replicas
         self.pactfs(first, 'disk', 'add', self.disk('second', 4000))
         for node in self.nodes:
             self.assertEqual(threads(node, 'volume-loop'), 3)
