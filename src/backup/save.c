@@ -73,6 +73,12 @@ static void report_dangling(struct save *save)
 
 /* --- data to be copied --- */
 
+/* Older data is in earlier backups, unless those lack the inode. 0: all of it is copied. */
+static uint64_t data_since(const struct save *save)
+{
+    return save->retrying ? 0 : save->since;
+}
+
 static void add_piece(struct save *save, uint64_t ino, uint64_t from, uint64_t to)
 {
     struct piece *last = save->piece_count ? &save->pieces[save->piece_count - 1] : NULL;
@@ -126,7 +132,7 @@ static enum err add_block(struct map *map, struct cursor *c)
 {
     uint64_t first = get_u64(c) * BLOCK_PAGES, size = map->attr->size;
     uint32_t pages = get_u32(c);
-    bool changed = get_u64(c) > map->save->since;
+    bool changed = get_u64(c) > data_since(map->save);
     enum err err = OK;
     for (uint32_t i = 0, end; i < BLOCK_PAGES && err == OK; i = end) {
         bool data = pages >> i & 1;
@@ -149,7 +155,7 @@ static bool wants_map(const struct save *save, const struct fs_attr *attr)
 {
     uint64_t full = (attr->size + PAGE_BYTES - 1) / PAGE_BYTES * (PAGE_BYTES / 512);
     return (attr->mode & TYPE) == FILE_TYPE && attr->size > 0 &&
-           (attr->blocks < full || save->since);
+           (attr->blocks < full || data_since(save));
 }
 
 static struct ask *ask_first(struct save *save, const struct fs_attr *attr)
@@ -323,9 +329,9 @@ static int compare_ino(const void *a, const void *b)
 /* What the backup before could not read is there already; what has no name is of no use yet. */
 static bool is_new(const struct save *save, const struct fs_entry *entry)
 {
-    return entry->attr.nlink &&
-           (!save->again_count || !bsearch(&entry->attr.ino, save->again, save->again_count,
-                                           sizeof *save->again, compare_ino));
+    return entry->attr.nlink && (save->retrying || !save->again_count ||
+                                 !bsearch(&entry->attr.ino, save->again, save->again_count,
+                                          sizeof *save->again, compare_ino));
 }
 
 static enum err put_page(struct save *save, const struct fs_result *page)
@@ -390,9 +396,8 @@ static enum err put_changed(struct save *save, uint32_t kind)
 
 static enum err put_again(struct save *save)
 {
-    uint64_t since = save->since;
     enum err err = OK;
-    save->since = 0;
+    save->retrying = true;
     for (uint32_t i = 0; i < save->again_count && err == OK; i++) {
         struct ask *ask =
             source_ask(save->source, &(struct fs_op){.code = FS_GETATTR, .ino = save->again[i]});
@@ -400,17 +405,14 @@ static enum err put_again(struct save *save)
         struct fs_entry entry = {.name = bytes_from("x"), .attr = ask->request.result.attr};
         source_done(ask);
         struct fs_result page = {.entries = &entry, .entry_count = 1};
-        uint32_t count = save->again_count;
-        save->again_count = 0; /* here they are new */
         if (err == OK)
             err = put_page(save, &page);
         else if (err == ERR_STALE)
             err = OK; /* it is gone */
         else if (err != OK)
             err = leave_out(save, save->again[i], err);
-        save->again_count = count;
     }
-    save->since = since;
+    save->retrying = false;
     return err;
 }
 

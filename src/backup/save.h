@@ -28,6 +28,7 @@ struct save {
     uint64_t *left; /* what could not be read, for the next backup */
     uint32_t left_count;
     /* private */
+    bool retrying; /* the inodes of `again` are being copied */
     uint32_t left_room;
     struct arena arena;
     struct piece *pieces;

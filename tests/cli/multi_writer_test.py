@@ -4,6 +4,7 @@
 volume, and a hoarding mount that is cut off."""
 import json
 import os
+import shutil
 import subprocess
 import time
 
@@ -69,6 +70,21 @@ class MultiWriter(demo_test.Shown):
         self.assertIn('FULL', self.at('alpha', 'volume', 'list'))
         os.unlink(f'{self.mount}/fill')
         self.until(lambda: 'healthy' in self.at('alpha', 'volume', 'list'))
+
+    def test_backup_of_a_directory_that_comes_back(self):
+        self.start('edge')
+        os.mkdir(f'{self.mount}/revived')
+        self.write('revived/removed', 'old')
+        self.until(lambda: os.path.exists(f'{self.other}/revived/removed'))
+        self.demo('cut', '2')
+        shutil.rmtree(f'{self.mount}/revived')
+        self.write(f'{self.other}/revived/added', 'new')
+        self.assertTrue(self.backup()['whole'])
+        self.demo('heal')
+        self.until(lambda: os.path.isdir(f'{self.mount}/revived') and self.contents(f'{self.mount}/revived') == {'added': 'new'})
+        self.assertFalse(self.backup()['whole'])
+        self.good('backup', '--restore', f'{self.top}/backups', f'{self.top}/restored')
+        self.assertEqual(self.contents(f'{self.top}/restored/revived'), {'added': 'new'})
 
     def test_offline(self):
         self.assertIn('cut 2', self.start('offline'))
