@@ -366,6 +366,31 @@ static uint32_t check_sticky_directories(void)
     return failures;
 }
 
+/* EV3: a name's record outlasts the kernel's entry, but must not hide what a later lookup finds.
+ * Else an rmdir would take the wrong directory for the one that the kernel marks as dead. */
+static uint32_t check_later_lookup(void)
+{
+    const struct fs_op lookup = {.code = FS_LOOKUP, .ino = 1, .name = bytes_from("a")};
+    struct agent *agent = begin_world(1, KERNEL_MUTANT_NONE);
+    struct model_thread *thread = &world.threads[0];
+    model_run(3 * LEASE_NS);
+    ask_as(0, (struct fs_op){.code = FS_GETATTR, .ino = 1});
+    world.names[1][0] = CLOSED_FILE;
+    model_ask(thread, lookup, replied);
+    model_run(150 * MS);
+    world.names[1][0] = 2;
+    other.ino = 1; /* so there is no promise */
+    model_ask(thread, lookup, replied);
+    model_run(150 * MS);
+    other.ino = 0;
+    INVARIANT(known_name_cached(&world.cache, 1, lookup.name));
+    const bool wrong = kernel_directory(&thread->call, 1, lookup.name) != 2;
+    if (wrong)
+        printf("a later lookup is not recorded\n");
+    end_world(agent);
+    return wrong;
+}
+
 /* --- all runs --- */
 
 static uint32_t seed_at(uint32_t index)
@@ -390,7 +415,7 @@ int main(int argc, char **argv)
 {
     const unsigned long seeds = argc > 1 ? strtoul(argv[1], NULL, 10) : SEEDS;
     unsigned long long answers = 0, hits = 0;
-    uint32_t failures = check_sticky_directories();
+    uint32_t failures = check_sticky_directories() + check_later_lookup();
     for (uint32_t i = 0; i < RARE_SEEDS + seeds; i++) {
         const uint32_t seed = seed_at(i);
         if (run(seed, KERNEL_MUTANT_NONE)) {

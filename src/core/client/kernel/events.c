@@ -6,7 +6,8 @@
  *   EV1  No timeout outlasts the promise of its request, unless options.expire_ns replaces that.
  *   EV2  A call ends only after the agent has answered it, and leaves no gate closed for itself.
  *   EV3  A lookup without a promise may be older than the name that the kernel caches, which then
- *        stays. So does its record, by which the recall of its inode finds it.
+ *        stays. So does its record, by which the recall of its inode finds it. A lookup that began
+ *        after the record's last update is not older, and always updates it.
  */
 #include "core/client/kernel/kernel_private.h"
 
@@ -33,6 +34,7 @@ bool kernel_delay(struct kernel_call *call)
 
 void kernel_begin(struct kernel_call *call)
 {
+    call->names_told = call->cache->names_told;
     attributes_begin(call);
     dentries_begin(call);
 }
@@ -105,7 +107,9 @@ static bool is_overtaken(const struct kernel_call *call, struct bytes text, uint
         (request->keep_ns && kernel_unchanged(call->cache, call->ino, call->began)))
         return false;
     const uint64_t cached = known_name_cached(call->cache, call->nodeid, text);
-    return cached && cached != ino && !KERNEL_MUTANT(late_lookup_recorded);
+    if (!cached || cached == ino || KERNEL_MUTANT(late_lookup_recorded))
+        return false;
+    return known_name(call->cache, call->nodeid, text)->told > call->names_told;
 }
 
 uint64_t kernel_name(struct kernel_call *call, struct bytes name, const struct fs_attr *attr)

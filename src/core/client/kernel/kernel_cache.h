@@ -70,6 +70,7 @@ struct kernel_cache {
     struct hash_table names, directories, descriptors;
     struct kernel_polled cached, watched;
     uint32_t leased_names;
+    uint64_t names_told;      /* counts the updates of names' records */
     uint64_t receipts;        /* the number of the newest */
     uint64_t late_until;      /* brief names that were applied late may be kept until then */
     uint64_t shared_from;     /* shared names are not kept before then */
@@ -92,6 +93,7 @@ struct kernel_call {
     uint64_t changes[KERNEL_CHANGES_MAX]; /* inodes; 0: none */
     bool undisturbed;                     /* no recall, and no other change, has met changes[0] */
     bool closes_gates, opens;
+    uint64_t names_told;      /* the cache's, when it went to the agent */
     struct kernel_call *next; /* while it is held */
 };
 

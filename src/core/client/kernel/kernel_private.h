@@ -50,6 +50,7 @@ struct known_name {
     LIST_ENTRY(known_name) link;    /* in its directory's list for `lease` */
     uint64_t leased_until;          /* dentries.c; it has timed out by then */
     uint64_t brief_until;           /* brief.c; likewise */
+    uint64_t told;                  /* the cache's names_told at its last update */
     enum name_lease lease;
     bool shared, evicting;
     uint8_t length;

@@ -100,6 +100,7 @@ struct known_name *known_name_set(struct kernel_cache *cache, uint64_t dir, stru
         const struct bytes key = key_of(name);
         ((struct entry *)hash_add(&cache->names, name_shape, &key, NULL))->name = name;
     }
+    name->told = ++cache->names_told;
     lead_to(cache, name, ino);
     return name;
 }
