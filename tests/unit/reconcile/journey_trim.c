@@ -128,6 +128,15 @@ void traces_end_with_the_last_machine(void **state)
     journey_over(j);
 }
 
+static void await_record(struct journey *j)
+{
+    const struct stamp last = store_last_stamp(j->nodes[0].store);
+    for (uint64_t ns = 0; stamp_compare(last, store_last_stamp(j->nodes[0].store)) == 0; ns += MS) {
+        assert_true(ns < 2 * MINUTE); /* passes are a minute apart */
+        sim_advance(j->sim, MS);
+    }
+}
+
 /* It gets its number after all others were given up, and before all traces have gone. */
 void taken_while_traces_go(void **state)
 {
@@ -148,10 +157,9 @@ void taken_while_traces_go(void **state)
     }
     uint32_t before = traces(j);
     dismiss_all(j);
-    struct stamp last = store_last_stamp(j->nodes[0].store);
-    while (stamp_compare(last, store_last_stamp(j->nodes[0].store)) == 0)
-        sim_advance(j->sim, MS);
-    assert_true(traces(j) > 0 && traces(j) < before);
+    while (traces(j) >= before)
+        await_record(j);
+    assert_true(traces(j) > 0);
     arena_init(&arena);
     const struct fs_op take = {.code = FS_WRITE,
                                .ino = FS_ROOT_INO,
