@@ -66,18 +66,15 @@ static void read_over(struct store_read *read)
     ((struct reading *)(void *)read)->over = true;
 }
 
-static enum err read_block(struct looking *l, struct store *store, const struct object_key *block,
-                           uint8_t *into)
+enum err look_read_block(struct run *run, struct store *store, const struct object_key *block,
+                         uint8_t *into)
 {
     struct store_range range = {.block = *block, .length = BLOCK_SIZE, .into = into};
     struct reading reading = {
         .read = {.at = STAMP_MAX, .ranges = &range, .count = 1, .done = read_over}};
     if (store_read(store, &reading.read))
         reading.over = true;
-    if (!look_wait(l->run, &reading.over))
-        return ERR_TIMEOUT;
-    mix(l, into, BLOCK_SIZE);
-    return reading.read.err;
+    return look_wait(run, &reading.over) ? reading.read.err : ERR_TIMEOUT;
 }
 
 enum err look_at(struct run *run, struct store *store, const char *where, struct look *out)
@@ -87,8 +84,11 @@ enum err look_at(struct run *run, struct store *store, const char *where, struct
     uint8_t *into = allocated(malloc(BLOCK_SIZE));
     fs_check_begin(&l.check, &volume, on_problem, &l);
     enum err err = store_each(store, on_object, &l);
-    for (uint32_t i = 0; i < l.count && !err; i++)
-        err = read_block(&l, store, &l.blocks[i], into);
+    for (uint32_t i = 0; i < l.count && !err; i++) {
+        err = look_read_block(run, store, &l.blocks[i], into);
+        if (err != ERR_TIMEOUT)
+            mix(&l, into, BLOCK_SIZE);
+    }
     fs_check_end(&l.check);
     out->digest = l.digest;
     out->orphans = l.check.orphans;

@@ -17,6 +17,10 @@ struct look {
  * before it. TIMEOUT, or what the store answers when not everything can be read. */
 enum err look_at(struct run *run, struct store *store, const char *where, struct look *out);
 
+/* Its newest BLOCK_SIZE bytes. TIMEOUT, or what the store answers. */
+enum err look_read_block(struct run *run, struct store *store, const struct object_key *block,
+                         uint8_t *into);
+
 /* Runs the world until *over, at most for the scenario's time to heal. */
 bool look_wait(struct run *run, const bool *over);
 

@@ -4,6 +4,7 @@
  * they have ended alike.
  */
 #include <stdlib.h>
+#include <string.h>
 
 #include "core/base/assert.h"
 #include "core/base/grow.h"
@@ -11,6 +12,7 @@
 #include "core/contract/traits.h"
 #include "core/replica/gossip/journal.h"
 #include "core/replica/gossip/lazy.h"
+#include "sim/acts/look.h"
 #include "sim/cluster/cluster_lazy.h"
 
 static const struct past *past_of(const struct cluster_node *node)
@@ -118,6 +120,30 @@ static uint64_t contents(struct store *store, const struct object_key *key)
     return store_contents(store, key, &contents) == OK ? contents.hash : 0;
 }
 
+static uint32_t pages_of(struct store *store, const struct object_key *key)
+{
+    struct object_version version;
+    return store_get(store, *key, STAMP_MAX, &version) == OK ? version.pages : 0;
+}
+
+/* Equal pages can differ in their checksums (core/store/page_sums.h): undoing an update puts back a
+ * short page with the zeros at its end. Then the bytes decide. */
+static bool holds_the_same(struct run *run, struct store *a, struct store *b,
+                           const struct object_key *key)
+{
+    if (contents(a, key) == contents(b, key))
+        return true;
+    if (!object_kind_is_block(key->kind) || !pages_of(a, key) ||
+        pages_of(a, key) != pages_of(b, key))
+        return false;
+    uint8_t *bytes = zarray(2, BLOCK_SIZE);
+    bool same = look_read_block(run, a, key, bytes) == OK &&
+                look_read_block(run, b, key, bytes + BLOCK_SIZE) == OK &&
+                memcmp(bytes, bytes + BLOCK_SIZE, BLOCK_SIZE) == 0;
+    free(bytes);
+    return same;
+}
+
 static bool is_same(struct cluster *cluster, uint32_t i, const struct listed *all)
 {
     struct store *first = cluster->nodes[0].store, *store = cluster->nodes[i].store;
@@ -126,7 +152,7 @@ static bool is_same(struct cluster *cluster, uint32_t i, const struct listed *al
     bool same = store_each(store, list_one, &own) == OK && own.count == all->count;
     free(own.keys);
     for (uint32_t k = 0; k < all->count; k++)
-        if (contents(first, &all->keys[k]) != contents(store, &all->keys[k])) {
+        if (!holds_the_same(cluster_run(cluster), first, store, &all->keys[k])) {
             run_broken(cluster_run(cluster), "convergence", "node %u has another %s than node 0", i,
                        object_key_print(&all->keys[k], text, sizeof text));
             return false;
