@@ -41,10 +41,11 @@ struct cleaner {
     struct segment_reader reader;
     struct clean_record records[CLEAN_RECORDS];
     uint32_t count, next; /* records read; the next to be looked at */
-    bool busy;            /* the job runs */
     bool end;             /* the job saw the end of the segment */
-    bool stop;
     enum err err;
+    /* Read while the job runs. gcc loads both as one word, so no field of the job may share it. */
+    bool busy; /* the job runs */
+    bool stop;
     struct place bad;
     uint32_t removals; /* jobs that remove files */
     struct move_batch batch;
