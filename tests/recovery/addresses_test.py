@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """All nodes get new addresses, or are replaced; a node's home is cloned, or moved."""
+import json
 import os
 import unittest
 
@@ -19,7 +20,18 @@ def addresses(verb, hosts):
             run('ip', 'address', verb, f'{host}/32', 'dev', 'lo')
 
 
+def own_place(node):
+    """Where a mount of the node's home looks for it."""
+    return next(place['address'] for place in json.loads(text_of(f'{node.home}/cell.json'))['nodes'] if place['name'] == node.name)
+
+
 class NewAddresses(site.Case):
+    def is_recorded(self, nodes):
+        """Does the registry have their new addresses? Until then it tells them their old ones."""
+        self.assertEqual([own_place(node) for node in nodes], [node.address for node in nodes])
+        listed = nodes[0].json('nodes')
+        return listed['current'] and all(node.address in {row['address'] for row in listed['nodes']} for node in nodes)
+
     def renumber(self, old, new):
         addresses('replace', old)
         nodes = n1, n2, n3 = [self.machine(f'n{number}') for number in (1, 2, 3)]
@@ -46,6 +58,7 @@ class NewAddresses(site.Case):
         for node in n2, n3:
             node.up('--listen', node.address)
             node.run('nodes', n1.address)
+            until(f'{node} is recorded', lambda: self.is_recorded([n1, node]))
             until(f'{node} can change the registry', lambda: node.succeeds('invite'))
         n3.wait_healthy('v')
         client.run('nodes', n1.address)

@@ -9,6 +9,8 @@
  *   N2  This node's alive/N is in the registry whenever that is in reach and the node runs.
  *   N3  A registry that does not know this node takes nothing away from what is known.
  *   N4  Connected clients hear of each new address at once, while they still know a node.
+ *   N5  This node's own place in cell.json is where it listens. The registry has the former address
+ *       for a while after a move, and mounts of this home would look there.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -112,9 +114,11 @@ static void place(struct cell *cell, const struct cell_node *node)
 {
     struct cell_place known = {.number = node->record.number};
     const struct cell_place *old = cell_file_node(&cell->file, known.number);
+    bool own = known.number == cell->file.node;
     memcpy(known.name, node->record.name, sizeof known.name);
-    memcpy(known.address, node->record.address, sizeof known.address);
-    if (known.number != cell->file.node)
+    memcpy(known.address, own ? cell->file.listen : node->record.address, /* N5 */
+           sizeof known.address);
+    if (!own)
         transport_place(cell->transport, known.number, known.address);
     if (old && strcmp(old->address, known.address) == 0 && strcmp(old->name, known.name) == 0)
         return;
