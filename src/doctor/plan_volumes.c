@@ -2,6 +2,7 @@
  *
  * plan_volumes.c: the rules about volumes and their replicas; see step.h.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -134,15 +135,21 @@ json_t *plan_scrub(const json_t *facts)
 
 static json_t *restore_files(const json_t *facts, const json_t *volume)
 {
+    struct contract contract;
+    char versions[256] = "";
+    if (volume_contract(volume, &contract) && contract.versions != VERSIONS_NONE)
+        snprintf(versions, sizeof versions,
+                 " Their old versions count as damage until they expire, or until you drop those "
+                 "of all files: pactfs volume set %s versions=none",
+                 name_of(volume));
     json_t *step =
         step_new("restore-files",
                  "Put back any missing disk or S3 object of %s. Then list the unreadable files, "
-                 "restore them from a backup or delete them, and delete the listed snapshots. "
-                 "Old versions of those files count as damage until they expire.",
-                 name_of(volume));
+                 "restore them from a backup or delete them, and delete the listed snapshots.%s",
+                 name_of(volume), versions);
     step_run_in_cell(step, facts, WORDS("scrub", name_of(volume)));
     step_run_in_cell(step, facts, WORDS("scrub", name_of(volume), "--files", "--snapshots"));
-    return step_loses(step, "the files and snapshots that you replace or delete");
+    return step_loses(step, "the files, snapshots and versions that you replace or delete");
 }
 
 static json_t *without_replica(const json_t *facts, const json_t *volume)

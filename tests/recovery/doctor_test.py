@@ -38,6 +38,27 @@ class Doctor(site.Case):
         client.shell('\n'.join(re.findall(r'^ +(pactfs .*)', said.partition('\notherwise')[0], re.M)))
         until('the cell is healthy', lambda: client.succeeds('doctor', *homes))
 
+    def test_a_lost_chunk_that_only_old_versions_need(self):
+        nodes = self.cell(2)
+        node, homes = nodes[0], [one.home for one in nodes]
+        node.create('v', 'replicas=2', 'data=chunks', 'versions=write(7d)')
+        path = pathlib.Path(node.mount('v'), 'file')
+
+        def has_chunks():
+            site.write(path, b'x' * (4 << 20))
+            return site.chunk_files(*homes)
+        for copy in until('the file has chunks', has_chunks):
+            pathlib.Path(copy).unlink()
+        path.unlink()
+        node.run('scrub', 'v', code=4)
+
+        def advice():
+            step = node.json('doctor', code=None)['next']
+            return step and step['code'] == 'restore-files' and step
+        text = until('the loss is known', advice)['text']
+        node.run(*text.partition('pactfs ')[2].split())
+        node.wait_healthy('v')
+
     def test_other_paths(self):
         local = self.machine('local', disk='2g')
         self.assertIn('no home', local.run('doctor', code=1).stderr)
