@@ -59,21 +59,24 @@ class Administrator:
         line = shlex.join(self.fill_in(words))
         done = self.console.shell(line, code=None, timeout=self.recovery_s)
         say(f'$ {line}\n{done.stdout}{done.stderr}[exit code {done.returncode}]')
+        self.world.promote_strays()
         if 'invite' in words and not done.returncode:
             self.invitation = re.search(r'PF[0-9A-Z]{20,}', done.stdout)[0]
         return done.returncode in (0, DAMAGE_FOUND)
 
-    def repair_disk(self):
+    def repair_disk(self, _):
         subprocess.run(['chattr', '-R', '-i', *self.world.survivors()], stderr=subprocess.DEVNULL, check=False)
 
-    def restore_files(self):
-        """There is no backup, so the files that an accident destroyed are given up. The oracle objects to any other."""
+    def restore_files(self, step):
+        """There is no backup, so the files that an accident destroyed are given up, with their old versions. The oracle objects to any other."""
         world = self.world
         with world.mounted() as where:
             world.read_files(where)
             for name in world.unreadable:
                 self.run(['rm', f'{where}/{name}'])
         world.unreadable.clear()
+        if drop_versions := re.search(r'pactfs (volume set .*)', step['text']):
+            world.any_node().run(*drop_versions[1].split())
 
     def copy_back(self):
         """The files that only the quarantine has."""
@@ -93,7 +96,7 @@ class Administrator:
         if code not in self.steps[-1:] + ['wait']:
             self.steps.append(code)
         if manual := {'repair-disk': self.repair_disk, 'restore-files': self.restore_files}.get(code):
-            manual()
+            manual(step)
         if all(self.run(command['argv']) for command in step['commands']) and code == 'read-quarantine':
             self.copy_back()
             self.follow(step['otherwise'])

@@ -171,7 +171,8 @@ class Clone(Accident, name='clone'):
 
     def strike(self, world):
         clone = world.image_of(world.any_node())
-        clone.up('--listen', world.new_address(), code=None)
+        clone.address = world.new_address()
+        clone.up('--listen', clone.address, code=None)
         clone.expect_exit()
         until('the clone is refused, or stops', lambda: not clone.is_running(), 45)
         world.strays.append(clone)

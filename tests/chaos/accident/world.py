@@ -217,6 +217,15 @@ class World(site.Site):
             for node in nodes:
                 self.discard(node)
 
+    def promote_strays(self):
+        """A copy of a lost node's home that was started is that node from now on."""
+        for stray in [stray for stray in self.strays if stray.is_running()]:
+            name = stray.name.partition('-')[0]
+            if name not in [node.name for node in self.nodes]:
+                stray.name = name
+                self.strays.remove(stray)
+                self.nodes.append(stray)
+
     def discard(self, machine):
         (self.nodes if machine in self.nodes else self.strays).remove(machine)
         run('cp', f'{machine.home}/log', f'{machine.home}.log')
