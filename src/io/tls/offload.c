@@ -4,12 +4,10 @@
  */
 #include "io/tls/offload.h"
 
-#include <errno.h>
 #include <openssl/err.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "core/base/assert.h"
 #include "io/tls/transport_private.h"
@@ -44,12 +42,9 @@ void offload_put(struct offload_job *job, const void *data, size_t len)
 /* False: the socket is full, or broke. */
 static bool push(struct offload_job *job)
 {
-    ssize_t n;
-    do
-        n = send(job->conn->fd, job->cipher, job->unsent, MSG_DONTWAIT | MSG_NOSIGNAL); /* OF2 */
-    while (n < 0 && errno == EINTR);
+    ssize_t n = socket_give(job->conn->fd, &(struct iovec){job->cipher, job->unsent}, 1); /* OF2 */
     if (n < 0) {
-        job->broke = errno != EAGAIN;
+        job->broke = true;
         return false;
     }
     job->sent += (uint64_t)n;

@@ -119,17 +119,22 @@ enum err seal_start(struct conn *conn)
 
 /* --- encrypted bytes to the socket --- */
 
-/* Bytes that the socket took; -1: it broke. */
-static ssize_t give(struct conn *conn, const struct iovec *pieces, int count)
+ssize_t socket_give(int fd, const struct iovec *pieces, int count)
 {
     struct msghdr message = {.msg_iov = (struct iovec *)(uintptr_t)pieces,
                              .msg_iovlen = (size_t)count};
     ssize_t n;
     do
-        n = sendmsg(conn->fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+        n = sendmsg(fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
     while (n < 0 && errno == EINTR);
-    if (n < 0)
-        return errno == EAGAIN || errno == EWOULDBLOCK ? 0 : -1;
+    return n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK) ? 0 : n;
+}
+
+static ssize_t give(struct conn *conn, const struct iovec *pieces, int count)
+{
+    ssize_t n = socket_give(conn->fd, pieces, count);
+    if (n <= 0)
+        return n;
     conn->progress_ms = transport_now(conn->transport);
     conn->transport->status.bytes_out += (uint64_t)n;
     return n;

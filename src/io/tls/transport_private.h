@@ -250,6 +250,8 @@ bool seal_bytes(struct conn *conn, const void *data, size_t len);
 /* Sends what is there, as far as the socket takes it. False: the connection broke. */
 bool seal_flush(struct conn *conn);
 bool seal_push(struct conn *conn);
+/* How many bytes the socket took without waiting; -1: the connection broke. For any thread. */
+ssize_t socket_give(int fd, const struct iovec *pieces, int count);
 
 /* --- peers.c --- */
 struct node_place *node_known(const struct transport *t, uint32_t number);
