@@ -144,6 +144,16 @@ static bool ask_anew(struct connection *connection, uint64_t now)
         setup_refresh(connection->forward.home, &error)); /* nodes answer, so this is quick */
 }
 
+const char *certificate_remedy(const struct connection *connection)
+{
+    if (connection->guest)
+        return "join again with a new guest code from the cell's administrator";
+    if (connection->restricted)
+        return "join again under a new name or after pactfs machine delete, with a code from: "
+               "pactfs invite --client --restricted";
+    return "join again, with a code from: pactfs invite --client";
+}
+
 /* Waiting would change nothing: a certificate that was revoked, or has expired, stays so. Programs
  * get errors instead of standing still until their patience ends. */
 static void look_for_refusal(struct connection *connection, uint64_t now)
@@ -156,14 +166,9 @@ static void look_for_refusal(struct connection *connection, uint64_t now)
         return;
     }
     connection->refused = true;
-    connection_say(
-        connection, "%s Programs that need the cell get errors from now on. Unmount, and %s",
-        sentence,
-        connection->guest ? "join again with a new guest code from the cell's administrator."
-        : connection->restricted
-            ? "join again under a new name or after pactfs machine delete, with a code from: "
-              "pactfs invite --client --restricted"
-            : "join again, with a code from: pactfs invite --client");
+    connection_say(connection,
+                   "%s Programs that need the cell get errors from now on. Unmount, and %s",
+                   sentence, certificate_remedy(connection));
     remote_refuse(connection->stack.remote, ERR_CERTIFICATE);
 }
 

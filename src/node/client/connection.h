@@ -200,6 +200,8 @@ void location_follow(struct connection *connection, uint64_t now);
 enum err certificate_choose(struct connection *connection);
 /* A node has answered. That ends a refusal by nodes whose clocks were wrong. */
 void certificate_accepted(struct connection *connection);
+/* What a person does about a refusal, after unmounting: "join again, ...". */
+const char *certificate_remedy(const struct connection *connection);
 void certificate_tick(struct connection *connection, uint64_t now);
 
 #endif

@@ -23,32 +23,33 @@ static json_t *view_json(const struct view *view)
                      json_number(view->primary), "members", members);
 }
 
+static json_t *refusal_trouble(const struct mounting *mounting)
+{
+    const struct connection *connection = &mounting->connection;
+    const char *cause =
+        connection->guest
+            ? "the cell no longer accepts this guest"
+            : "the cell refuses this machine's certificate, which was revoked or has expired";
+    const char *effect = copy_host_alone(mounting)
+                             ? "programs continue offline, and their changes stay in the hoard"
+                             : "programs get errors";
+    return json_sprintf("%s: %s. Unmount, and %s", cause, effect, certificate_remedy(connection));
+}
+
 /* Why programs get errors; "": they do not, as far as is known. */
-static const char *trouble(const struct mounting *mounting)
+static json_t *trouble(const struct mounting *mounting)
 {
     if (restarts_pending(mounting))
-        return mounting->waits_for;
-    if (copy_host_alone(mounting) && mounting->connection.refused)
-        return "the cell refuses this machine's certificate, which was revoked or has expired: "
-               "programs continue offline, and their changes stay in the hoard. Unmount, and join "
-               "again, with a code from: pactfs invite --client";
-    if (copy_host_alone(mounting) && mounting->connection.deletion.deleted)
-        return "the volume was deleted: programs continue offline, and their changes stay in the "
-               "hoard. It can be restored for a day: pactfs volume restore NAME";
-    if (mounting->connection.refused && mounting->connection.guest)
-        return "the cell no longer accepts this guest: programs get errors. Unmount, and join "
-               "again with a new guest code from the cell's administrator";
-    if (mounting->connection.refused && mounting->connection.restricted)
-        return "the cell refuses this machine's certificate, which was revoked or has expired: "
-               "programs get errors. Unmount, and join again under a new name or after pactfs "
-               "machine delete, with a code from: pactfs invite --client --restricted";
+        return json_string(mounting->waits_for);
     if (mounting->connection.refused)
-        return "the cell refuses this machine's certificate, which was revoked or has expired: "
-               "programs get errors. Unmount, and join again, with a code from: pactfs invite "
-               "--client";
+        return refusal_trouble(mounting);
+    if (copy_host_alone(mounting) && mounting->connection.deletion.deleted)
+        return json_string("the volume was deleted: programs continue offline, and their changes "
+                           "stay in the hoard. It can be restored for a day: pactfs volume restore "
+                           "NAME");
     if (mounting->connection.forward.trouble[0])
-        return mounting->connection.forward.trouble;
-    return mounting->connection.deletion.trouble;
+        return json_string(mounting->connection.forward.trouble);
+    return json_string(mounting->connection.deletion.trouble);
 }
 
 /* This socket is there before the mount, and after it. */
@@ -78,7 +79,7 @@ static void status(struct mounting *mounting, struct control_peer *peer, const j
         "{s:b, s:s, s:s, s:s, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, "
         "s:o, "
         "s:o, s:o, "
-        "s:o, s:s}",
+        "s:o, s:o}",
         "ok", 1, "state", state(mounting), "volume", mounting->connection.volume, "dir",
         mounting->options->dir, "view", view_json(&remote.view), "serves", remote.serves,
         "requests", json_number(remote.requests), "repeated", json_number(remote.repeated),
