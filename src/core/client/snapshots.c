@@ -15,7 +15,8 @@
 #include "core/fs/dir.h"
 #include "core/fs/inode.h"
 
-#define LIST SNAPSHOTS_SLOTS
+#define LIST  SNAPSHOTS_SLOTS
+#define FIRST 512u /* V5: above the excess after 31 rescues, or two million sessions */
 
 /* A question about a `.snapshots`, which takes several steps. */
 struct asked {
@@ -44,15 +45,22 @@ static uint64_t below(uint64_t ino)
 
 static uint64_t shown(uint64_t slot, uint64_t ino)
 {
-    return slot << SNAPSHOTS_SHIFT | ino;
+    return slot << SNAPSHOTS_SHIFT | below(ino);
+}
+
+/* The volume's number of what is shown in a snapshot. */
+static uint64_t in_volume(const struct snapshots_view *view, uint64_t ino)
+{
+    return shown(view->excesses[slot_of(view, ino)], ino);
 }
 
 /* Its number, or else one that is free, or else that of the one not looked at for longest. */
-static uint64_t choose_slot(const struct snapshots_view *view, uint64_t time)
+static uint64_t choose_slot(const struct snapshots_view *view, uint64_t time, uint32_t excess)
 {
-    uint64_t first = checksum64(&time, sizeof time, 0) % (LIST - 1) + 1, slot = first, last = first;
-    for (uint32_t i = 0; i < LIST - 1; i++, slot = slot % (LIST - 1) + 1) {
-        if (!view->times[slot] || view->times[slot] == time)
+    uint64_t first = checksum64(&time, sizeof time, excess) % (LIST - 1) + 1;
+    uint64_t slot = first < FIRST ? first + FIRST : first, last = slot;
+    for (uint32_t i = FIRST; i < LIST; i++, slot = slot + 1 < LIST ? slot + 1 : FIRST) {
+        if (!view->times[slot] || (view->times[slot] == time && view->excesses[slot] == excess))
             return slot;
         if (view->looked[slot] < view->looked[last])
             last = slot;
@@ -62,12 +70,19 @@ static uint64_t choose_slot(const struct snapshots_view *view, uint64_t time)
 
 /* The same for the same snapshot in every process, mostly: handles of files are remembered
  * elsewhere. */
-static uint64_t take_slot(struct snapshots_view *view, uint64_t time)
+static uint64_t take_slot(struct snapshots_view *view, uint64_t time, uint64_t ino)
 {
-    uint64_t slot = choose_slot(view, time);
+    uint32_t excess = (uint32_t)(ino >> SNAPSHOTS_SHIFT);
+    uint64_t slot = choose_slot(view, time, excess);
     view->times[slot] = time;
+    view->excesses[slot] = excess;
     view->looked[slot] = ++view->looks;
     return slot;
+}
+
+static uint64_t in_snapshot(struct snapshots_view *view, uint64_t time, uint64_t ino)
+{
+    return shown(take_slot(view, time, ino), ino);
 }
 
 static struct executor *inner_of(const struct snapshots_view *view)
@@ -82,7 +97,7 @@ static bool ask(const struct snapshots_view *view, struct request *request)
 
 /* --- what is in a snapshot --- */
 
-static void show_entries(struct request *request, uint64_t slot)
+static void show_entries(struct snapshots_view *view, struct request *request, uint64_t time)
 {
     struct fs_result *result = &request->result;
     size_t size = sizeof *result->entries * result->entry_count;
@@ -90,7 +105,7 @@ static void show_entries(struct request *request, uint64_t slot)
         return;
     struct fs_entry *entries = arena_copy(&request->ws.arena, result->entries, size);
     for (uint32_t i = 0; i < result->entry_count; i++)
-        entries[i].attr.ino = shown(slot, entries[i].attr.ino);
+        entries[i].attr.ino = in_snapshot(view, time, entries[i].attr.ino);
     result->entries = entries;
 }
 
@@ -98,11 +113,11 @@ static void show_entries(struct request *request, uint64_t slot)
 static void show(struct snapshots_view *view, struct request *request)
 {
     struct fs_op *op = &request->op;
-    uint64_t slot = take_slot(view, op->txn & ~FS_TXN_SNAPSHOT);
-    op->ino = shown(slot, op->ino);
+    uint64_t time = op->txn & ~FS_TXN_SNAPSHOT;
+    op->ino = in_snapshot(view, time, op->ino);
     if (request->result.attr.ino)
-        request->result.attr.ino = shown(slot, request->result.attr.ino);
-    show_entries(request, slot);
+        request->result.attr.ino = in_snapshot(view, time, request->result.attr.ino);
+    show_entries(view, request, time);
     op->txn = 0;
     request->keep_ns = view->keep_ns; /* V4 */
 }
@@ -121,7 +136,7 @@ static bool look_back(struct snapshots_view *view, struct request *request, uint
         return true;
     }
     fs_forget_atime(op);
-    op->ino = below(op->ino);
+    op->ino = in_volume(view, op->ino);
     op->txn = FS_TXN_SNAPSHOT | view->times[slot];
     request_push(request, view, looked_back);
     if (!ask(view, request))
@@ -136,7 +151,7 @@ static bool look_back(struct snapshots_view *view, struct request *request, uint
 static void show_source(struct snapshots_view *view, struct request *request)
 {
     struct fs_op *op = &request->op;
-    op->ino = shown(take_slot(view, op->snapshot_time), op->attr.ino);
+    op->ino = in_snapshot(view, op->snapshot_time, op->attr.ino);
     op->snapshot_time = op->attr.ino = 0;
 }
 
@@ -154,7 +169,7 @@ static bool copy_out(struct snapshots_view *view, struct request *request, uint6
         return true;
     }
     op->snapshot_time = view->times[slot];
-    op->attr.ino = below(op->ino);
+    op->attr.ino = in_volume(view, op->ino);
     op->ino = FS_SNAPSHOTS_INO;
     request_push(request, view, copied_out);
     if (!ask(view, request))
@@ -210,8 +225,7 @@ static void list_names(struct asked *asked, struct request *request)
             continue;
         entries[count] = *from;
         entries[count].attr = asked->dir;
-        entries[count++].attr.ino =
-            shown(take_slot(asked->view, from->attr.ino), below(asked->ino));
+        entries[count++].attr.ino = in_snapshot(asked->view, from->attr.ino, below(asked->ino));
     }
     result->entries = entries;
     result->entry_count = count;
@@ -242,7 +256,7 @@ static bool step(struct asked *asked, struct request *request)
     case FS_MKDIR:
         return next(asked, request, FS_LOOKUP, 0) && step(asked, request);
     case FS_LOOKUP:
-        asked->slot = take_slot(asked->view, result->attr.ino);
+        asked->slot = take_slot(asked->view, result->attr.ino, below(asked->ino));
         return next(asked, request, FS_GETATTR,
                     FS_TXN_SNAPSHOT | asked->view->times[asked->slot]) &&
                step(asked, request);

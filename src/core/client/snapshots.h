@@ -18,6 +18,8 @@
  *   V3  Nothing in a snapshot is changed, or linked to from outside (READ_ONLY).
  *   V4  So what is found in one may be kept without a lease, for keep_ns. The list is never kept: a
  *       path through it fails as soon as the snapshot is deleted.
+ *   V5  Releases up to 0.3 could give an inode a number that reaches above SNAPSHOTS_SHIFT. The
+ *       number for the snapshot then stands for that excess too, and is never as small as one.
  */
 #ifndef PACTFS_AGENT_SNAPSHOTS_H
 #define PACTFS_AGENT_SNAPSHOTS_H
@@ -30,11 +32,12 @@
 #define SNAPSHOTS_SLOTS 4095u
 
 struct snapshots_view {
-    struct executor executor;        /* comes first */
-    int64_t since;                   /* when it was made: the time of `.snapshots` */
-    uint64_t keep_ns;                /* V4; 0 at first, and the owner may set it */
-    bool fixed;                      /* mkdir and rmdir fail with PERM; likewise */
-    uint64_t times[SNAPSHOTS_SLOTS]; /* which snapshot a number stands for: V2; 0: none yet */
+    struct executor executor;           /* comes first */
+    int64_t since;                      /* when it was made: the time of `.snapshots` */
+    uint64_t keep_ns;                   /* V4; 0 at first, and the owner may set it */
+    bool fixed;                         /* mkdir and rmdir fail with PERM; likewise */
+    uint64_t times[SNAPSHOTS_SLOTS];    /* which snapshot a number stands for: V2; 0: none yet */
+    uint32_t excesses[SNAPSHOTS_SLOTS]; /* V5 */
     uint64_t looks, looked[SNAPSHOTS_SLOTS]; /* counts; and when that was, by this count */
 };
 

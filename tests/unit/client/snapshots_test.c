@@ -273,6 +273,34 @@ static void there_have_been_many(void **state)
     fixture_free(&f);
 }
 
+/* V5. The two files differ only in bits that name the snapshot. */
+static void numbers_of_old_releases_are_too_large(void **state)
+{
+    (void)state;
+    struct fixture f;
+    struct request request = {0};
+    begin(&f);
+    uint64_t small = fixture_make(&f, FS_ROOT_INO, "small"), large = small + (UINT64_C(1) << 48);
+    request_for(&request, FS_MKNOD, FS_ROOT_INO);
+    request.op.name = text_bytes("large");
+    request.op.mode = S_IFREG | 0644;
+    request.op.new_ino = large;
+    assert_int_equal(run(&f, &request), OK);
+    request_free(&request);
+    assert_int_equal(fixture_write(&f, small, 0, "small"), OK);
+    uint64_t all = find(&f, FS_ROOT_INO, SNAPSHOTS_NAME);
+    for (uint32_t i = 0; i < SNAPSHOTS_SLOTS; i++) {
+        assert_int_equal(fixture_write(&f, large, 0, "first"), OK);
+        assert_int_equal(name_op(&f, FS_MKDIR, all, "next", NULL), OK);
+        assert_int_equal(fixture_write(&f, large, 0, "later"), OK);
+        assert_string_equal(contents(&f, find(&f, find(&f, all, "next"), "large")), "first");
+        assert_string_equal(contents(&f, find(&f, find(&f, all, "next"), "small")), "small");
+        assert_string_equal(contents(&f, large), "later");
+        assert_int_equal(name_op(&f, FS_RMDIR, all, "next", NULL), OK);
+    }
+    fixture_free(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +311,7 @@ int main(void)
         cmocka_unit_test(names_are_text),
         cmocka_unit_test(there_is_a_limit),
         cmocka_unit_test(there_have_been_many),
+        cmocka_unit_test(numbers_of_old_releases_are_too_large),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
