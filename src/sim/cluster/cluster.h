@@ -93,6 +93,7 @@ struct cluster_agent {
     struct env_timer lets_go;
     struct cluster_client *waiting; /* for room */
     bool room_asked;
+    uint32_t losses; /* of changes that it had answered; the next fsync would report them */
 };
 
 struct cluster_client {

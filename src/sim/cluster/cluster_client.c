@@ -322,6 +322,7 @@ static void on_failed(void *ctx, enum err err)
     struct cluster_agent *agent = ctx;
     run_say(cluster_run(agent->cluster), "agent", "%u: a change that was answered is lost",
             agent->number);
+    agent->losses++;
     if (!agent->cluster->gave_up && (!agent->cluster->fences || agent->stack.offline))
         run_broken(cluster_run(agent->cluster), "error",
                    "a change that was answered has failed: %s", err_name(err));

@@ -22,7 +22,8 @@ struct editor {
     struct cluster *cluster;
     uint64_t ino, size;
     bool asks;
-    bool unsure; /* a change has failed and may have been made: the file is emptied next */
+    bool unsure;     /* a change has failed and may have been made: the file is emptied next */
+    uint32_t losses; /* of its agent, when the file was last emptied */
     uint64_t changes, reads;
     uint8_t file[FILE_MOST], buffer[FILE_MOST];
 };
@@ -37,12 +38,20 @@ static void later(struct editor *e)
 
 /* --- what an answer means --- */
 
+/* A write that the agent has answered can still fail, as on a full disk. */
+static bool knows_file(const struct editor *e)
+{
+    return !e->unsure && e->losses == e->cluster->agents[0].losses;
+}
+
 static void judge_read(struct editor *e)
 {
     const struct fs_op *op = &e->request.op;
     uint64_t left = op->offset < e->size ? e->size - op->offset : 0;
     uint64_t length = op->length < left ? op->length : left;
     e->reads++;
+    if (!knows_file(e))
+        return;
     if (e->request.result.length != length || memcmp(e->buffer, e->file + op->offset, length) != 0)
         run_broken(cluster_run(e->cluster), "chunks",
                    "the editor reads other bytes than it wrote: %" PRIu64 " at %" PRIu64,
@@ -70,7 +79,10 @@ static void note_change(struct editor *e)
     } else {
         e->size = op->attr.size;
         memset(e->file + e->size, 0, FILE_MOST - e->size);
+    }
+    if (op->code == FS_SETATTR && !e->size) {
         e->unsure = false;
+        e->losses = e->cluster->agents[0].losses;
     }
 }
 
@@ -124,10 +136,10 @@ static void draw(struct editor *e, struct fs_op *op)
     uint32_t what = run_below(run, 20);
     op->offset = draw_place(run, FILE_MOST - WRITE_MOST);
     op->length = WRITE_MOST - draw_place(run, WRITE_MOST);
-    if (e->unsure || what == 0) {
+    if (!knows_file(e) || what == 0) {
         op->code = FS_SETATTR;
         op->set = FS_SET_SIZE;
-        op->attr.size = e->unsure ? 0 : draw_place(run, FILE_MOST);
+        op->attr.size = knows_file(e) ? draw_place(run, FILE_MOST) : 0;
     } else if (what < 3) {
         op->code = FS_FALLOCATE;
         op->flags = PUNCH;
