@@ -13,6 +13,7 @@ recovery_tests += 'guide'
 recovery_tests += 'doctor'
 recovery_tests += ['data_disks', 'buckets']
 recovery_tests += 'power_cut'
+recovery_tests += 'inode_numbers'
 
 begin_at = executable('begin_at', 'begin_at.c', dependencies: libpactfs_dep)
 foreach name : recovery_tests

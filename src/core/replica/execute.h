@@ -18,6 +18,7 @@
 #define PACTFS_REPLICA_EXECUTE_H
 
 #include "core/replica/fetch.h"
+#include "core/replica/numbering.h"
 #include "core/replica/request.h"
 
 struct chunk_keeper;
@@ -124,10 +125,9 @@ bool replica_has_limits(struct replica *replica);
  * SNAPSHOT_GONE; READ_ONLY: it would change something. */
 enum err replica_look_back(const struct replica *replica, struct request *request);
 
-/* An inode number never used before. */
+/* A number that no inode has. */
 uint64_t replica_new_ino(struct replica *replica);
-/* Numbers below `ino` are somebody else's to give. */
-void replica_keep_off(struct replica *replica, uint64_t ino);
+struct numbering *replica_numbering(struct replica *replica);
 
 /* Durable: everything answered so far. done(request) runs once or true is returned, as above; only
  * err is set. */

@@ -23,7 +23,7 @@ struct replica {
     uint64_t traced; /* the last change that left any: its place in the order, or a later one */
     struct hlc clock;
     struct fs_volume volume;
-    uint64_t next_ino;
+    struct numbering numbering;
     struct request *alone;
     struct request *resting, **resting_end; /* to be gone on with in the next turn of the loop */
     struct request *waiting, **waiting_end; /* for the one that is alone */

@@ -9,6 +9,7 @@ core_sources += files(
   'quota_use.c',
   'quota_work.c',
   'reclaim.c',
+  'numbering.c',
   'replica.c',
   'request.c',
   'starved.c',

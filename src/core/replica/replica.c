@@ -51,6 +51,7 @@ enum err replica_new_member(struct env *env, struct store *store, uint32_t node,
         return ERR_NOMEM;
     replica->env = env;
     replica->store = store;
+    replica->numbering = (struct numbering){.env = env, .store = store};
     replica->clock.last = (struct stamp){.time = 0, .node = node};
     replica->reclaim.started = store_last_stamp(store);
     replica->volume.salt = store_identity(store)->salt;
@@ -163,11 +164,7 @@ void replica_catch_up(struct replica *replica)
     quotas_forget(&replica->quotas);
     replica->quotas.near = replica->quotas.looked_ns = 0; /* limits may be others by now */
     hlc_observe(&replica->clock, store_last_stamp(replica->store));
-    uint64_t last = store_last_ino(replica->store);
-    if (replica->next_ino <= last)
-        replica->next_ino = last + 1;
-    if (replica->next_ino <= FS_ROOT_INO)
-        replica->next_ino = FS_ROOT_INO + 1;
+    numbering_resume(&replica->numbering);
 }
 
 void replica_succeed(struct replica *replica)
@@ -184,14 +181,12 @@ void replica_succeed(struct replica *replica)
 
 uint64_t replica_new_ino(struct replica *replica)
 {
-    INVARIANT(replica->next_ino < UINT64_MAX);
-    return replica->next_ino++;
+    return numbering_give(&replica->numbering, 1);
 }
 
-void replica_keep_off(struct replica *replica, uint64_t ino)
+struct numbering *replica_numbering(struct replica *replica)
 {
-    if (replica->next_ino < ino)
-        replica->next_ino = ino;
+    return &replica->numbering;
 }
 
 enum err replica_commit_at(struct replica *replica, const struct write_set *writes,

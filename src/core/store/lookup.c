@@ -268,6 +268,18 @@ enum err store_scan(struct store *store, uint8_t kind, uint64_t ino, uint64_t fr
     return err == ERR_NOENT ? OK : err;
 }
 
+enum err store_next_ino(struct store *store, uint64_t from, uint64_t *ino)
+{
+    struct walk walk;
+    struct object_key key = {0};
+    enum err err = walk_begin(&walk, store, (struct object_key){OBJECT_INODE, from, 0},
+                              (struct object_key){OBJECT_INODE, UINT64_MAX, UINT64_MAX});
+    if (err == OK)
+        err = walk_next(&walk, &key);
+    *ino = err == OK ? key.ino : UINT64_MAX;
+    return err == ERR_NOENT ? OK : err;
+}
+
 enum err store_each(struct store *store,
                     void (*each)(void *ctx, const struct object_key *key,
                                  const struct object_version *version),

@@ -87,8 +87,10 @@ void store_close(struct store *store, void (*done)(void *ctx, enum err err), voi
 void store_abandon(struct store *store);
 
 const struct store_identity *store_identity(const struct store *store);
-/* The greatest inode number that was ever used (in a committed write). */
+/* The greatest inode number below APART_INO that was ever used (in a committed write). */
 uint64_t store_last_ino(const struct store *store);
+/* The first inode from `from` on that the index has, even as deleted; UINT64_MAX: none. */
+enum err store_next_ino(struct store *store, uint64_t from, uint64_t *ino);
 /* The greatest stamp committed. */
 struct stamp store_last_stamp(const struct store *store);
 

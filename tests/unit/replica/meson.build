@@ -17,4 +17,5 @@ test('departure', executable('departure_test', 'departure_test.c', 'manager.c', 
 departure_instrumented = executable('departure_instrumented', 'departure_test.c', 'manager.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
 test('replica_slow_link', executable('replica_slow_link_test', 'slow_link_test.c', 'manager.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+test('numbering', executable('numbering_test', 'numbering_test.c', 'manager.c', dependencies: replica_fixture_dep), suite: ['unit', 'computing'])
 test('succession', executable('succession_test', 'succession_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')

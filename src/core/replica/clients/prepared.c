@@ -328,7 +328,7 @@ void prepared_load(struct clients *c, uint64_t txn, uint64_t sub,
     struct prepared *one = need(c, txn);
     if (sub == STAGED_HEAD && staged_decode(version->value, &one->staged) == OK) {
         MARK(prepared_found);
-        replica_keep_off(c->replica, one->staged.last_ino + 1);
+        numbering_keep_off(replica_numbering(c->replica), one->staged.last_ino + 1);
     } else if (sub >= STAGED_LOCKS && sub < STAGED_DATA) {
         load_locks(one, version->value);
     }

@@ -20,6 +20,7 @@
 #define SESSIONS_MAX 65536u
 #define CALLS_MAX    8192u /* requests under way; more are left unanswered and come again */
 #define SESSION_MARK UINT64_C(0xffffffff) /* the slot that says that a session exists */
+#define LOAN_MARK    UINT64_C(0xfffffffb) /* the slot that says where its inode numbers begin */
 #define LOCKS_MARK   UINT64_C(0xfffffffe) /* the slot that says that it may hold locks */
 #define ANSWERS_SESSION \
     0u /* no client's: its slots are those of answers.c, its mark the key of seals */
@@ -98,6 +99,7 @@ struct object_key session_key(uint64_t id, uint64_t slot);
 /* An object of the session, in a record of its own; `frees` as with replica_commit. AGAIN: the
  * store has stopped, and the scheme has been told. */
 enum err session_put(struct clients *c, uint64_t id, uint64_t slot, struct bytes value, bool frees);
+enum err session_commit(struct clients *c, const struct write_set *writes, bool frees);
 
 /* serve.c */
 void serve_request(struct clients *c, uint32_t from, const struct message *message);

@@ -38,14 +38,19 @@ struct object_key session_key(uint64_t id, uint64_t slot)
     return (struct object_key){.kind = OBJECT_SESSION, .ino = id, .sub = slot};
 }
 
-enum err session_put(struct clients *c, uint64_t id, uint64_t slot, struct bytes value, bool frees)
+enum err session_commit(struct clients *c, const struct write_set *writes, bool frees)
 {
-    struct write write = {.action = WRITE_PUT, .key = session_key(id, slot), .value = value};
-    enum err err = replica_commit(c->replica, &(struct write_set){&write, 1}, frees);
+    enum err err = replica_commit(c->replica, writes, frees);
     if (err != ERR_FAILED)
         return err;
     c->group->ops->broke(c->group, err);
     return ERR_AGAIN; /* its client asks again, and finds another replica */
+}
+
+enum err session_put(struct clients *c, uint64_t id, uint64_t slot, struct bytes value, bool frees)
+{
+    struct write write = {.action = WRITE_PUT, .key = session_key(id, slot), .value = value};
+    return session_commit(c, &(struct write_set){&write, 1}, frees);
 }
 
 struct session *session_find(struct clients *c, uint64_t id)
@@ -114,8 +119,7 @@ static bool load_one(void *ctx, const struct object_key *key, const struct objec
     struct session *session = session_add(ctx, key->ino);
     locks_loaded(session, key->sub);
     suspension_load(session, key->sub, version);
-    if (key->sub == SESSION_MARK)
-        write_back_load(ctx, session, version->value);
+    write_back_load(ctx, session, key->sub, version->value);
     return true;
 }
 

@@ -40,8 +40,8 @@ static void answer_open(struct call *call)
     struct message answer = session_answer(c, &open, call->session);
     const struct session *session = session_find(c, call->session);
     if (session) {
-        answer.terms.numbers.from = session->write_back.ino_from;
-        answer.terms.numbers.to = session->write_back.ino_to;
+        answer.terms.numbers.from = session->write_back.loan.from;
+        answer.terms.numbers.to = session->write_back.loan.to;
     }
     send_message(c->group, call->from, &answer);
 }
@@ -81,19 +81,13 @@ static void open(struct clients *c, uint32_t from, const struct message *m)
         send_message(c->group, from, &refused);
         return;
     }
-    uint8_t mark[WRITE_BACK_MARK];
-    struct write_back numbers = {.able = m->open.writes_back};
-    if (numbers.able) {
-        numbers.ino_from = replica_new_ino(c->replica);
-        numbers.ino_to = numbers.ino_from + WRITE_BACK_INOS;
-        replica_keep_off(c->replica, numbers.ino_to);
-    }
-    refused.err = session_put(c, id, SESSION_MARK, write_back_mark(&numbers, mark), true);
+    struct write_back begun;
+    refused.err = write_back_open(c, id, m->open.writes_back, &begun);
     if (refused.err) {
         send_message(c->group, from, &refused);
         return;
     }
-    session_add(c, id)->write_back = numbers;
+    session_add(c, id)->write_back = begun;
     answer_when_committed(c, from, id, m);
 }
 

@@ -30,11 +30,42 @@
  *       while it owes changes, when data moves on its connection. That ends: it is promised nothing
  *       meanwhile (H4). Moving data counts as being heard even if it owes nothing: its answer may
  *       be queued behind it.
+ *   J9  No two sessions are lent the same inode number.
  */
 #include <inttypes.h>
 
 #include "core/chunk/reader.h"
 #include "core/replica/clients/private.h"
+
+#define LOAN_TRIES 32u
+
+/* --- inode numbers --- */
+
+/* J9: what is left of a drawn range below the next loan. */
+static struct ino_range not_lent(struct clients *c, struct ino_range range)
+{
+    struct session *session;
+    RB_FOREACH(session, sessions, &c->sessions)
+    {
+        struct ino_range other = session->write_back.loan;
+        if (other.from < range.to && range.from < other.to)
+            range.to = other.from > range.from ? other.from : range.from;
+    }
+    return range;
+}
+
+/* Drawn loans shrink as sessions grow in number: SESSIONS_MAX of them fill half of their space. */
+static struct ino_range lend(struct clients *c)
+{
+    uint64_t most = COUNTED_LOAN * 32 / (c->session_count + 32);
+    struct ino_range best = {0};
+    for (uint32_t i = 0; i < LOAN_TRIES && best.to - best.from < most / 2; i++) {
+        struct ino_range range = not_lent(c, numbering_lend(replica_numbering(c->replica), most));
+        if (range.to - range.from > best.to - best.from)
+            best = range;
+    }
+    return best;
+}
 
 /* --- what is recorded --- */
 
@@ -42,21 +73,42 @@ struct bytes write_back_mark(const struct write_back *w, uint8_t mark[WRITE_BACK
 {
     struct cursor cur = cursor_over(mark, WRITE_BACK_MARK);
     put_u8(&cur, w->ahead ? 3 : w->able ? 2 : 1);
-    put_u64(&cur, w->ino_to);
+    put_u64(&cur, w->loan.to);
     return (struct bytes){mark, w->able ? WRITE_BACK_MARK : 1};
 }
 
-void write_back_load(struct clients *c, struct session *session, struct bytes mark)
+/* Release 0.3 reads only the first object, and takes each loan for a counted one. */
+enum err write_back_open(struct clients *c, uint64_t id, bool wanted, struct write_back *out)
 {
-    struct cursor cur = cursor_over(mark.data, mark.len);
+    uint8_t mark[WRITE_BACK_MARK], from[8] = {0};
+    struct cursor cur = cursor_over(from, sizeof from);
+    struct ino_range loan = wanted ? lend(c) : (struct ino_range){0};
+    *out = (struct write_back){.able = loan.to > loan.from, .loan = loan};
+    put_u64(&cur, loan.from);
+    struct write writes[] = {
+        {.action = WRITE_PUT,
+         .key = session_key(id, SESSION_MARK),
+         .value = write_back_mark(out, mark)},
+        {.action = WRITE_PUT, .key = session_key(id, LOAN_MARK), .value = {from, sizeof from}},
+    };
+    bool shorter = out->able && loan.to - loan.from != COUNTED_LOAN;
+    return session_commit(c, &(struct write_set){writes, shorter ? 2 : 1}, true);
+}
+
+void write_back_load(struct clients *c, struct session *session, uint64_t slot, struct bytes value)
+{
+    struct cursor cur = cursor_over(value.data, value.len);
     struct write_back *w = &session->write_back;
-    if (mark.len != WRITE_BACK_MARK)
+    if (slot == LOAN_MARK)
+        w->loan.from = get_u64(&cur);
+    if (slot != SESSION_MARK || value.len != WRITE_BACK_MARK)
         return;
     w->able = true;
     w->ahead = w->away = get_u8(&cur) == 3;
-    w->ino_to = get_u64(&cur);
-    w->ino_from = w->ino_to - WRITE_BACK_INOS;
-    replica_keep_off(c->replica, w->ino_to);
+    w->loan.to = get_u64(&cur);
+    if (!w->loan.from)
+        w->loan.from = w->loan.to - COUNTED_LOAN;
+    numbering_keep_off(replica_numbering(c->replica), w->loan.to);
     c->away_count += w->away;
 }
 
@@ -183,7 +235,7 @@ bool write_back_may_make(struct clients *c, const struct session *session, uint6
     struct object_version there;
     struct object_key key = {.kind = OBJECT_INODE, .ino = ino};
     bool own = c->contract.apart && ino >= APART_INO && ino < 2 * APART_INO;
-    bool given = ino >= session->write_back.ino_from && ino < session->write_back.ino_to;
+    bool given = ino >= session->write_back.loan.from && ino < session->write_back.loan.to;
     return (given || own) && store_get(c->store, key, STAMP_MAX, &there) == OK && !there.present;
 }
 

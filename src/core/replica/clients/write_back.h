@@ -10,9 +10,9 @@
 
 #include "core/base/bytes.h"
 #include "core/base/err.h"
+#include "core/replica/numbering.h"
 
-#define WRITE_BACK_INOS (UINT64_C(1) << 32) /* numbers that one session may give, in all its life */
-#define WRITE_BACK_MARK 9u                  /* bytes of the object that says that it exists */
+#define WRITE_BACK_MARK 9u /* bytes of the object that says that it exists */
 
 struct clients;
 struct session;
@@ -21,14 +21,14 @@ struct message;
 
 /* Of a session. */
 struct write_back {
-    bool able;       /* it answers changes before they are made */
-    bool ahead;      /* it may have; recorded */
-    bool cut_off;    /* J3: its end has begun */
-    bool away, back; /* J4: it has not come back / it has said what it has answered */
-    uint64_t turn;   /* the sequence of the next change */
-    uint64_t last;   /* `back`: of the last that it has answered */
-    uint64_t ino_from, ino_to;
-    uint64_t failed; /* J7: of a change that could not be made */
+    bool able;             /* it answers changes before they are made */
+    bool ahead;            /* it may have; recorded */
+    bool cut_off;          /* J3: its end has begun */
+    bool away, back;       /* J4: it has not come back / it has said what it has answered */
+    uint64_t turn;         /* the sequence of the next change */
+    uint64_t last;         /* `back`: of the last that it has answered */
+    struct ino_range loan; /* J9: the numbers that it may give to inodes, in all its life */
+    uint64_t failed;       /* J7: of a change that could not be made */
     enum err failed_err;
     bool owes;           /* it has said that some of its changes are not answered yet */
     uint64_t progressed; /* J8: when it last made progress; 0: never */
@@ -37,8 +37,10 @@ struct write_back {
 
 /* What the session's object says; into 1 or WRITE_BACK_MARK bytes. */
 struct bytes write_back_mark(const struct write_back *w, uint8_t mark[WRITE_BACK_MARK]);
-/* Of a session that the store knows. */
-void write_back_load(struct clients *c, struct session *session, struct bytes mark);
+/* Records a new session. Without free inode numbers it is not `able`. As session_put. */
+enum err write_back_open(struct clients *c, uint64_t id, bool wanted, struct write_back *out);
+/* For each object of a session that the store knows, in the order of the slots. */
+void write_back_load(struct clients *c, struct session *session, uint64_t slot, struct bytes value);
 /* The session is about to be told that it has an exclusive lease (J5). False: it cannot be
  * recorded. */
 bool write_back_record(struct clients *c, struct session *session);

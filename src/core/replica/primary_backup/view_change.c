@@ -9,8 +9,6 @@
 #include "core/replica/clients/planned_move.h"
 #include "core/replica/primary_backup/private.h"
 
-#define LAPSE_INOS (UINT64_C(1) << 48) /* more than sessions were given in what is lost */
-
 /* --- the part that a view gives --- */
 
 void view_members(struct primary *p)
@@ -80,9 +78,9 @@ void become_primary(struct primary *p)
     if (p->replica)
         replica_succeed(p->replica);
     /* Mounts may still have files open that were made in what is lost: nobody else's file may get
-     * their numbers. The first session that opens now records this. */
+     * their numbers, so counting ends. The first session that opens now records this. */
     if (p->group.view.lapse == p->group.view.number)
-        replica_keep_off(p->replica, replica_new_ino(p->replica) + LAPSE_INOS);
+        numbering_keep_off(replica_numbering(p->replica), DRAWN_INO);
     clients_reign(p->clients);
     view_members(p);
     p->agreement->heartbeat(p);

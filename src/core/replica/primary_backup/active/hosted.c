@@ -75,9 +75,8 @@ static void numbers_asked(struct hosting *h, uint32_t from, const struct message
         return;
     struct message answer = message_new(h->in.group, MESSAGE_NUMBERED);
     answer.numbered.term = h->in.group->reign_from;
-    answer.numbered.numbers.from = replica_new_ino(h->in.replica);
+    answer.numbered.numbers.from = numbering_give(replica_numbering(h->in.replica), NUMBERS);
     answer.numbered.numbers.to = answer.numbered.numbers.from + NUMBERS;
-    replica_keep_off(h->in.replica, answer.numbered.numbers.to);
     send_message(h->in.group, from, &answer);
 }
 
