@@ -167,6 +167,9 @@ static void great_messages(void **state)
     (void)state;
     struct end *one = ends_open(0, "node-1", 1), *two = ends_open(1, "node-2", 2);
     ends_place(one, two, 2);
+    /* Filling the messages can outlast an attempt to connect, which would lose them (T4). */
+    assert_int_equal(ends_send(one, 2, "hello"), OK);
+    ENDS_UNTIL(two->got == 1 && one->joined == 1);
     two->answer = true;
     for (int i = 0; i < 8; i++)
         assert_int_equal(ends_send_bytes(one, 2, NET_MESSAGE_MAX - (uint32_t)i), OK);
