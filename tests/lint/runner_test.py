@@ -122,13 +122,22 @@ class Runner(unittest.TestCase):
             build.run([], computing)
         self.assertEqual(calls, [(['b', 'c'], True), (['a'], False), (['a', 'b', 'c'], False)])
 
-    def test_heavy_tests_have_a_processor_each(self):
+    def lanes(self, processors, soak):
+        """(names, how many at once) of each run of Meson."""
         runner, calls = load(), []
+        runner.PROCESSORS, runner.soak_scale = processors, lambda: soak
         build = runner.Build('pretended', [], bool, 1)
         build.tests = lambda: [('a', {'unit', 'heavy'}, []), ('b', {'unit'}, [])]
         build.run_names = lambda names, lanes, _: calls.append((names, lanes)) or []
         build.run([])
-        self.assertEqual(calls, [(['b'], os.cpu_count() + 1), (['a'], os.cpu_count())])
+        return calls
+
+    def test_heavy_tests_have_a_processor_each(self):
+        self.assertEqual(self.lanes(os.cpu_count(), soak=0), [(['b'], os.cpu_count() + 1), (['a'], os.cpu_count())])
+
+    def test_heavy_tests_have_two_processors_each_in_a_soak(self):
+        for processors, lanes in ((1, 1), (2, 1), (3, 1), (8, 4)):
+            self.assertEqual(self.lanes(processors, soak=1)[-1], (['a'], lanes))
 
     def test_progress_names_failures_only(self):
         meson = [' 1/30 pactfs:posix+quick / posix open     OK          1.62s\n', '>>> MALLOC_PERTURB_=7 /bin/false\n',
