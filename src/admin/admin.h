@@ -165,6 +165,8 @@ struct background {
     /* It leaves this process's control group (admin/group.h), but begins a session of its own only
      * by itself, when it has mounted. */
     bool apart;
+    /* It gets this signal when the calling thread ends, however that ends; 0: it lives on. */
+    int death_signal;
     pid_t pid; /* of the process; set */
 };
 json_t *start_process(struct background *process);

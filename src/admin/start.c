@@ -12,6 +12,7 @@
 #include "admin/admin.h"
 #include "admin/group.h"
 #include "core/base/assert.h"
+#include "io/os/process.h"
 
 #define BACKGROUND_WORDS 40u
 #define READY_FD         (STDERR_FILENO + 1)
@@ -75,7 +76,7 @@ static json_t *start_once(struct background *process, bool scope)
     if (pipe2(ends, O_CLOEXEC) != 0)
         return NULL;
     fflush(stdout);
-    pid_t child = fork();
+    pid_t child = process->death_signal ? process_fork_tied(process->death_signal) : fork();
     if (child == 0)
         become(process, scope, ends[1]);
     close(ends[1]);

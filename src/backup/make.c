@@ -600,16 +600,14 @@ static int make(struct making *m)
 
 /* --- an end before its time --- */
 
-static struct making *under_way;
+static struct making *volatile under_way;
 
-/* Does what a signal's handler may do: what is half written goes, and so does the process of a
- * volume that runs for this alone. */
+/* Removes what is half written. It goes by the name, because a signal can come after the file is
+ * created and before its descriptor is stored. */
 static void give_up(int number)
 {
-    if (under_way->target.fd >= 0)
+    if (under_way && under_way->target.part[0])
         unlinkat(under_way->target.dir_fd, under_way->target.part, 0);
-    if (under_way->place.started > 0)
-        kill(under_way->place.started, SIGTERM);
     signal(number, SIG_DFL);
     raise(number);
 }
@@ -659,6 +657,7 @@ int backup_make(const struct arguments *arguments, struct seal_secret *secret)
     else if (code == EXIT_DONE)
         code = make(m);
     backup_place_leave(&m->place);
+    under_way = NULL;
     free(m);
     return code;
 }

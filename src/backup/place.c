@@ -37,14 +37,14 @@ static bool ask_status(struct place *place, json_t **status)
 static int start(struct place *place, json_t **status)
 {
     const char *words[] = {"serve", "--", place->home, NULL};
-    json_t *answer = start_background(words, START_MS, &place->started);
+    struct background server = {.words = words, .timeout_ms = START_MS, .death_signal = SIGTERM};
+    json_t *answer = start_process(&server);
     int code = EXIT_DONE;
-    if (!answer_ok(answer)) {
-        place->started = 0;
+    place->started = answer_ok(answer) ? server.pid : 0;
+    if (!place->started)
         code = complain_answer(answer);
-    } else if (!ask_status(place, status)) {
+    else if (!ask_status(place, status))
         code = complain_answer(NULL);
-    }
     json_decref(answer);
     return code;
 }

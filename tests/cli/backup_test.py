@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """Backups of a local volume: whole and what has changed, restored to the byte by PactFS and without it, sealed, damaged, cut short."""
+import fcntl
 import glob
 import json
 import os
@@ -14,7 +15,7 @@ import sys
 import tarfile
 
 import stored_test
-from harness import volume
+from harness import processes, volume
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 # An ACL by which user 1001 may do everything.
@@ -401,19 +402,33 @@ class Backup(volume.Case):
         self.status(code=3)
         self.same(expected, self.restore())
 
+    def give_up(self, folder, number):
+        """A backup gets the signal from the kernel, in the very call that creates something in `folder`. Nothing of it may go on."""
+        watched = os.open(folder, os.O_RDONLY)
+        self.addCleanup(os.close, watched)
+        fcntl.fcntl(watched, fcntl.F_SETSIG, number)
+        done = self.run_pactfs('backup', self.home, self.target, pass_fds=[watched],
+                               preexec_fn=lambda: fcntl.fcntl(watched, fcntl.F_NOTIFY, fcntl.DN_CREATE))
+        self.assertEqual(done.returncode, -number, done.stderr)
+        self.wait_for('the process of the volume ends',
+                      lambda: not any(processes.has_home(pid, self.home) for pid in os.listdir('/proc') if pid.isdigit()))
+
     def test_given_up(self):
         """After Ctrl-C nothing is left: neither half a backup, nor the process of a volume that had not run."""
         self.up()
+        self.backup()
         write(f'{self.mount}/noise', os.urandom(30 << 20))
         self.down()
-        with subprocess.Popen([volume.BINARY, 'backup', self.home, self.target], stdout=subprocess.DEVNULL) as child:
-            while child.poll() is None and not glob.glob(f'{self.target}/*/*.part'):
-                pass
-            child.send_signal(signal.SIGINT)
-        self.assertEqual(child.returncode, -signal.SIGINT)
-        self.assertEqual(glob.glob(f'{self.target}/*/*.p*'), [])
-        while self.run_pactfs('status', self.home).returncode != 3:
-            pass
+        first, = glob.glob(f'{self.target}/*/*.p*')
+        self.give_up(os.path.dirname(first), signal.SIGINT)
+        self.assertEqual(glob.glob(f'{self.target}/*/*.p*'), [first])
+
+    def test_given_up_while_the_volume_starts(self):
+        self.up()
+        self.down()
+        for number in signal.SIGINT, signal.SIGKILL:
+            self.give_up(self.home, number)
+        self.backup()
 
     def test_backups_of_then(self):
         """What format 1 has written, later ones read: two backups of what stored_test.fill and change(1) make, sealed and not."""
