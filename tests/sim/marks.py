@@ -25,7 +25,7 @@ RARE = {'cleaner_deletions_last': 2, 'cleaner_gave_up': 10, 'recovery_refused': 
         'answered_change_failed': 2,  # (in 150 seeds each of primary-write-back and primary-fenced)
         'election_again': 1,  # (in 100 seeds of quorum-everything3)
         'cast_causes_lost': 8, 'cast_proposed_again': 159,  # (in 1,000 seeds of cast-causal)
-        'primary_left': 1}  # (in 600 seeds of quorum-places)
+        'primary_left': 6}  # (in 175 seeds of quorum-places)
 # Only this program can reach these: the other has no such faults. Left out where it is not given.
 ONLY = {'recovery_refused': 'sim', 'read_refused': 'sim'}
 # Machines that go on with a copy: reached by tests/unit/reconcile alone.
@@ -149,6 +149,9 @@ ONLY.update({name: 'primary' for name in PRIMARY})
 ONLY.update({name: 'nobody' for name in UNREACHED})
 # Marks that few seeds reach, and the scenarios of which more seeds are run when they have not been; for others, of all.
 LIKELY = {
+    'election_again': ('quorum-everything3', 'quorum-everything5'),
+    'primary_left': ('quorum-places',),
+    'answered_change_failed': ('primary-fenced', 'primary-write-back'),
     'quota_reached': ('primary-limits',),
     'quota_counted': ('primary-limits',),
     'name_kept': ('primary-cut-off', 'primary-few-slots', 'primary-machines'),

@@ -85,7 +85,7 @@ def unknown_names(program):
     """Names that the scripts' tables hold, but not the program."""
     found = []
     for option, tables in (('--list-mutants', (mutants.ONLY,)),
-                           ('--list-marks', (marks.RARE, marks.ONLY))):
+                           ('--list-marks', (marks.RARE, marks.ONLY, marks.LIKELY))):
         out = subprocess.run([program, option], check=True, stdout=subprocess.PIPE, text=True).stdout
         known = {row['name'] for row in json.loads(out)}
         found += [name for table in tables for name in table if name not in known]
@@ -96,6 +96,10 @@ def main(arguments):
     stale = unknown_names(arguments[0])
     if stale:
         print('named by the scripts, but not in core/base/marks.h: ' + ', '.join(stale))
+        return 1
+    unsought = [name for name in marks.PRIMARY if name in marks.RARE and name not in marks.LIKELY]
+    if unsought:
+        print('a soak demands these rare marks, but marks.LIKELY names no scenario for them: ' + ', '.join(unsought))
         return 1
     with tempfile.TemporaryDirectory() as folder:
         case = Case(folder)
