@@ -84,7 +84,7 @@ struct target {
     int dir_fd;    /* -1: it is not open; all changes go through it (SH4) */
     int lock_fd;   /* -1: there is none */
     int fd;        /* of the backup that is being written; -1: none */
-    char part[16]; /* its name in the folder; set before the file exists */
+    char part[16]; /* the name of the file that is being written; set before it exists */
     struct verified verified;
 };
 

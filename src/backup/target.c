@@ -287,11 +287,23 @@ enum err target_open(const char *path, const char *volume, const uint8_t uuid[16
     return OK;
 }
 
+/* Every unfinished file gets its name here, so a signal's handler knows what to remove. Two
+ * machines that no lock keeps apart write into files of their own: at least one of them fails when
+ * it is to have its name, and neither spoils the other's. */
+static const char *name_part(struct target *target)
+{
+    uint32_t number;
+    INVARIANT(target->fd < 0);
+    INVARIANT(getrandom(&number, sizeof number, 0) == sizeof number);
+    snprintf(target->part, sizeof target->part, "%08x.part", number);
+    return target->part;
+}
+
 void target_close(struct target *target)
 {
     target_abort(target);
     if (target->verified.confirmed.count)
-        verified_save(target->dir_fd, &target->verified);
+        verified_save(target->dir_fd, name_part(target), &target->verified);
     if (target->lock_fd >= 0)
         close(target->lock_fd);
     if (target->dir_fd >= 0)
@@ -301,15 +313,10 @@ void target_close(struct target *target)
 
 /* --- one backup --- */
 
-/* Two machines that no lock keeps apart write into files of their own: at least one of them fails
- * when it is to have its name, and neither spoils the other's. */
 enum err target_begin(struct target *target, struct store_error *error)
 {
-    uint32_t number;
     target_abort(target);
-    INVARIANT(getrandom(&number, sizeof number, 0) == sizeof number);
-    snprintf(target->part, sizeof target->part, "%08x.part", number);
-    target->fd = create_anew(target->dir_fd, target->part, 0600);
+    target->fd = create_anew(target->dir_fd, name_part(target), 0600);
     return target->fd < 0 ? fail(error, target->dir, "written") : OK;
 }
 

@@ -14,7 +14,6 @@
 #include "io/nofollow.h"
 
 #define NAME     "verified"
-#define DRAFT    "verified.part"
 #define PERIOD_S (INT64_C(30) * 24 * 3600)
 
 void verified_load(int folder, struct verified *out)
@@ -31,16 +30,16 @@ void verified_load(int folder, struct verified *out)
     close(fd);
 }
 
-void verified_save(int folder, const struct verified *verified)
+void verified_save(int folder, const char *draft, const struct verified *verified)
 {
     size_t len = verified->confirmed.count * sizeof *verified->confirmed.list;
-    int fd = create_anew(folder, DRAFT, 0600);
+    int fd = create_anew(folder, draft, 0600);
     if (fd < 0)
         return;
     bool written = write(fd, verified->head, SEAL_HEAD) == (ssize_t)SEAL_HEAD &&
                    write(fd, verified->confirmed.list, len) == (ssize_t)len;
-    if (close(fd) != 0 || !written || renameat(folder, DRAFT, folder, NAME) != 0)
-        unlinkat(folder, DRAFT, 0);
+    if (close(fd) != 0 || !written || renameat(folder, draft, folder, NAME) != 0)
+        unlinkat(folder, draft, 0);
 }
 
 /* VF1. Inode numbers are left out: FAT assigns them anew at each mount. */

@@ -34,8 +34,8 @@ struct verified {
 
 /* From the open folder; empty if there is none. */
 void verified_load(int folder, struct verified *out);
-/* A failure is ignored. */
-void verified_save(int folder, const struct verified *verified);
+/* The file is named `draft` until it is complete. A failure is ignored. */
+void verified_save(int folder, const char *draft, const struct verified *verified);
 
 /* The file with this status, which holds that backup, is intact. */
 void verified_add(struct verified *verified, const struct backup_begin *begin,

@@ -402,26 +402,35 @@ class Backup(volume.Case):
         self.status(code=3)
         self.same(expected, self.restore())
 
-    def give_up(self, folder, number):
-        """A backup gets the signal from the kernel, in the very call that creates something in `folder`. Nothing of it may go on."""
+    def give_up(self, folder, number, creation=1):
+        """A backup gets the signal in the call that creates its nth entry in `folder`. Nothing of it may go on."""
         watched = os.open(folder, os.O_RDONLY)
         self.addCleanup(os.close, watched)
-        fcntl.fcntl(watched, fcntl.F_SETSIG, number)
-        done = self.run_pactfs('backup', self.home, self.target, pass_fds=[watched],
-                               preexec_fn=lambda: fcntl.fcntl(watched, fcntl.F_NOTIFY, fcntl.DN_CREATE))
-        self.assertEqual(done.returncode, -number, done.stderr)
+        fcntl.fcntl(watched, fcntl.F_SETSIG, signal.SIGSTOP)  # from the kernel, at each creation
+        with subprocess.Popen([volume.BINARY, 'backup', self.home, self.target], stdout=subprocess.DEVNULL, pass_fds=[watched],
+                              preexec_fn=lambda: fcntl.fcntl(watched, fcntl.F_NOTIFY, fcntl.DN_CREATE | fcntl.DN_MULTISHOT)) as child:
+            while os.waitid(os.P_PID, child.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT).si_code == os.CLD_STOPPED:
+                creation -= 1
+                if creation == 0:
+                    child.send_signal(number)
+                child.send_signal(signal.SIGCONT)
+        self.assertEqual(child.returncode, -number)
         self.wait_for('the process of the volume ends',
                       lambda: not any(processes.has_home(pid, self.home) for pid in os.listdir('/proc') if pid.isdigit()))
+        self.status(code=3)
 
     def test_given_up(self):
-        """After Ctrl-C nothing is left: neither half a backup, nor the process of a volume that had not run."""
+        """After Ctrl-C nothing is left: neither a half-written file, nor the process of a volume that had not run."""
         self.up()
         self.backup()
         write(f'{self.mount}/noise', os.urandom(30 << 20))
         self.down()
-        first, = glob.glob(f'{self.target}/*/*.p*')
-        self.give_up(os.path.dirname(first), signal.SIGINT)
-        self.assertEqual(glob.glob(f'{self.target}/*/*.p*'), [first])
+        folder, = glob.glob(f'{self.target}/*/')
+        before = set(os.listdir(folder))
+        self.give_up(folder, signal.SIGINT)  # at the backup's file
+        self.assertEqual(set(os.listdir(folder)), before)
+        self.give_up(folder, signal.SIGINT, creation=3)  # that again, its final name, and the list of verified files
+        self.assertEqual([os.path.splitext(name)[1] for name in set(os.listdir(folder)) - before], ['.pactfs'])
 
     def test_given_up_while_the_volume_starts(self):
         self.up()
