@@ -153,8 +153,8 @@ int complain_answer(const json_t *answer);
 
 /* start.c: starts `pactfs WORDS...` in the background, with --ready-fd N behind the first word, and
  * waits for its one line, or NULL when it died without. When the line is not "ok", the process has
- * ended. `pid` may be NULL. */
-json_t *start_background(const char *const *words, int timeout_ms, pid_t *pid);
+ * ended. */
+json_t *start_background(const char *const *words, int timeout_ms);
 /* The same with more to say. */
 struct background {
     const char *const *words;

@@ -105,11 +105,7 @@ json_t *start_process(struct background *process)
     return answer;
 }
 
-json_t *start_background(const char *const *words, int timeout_ms, pid_t *pid)
+json_t *start_background(const char *const *words, int timeout_ms)
 {
-    struct background process = {.words = words, .timeout_ms = timeout_ms};
-    json_t *answer = start_process(&process);
-    if (pid)
-        *pid = process.pid;
-    return answer;
+    return start_process(&(struct background){.words = words, .timeout_ms = timeout_ms});
 }

@@ -57,7 +57,7 @@ int cell_start_with(const char *home, const char *option, bool quiet)
 {
     const char *const plain[] = {"serve", "--", home, NULL};
     const char *const words[] = {"serve", option, "--", home, NULL};
-    json_t *answer = start_background(option ? words : plain, START_MS, NULL);
+    json_t *answer = start_background(option ? words : plain, START_MS);
     int code = EXIT_DONE;
     if (!answer)
         code = complain("the node exited during start-up; see %s/log", home);

@@ -63,7 +63,7 @@ static int start(const struct arguments *arguments, char (*paths)[HOME_PATH_MAX]
         words[count++] = "--rebuild-index";
     for (unsigned i = 0; i < arguments->word_count; i++)
         words[count++] = paths[i];
-    json_t *report = start_background(words, READY_MS, NULL);
+    json_t *report = start_background(words, READY_MS);
     int code = json_get_true(report, "complete") ? EXIT_DONE : EXIT_DAMAGE;
     if (!report)
         code = complain("the background process exited before the volume was mounted; try fewer "

@@ -171,7 +171,7 @@ static json_t *start_node(const struct up *up)
     }
     words[count++] = "--";
     words[count++] = up->home;
-    return start_background(words, READY_MS, NULL);
+    return start_background(words, READY_MS);
 }
 
 static int start_new(struct up *up)

@@ -70,7 +70,7 @@ static int start_in_background(const struct web_options *options)
             words[count++] = more[i].name;
             words[count++] = more[i].value;
         }
-    json_t *answer = start_background(words, START_MS, NULL);
+    json_t *answer = start_background(words, START_MS);
     int code = answer_ok(answer) ? EXIT_DONE
                : answer          ? complain_answer(answer)
                                  : complain("the dashboard's process exited during start-up");

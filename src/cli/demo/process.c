@@ -92,13 +92,13 @@ int demo_start_node(struct demo *demo, unsigned node)
     }
     words[count++] = "--";
     words[count++] = demo->nodes[node].home;
-    pid_t pid = 0;
+    struct background server = {.words = words, .timeout_ms = START_MS};
     setenv(CORRUPT_HOME, demo->nodes[node].home, 1);
-    json_t *answer = start_background(words, START_MS, &pid);
+    json_t *answer = start_process(&server);
     unsetenv(CORRUPT_HOME);
     int code = EXIT_DONE;
     if (answer_ok(answer)) {
-        demo->nodes[node].process = demo_process_of(pid);
+        demo->nodes[node].process = demo_process_of(server.pid);
         demo->nodes[node].cable = (struct demo_cable){.deaf = false};
         demo->nodes[node].lies = false;
         demo_save(demo);
