@@ -10,7 +10,9 @@
  *     DRAWN_INO .. LENT_INO      drawn for the primary itself
  *     LENT_INO .. APART_INO      drawn for sessions
  *
- * Releases up to 0.3 counted on without an end, so their inodes can be anywhere.
+ * Releases up to 0.3 counted on without an end, so their inodes can be anywhere. The inodes of a
+ * transaction that an earlier primary prepared are not in the store yet: only the size of the
+ * space, 2^40 places, keeps a draw off them.
  *
  * Invariants
  *   IN1  Every number is below APART_INO, so store_last_ino tells a successor where the count is.

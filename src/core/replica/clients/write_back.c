@@ -41,6 +41,11 @@
 
 /* --- inode numbers --- */
 
+static bool overlap(struct ino_range a, struct ino_range b)
+{
+    return a.from < b.to && b.from < a.to;
+}
+
 /* J9: what is left of a drawn range below the next loan. */
 static struct ino_range not_lent(struct clients *c, struct ino_range range)
 {
@@ -48,10 +53,19 @@ static struct ino_range not_lent(struct clients *c, struct ino_range range)
     RB_FOREACH(session, sessions, &c->sessions)
     {
         struct ino_range other = session->write_back.loan;
-        if (other.from < range.to && range.from < other.to)
+        if (overlap(other, range))
             range.to = other.from > range.from ? other.from : range.from;
     }
     return range;
+}
+
+static bool is_lent(struct clients *c, struct ino_range range)
+{
+    struct session *session;
+    RB_FOREACH(session, sessions, &c->sessions)
+    if (overlap(session->write_back.loan, range))
+        return true;
+    return false;
 }
 
 /* Drawn loans shrink as sessions grow in number: SESSIONS_MAX of them fill half of their space. */
@@ -64,6 +78,7 @@ static struct ino_range lend(struct clients *c)
         if (range.to - range.from > best.to - best.from)
             best = range;
     }
+    INVARIANT(!is_lent(c, best)); /* J9 */
     return best;
 }
 
