@@ -74,6 +74,7 @@ static uint64_t take_slot(struct snapshots_view *view, uint64_t time, uint64_t i
 {
     uint32_t excess = (uint32_t)(ino >> SNAPSHOTS_SHIFT);
     uint64_t slot = choose_slot(view, time, excess);
+    INVARIANT(slot >= FIRST && slot < LIST); /* V5 */
     view->times[slot] = time;
     view->excesses[slot] = excess;
     view->looked[slot] = ++view->looks;
