@@ -139,8 +139,8 @@ static json_t *restore_files(const json_t *facts, const json_t *volume)
     char versions[256] = "";
     if (volume_contract(volume, &contract) && contract.versions != VERSIONS_NONE)
         snprintf(versions, sizeof versions,
-                 " Their old versions count as damage until they expire, or until you drop those "
-                 "of all files: pactfs volume set %s versions=none",
+                 " Their old versions count as damage until they expire. Or drop those of all "
+                 "files, and set versions again afterwards: pactfs volume set %s versions=none",
                  name_of(volume));
     json_t *step =
         step_new("restore-files",
