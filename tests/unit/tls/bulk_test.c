@@ -23,9 +23,7 @@ static int connect_two(void **state)
     ends_begin(state);
     one = ends_open(0, "node-1", 1);
     two = ends_open(1, "node-2", 2);
-    ends_place(one, two, 2);
-    assert_int_equal(ends_send(one, 2, "hello"), OK);
-    ENDS_UNTIL(two->got == 1 && one->joined == 1);
+    ends_connect(one, two, 2);
     two->got = 0;
     return 0;
 }
@@ -69,9 +67,7 @@ static void client_is_read_while_its_data_waits(void **state)
 {
     (void)state;
     struct end *client = ends_open(2, "client", 0);
-    ends_place(client, two, 2);
-    assert_int_equal(ends_send(client, 2, "hello"), OK);
-    ENDS_UNTIL(two->got == 1 && client->joined == 1);
+    ends_connect(client, two, 2);
     send_data(two, two->from[0], 32);
     send_kind(client, 2, MESSAGE_RENEW);
     ENDS_UNTIL(two->got == 2);

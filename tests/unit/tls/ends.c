@@ -144,6 +144,13 @@ void ends_place(struct end *from, struct end *to, uint32_t number)
     transport_place(from->t, number, transport_address(to->t));
 }
 
+void ends_connect(struct end *from, struct end *to, uint32_t number)
+{
+    ends_place(from, to, number);
+    assert_int_equal(ends_send(from, number, "hello"), OK);
+    ENDS_UNTIL(to->got == 1 && from->joined == 1);
+}
+
 static void on_done(void *ctx)
 {
     struct end *end = ctx;

@@ -52,6 +52,8 @@ struct end *ends_open(int which, const char *name, uint32_t self);
 struct end *ends_open_with(int which, const struct transport_options *options);
 /* Tells `from` where `to` is. */
 void ends_place(struct end *from, struct end *to, uint32_t number);
+/* Places `to`, and waits until a first message has arrived there and `from` is connected. */
+void ends_connect(struct end *from, struct end *to, uint32_t number);
 void ends_close(struct end *end);
 /* With a grace in which a loaded machine sends all that is queued. */
 void ends_close_when_sent(struct end *end);

@@ -25,9 +25,7 @@ static int connect_two(void **state)
     options.key_records = 100; /* so that workers send key updates */
     one = ends_open_with(0, &options);
     two = ends_open(1, "node-2", 2);
-    ends_place(one, two, 2);
-    assert_int_equal(ends_send(one, 2, "hello"), OK);
-    ENDS_UNTIL(two->got == 1 && one->joined == 1);
+    ends_connect(one, two, 2);
     two->got = 0;
     return 0;
 }

@@ -166,10 +166,8 @@ static void great_messages(void **state)
 {
     (void)state;
     struct end *one = ends_open(0, "node-1", 1), *two = ends_open(1, "node-2", 2);
-    ends_place(one, two, 2);
     /* Filling the messages can outlast an attempt to connect, which would lose them (T4). */
-    assert_int_equal(ends_send(one, 2, "hello"), OK);
-    ENDS_UNTIL(two->got == 1 && one->joined == 1);
+    ends_connect(one, two, 2);
     two->answer = true;
     for (int i = 0; i < 8; i++)
         assert_int_equal(ends_send_bytes(one, 2, NET_MESSAGE_MAX - (uint32_t)i), OK);
@@ -187,9 +185,7 @@ static void new_keys_on_the_way(void **state)
     options[0].key_records = 7;
     options[1].key_records = 5;
     struct end *one = ends_open_with(0, &options[0]), *two = ends_open_with(1, &options[1]);
-    ends_place(one, two, 2);
-    assert_int_equal(ends_send(one, 2, "hello"), OK);
-    ENDS_UNTIL(two->got == 1 && one->joined == 1);
+    ends_connect(one, two, 2);
     for (uint32_t i = 0; i < 20; i++) {
         assert_int_equal(ends_send_bytes(one, 2, 1 << 20 | i), OK);
         assert_int_equal(ends_send_bytes(two, 1, 1 << 20 | i), OK);
