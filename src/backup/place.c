@@ -36,7 +36,7 @@ static bool ask_status(struct place *place, json_t **status)
 /* One that does not run is started without a mount, for as long as it takes. */
 static int start(struct place *place, json_t **status)
 {
-    const char *words[] = {"serve", "--", place->home, NULL};
+    const char *words[] = {"serve", "--for-backup", "--", place->home, NULL};
     struct background server = {.words = words, .timeout_ms = START_MS, .death_signal = SIGTERM};
     json_t *answer = start_process(&server);
     int code = EXIT_DONE;

@@ -192,8 +192,6 @@ static int start_new(struct up *up)
         print_up(up, json_get_true(answer, "made") ? "up, with a new volume" : "up",
                  (long)json_get_integer(answer, "pid"));
     } else {
-        if (up->made_mount)
-            rmdir(up->mount);
         code = answer ? complain_answer(answer)
                       : complain("the background process exited during start-up; see %s/log",
                                  up->home);
@@ -329,6 +327,8 @@ int command_up(const struct arguments *arguments)
     if (!log_options_sound(arguments))
         return EXIT_USAGE;
     int code = start_up(&up);
+    if (code != EXIT_DONE && up.made_mount)
+        rmdir(up.mount);
     return code == EXIT_DONE && !log_options_apply(arguments, up.home) ? EXIT_FAILED : code;
 }
 
@@ -389,6 +389,7 @@ int command_serve(const struct arguments *arguments)
                                    .flags = flags,
                                    .ready_fd = -1,
                                    .background = ready != NULL,
+                                   .for_backup = option_given(arguments, "--for-backup"),
                                    .allow_other = option_given(arguments, "--allow-other"),
                                    .rebuild_index = option_given(arguments, "--rebuild-index")};
     if (!parse_cache(option_value(arguments, "--cache"), &options.cache) ||

@@ -402,19 +402,27 @@ class Backup(volume.Case):
         self.status(code=3)
         self.same(expected, self.restore())
 
-    def give_up(self, folder, number, creation=1):
-        """A backup gets the signal in the call that creates its nth entry in `folder`. Nothing of it may go on."""
+    def backup_with(self, event, folder, creation=1):
+        """Calls event(process) while a backup is stopped in the call that creates its nth entry in `folder`. Returns the exit code."""
         watched = os.open(folder, os.O_RDONLY)
         self.addCleanup(os.close, watched)
         fcntl.fcntl(watched, fcntl.F_SETSIG, signal.SIGSTOP)  # from the kernel, at each creation
         with subprocess.Popen([volume.BINARY, 'backup', self.home, self.target], stdout=subprocess.DEVNULL, pass_fds=[watched],
                               preexec_fn=lambda: fcntl.fcntl(watched, fcntl.F_NOTIFY, fcntl.DN_CREATE | fcntl.DN_MULTISHOT)) as child:
-            while os.waitid(os.P_PID, child.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT).si_code == os.CLD_STOPPED:
-                creation -= 1
-                if creation == 0:
-                    child.send_signal(number)
-                child.send_signal(signal.SIGCONT)
-        self.assertEqual(child.returncode, -number)
+            try:
+                while os.waitid(os.P_PID, child.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT).si_code == os.CLD_STOPPED:
+                    creation -= 1
+                    if creation == 0:
+                        event(child)
+                    os.kill(child.pid, signal.SIGCONT)
+            finally:
+                child.kill()
+        self.assertLessEqual(creation, 0, 'the backup ended before the event')
+        return child.returncode
+
+    def give_up(self, folder, number, creation=1):
+        """A backup gets the signal at that creation. Nothing of it may go on."""
+        self.assertEqual(self.backup_with(lambda child: os.kill(child.pid, number), folder, creation), -number)
         self.wait_for('the process of the volume ends',
                       lambda: not any(processes.has_home(pid, self.home) for pid in os.listdir('/proc') if pid.isdigit()))
         self.status(code=3)
@@ -438,6 +446,23 @@ class Backup(volume.Case):
         for number in signal.SIGINT, signal.SIGKILL:
             self.give_up(self.home, number)
         self.backup()
+
+    def test_no_mount_while_a_stopped_volume_is_backed_up(self):
+        """The volume stops with the backup, and a mount's unwritten data would be lost then."""
+        self.up()
+        self.backup()
+        write(f'{self.mount}/a', b'a')
+        expected = self.state()
+        self.down()
+        where = os.path.join(self.top, 'meanwhile')
+
+        def mount(child):
+            for words in ('up', self.home, '--mount', where), ('mount', where, self.home):
+                self.bad(*words, says=('backup', f'process {child.pid}'))
+                self.assertFalse(os.path.exists(where))
+        self.assertEqual(self.backup_with(mount, *glob.glob(f'{self.target}/*/')), 0)
+        self.status(code=3)
+        self.same(expected, self.restore())
 
     def test_backups_of_then(self):
         """What format 1 has written, later ones read: two backups of what stored_test.fill and change(1) make, sealed and not."""

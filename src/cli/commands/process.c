@@ -50,10 +50,10 @@ const struct verb process_commands[] = {
      .summary = "run a node or a local volume in the foreground",
      .text = "This is the process that pactfs up starts, for service managers. It logs to standard "
              "error, and ends on SIGTERM, SIGINT or pactfs down.",
-     .flags =
-         FLAGS(FLAG("--mount", "DIR", "the mount point of a local volume"),
-               FLAG("--last-mount", NULL, "mount a local volume where it was last mounted"),
-               ALLOW_OTHER, MOUNT_FLAGS, INDEX_CACHE, REBUILD_INDEX, LOG_LEVEL, LOG_SLOW, READY_FD),
+     .flags = FLAGS(FLAG("--mount", "DIR", "the mount point of a local volume"),
+                    FLAG("--last-mount", NULL, "mount a local volume where it was last mounted"),
+                    ALLOW_OTHER, MOUNT_FLAGS, INDEX_CACHE, REBUILD_INDEX, LOG_LEVEL, LOG_SLOW,
+                    READY_FD, HIDDEN("--for-backup", NULL)),
      .examples = "pactfs serve /srv/vol --mount /srv/files",
      .run = command_serve,
      .home = HOME_AS_WORD},

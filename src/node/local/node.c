@@ -119,6 +119,11 @@ static void space(void *ctx, struct env_space *out)
 enum err node_mount(struct node *node, const struct order *order, struct store_error *error)
 {
     bool others = order->allow_other || node->allow_other || geteuid() == 0;
+    if (node->for_backup)
+        return err_say(error, ERR_BUSY,
+                       "the volume runs only for a backup (process %ld), and stops with it. Wait "
+                       "for that backup or interrupt it, and try again.",
+                       (long)getppid());
     if (node->mount)
         return err_say(
             error, ERR_BUSY,
@@ -373,6 +378,7 @@ int node_run(const struct node_options *options)
     struct node *node = zalloc(sizeof *node);
     node->home.fd = node->home.lock_fd = -1;
     node->background = options->background;
+    node->for_backup = options->for_backup;
     node->allow_other = options->allow_other;
     node->flags = options->flags;
     node->cache = options->cache ? options->cache : NODE_CACHE;

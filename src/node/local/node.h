@@ -23,6 +23,7 @@ struct node_options {
                           {"ok":true,...} or {"ok":false,"error":"a sentence"}. -1: none, the
                           sentence goes to stderr. Closed afterwards. */
     bool background;    /* stdout and stderr become HOME/log */
+    bool for_backup;    /* it ends with its parent, a backup, and so refuses mounts */
     const char *flags;  /* of mount(8), for mounts that name none; or NULL. Has to stay valid */
     bool allow_other;   /* of the mount; root always allows others */
     bool rebuild_index; /* of the store, before anything else */

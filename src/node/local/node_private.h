@@ -48,6 +48,7 @@ struct node {
     bool stops_then; /* the latter, and when it succeeds the node ends */
     bool made_volume;
     bool background;
+    bool for_backup;    /* see node_options */
     const char *flags;  /* of mounts that name none */
     bool allow_other;   /* of every mount */
     bool others;        /* may use the one that there is, or was last */
@@ -67,7 +68,8 @@ void node_request(void *ctx, struct control_peer *peer, char *line, size_t len);
 void node_stop(struct node *node);
 /* The same, unless programs use the mount: then the waiters are told who, and it goes on. */
 void node_stop_unused(struct node *node);
-/* MOUNT and others of mount_open, with a sentence. BUSY when there is one already. */
+/* MOUNT and others of mount_open, with a sentence. BUSY when there is one already, or the node
+ * runs for a backup. */
 enum err node_mount(struct node *node, const struct order *order, struct store_error *error);
 /* Unmounts, then answers the peer. There is a mount, and nobody unmounts it yet. */
 void node_unmount(struct node *node, struct control_peer *peer, bool force);
