@@ -24,7 +24,7 @@
 
 #define ABOUT  "READ-ME.txt"
 #define SCRIPT "unpack.py"
-#define DRAFT  ".pactfs-new" /* one of these two while it is written */
+#define DRAFT  ".pactfs-new" /* begins the name of one of these two while it is written */
 
 #define ABOUT_SAME 25u /* letters of it that later versions begin with, too */
 
@@ -52,14 +52,27 @@ static enum err fail(struct store_error *error, const char *path, const char *wh
                    open_error(number));
 }
 
+/* Makes the name of a file unique among backups that run at once. */
+static uint32_t random_tag(void)
+{
+    uint32_t number;
+    INVARIANT(getrandom(&number, sizeof number, 0) == sizeof number);
+    return number;
+}
+
 /* --- a directory for backups, and nothing else --- */
+
+static bool is_draft(const char *name)
+{
+    return strncmp(name, DRAFT, strlen(DRAFT)) == 0;
+}
 
 /* What is in the root of a disk of its own. */
 static bool comes_with_disk(const char *name)
 {
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lost+found") == 0 ||
            strncmp(name, ".Trash", 6) == 0 || strcmp(name, "System Volume Information") == 0 ||
-           strcmp(name, SCRIPT) == 0 || strcmp(name, DRAFT) == 0; /* ABOUT was to follow */
+           strcmp(name, SCRIPT) == 0 || is_draft(name); /* ABOUT was to follow */
 }
 
 /* Others call files so, too. Ours may have been cut short when it was written. */
@@ -77,6 +90,16 @@ static DIR *list(int dir)
 {
     int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return fd >= 0 ? fdopendir(fd) : NULL;
+}
+
+static void remove_matching(int dir, bool (*matches)(const char *name))
+{
+    DIR *folder = list(dir);
+    for (const struct dirent *entry; folder && (entry = readdir(folder));)
+        if (matches(entry->d_name))
+            unlinkat(dir, entry->d_name, 0);
+    if (folder)
+        closedir(folder);
 }
 
 static enum err look_at(int top, const char *path, bool *is_target, struct store_error *error)
@@ -100,19 +123,22 @@ static enum err look_at(int top, const char *path, bool *is_target, struct store
                    path, found, path);
 }
 
-/* SH4: renaming replaces a link that has the name. False with errno. */
+/* SH4: renaming replaces a link that has the name. A draft vanishes only when another backup has
+ * prepared the target meanwhile (target_open). False with errno. */
 static bool write_text(int top, const char *name, struct bytes text)
 {
-    int fd = create_anew(top, DRAFT, 0644);
+    char draft[sizeof DRAFT + 9];
+    snprintf(draft, sizeof draft, DRAFT "-%08x", random_tag());
+    int fd = create_anew(top, draft, 0644);
     if (fd < 0)
         return false;
     errno = ENOSPC; /* of a short write */
     bool good = write(fd, text.data, text.len) == (ssize_t)text.len && fsync(fd) == 0 &&
-                renameat(top, DRAFT, top, name) == 0;
+                (renameat(top, draft, top, name) == 0 || errno == ENOENT);
     int number = errno;
     close(fd);
     if (!good)
-        unlinkat(top, DRAFT, 0);
+        unlinkat(top, draft, 0);
     errno = number;
     return good;
 }
@@ -247,17 +273,10 @@ static enum err lock(struct target *target, struct store_error *error)
                    target->dir);
 }
 
-/* SH1 */
-static void remove_parts(const struct target *target)
+static bool is_part(const char *name)
 {
-    DIR *folder = list(target->dir_fd);
-    for (const struct dirent *entry; folder && (entry = readdir(folder));) {
-        size_t len = strlen(entry->d_name);
-        if (len > 5 && strcmp(entry->d_name + len - 5, ".part") == 0)
-            unlinkat(dirfd(folder), entry->d_name, 0);
-    }
-    if (folder)
-        closedir(folder);
+    size_t len = strlen(name);
+    return len > 5 && strcmp(name + len - 5, ".part") == 0;
 }
 
 enum err target_open(const char *path, const char *volume, const uint8_t uuid[16],
@@ -273,6 +292,7 @@ enum err target_open(const char *path, const char *volume, const uint8_t uuid[16
         rmdir(path);
     if (err == OK) {
         update_script(top);
+        remove_matching(top, is_draft);
         name_folder(target, volume, uuid);
         find_folder(target, top, uuid);
         err = open_folder(target, top, error);
@@ -282,20 +302,18 @@ enum err target_open(const char *path, const char *volume, const uint8_t uuid[16
         err = lock(target, error);
     if (err != OK)
         return err;
-    remove_parts(target);
+    remove_matching(target->dir_fd, is_part); /* SH1 */
     verified_load(target->dir_fd, &target->verified);
     return OK;
 }
 
-/* Every unfinished file gets its name here, so a signal's handler knows what to remove. Two
- * machines that no lock keeps apart write into files of their own: at least one of them fails when
- * it is to have its name, and neither spoils the other's. */
+/* Every unfinished file of the folder is named here, so a signal's handler knows what to remove.
+ * Two machines that no lock keeps apart write into files of their own: at least one of them fails
+ * when it is to have its name, and neither spoils the other's. */
 static const char *name_part(struct target *target)
 {
-    uint32_t number;
     INVARIANT(target->fd < 0);
-    INVARIANT(getrandom(&number, sizeof number, 0) == sizeof number);
-    snprintf(target->part, sizeof target->part, "%08x.part", number);
+    snprintf(target->part, sizeof target->part, "%08x.part", random_tag());
     return target->part;
 }
 

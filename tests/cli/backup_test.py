@@ -464,6 +464,23 @@ class Backup(volume.Case):
         self.status(code=3)
         self.same(expected, self.restore())
 
+    def test_two_backups_prepare_a_new_target(self):
+        self.up()
+        write(f'{self.mount}/a', b'a')
+        for creation in 1, 3:  # the drafts of the script and of the description
+            os.mkdir(self.target)
+            self.assertEqual(self.backup_with(lambda _: self.backup(), self.target, creation), 0)
+            self.same(self.state(), self.restore())
+            shutil.rmtree(self.target)
+
+    def test_given_up_while_a_new_target_is_prepared(self):
+        self.up()
+        self.down()
+        os.mkdir(self.target)
+        self.give_up(self.target, signal.SIGKILL)
+        self.backup()
+        self.assertEqual(glob.glob(f'{self.target}/.*'), [])
+
     def test_backups_of_then(self):
         """What format 1 has written, later ones read: two backups of what stored_test.fill and change(1) make, sealed and not."""
         with tarfile.open(os.path.join(HERE, 'stored', 'backup-1.tar.xz')) as archive:
