@@ -343,6 +343,8 @@ static enum err write_state(const struct making *m)
     archive_out_free(out);
     if (err == OK && (fsync(fd) != 0 || renameat(dir, part, dir, name) != 0))
         err = err_from_errno(errno);
+    if (err != OK)
+        unlinkat(dir, part, 0);
     close(fd);
     close(dir);
     return err;

@@ -6,6 +6,7 @@ import glob
 import json
 import os
 import random
+import resource
 import shutil
 import signal
 import stat
@@ -480,6 +481,15 @@ class Backup(volume.Case):
         self.give_up(self.target, signal.SIGKILL)
         self.backup()
         self.assertEqual(glob.glob(f'{self.target}/.*'), [])
+
+    def test_state_that_cannot_be_written(self):
+        def forbid_writes():
+            signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+            resource.setrlimit(resource.RLIMIT_FSIZE, (0, 0))
+        self.up()
+        state = os.path.join(self.top, 'state')
+        self.bad('backup', self.home, '-', '--state', state, says=('the backup was sent',), preexec_fn=forbid_writes)
+        self.assertEqual(glob.glob(f'{state}*'), [])
 
     def test_backups_of_then(self):
         """What format 1 has written, later ones read: two backups of what stored_test.fill and change(1) make, sealed and not."""
