@@ -7,13 +7,11 @@
 #include <dirent.h>
 #include <errno.h>
 #include <mntent.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "admin/cell_client.h"
@@ -22,6 +20,7 @@
 #include "io/fuse/mount.h"
 #include "io/fuse/mounted.h"
 #include "io/json.h"
+#include "io/os/process.h"
 #include "io/whole_file.h"
 #include "node/mount/mounting.h"
 #include "node/mount/time_text.h"
@@ -343,17 +342,6 @@ static void mounts_forget(const char *home, const struct mount_entry *entry)
     unlink(path);
 }
 
-/* Also a zombie has: the first process of a container may be slow to reap it. */
-static bool has_exited(pid_t pid)
-{
-    struct pollfd process = {.fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN};
-    if (process.fd < 0)
-        return kill(pid, 0) != 0 && errno == ESRCH;
-    bool exited = poll(&process, 1, 0) == 1;
-    close(process.fd);
-    return exited;
-}
-
 struct replacement {
     const char *home, *dir;
     pid_t pid; /* of the new mount */
@@ -365,7 +353,7 @@ static bool is_gone(const struct mount_entry *entry, pid_t successor)
     char pid[24];
     snprintf(pid, sizeof pid, "%ld", entry->pid);
     return !entry->runs &&
-           (entry->pid == successor || has_exited((pid_t)entry->pid) || !is_pactfs(pid));
+           (entry->pid == successor || process_has_exited((pid_t)entry->pid) || !is_pactfs(pid));
 }
 
 /* Its entry would advise to unmount the directory, where the new mount is now. Its log stays. */

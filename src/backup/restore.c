@@ -8,7 +8,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -17,6 +16,7 @@
 
 #include "core/base/assert.h"
 #include "io/nofollow.h"
+#include "io/os/process.h"
 
 #define PERMISSIONS 07777u
 #define SET_ID      06000u
@@ -239,7 +239,7 @@ static void remove_drafts(int fd)
         bool ours = strncmp(entry->d_name, DRAFT, strlen(DRAFT)) == 0;
         long pid = ours ? strtol(entry->d_name + strlen(DRAFT), &end, 10) : 0;
         if (pid > 0 && pid <= INT32_MAX && !*end &&
-            (pid == getpid() || (kill((pid_t)pid, 0) != 0 && errno == ESRCH)))
+            (pid == getpid() || process_has_exited((pid_t)pid)))
             unlinkat(fd, entry->d_name, 0);
     }
     if (folder)

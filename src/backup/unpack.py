@@ -392,6 +392,15 @@ class Place(NamedTuple):
         return name
 
 
+def has_exited(pid: int) -> bool:
+    """A zombie has too."""
+    try:
+        with open(f'/proc/{pid}/stat', 'rb') as file:
+            return file.read().rpartition(b') ')[2].startswith(b'Z')
+    except OSError:
+        return not os.path.exists(f'/proc/{pid}')
+
+
 class Unpacker:
     """Works relative to open directories, so that it follows no symbolic link and paths can have any length."""
 
@@ -486,7 +495,7 @@ class Unpacker:
         """Of a process that was killed."""
         for name in os.listdir(self.directory(place)):
             draft = re.fullmatch(r'\.pactfs-restore-([0-9]+)', name)
-            if draft and (int(draft[1]) == os.getpid() or not os.path.exists(f'/proc/{draft[1]}')):
+            if draft and (int(draft[1]) == os.getpid() or has_exited(int(draft[1]))):
                 os.unlink(name, dir_fd=self.directory(place))
 
     def make_file(self, place: Place) -> bool:

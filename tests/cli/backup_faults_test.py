@@ -189,6 +189,22 @@ class Faults(volume.Case):
         self.assertEqual((unpack('edited'), read(f'{disk}/edited/d/b')), (1, b'mine'))
         self.assertEqual(unpack('untouched'), 1)  # it is finished, so its files are left alone
 
+    def test_draft_of_a_killed_restore_that_is_not_reaped_yet(self):
+        for name in 'abc':
+            write(f'{self.mount}/{name}', self.noise(MIB))
+        expected, disk = self.state(), f'{self.top}/disk'
+        self.backup()
+        with subprocess.Popen(['true']) as zombie:
+            os.waitid(os.P_PID, zombie.pid, os.WEXITED | os.WNOWAIT)
+            for name, words in ('a', [volume.BINARY, 'backup', 'restore']), ('b', [sys.executable, f'{self.target}/unpack.py']):
+                words += [self.target, f'{disk}/{name}']
+                self.tmpfs(disk, {'a': '2500k', 'b': '5500k'}[name])
+                self.assertEqual(subprocess.run(words, capture_output=True, check=False).returncode, 1)
+                write(f'{disk}/{name}/.pactfs-restore-{zombie.pid}', b'half')
+                self.tmpfs(disk, '8m')
+                subprocess.run(words, capture_output=True, check=True)
+                self.assertEqual(tree(f'{disk}/{name}'), expected)
+
     def test_cut_between_frames(self):
         write(f'{self.mount}/file', self.noise(2 * MIB))
         self.backup()

@@ -6,9 +6,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -65,6 +67,16 @@ int process_run(const char *const *words, struct streams streams)
     int error = process_spawn(words, streams, &pid);
     errno = error;
     return error ? -1 : process_wait(pid);
+}
+
+bool process_has_exited(pid_t pid)
+{
+    struct pollfd process = {.fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN};
+    if (process.fd < 0)
+        return kill(pid, 0) != 0 && errno == ESRCH;
+    bool exited = poll(&process, 1, 0) == 1;
+    close(process.fd);
+    return exited;
 }
 
 pid_t process_fork_tied(int signal)

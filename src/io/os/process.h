@@ -5,6 +5,7 @@
 #ifndef PACTFS_IO_OS_PROCESS_H
 #define PACTFS_IO_OS_PROCESS_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 #define PROCESS_KEEP (-1) /* the parent's stream */
@@ -22,6 +23,8 @@ int process_spawn(const char *const *words, struct streams streams, pid_t *pid);
 int process_wait(pid_t pid);
 /* Both of the above; -1, with errno set: the program did not start. */
 int process_run(const char *const *words, struct streams streams);
+/* Of any process. A zombie has too: the first process of a container may be slow to reap it. */
+bool process_has_exited(pid_t pid);
 
 /* fork(2), for a child that must not outlive its parent: it gets `signal` when the calling thread
  * ends, however that ends. posix_spawn cannot ask for that. */
