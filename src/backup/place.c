@@ -58,6 +58,10 @@ static int find_local(struct place *place)
              slash && slash[1] ? slash + 1 : "volume");
     if (!ask_status(place, &status))
         code = start(place, &status);
+    else if (answer_number(status, "backup_pid"))
+        code = complain("the volume runs only for another backup (process %llu), and stops with "
+                        "it. Wait for that backup, and try again.",
+                        answer_number(status, "backup_pid"));
     const char *uuid = json_get_string(status, "uuid");
     if (code == EXIT_DONE && !(uuid && hex_read_uuid(uuid, place->uuid)))
         code = complain_answer(status);

@@ -11,6 +11,7 @@
 #include "core/base/assert.h"
 #include "core/wire/message.h"
 #include "io/control/control.h"
+#include "io/json.h"
 #include "node/local/reading.h"
 
 #define ROOM_LEAST (64u << 10)
@@ -63,14 +64,24 @@ static enum err take_reply(struct request *request, const char *text, size_t len
     return reply.err;
 }
 
+/* A node that is stopping is busy; one of an earlier version does not know the question. */
+static enum err refusal_of(const char *text, size_t len)
+{
+    json_t *refusal = json_loadb(text, len, 0, NULL);
+    const char *code = json_get_string(refusal, "code");
+    bool stopping = code && strcmp(code, err_name(ERR_BUSY)) == 0;
+    json_decref(refusal);
+    return stopping ? ERR_UNREACHABLE : ERR_NOTSUP;
+}
+
 static void take_line(struct node_line *line, const char *text, size_t len)
 {
     static const char start[] = READING_REPLY;
     size_t head = sizeof start - 1;
-    enum err err = ERR_NOTSUP; /* a node of an earlier version does not know the question */
     if (len >= head + 2 && memcmp(text, start, head) == 0)
-        err = take_reply(line->first, text + head, len - head - 2);
-    finish(line, err);
+        finish(line, take_reply(line->first, text + head, len - head - 2));
+    else
+        finish(line, refusal_of(text, len));
 }
 
 static void give_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)

@@ -53,6 +53,9 @@ static void print_status(const json_t *status)
     printf("home      %s\n", home);
     if (mount)
         printf("mounted   %s\n", mount);
+    else if (answer_number(status, "backup_pid"))
+        printf("mounted   no; it runs only for a backup (process %llu), and stops with it\n",
+               answer_number(status, "backup_pid"));
     else
         printf("mounted   no; mount it with: pactfs mount DIR %s\n", shell_word(home));
     printf("running   process %llu, for ", answer_number(status, "pid"));

@@ -403,12 +403,12 @@ class Backup(volume.Case):
         self.status(code=3)
         self.same(expected, self.restore())
 
-    def backup_with(self, event, folder, creation=1):
+    def backup_with(self, event, folder, creation=1, stderr=None):
         """Calls event(process) while a backup is stopped in the call that creates its nth entry in `folder`. Returns the exit code."""
         watched = os.open(folder, os.O_RDONLY)
         self.addCleanup(os.close, watched)
         fcntl.fcntl(watched, fcntl.F_SETSIG, signal.SIGSTOP)  # from the kernel, at each creation
-        with subprocess.Popen([volume.BINARY, 'backup', self.home, self.target], stdout=subprocess.DEVNULL, pass_fds=[watched],
+        with subprocess.Popen([volume.BINARY, 'backup', self.home, self.target], stdout=subprocess.DEVNULL, stderr=stderr, pass_fds=[watched],
                               preexec_fn=lambda: fcntl.fcntl(watched, fcntl.F_NOTIFY, fcntl.DN_CREATE | fcntl.DN_MULTISHOT)) as child:
             try:
                 while os.waitid(os.P_PID, child.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT).si_code == os.CLD_STOPPED:
@@ -448,7 +448,7 @@ class Backup(volume.Case):
             self.give_up(self.home, number)
         self.backup()
 
-    def test_no_mount_while_a_stopped_volume_is_backed_up(self):
+    def test_stopped_volume_serves_only_its_backup(self):
         """The volume stops with the backup, and a mount's unwritten data would be lost then."""
         self.up()
         self.backup()
@@ -457,13 +457,30 @@ class Backup(volume.Case):
         self.down()
         where = os.path.join(self.top, 'meanwhile')
 
-        def mount(child):
-            for words in ('up', self.home, '--mount', where), ('mount', where, self.home):
+        def use(child):
+            self.assertIn(f'backup (process {child.pid})', self.good('status', self.home))
+            for words in ('up', self.home, '--mount', where), ('mount', where, self.home), ('backup', self.home, where):
                 self.bad(*words, says=('backup', f'process {child.pid}'))
                 self.assertFalse(os.path.exists(where))
-        self.assertEqual(self.backup_with(mount, *glob.glob(f'{self.target}/*/')), 0)
+        self.assertEqual(self.backup_with(use, *glob.glob(f'{self.target}/*/')), 0)
         self.status(code=3)
         self.same(expected, self.restore())
+
+    def test_volume_stops_during_its_backup(self):
+        """The backup meets a closed socket or, about every other time, a refusal. That is not the refusal of an earlier release."""
+        def stop(_):
+            os.kill(node, signal.SIGTERM)
+            self.wait_for('the volume begins to stop', lambda: self.run_pactfs('status', self.home).returncode != 0)
+        for _ in range(8):
+            self.up()
+            self.backup()
+            write(f'{self.mount}/noise', os.urandom(30 << 20))
+            self.addCleanup(os.close, os.open(self.mount, os.O_RDONLY))  # a mount in use takes longer to stop
+            node = self.status()['pid']
+            with open(f'{self.top}/errors', 'wb') as errors:
+                self.assertEqual(self.backup_with(stop, *glob.glob(f'{self.target}/*/'), stderr=errors), 1)
+            self.assertIn(b'became unreachable', read(errors.name))
+            processes.wait_gone(node)
 
     def test_two_backups_prepare_a_new_target(self):
         self.up()

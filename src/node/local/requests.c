@@ -85,16 +85,17 @@ static void request_status(struct node *node, struct control_peer *peer, const s
     (void)order;
     hex_print_uuid(store_identity(node->store)->uuid, uuid);
     uint64_t up_ns = node->env->ops->mono_ns(node->env) - node->started_ns;
-    control_finish_json(
-        peer,
-        json_pack("{s:b, s:s?, s:b, s:b, s:s, s:I, s:o, s:o, s:s, s:o?, s:s, s:o, s:o, s:o, s:o}",
-                  "ok", 1, "mount_state", mount_state(node), "allow_other", node->others, "running",
-                  1, "version", PACTFS_VERSION, "pid", (json_int_t)getpid(), "up_seconds",
-                  json_number(up_ns / 1000000000u), "home", json_name(node->home.path), "uuid",
-                  uuid, "mount", node->mount ? json_name(mount_dir(node->mount)) : NULL, "preset",
-                  "local", "resident_bytes", json_number(resident_bytes()), "cache_bytes",
-                  json_number(node->cache), "store", store_json(node->store), "service",
-                  service_json(node)));
+    json_t *status = json_pack(
+        "{s:b, s:s?, s:b, s:b, s:s, s:I, s:o, s:o, s:s, s:o?, s:s, s:o, s:o, s:o, s:o}", "ok", 1,
+        "mount_state", mount_state(node), "allow_other", node->others, "running", 1, "version",
+        PACTFS_VERSION, "pid", (json_int_t)getpid(), "up_seconds", json_number(up_ns / 1000000000u),
+        "home", json_name(node->home.path), "uuid", uuid, "mount",
+        node->mount ? json_name(mount_dir(node->mount)) : NULL, "preset", "local", "resident_bytes",
+        json_number(resident_bytes()), "cache_bytes", json_number(node->cache), "store",
+        store_json(node->store), "service", service_json(node));
+    if (node->for_backup)
+        json_object_set_new(status, "backup_pid", json_integer(getppid()));
+    control_finish_json(peer, status);
 }
 
 static void request_explain(struct node *node, struct control_peer *peer, const struct order *order)
