@@ -44,6 +44,7 @@ struct chunk_peer {
     uint64_t last_lent;      /* the chunk of its newest loan */
     uint64_t inventory_ns;   /* when its copies are listed again */
     uint64_t inventoried;    /* the incarnation whose copies were listed last */
+    uint64_t unjudged;       /* the least id there that was newer than all commits; 0: none */
     uint32_t spared;         /* strays that stay until their chunks are whole */
     bool check_due, checked; /* the next pass of the audit looks for its copies; this one does */
     uint32_t pulls, gives, sheds; /* clones that write to it; read from it; move a copy away */

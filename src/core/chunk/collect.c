@@ -361,15 +361,27 @@ static bool is_cold_and_short(struct chunk_keeper *k, const struct chunk_record 
                                    bits_in(health_of(k, record, 0).readable) < record->copy_count);
 }
 
+/* No commit has issued this id. After a rescue it is one of the lost history, and the disk is
+ * listed again when this history has passed it. */
+static void judge_later(struct chunk_keeper *k, const struct chunk_copy *copy, uint64_t id)
+{
+    struct chunk_peer *peer = keeper_disk(k, copy);
+    if (id > store_last_stamp(k->options.store).time && (!peer->unjudged || id < peer->unjudged))
+        peer->unjudged = id;
+}
+
 /* K6. A later id may be that of a primary that has replaced this one. */
 static void judge_copy(struct chunk_keeper *k, uint64_t chunk, const struct chunk_copy *copy)
 {
     struct chunk_record record;
     uint64_t issued = k->options.owner->stable(k->options.ctx).time;
-    if ((chunk > issued || copy->id > issued) && !MUTANT(chunk_judges_new_ids))
-        return;
+    uint64_t newest = chunk > copy->id ? chunk : copy->id;
     if (cold_writes(k->cold, (struct chunk_name){chunk, copy->id}))
         return;
+    if (newest > issued && !MUTANT(chunk_judges_new_ids)) {
+        judge_later(k, copy, newest);
+        return;
+    }
     enum err err = chunk_record_get(k->options.store, chunk, &record);
     if (err == OK ? health_bit(&record, copy) || audit_follows_disk(k, &record, copy) ||
                         audit_adopts(k, &record, copy)
@@ -405,9 +417,10 @@ static void listed(struct chunk_call *call, enum err err, const struct chunk_pac
 static struct chunk_peer *most_due(struct chunk_keeper *k)
 {
     struct chunk_peer *due = NULL;
+    uint64_t issued = k->options.owner->stable(k->options.ctx).time;
     for (uint32_t i = 0; k->copies && i < k->client.peer_count; i++) {
         struct chunk_peer *peer = &k->client.peers[i];
-        if (peer->inventoried != peer->incarnation)
+        if (peer->inventoried != peer->incarnation || (peer->unjudged && peer->unjudged <= issued))
             peer->inventory_ns = 0;
         if (peer->reach == DISK_UP && peer->answers && keeper_now(k) >= peer->inventory_ns &&
             (!due || peer->inventory_ns < due->inventory_ns))
@@ -429,6 +442,7 @@ static void list_next(struct chunk_keeper *k)
         peer->inventoried = peer->incarnation;
         peer->check_due = true;
         peer->spared = 0;
+        peer->unjudged = 0;
     }
     if (!peer)
         return;

@@ -135,6 +135,24 @@ static void a_foreign_copy_is_kept_and_freed_ones_go(void **state)
     assert_int_equal(world_quarantined(w), 1);
 }
 
+/* As when a rescue is released before anything has been committed. No regular inventory is due. */
+static void a_foreign_copy_newer_than_all_commits_waits_for_the_next(void **state)
+{
+    (void)state;
+    world_free(w);
+    world_new_timed(w, 0, 1000 * FAILOVER);
+    world_write(w, world_file(w, "file"), 0, (struct bytes){data, SIZE});
+    world_settle(w);
+    plant(replica_take_time(w->replica));
+    w->reign++;
+    world_settle(w);
+    assert_int_equal(world_copies(w, NULL), COPIES + 1); /* K6 */
+    world_file(w, "later");
+    world_settle(w);
+    assert_int_equal(world_copies(w, NULL), COPIES);
+    assert_int_equal(world_quarantined(w), 1);
+}
+
 static void a_freed_chunk_of_release_0_3_goes_from_a_server_that_was_away(void **state)
 {
     struct chunk_record record = become(none);
@@ -200,7 +218,7 @@ static void a_store_that_is_ahead_keeps_objects_until_they_are_discarded(void **
 static void store_markers(void)
 {
     world_free(w);
-    world_new_marking(w, 30 * FAILOVER);
+    world_new_timed(w, 30 * FAILOVER, INVENTORY_NS);
     ino = world_file(w, "file");
     world_write(w, ino, 0, (struct bytes){data, SIZE});
     become(in_s3);
@@ -325,6 +343,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_foreign_copy_is_kept_and_freed_ones_go),
+        TEST(a_foreign_copy_newer_than_all_commits_waits_for_the_next),
         TEST(a_freed_chunk_of_release_0_3_goes_from_a_server_that_was_away),
         TEST(a_chunk_that_another_history_has_filled_is_kept),
         TEST(a_disk_that_is_ahead_keeps_copies_and_gives_them_back),

@@ -213,10 +213,10 @@ void world_move(struct world *w)
 
 void world_new(struct world *w)
 {
-    world_new_marking(w, 0);
+    world_new_timed(w, 0, INVENTORY_NS);
 }
 
-void world_new_marking(struct world *w, uint64_t marker_ns)
+void world_new_timed(struct world *w, uint64_t marker_ns, uint64_t inventory_ns)
 {
     struct store_options options = {.path = "/volume", .node = SELF};
     *w = (struct world){
@@ -239,7 +239,7 @@ void world_new_marking(struct world *w, uint64_t marker_ns)
                                   .backlog_bytes = 1u << 20,
                                   .rest_ns = FAILOVER / 4,
                                   .marker_ns = marker_ns,
-                                  .inventory_ns = 2 * FAILOVER,
+                                  .inventory_ns = inventory_ns,
                                   .scrub_ns = 200 * FAILOVER,
                                   .scrub_slices = 4,
                                   .direct_bytes = 2 * PAGE_BYTES};

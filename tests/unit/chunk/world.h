@@ -15,6 +15,7 @@
 
 #define MS           UINT64_C(1000000)
 #define FAILOVER     (400 * MS)
+#define INVENTORY_NS (2 * FAILOVER)
 #define SERVERS      4u /* the nodes 1 to 4 */
 #define COPIES       3u
 #define SERVERS_MOST 200u
@@ -58,7 +59,8 @@ struct world {
 };
 
 void world_new(struct world *w);
-void world_new_marking(struct world *w, uint64_t marker_ns); /* see chunk_limits */
+/* See chunk_limits. */
+void world_new_timed(struct world *w, uint64_t marker_ns, uint64_t inventory_ns);
 /* The next node joins, with a disk of so many bytes; 0: a large one. */
 struct server *world_add_server(struct world *w, uint64_t bytes);
 /* Its process starts anew. */
