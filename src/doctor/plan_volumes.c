@@ -145,7 +145,9 @@ static json_t *restore_files(const json_t *facts, const json_t *volume)
     json_t *step =
         step_new("restore-files",
                  "Put back any missing disk or S3 object of %s. Then list the unreadable files, "
-                 "restore them from a backup or delete them, and delete the listed snapshots.%s",
+                 "restore them from a backup or delete them, and delete the listed snapshots. "
+                 "Empty a file first, with truncate -s 0: a deleted one counts as damage while a "
+                 "silent client may have it open, by default for up to an hour.%s",
                  name_of(volume), versions);
     step_run_in_cell(step, facts, WORDS("scrub", name_of(volume)));
     step_run_in_cell(step, facts, WORDS("scrub", name_of(volume), "--files", "--snapshots"));

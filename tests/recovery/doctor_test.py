@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """pactfs doctor on a running and on a dead cell. tests/cli/diagnosis_test.py has its rules, and tests/chaos/accidents.py obeys it."""
+import os
 import pathlib
 import re
 import socket
@@ -38,10 +39,11 @@ class Doctor(site.Case):
         client.shell('\n'.join(re.findall(r'^ +(pactfs .*)', said.partition('\notherwise')[0], re.M)))
         until('the cell is healthy', lambda: client.succeeds('doctor', *homes))
 
-    def test_a_lost_chunk_that_only_old_versions_need(self):
+    def lose_a_chunk(self, *keys):
+        """Returns a node, and the path of the file whose chunk is lost."""
         nodes = self.cell(2)
         node, homes = nodes[0], [one.home for one in nodes]
-        node.create('v', 'replicas=2', 'data=chunks', 'versions=write(7d)')
+        node.create('v', 'replicas=2', 'data=chunks', *keys)
         path = pathlib.Path(node.mount('v'), 'file')
 
         def has_chunks():
@@ -49,14 +51,29 @@ class Doctor(site.Case):
             return site.chunk_files(*homes)
         for copy in until('the file has chunks', has_chunks):
             pathlib.Path(copy).unlink()
-        path.unlink()
-        node.run('scrub', 'v', code=4)
+        return node, path
 
+    def advice_after_scrub(self, node):
         def advice():
             step = node.json('doctor', code=None)['next']
             return step and step['code'] == 'restore-files' and step
-        text = until('the loss is known', advice)['text']
-        node.run(*text.partition('pactfs ')[2].split())
+        node.run('scrub', 'v', code=4)
+        return until('the loss is known', advice)['text']
+
+    def test_a_lost_chunk_that_only_old_versions_need(self):
+        node, path = self.lose_a_chunk('versions=write(7d)')
+        path.unlink()
+        node.run(*self.advice_after_scrub(node).partition('pactfs ')[2].split())
+        node.wait_healthy('v')
+
+    def test_a_lost_chunk_while_a_client_is_dead(self):
+        """Its session keeps all deleted files for an hour."""
+        node, path = self.lose_a_chunk()
+        client = self.machine('client').join(node, role='client')
+        client.kill_mount(client.mount('v'))
+        self.assertIn('truncate -s 0', self.advice_after_scrub(node))
+        os.truncate(path, 0)
+        path.unlink()
         node.wait_healthy('v')
 
     def test_other_paths(self):

@@ -73,6 +73,8 @@ class Administrator:
         with world.mounted() as where:
             world.read_files(where)
             for name in world.unreadable:
+                if 'truncate -s 0' in step['text']:
+                    self.run(['truncate', '-s', '0', f'{where}/{name}'])
                 self.run(['rm', f'{where}/{name}'])
         world.unreadable.clear()
         if drop_versions := re.search(r'pactfs (volume set .*)', step['text']):
