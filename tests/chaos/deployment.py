@@ -53,6 +53,14 @@ class Deployment:
     def ask(self, machine, *words):
         return json.loads(self.command(machine, *words, '--json'))
 
+    def cause(self, victim):
+        """Why the volume does not serve, according to a node that was not struck."""
+        for node in self.nodes:
+            if node is not victim:
+                with contextlib.suppress(shell.Failed):
+                    return self.ask(node, 'volume', 'show', self.volume).get('cause') or 'The volume names no cause.'
+        return 'No other node answers.'
+
     def new_path(self, stem):
         return os.path.join(self.scratch, f'{stem}-{next(self.numbers)}')
 

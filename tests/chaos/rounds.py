@@ -160,7 +160,8 @@ class Round:
         if not shell.within(fault.options.patience, lambda: all(one.steps >= steps for one, steps in wanted.items())):
             stuck = ' and '.join(one.user.name for one, steps in wanted.items() if one.steps < steps)
             self.report('unavailable', f'{stuck} could not write for {fault.options.patience} s, until the fault was ended after '
-                                       f'{time.monotonic() - began:.0f} s, although only {fault.victim.name} was struck')
+                                       f'{time.monotonic() - began:.0f} s, although only {fault.victim.name} was struck. '
+                                       f'{self.deployment.cause(fault.victim)}')
         if not shell.within(shell.DEADLINE_S, lambda: all(map(self.done, finite))):
             raise Unsettled('commands did not end during the partition')
 
