@@ -10,12 +10,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
 
-#define ROOM_LEAST 4096u
+#define ROOM_LEAST  4096u
+#define DRAFT_BYTES (PATH_MAX + 32)
 
 char *whole_file_read(const char *path, size_t *len)
 {
@@ -70,21 +72,42 @@ static bool sync_above(const char *path)
     return good;
 }
 
+/* Locks the draft, and empties it. False: another writer has it, or has just renamed it. */
+static bool claim_draft(int fd, const char *name)
+{
+    struct stat opened, named;
+    return flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &opened) == 0 &&
+           lstat(name, &named) == 0 && opened.st_ino == named.st_ino && ftruncate(fd, 0) == 0;
+}
+
+/* The usual name lets the next writer reuse a draft that a crash has left. */
+static int open_draft(const char *path, mode_t mode, char name[DRAFT_BYTES])
+{
+    const int flags = O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC;
+    snprintf(name, DRAFT_BYTES, "%s.new", path);
+    int fd = open(name, flags, mode);
+    if (fd < 0 || claim_draft(fd, name))
+        return fd;
+    close(fd);
+    snprintf(name, DRAFT_BYTES, "%s.%ld.new", path, (long)gettid());
+    return open(name, flags | O_TRUNC, mode);
+}
+
 enum err whole_file_write(const char *path, struct bytes data, mode_t mode,
                           struct store_error *error)
 {
-    char fresh[PATH_MAX + 8];
-    snprintf(fresh, sizeof fresh, "%s.new", path);
-    int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, mode);
-    bool written = fd >= 0 && fchmod(fd, mode) == 0 && write_all(fd, data);
+    char draft[DRAFT_BYTES];
+    int fd = open_draft(path, mode, draft);
+    bool renamed =
+        fd >= 0 && fchmod(fd, mode) == 0 && write_all(fd, data) && rename(draft, path) == 0;
+    bool durable = renamed && sync_above(path);
     int number = errno;
+    if (fd >= 0 && !renamed)
+        unlink(draft);
     if (fd >= 0)
         close(fd);
-    if (written && rename(fresh, path) == 0 && sync_above(path))
+    if (durable)
         return OK;
-    number = written ? errno : number;
-    if (fd >= 0)
-        unlink(fresh);
     return err_say(error, err_from_errno(number), "cannot write %.300s: %s.", path,
                    strerror(number));
 }

@@ -17,7 +17,7 @@
 char *whole_file_read(const char *path, size_t *len);
 
 /* It holds this or, after a crash, what it held: written beside it (PATH.new), synced, renamed, its
- * directory synced. With a sentence. */
+ * directory synced. With a sentence. Several processes may write at once; one of them wins. */
 enum err whole_file_write(const char *path, struct bytes data, mode_t mode,
                           struct store_error *error);
 
