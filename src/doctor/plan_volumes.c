@@ -146,8 +146,10 @@ static json_t *restore_files(const json_t *facts, const json_t *volume)
         step_new("restore-files",
                  "Put back any missing disk or S3 object of %s. Then list the unreadable files, "
                  "restore them from a backup or delete them, and delete the listed snapshots. "
-                 "Empty a file first, with truncate -s 0: a deleted one counts as damage while a "
-                 "silent client may have it open, by default for up to an hour.%s",
+                 "A deleted file counts as damage while a silent client may have it open, by "
+                 "default for up to an hour. To avoid that, first save its readable part or check "
+                 "its backup, "
+                 "and then empty it with truncate -s 0.%s",
                  name_of(volume), versions);
     step_run_in_cell(step, facts, WORDS("scrub", name_of(volume)));
     step_run_in_cell(step, facts, WORDS("scrub", name_of(volume), "--files", "--snapshots"));
