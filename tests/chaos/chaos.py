@@ -104,7 +104,7 @@ class Campaign:
         round_.run(self.chores[preset], known)
         self.rounds += 1
         print(f'{preset:10} {label:18} {time.monotonic() - began:4.0f} s {sum(one.steps for one in round_.activities):5} steps  '
-              f'{f"{len(round_.findings)} FINDINGS" if round_.findings else "clean"}', flush=True)
+              f'{f"{len(round_.findings)} FINDINGS" if round_.findings else "clean"}{round_.remark}', flush=True)
         self.report(preset, label, round_.findings)
         if round_.findings:
             keys = ''.join(f' --contract {shlex.quote(key)}' for key in self.options.contract)

@@ -141,6 +141,7 @@ class Cell(Deployment):
 
     def read_promise(self):
         self.promise = presets.promise(self.ask(self.nodes[0], 'explain', self.volume), self.show()['contract'])
+        self.failovers = presets.Failovers(self.promise)
 
     def add_node(self):
         node = self.machines.add('e')
@@ -236,6 +237,7 @@ class Local(Deployment):
         self.users = [User(name, node, os.path.join(self.machines.top, 'mount')) for name in 'xy']
         self.restart(node)
         self.promise = presets.promise(self.ask(node, 'explain', self.volume), '')
+        self.failovers = presets.Failovers(self.promise)
 
     def restart(self, node):
         self.command(node, 'up', node.home, '--mount', self.users[0].mount)

@@ -5,6 +5,7 @@ import unittest
 
 import content
 import oracle
+import presets
 
 A, B, C = (content.make(tag, 3 * content.PAGE) for tag in 'abc')
 a, b, c = (content.Version(data) for data in (A, B, C))
@@ -22,6 +23,28 @@ def required(base, one, other):
 
 def side(tree, moved=(), replaced=()):
     return oracle.Side(tree, set(moved), set(replaced))
+
+
+class Failover(unittest.TestCase):
+    LAGS = 'The replica on a lacks the latest changes, as the witness on b knows: c is unreachable.'
+    MIRROR = 'replicate = quorum\nreplicas = 3\nwitness = 1\nleast = 1'
+
+    def failovers(self, contract):
+        return presets.Failovers(presets.promise({'topics': [{'topic': 'see', 'sentences': []}]}, contract))
+
+    def test_lag_excuses_a_wait_but_not_two_in_a_row(self):
+        failovers = self.failovers(self.MIRROR)
+        self.assertTrue(failovers.may_wait('primary', self.LAGS))
+        failovers.succeeded('backup')
+        self.assertFalse(failovers.may_wait('primary', self.LAGS))
+        failovers.succeeded('primary')
+        self.assertTrue(failovers.may_wait('primary', self.LAGS))
+
+    def test_nothing_else_does(self):
+        for contract, target, cause in ((self.MIRROR, 'backup', self.LAGS), (self.MIRROR, 'primary', 'The volume names no cause.'),
+                                        (self.MIRROR.replace('least = 1', 'least = 2'), 'primary', self.LAGS),
+                                        (self.MIRROR.replace('witness = 1', 'witness = 0'), 'primary', self.LAGS)):
+            self.assertFalse(self.failovers(contract).may_wait(target, cause), (contract, target, cause))
 
 
 class Oracle(unittest.TestCase):

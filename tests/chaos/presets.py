@@ -29,8 +29,29 @@ class Promise:
     offline: bool  # a client may work on its own replica
     tolerates_failure: bool  # changes go on while one replica is away
     tolerates_disk_loss: bool  # at any moment, an acknowledged change is on two disks
+    awaits_lagging: bool  # a replica that lags behind a witness cannot succeed the primary
     replaces: bool  # a replica that stays away is replaced
     chunk_copies: int  # of each chunk; 0: the volume keeps its data in the log
+
+
+@dataclasses.dataclass
+class Failovers:
+    """Of one volume. Its contract may let it wait for a failed primary that alone has a change.
+
+    That needs a lag at the very moment of the fault. Two such waits in a row show a witness that overtakes a healthy replica.
+    """
+    promise: Promise
+    last_waited: bool = False
+
+    def succeeded(self, target):
+        if target == 'primary':
+            self.last_waited = False
+
+    def may_wait(self, target, cause):
+        if not (self.promise.awaits_lagging and target == 'primary' and 'lacks the latest changes, as the witness' in cause):
+            return False
+        repeated, self.last_waited = self.last_waited, True
+        return not repeated
 
 
 def fragments(keys):
@@ -48,4 +69,5 @@ def promise(explanation, contract):
     least = int(keys.get('least', 1 if multi_writer or replicas == 1 else replicas - 1))
     return Promise(linearisable=replicas == 1 or (not multi_writer and bool(re.search('lineari[sz]ab', visibility))), multi_writer=multi_writer,
                    offline=keys.get('apart', 'no') != 'no', tolerates_failure=least < replicas, tolerates_disk_loss=least > 1,
+                   awaits_lagging=keys.get('witness', '0') != '0' and least == 1,
                    replaces=keys.get('replace', 'never') != 'never', chunk_copies=replicas if keys.get('data') == 'chunks' else 0)

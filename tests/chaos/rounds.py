@@ -35,7 +35,7 @@ class Round:
         self.diverges = bool(self.struck) and fault.isolates and self.autonomous
         self.findings, self.activities, self.threads, self.appenders = [], [], [], {}
         self.over = threading.Event()
-        self.files = {}
+        self.files, self.remark = {}, ''
 
     # --- work ---
 
@@ -157,11 +157,15 @@ class Round:
             shell.within(shell.DEADLINE_S / 2, lambda: all(self.done(one) or one.steps >= fault.large_files for one in large))
         # Two more steps: the first may have been under way.
         wanted = {appender: appender.steps + 2 for appender in promised}
-        if not shell.within(fault.options.patience, lambda: all(one.steps >= steps for one, steps in wanted.items())):
+        if shell.within(fault.options.patience, lambda: all(one.steps >= steps for one, steps in wanted.items())):
+            if wanted:
+                self.deployment.failovers.succeeded(fault.target)
+        elif self.deployment.failovers.may_wait(fault.target, cause := self.deployment.cause(fault.victim)):
+            self.remark = f', but waited for the primary. {cause}'
+        else:
             stuck = ' and '.join(one.user.name for one, steps in wanted.items() if one.steps < steps)
             self.report('unavailable', f'{stuck} could not write for {fault.options.patience} s, until the fault was ended after '
-                                       f'{time.monotonic() - began:.0f} s, although only {fault.victim.name} was struck. '
-                                       f'{self.deployment.cause(fault.victim)}')
+                                       f'{time.monotonic() - began:.0f} s, although only {fault.victim.name} was struck. {cause}')
         if not shell.within(shell.DEADLINE_S, lambda: all(map(self.done, finite))):
             raise Unsettled('commands did not end during the partition')
 
