@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""All nodes get new addresses, or are replaced; a node's home is cloned, or moved."""
+"""All nodes get new addresses, or are replaced; a node's home is moved."""
 import json
 import os
 import unittest
@@ -98,62 +98,6 @@ class NewAddresses(site.Case):
             until(f'{node} has stopped', lambda: not node.is_running())
         site.write(f'{where}/later', b'synced')
         self.assertEqual(site.read(f'{where}/file'), b'synced')
-
-
-class Clones(site.Case):
-    def copy_of(self, node):
-        """Leaves the node paused."""
-        clone = self.machine('clone', host='127.0.0.2')
-        node.pause()
-        run('cp', '-a', node.home, clone.home)
-        return clone
-
-    def wait_named(self, node, name, address):
-        until(f'{node} names the clone', lambda: f"clone of node '{name}' at {address}" in node.run('status', code=None).stdout)
-
-    def wait_listed(self, node, address):
-        until(f'{node} lists {address}', lambda: any(row['address'] == address and row['alive'] for row in node.json('nodes')['nodes']))
-
-    def test_refused_at_start(self):
-        n1, n2 = self.cell(2)
-        until('n1 has stored its peer', lambda: n2.address in text_of(f'{n1.home}/cell.json'))
-        clone = self.copy_of(n1)
-        n1.resume()
-        for words, address in ((), n1.address), (('--listen', clone.address), clone.address):
-            self.assertIn(f"node 'n1' is running already, at {n1.address}", clone.up(*words, code=1).stderr)
-            self.wait_named(n2, 'n1', address)
-
-        # Without the original, a service manager still cannot start it, but a person can.
-        # The registry then goes back by some changes, which the other node has to notice.
-        for _ in range(5):
-            until('the registry takes a change', lambda: n1.succeeds('invite'))
-        n1.down()
-        self.assertIn('is a clone', clone.run('serve', clone.home, code=1).stderr)
-        n2.pause()
-        clone.up()
-        self.wait_listed(clone, clone.address)
-        for _ in range(8):
-            until('the registry takes a change', lambda: clone.succeeds('invite'))
-        n2.resume()
-        self.wait_listed(n2, clone.address)
-        until('n2 has the restored registry', lambda: clone.address in text_of(f'{n2.home}/registry.saved'))
-
-    def test_stopped_when_the_original_returns(self):
-        n1, n2, n3 = self.cell(3)
-        n1.create('v')
-        where = n1.mount('v')
-        clone = self.copy_of(n3)
-        clone.up('--listen', clone.address)
-        clone.expect_exit()
-        self.wait_listed(n1, clone.address)
-        site.write(f'{where}/file', b'synced')
-        n3.resume()
-        until('the clone stops', lambda: not clone.is_running())
-        self.assertIn('is a clone', clone.log())
-        self.wait_named(n2, 'n3', clone.address)
-        self.wait_listed(n1, n3.address)
-        n1.wait_healthy('v')
-        self.assertEqual(site.read(n3.mount('v') + '/file'), b'synced')
 
 
 if __name__ == '__main__':

@@ -211,6 +211,7 @@ struct bytes record_encode_node(const struct record_node *node, struct arena *ar
     m.leaving = node->leaving;
     m.read_only = node->read_only;
     m.joined = node->joined;
+    m.started_ms = node->started_ms;
     m.disk_total = node->disk_total;
     m.disk_available = node->disk_available;
     return packed(&m.base, arena);
@@ -225,6 +226,7 @@ static bool node_of(const Pactfs__NodeRecord *m, struct record_node *out)
     out->leaving = m->leaving;
     out->read_only = m->read_only;
     out->joined = m->joined;
+    out->started_ms = m->started_ms;
     out->disk_total = m->disk_total;
     out->disk_available = m->disk_available;
     return number_sound(m->number) && take_name(&m->name, out->name) && m->wire_version > 0 &&

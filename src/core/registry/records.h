@@ -58,6 +58,7 @@ struct record_node {
     bool leaving;                  /* gets no replicas any more */
     bool read_only;                /* in alive/N: the disk of its home refuses writes */
     int64_t joined;
+    int64_t started_ms;                  /* of its last process, since 1970; 0 before 0.4.0 */
     uint64_t disk_total, disk_available; /* as of its last start or change */
 };
 

@@ -47,6 +47,8 @@ struct rm_options {
     void (*used)(void *ctx);
     bool was_used;
     void *ctx;
+    /* When the node's process started, as it writes into node/N. 0: clones are not looked for. */
+    int64_t started_ms;
     struct lineage *lineage;     /* loaded from the store, and kept up to date; may be NULL */
     uint64_t repair_bytes_per_s; /* that this node sends to one that joins; 0: no bound */
     /* A transaction that changes more takes effect in steps; one that takes so much more memory

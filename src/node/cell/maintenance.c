@@ -4,6 +4,7 @@
  */
 #include "node/cell/maintenance.h"
 #include "node/cell/access/access.h"
+#include "node/cell/machines/clones.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -67,6 +68,7 @@ uint32_t nodes_for_placement(const struct cell *cell, const struct contract *con
 static bool current(const struct cell *cell, const struct cell_node *self)
 {
     return self->record.wire_version == wire_version() &&
+           self->record.started_ms == clones_started_ms(cell) &&
            strcmp(self->record.release, PACTFS_VERSION) == 0 &&
            strcmp(self->record.address, cell->file.listen) == 0;
 }
@@ -79,6 +81,7 @@ static enum err refresh_make(struct edit *edit)
         return OK;
     struct record_node record = self->record;
     record.wire_version = wire_version();
+    record.started_ms = clones_started_ms(cell);
     memcpy(record.release, PACTFS_VERSION, sizeof PACTFS_VERSION);
     memcpy(record.address, cell->file.listen, sizeof record.address);
     edit_put_node(edit, &record, self->revision);
@@ -92,7 +95,7 @@ static void refreshed(struct edit *edit, enum err err)
     free(edit);
 }
 
-static void refresh(struct cell *cell)
+void maintenance_refresh(struct cell *cell)
 {
     const struct cell_node *self = cell_node(cell, cell->file.node);
     if (!self || !self->revision || current(cell, self) || cell->maintenance->refreshing)
@@ -122,7 +125,7 @@ static void tick(struct env_timer *timer)
     if (cell->stopping)
         return;
     announce(cell);
-    refresh(cell);
+    maintenance_refresh(cell);
     cell_greet(cell);
     hello_tick(cell);
     revoked_tick(cell);

@@ -15,6 +15,8 @@
 
 void maintenance_begin(struct cell *cell);
 void maintenance_end(struct cell *cell);
+/* Corrects this node's record in the registry now, and not at the next tick. */
+void maintenance_refresh(struct cell *cell);
 
 /* The nodes as placement.h wants them, for a volume with that contract; returns how many. */
 uint32_t nodes_for_placement(const struct cell *cell, const struct contract *contract,

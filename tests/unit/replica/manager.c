@@ -118,6 +118,8 @@ static void change_due(struct env_timer *timer)
         return;
     m->change = NULL;
     change->err = m->conditional && m->condition != m->revision ? ERR_CONFLICT : OK;
+    if (m->fenced && m->node_condition != m->node_revision)
+        change->err = ERR_CONFLICT;
     if (change->err == OK) {
         m->view = m->proposed;
         change->revision = ++m->revision;
@@ -131,21 +133,28 @@ static void registry_change(struct registry *registry, struct registry_change *c
     assert_int_equal(change->write_count, 1);
     assert_int_equal(record_decode_view(change->writes[0].value, &m->proposed), OK);
     m->change = change;
-    m->conditional = change->condition_count == 1;
+    m->conditional = change->condition_count > 0;
+    m->fenced = change->condition_count == 2;
+    m->node_condition = m->fenced ? change->conditions[1].revision : 0;
     m->condition = m->conditional ? change->conditions[0].revision : 0;
     m->change_timer.fire = change_due;
     m->env->ops->timer_start(m->env, &m->change_timer, 1);
 }
 
+static struct registry_watch **watch_slot(struct registry *registry, const char *prefix)
+{
+    struct manager *m = of_registry(registry);
+    return strcmp(prefix, "node/1") == 0 ? &m->node_watch : &m->watch;
+}
+
 static void registry_watch(struct registry *registry, struct registry_watch *watch)
 {
-    of_registry(registry)->watch = watch;
+    *watch_slot(registry, watch->prefix) = watch;
 }
 
 static void registry_unwatch(struct registry *registry, struct registry_watch *watch)
 {
-    (void)watch;
-    of_registry(registry)->watch = NULL;
+    *watch_slot(registry, watch->prefix) = NULL;
 }
 
 static void registry_forget(struct registry *registry, const void *ctx)
@@ -171,6 +180,15 @@ void manager_view(struct manager *m, uint64_t number, uint32_t primary, uint32_t
     assert_true(view_sound(&m->view));
     if (m->watch)
         m->watch->changed(m->watch, item(m));
+}
+
+void manager_node_record(struct manager *m, int64_t started_ms)
+{
+    const struct record_node node = {
+        .number = SELF, .name = "a", .address = "a:1", .wire_version = 1, .started_ms = started_ms};
+    const struct registry_item changed = {"node/1", record_encode_node(&node, &m->item_arena),
+                                          ++m->node_revision};
+    m->node_watch->changed(m->node_watch, &changed);
 }
 
 /* --- time, and the other nodes --- */
@@ -297,6 +315,7 @@ static void start(struct manager *m)
         .record_bytes = m->record_bytes,
         .answers = m->answers,
         .leases = m->leases,
+        .started_ms = m->started_ms,
         .transaction_bytes = m->record_bytes ? 32u << 20 : 5u << 19,
         .say = said,
         .ctx = m,

@@ -34,6 +34,7 @@ struct manager {
     struct store_identity identity;
     struct contract contract;
     uint32_t record_bytes, answers, leases; /* see rm_options */
+    int64_t started_ms;                     /* likewise */
     struct net net;
     struct arena arena;
     struct sent *sent;
@@ -49,20 +50,21 @@ struct manager {
     enum store_space space[NODES]; /* on its disk */
     struct env_space disks[NODES];
 
-    /* the registry: one key */
+    /* the registry: the view, and node/1 if started_ms is set */
     struct registry registry;
     char key[REGISTRY_KEY_MAX + 1];
     struct view view; /* number 0: none */
     uint64_t revision;
     struct registry_item item;
     struct arena item_arena;
-    struct registry_watch *watch;
+    struct registry_watch *watch, *node_watch;
+    uint64_t node_revision;
     struct registry_read *read;
     struct registry_change *change;
     struct env_timer read_timer, change_timer;
-    struct view proposed; /* the last that was asked for; number 0: none */
-    bool conditional;
-    uint64_t condition;
+    struct view proposed;     /* the last that was asked for; number 0: none */
+    bool conditional, fenced; /* it depends on the view; on node/1 */
+    uint64_t condition, node_condition;
     bool holds;          /* changes are not answered, and not made */
     bool away;           /* it cannot be read */
     uint32_t complaints; /* lines of its log that say what cannot be done */
@@ -103,6 +105,8 @@ void manager_restart(struct manager *m);
 void manager_pass(struct manager *m, uint64_t ns);
 /* This view stands in the registry from now on, and the node has heard of it. */
 void manager_view(struct manager *m, uint64_t number, uint32_t primary, uint32_t members);
+/* The same for node/1 with this start time. */
+void manager_node_record(struct manager *m, int64_t started_ms);
 
 /* A message to the node, of its view and volume; number is set when it is 0. */
 void manager_give(struct manager *m, uint32_t from, struct message *message);
@@ -150,5 +154,6 @@ int turns_run(void);
 int told_run(void);
 int sick_member_run(void);
 int starvation_run(void);
+int fence_run(void);
 
 #endif

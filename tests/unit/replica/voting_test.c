@@ -257,6 +257,86 @@ static void no_vote_while_the_primary_has_a_lease(void **state)
     assert_non_null(manager_got(m, 3, MESSAGE_FLUSHED));
 }
 
+/* --- clones: abstain.c --- */
+
+#define STARTED INT64_C(1000)
+
+static void new_with_fence(struct manager *m)
+{
+    manager_new_voting(m);
+    m->started_ms = STARTED;
+    manager_restart(m);
+    manager_pass(m, 2 * FAILOVER);
+    manager_node_record(m, STARTED);
+}
+
+static int set_up_fence(void **state)
+{
+    return set_up_with(state, new_with_fence);
+}
+
+/* Does it answer a pre-vote request? */
+static bool would_vote(struct manager *m)
+{
+    manager_forget(m);
+    manager_give(
+        m, 3,
+        &(struct message){
+            .kind = MESSAGE_FLUSH, .number = 9, .flush.pre_vote = true, .flush.newest_view = 8});
+    return manager_got(m, 3, MESSAGE_FLUSHED) != NULL;
+}
+
+/* VA1 */
+static void superseded_replica_takes_no_part_in_elections(void **state)
+{
+    struct manager *m = *state;
+    follow_2(m, 5);
+    manager_pass(m, FAILOVER / 8);
+    assert_true(would_vote(m));
+    manager_node_record(m, STARTED + 1);
+    follow_2(m, 5); /* its log lacks the first record of that view */
+    manager_forget(m);
+    manager_pass(m, 5 * FAILOVER);
+    assert_null(manager_got(m, 3, MESSAGE_FLUSH));
+    assert_false(would_vote(m));
+}
+
+/* VA1: the clone has not been elected, so it has committed nothing. */
+static void confirmed_primary_is_not_superseded(void **state)
+{
+    struct manager *m = *state;
+    manager_node_record(m, STARTED + 1);
+    manager_pass(m, 2 * FAILOVER);
+    follow_2(m, 5);
+    manager_pass(m, FAILOVER / 8);
+    assert_true(would_vote(m));
+}
+
+static void pause_for_a_clone(struct manager *m)
+{
+    sim_pause(m->env);
+    sim_advance(m->sim, 3000 * MS);
+    sim_resume(m->env);
+}
+
+/* VA2 */
+static void paused_replica_asks_the_registry_before_it_votes(void **state)
+{
+    struct manager *m = *state;
+    follow_2(m, 5);
+    pause_for_a_clone(m);
+    assert_false(would_vote(m));
+    manager_pass(m, 10 * MS);
+    assert_true(would_vote(m));
+
+    m->away = true;
+    pause_for_a_clone(m);
+    manager_pass(m, 4000 * MS);
+    assert_false(would_vote(m));
+    manager_pass(m, 2000 * MS);
+    assert_true(would_vote(m));
+}
+
 /* --- the silence of a primary, and of the others --- */
 
 static void hear_nobody(struct manager *m)
@@ -598,6 +678,7 @@ int voting_run(void)
 {
 #define LEASING(name) cmocka_unit_test_setup_teardown(name, set_up_leasing, tear_down)
 #define WITNESS(name) cmocka_unit_test_setup_teardown(name, set_up_witness, tear_down)
+#define FENCE(name)   cmocka_unit_test_setup_teardown(name, set_up_fence, tear_down)
 #define TEST(name)    cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(one_disk_of_three_is_not_enough),
@@ -610,6 +691,9 @@ int voting_run(void)
         TEST(primary_cut_off_is_as_quick_as_before),
         TEST(primary_answered_late_is_more_patient),
         TEST(other_log_does_not_count),
+        FENCE(superseded_replica_takes_no_part_in_elections),
+        FENCE(confirmed_primary_is_not_superseded),
+        FENCE(paused_replica_asks_the_registry_before_it_votes),
         TEST(no_vote_while_the_primary_has_a_lease),
         cmocka_unit_test(no_stamp_is_given_twice),
         LEASING(lease_counts_from_an_answered_heartbeat),

@@ -25,8 +25,11 @@
  *   M6  What an agent has answered before it is made, nobody waits for: it goes to the disks with
  *       the next record for which somebody does, and LATER behind the first of its kind at the
  *       latest.
+ *   M7  A superseded replica (fence.h) begins a new life and has forgotten; a primary does so when
+ *       its term ends. It proposes no view alone, however long it has waited, because it may lack
+ *       synced records.
  *
- * With `answered` there is one life, number 0, and nothing is ever forgotten.
+ * With `answered` a life has number 0 and nothing is forgotten, unless there was a clone.
  *
  * Sources: Liskov, Ghemawat, Gruber, Johnson, Shrira and Williams, "Replication in the Harp File
  * System" (1991), sections 3 and 4: records in the memory of several machines; Liskov and Cowling,
@@ -100,6 +103,22 @@ struct stamp durability_held_here(const struct primary *p)
 
 /* --- having forgotten --- */
 
+void durability_forget(struct primary *p)
+{
+    uint64_t former = p->durability.life;
+    while (p->durability.life == 0 || p->durability.life == former)
+        p->durability.life = p->env->ops->random(p->env);
+    p->durability.forgot = true;
+}
+
+void durability_recovered(struct primary *p)
+{
+    if (p->durability.superseded)
+        tell(&p->group, "this replica has all that its clone acknowledged");
+    p->durability.forgot = p->durability.superseded = false;
+    p->durability.awaited_in = 0;
+}
+
 void durability_told(struct primary *p, const struct message *m)
 {
     if (!p->durability.forgot || !p->group.whole || repair_copies(p->repair))
@@ -109,7 +128,7 @@ void durability_told(struct primary *p, const struct message *m)
     if (stamp_less(store_last_stamp(p->store), m->heartbeat.last))
         return;
     MARK(memory_is_back);
-    p->durability.forgot = false;
+    durability_recovered(p);
 }
 
 bool durability_goes_first(const struct primary *p, uint32_t from, const struct message *m)
@@ -122,13 +141,28 @@ bool durability_goes_first(const struct primary *p, uint32_t from, const struct 
     return from < p->self;
 }
 
+void durability_tell_waiting(struct primary *p)
+{
+    INVARIANT(p->durability.superseded);
+    if (p->durability.awaited_in != p->group.view.number)
+        tell(&p->group,
+             "a clone of this node may have acknowledged changes that this replica lacks: "
+             "waiting for another member. To go on without them, restart this node");
+    p->durability.awaited_in = p->group.view.number;
+}
+
 bool durability_suffices(struct primary *p, struct view *next)
 {
     bool remembers = !p->durability.forgot;
+    INVARIANT(!remembers || !p->durability.superseded); /* M7 */
     for (uint32_t i = 0; i < p->peer_count; i++)
         remembers |= view_has(next, p->peers[i].node) && !p->peers[i].forgot;
     if (remembers || MUTANT(proposed_without_memory))
         return true;
+    if (p->durability.superseded && next->count == 1) { /* M7 */
+        durability_tell_waiting(p);
+        return false;
+    }
     if (next->count < p->group.view.count && now_ns(p) - p->heard < p->timing.lapse)
         return false;
     MARK(lapse);

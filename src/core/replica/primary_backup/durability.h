@@ -20,6 +20,8 @@ struct view;
 struct durability {
     uint64_t life; /* 0: always the same */
     bool forgot;
+    bool superseded;        /* a clone may have acknowledged more (M7) */
+    uint64_t awaited_in;    /* the last view in which it logged that it waits for that reason */
     struct stamp wanted;    /* somebody waits until it is on the disk here */
     uint64_t unsynced;      /* bytes since the last sync began */
     struct env_timer later; /* runs when there are records that nobody waits for */
@@ -35,6 +37,12 @@ struct stamp durability_held(const struct primary *p, const struct peer *peer);
 /* May one that joins become a member? */
 bool durability_has_all(const struct primary *p, const struct peer *peer);
 struct stamp durability_held_here(const struct primary *p);
+/* Begins a new life, which may lack what this node has acknowledged. */
+void durability_forget(struct primary *p);
+/* Logs, once in a view, that this superseded replica waits. */
+void durability_tell_waiting(struct primary *p);
+/* It is known to hold all that was acknowledged. */
+void durability_recovered(struct primary *p);
 /* A heartbeat of the primary of this view (M3). */
 void durability_told(struct primary *p, const struct message *heartbeat);
 /* This node and `from` are candidates: shall the other be the primary? (M5) */

@@ -3,6 +3,7 @@ core_sources += files(
   'detector.c',
   'durability.c',
   'export.c',
+  'fence.c',
   'follow.c',
   'generation.c',
   'join.c',

@@ -299,6 +299,8 @@ static void moved(struct primary *p, uint32_t from, const struct message *m)
 {
     (void)from;
     const struct view *view = m->kind == MESSAGE_MOVED ? &m->moved.view : &m->take_over.view;
+    if (m->kind == MESSAGE_TAKE_OVER)
+        p->fence.appointed_in = view->number;
     if (view_sound(view))
         p->agreement->learn(p, view, 0);
     /* Nothing is owed by whoever handed it over. */
@@ -429,6 +431,7 @@ static enum err make(const struct rm_options *options, struct store *store,
     p->group.say = options->say;
     p->group.may_overwrite = options->may_overwrite;
     p->lineage = options->lineage;
+    p->fence.started_ms = options->started_ms;
     p->failed = options->failed;
     p->group.ctx = options->ctx;
     p->part = PART_LOOKING;

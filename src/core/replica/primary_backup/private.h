@@ -13,6 +13,7 @@
 #include "core/replica/primary_backup/detector.h"
 #include "core/replica/primary_backup/durability.h"
 #include "core/replica/primary_backup/export.h"
+#include "core/replica/primary_backup/fence.h"
 #include "core/replica/primary_backup/primary.h"
 #include "core/replica/primary_backup/room.h"
 #include "core/replica/primary_backup/stream.h"
@@ -30,6 +31,7 @@ struct agreement {
     bool (*busy)(const struct primary *p); /* the store is working for it; NULL: never */
     /* The registry says so, or another replica; revision 0: another replica. */
     void (*learn)(struct primary *p, const struct view *view, uint64_t revision);
+    void (*superseded)(struct primary *p); /* a clone of this node has started: fence.h */
     bool (*serves)(const struct primary *p);
     uint64_t (*serves_for)(const struct primary *p);
     bool (*confirms)(struct primary *p, uint64_t since); /* see group_ops */
@@ -94,6 +96,7 @@ struct primary {
     bool watching, view_read; /* the registry has been read once */
     bool registry_fresh;      /* by this candidate */
     struct proposal proposal;
+    struct fence fence;
     struct rm_place assigned[GROUP_MAX]; /* group.wanted of them */
     struct peer peers[GROUP_MAX + ALONG_MAX];
     uint32_t peer_count;

@@ -44,6 +44,8 @@ static void leave_part(struct primary *p)
 {
     if (p->part == PART_PRIMARY)
         clients_dethrone(p->clients);
+    if (p->part == PART_PRIMARY && p->durability.superseded && !p->votes) /* M7 */
+        durability_forget(p);
     p->settled = false;
     export_reset(p);
     p->group.yielded = false;
@@ -69,7 +71,7 @@ void become_primary(struct primary *p)
     leave_part(p);
     reset_peers(p);
     p->part = PART_PRIMARY;
-    p->durability.forgot = false;
+    durability_recovered(p);
     p->group.reign++;
     p->group.reign_from = p->group.view.number;
     p->reign_began = now_ns(p);
@@ -128,8 +130,13 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     bool founds =
         looking && ((p->found.made && view->number == 1) || view->number == p->export.founded);
     /* Whom an earlier life of this node proposed, it does not know any more (durability.c, M4). */
-    if (p->part == PART_CANDIDATE && p->proposal.active && view_equal(view, &p->proposal.view))
-        p->durability.forgot = false;
+    bool own = p->proposal.active && view_equal(view, &p->proposal.view);
+    if (own && (reigns || p->part == PART_CANDIDATE))
+        durability_recovered(p);
+    if (view->primary == p->self && !own && !looking && !fence_admits_primary(p, view->number)) {
+        durability_forget(p);
+        reigns = false;
+    }
     p->group.view = *view;
     p->revision = revision;
     p->proposal.active = false;
@@ -155,6 +162,16 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     }
 }
 
+/* A primary goes on: a clone serves only in a view of its own (L6), and then FC3 applies. */
+static void superseded(struct primary *p)
+{
+    p->durability.superseded = true;
+    if (p->part != PART_PRIMARY)
+        durability_forget(p);
+    if (p->part == PART_CANDIDATE)
+        p->proposal.active = false; /* if it was accepted, L6 applies as after a restart */
+}
+
 /* --- the registry --- */
 
 static void view_seen(struct primary *p, const struct view *view, uint64_t revision)
@@ -176,6 +193,7 @@ static void changed(struct registry_watch *watch, const struct registry_item *it
         return;
     }
     p->view_read = true;
+    p->fence.appointed_in = view.number;
     view_seen(p, &view, item->revision);
 }
 
@@ -264,14 +282,15 @@ static void send_proposal(struct primary *p)
 {
     INVARIANT(p->part != PART_PRIMARY || counts_all(p, &p->proposal.view) ||
               MUTANT(join_before_has_all));
-    struct registry_condition condition = {p->view_key, p->revision};
+    struct registry_condition conditions[2] = {{p->view_key, p->revision}};
+    size_t count = fence_condition(p, &conditions[1]) ? 2 : 1;
     arena_reset(&p->group.arena);
     struct registry_write write = {p->view_key,
                                    record_encode_view(&p->proposal.view, &p->group.arena), false};
     p->proposal.sending = true;
     p->proposal.change =
-        (struct registry_change){.conditions = &condition,
-                                 .condition_count = MUTANT(view_without_condition) ? 0 : 1,
+        (struct registry_change){.conditions = conditions,
+                                 .condition_count = MUTANT(view_without_condition) ? 0 : count,
                                  .writes = &write,
                                  .write_count = 1,
                                  .done = change_done,
@@ -573,11 +592,6 @@ static void pass(struct primary *p, uint32_t to)
 
 /* --- the agreement by views --- */
 
-static void begin(struct primary *p)
-{
-    (void)p; /* the registry has the first word */
-}
-
 static void tick(struct primary *p)
 {
     view_tick(p);
@@ -643,10 +657,11 @@ static bool deliver(struct primary *p, uint32_t from, const struct message *m)
 }
 
 const struct agreement by_views = {
-    .begin = begin,
-    .end = begin,
+    .begin = fence_begin,
+    .end = fence_end,
     .tick = tick,
     .learn = view_learn,
+    .superseded = superseded,
     .serves = lease_serves,
     .serves_for = lease_for_clients,
     .confirms = confirms,

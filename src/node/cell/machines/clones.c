@@ -114,6 +114,11 @@ struct clones *clones_new(struct cell *cell)
     return clones;
 }
 
+int64_t clones_started_ms(const struct cell *cell)
+{
+    return cell->clones->started_ms;
+}
+
 static void note(struct cell *cell, const struct cell_node *node, const char *address)
 {
     struct clones *clones = cell->clones;

@@ -10,6 +10,8 @@
  *        that started later is the clone, for every observer, and is told to stop.
  *   CL4  A clone stays refused, by the file HOME/clone, until a person starts it. Otherwise its
  *        service manager would let it take over at the original's next restart.
+ *   CL5  A process keeps its start time in node/N, so that the original's replicas learn of a clone
+ *        even after it has stopped (core/replica/primary_backup/fence.h).
  */
 #ifndef PACTFS_NODE_CELL_MACHINES_CLONES_H
 #define PACTFS_NODE_CELL_MACHINES_CLONES_H
@@ -39,6 +41,8 @@ enum err clone_check(const char *home, const struct cell_file *file, struct stor
 void clone_forget(const char *home);
 
 struct clones *clones_new(struct cell *cell);
+/* CL5 */
+int64_t clones_started_ms(const struct cell *cell);
 /* This process, for node_process_read. */
 json_t *clones_self(const struct cell *cell);
 bool node_process_read(const json_t *json, struct node_process *out);

@@ -207,6 +207,8 @@ static void nodes_caught_up(struct registry_watch *watch)
         if (!cell->nodes[i].seen && cell->nodes[i].record.number != cell->file.node)
             forget_node(cell, cell->nodes[i].record.number);
     volumes_sweep(cell);
+    if (!cell->stopping)
+        maintenance_refresh(cell); /* before its replicas acknowledge anything: clones.h, CL5 */
 }
 
 /* --- alive/N --- */

@@ -41,6 +41,7 @@
 #include "node/cell/cell_private.h"
 #include "node/cell/corrupt.h"
 #include "node/cell/machines/clock.h"
+#include "node/cell/machines/clones.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/volumes/agreement.h"
 #include "node/cell/volumes/chunks.h"
@@ -399,6 +400,7 @@ static enum err start_manager(struct host *host)
                                  .failed = manager_failed,
                                  .served = served,
                                  .may_overwrite = may_overwrite,
+                                 .started_ms = clones_started_ms(cell),
                                  .lineage = &host->lineage,
                                  .chunks = &chunks,
                                  .ctx = host};

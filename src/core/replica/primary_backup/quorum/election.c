@@ -124,7 +124,7 @@ void election_stand(struct primary *p)
     uint64_t last = v->promise.view > v->heard_of ? v->promise.view : v->heard_of;
     if (!MUTANT(poll_ignored))
         poll_load(p);
-    if (!poll_has_us(p) || v->syncing || v->witness) /* VW3 */
+    if (!poll_has_us(p) || v->syncing || v->witness || abstains(p)) /* VW3 */
         return;
     MARK(election);
     v->stands_for = (last > p->group.view.number ? last : p->group.view.number) + 1;
@@ -256,7 +256,7 @@ void election_asked(struct primary *p, uint32_t from, const struct message *m)
 {
     struct votes *v = p->votes;
     if (p->broken || v->syncing || has_primary(p, from) ||
-        (!m->flush.pre_vote && votes_held(p, from)))
+        (!m->flush.pre_vote && votes_held(p, from)) || abstains(p))
         return;
     if (p->part == PART_CANDIDATE && !v->promised && !goes_first(p, from, m))
         return;

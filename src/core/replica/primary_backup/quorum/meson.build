@@ -1,4 +1,5 @@
 core_sources += files(
+  'abstain.c',
   'election.c',
   'inherit.c',
   'lead.c',

@@ -93,6 +93,7 @@ static void begin(struct primary *p)
     promise_follow(&v->promise, v->poll.view);
     v->held_until = now_ns(p) + p->timing.lease;
     inherit_begin(p);
+    fence_begin(p);
     if (!p->group.whole || !poll_has_us(p))
         return; /* the registry says whom to ask */
     p->group.view = poll_view(p, v->poll.view, v->poll.primary);
@@ -107,6 +108,7 @@ static bool busy(const struct primary *p)
 
 static void end(struct primary *p)
 {
+    fence_end(p);
     free(p->votes);
     p->votes = NULL;
 }
@@ -190,6 +192,7 @@ static void heartbeat_came(struct primary *p, uint32_t from, const struct messag
     }
     v->held_until = now_ns(p) + p->timing.lease;
     inherit_answers(p, m);
+    abstain_heartbeat(p, m);
     follow_answer(p, from, m);
 }
 
@@ -375,6 +378,7 @@ static void tick(struct primary *p)
         v->hasty--;
         v->hasty_until = now_ns(p) + HASTY_FOR * p->timing.failover;
     }
+    abstain_tick(p);
     rescue_tick(p);
     joins_nobody(p);
     if (p->part == PART_BACKUP && now_ns(p) - p->heard > 3 * patience(p))
@@ -419,6 +423,7 @@ const struct agreement by_votes = {
     .tick = tick,
     .busy = busy,
     .learn = learn,
+    .superseded = abstain_superseded,
     .serves = lead_serves,
     .serves_for = lead_serves_for,
     .confirms = lead_confirms,

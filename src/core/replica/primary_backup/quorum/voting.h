@@ -31,7 +31,20 @@ struct inherit {
     uint64_t joint_until;  /* as primary: VI5 */
 };
 
+/* abstain.c */
+struct abstention {
+    uint64_t since;    /* when it was last superseded */
+    struct stamp owed; /* the end of the primary's log, as first heard since; ZERO: not yet */
+    uint64_t ticked;
+    uint64_t checks_until; /* VA2 */
+    uint64_t read_for;     /* the value of checks_until when the read began */
+    uint64_t next_read;
+    bool reading;
+    struct registry_read read;
+};
+
 struct votes {
+    struct abstention abstention;
     struct primary *primary;
     struct promise promise; /* on the disk here, in the note */
     uint64_t life;          /* of this store, likewise */
@@ -200,5 +213,11 @@ void election_answered(struct primary *p, uint32_t from, const struct message *m
 bool election_takes(const struct primary *p, uint32_t from, const struct message *record);
 /* The promise goes to the disk; then `to` is told, or, 0, the candidacy goes on. */
 void election_promise(struct primary *p, uint32_t to);
+
+/* abstain.c */
+bool abstains(struct primary *p); /* from elections; logs why */
+void abstain_superseded(struct primary *p);
+void abstain_heartbeat(struct primary *p, const struct message *heartbeat); /* of its primary */
+void abstain_tick(struct primary *p);
 
 #endif

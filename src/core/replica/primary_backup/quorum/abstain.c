@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * abstain.c: a voter whose node was cloned (primary_backup/fence.h). The clone may have committed
+ * records with this replica's vote, so an election must not count on this log.
+ *
+ * Elections do not go through the registry. A voter that cannot reach it learns of no clone, and
+ * votes like a disk restored from an image.
+ *
+ * Invariants
+ *   VA1  A superseded replica neither votes nor stands. That ends when it holds the log that a
+ *        primary has named since, or when it is the primary and a read quorum has confirmed that.
+ *   VA2  After a pause that is long enough for a clone to start, a replica abstains until it has
+ *        read node/N, or has tried for CHECK_NS.
+ */
+#include "core/replica/primary_backup/quorum/voting.h"
+
+#define PAUSE_NS UINT64_C(2000000000) /* a starting node waits so long for its original */
+#define CHECK_NS UINT64_C(5000000000)
+
+void abstain_superseded(struct primary *p)
+{
+    p->durability.superseded = true;
+    p->votes->abstention.since = now_ns(p);
+    p->votes->abstention.owed = STAMP_ZERO;
+    if (p->part == PART_CANDIDATE)
+        p->part = PART_BACKUP;
+}
+
+/* Messages may be read before the first tick after the pause. */
+static bool has_paused(const struct primary *p)
+{
+    uint64_t ticked = p->votes->abstention.ticked;
+    return p->fence.started_ms && ticked && now_ns(p) - ticked > PAUSE_NS;
+}
+
+bool abstains(struct primary *p)
+{
+    if (p->durability.superseded && p->part != PART_PRIMARY)
+        durability_tell_waiting(p);
+    return p->durability.superseded || has_paused(p) ||
+           now_ns(p) < p->votes->abstention.checks_until;
+}
+
+void abstain_heartbeat(struct primary *p, const struct message *heartbeat)
+{
+    struct abstention *abstention = &p->votes->abstention;
+    INVARIANT(p->part != PART_PRIMARY);
+    if (!p->durability.superseded)
+        return;
+    if (stamp_equal(abstention->owed, STAMP_ZERO))
+        abstention->owed = heartbeat->heartbeat.last;
+    struct stamp held = p->votes->witness ? p->votes->seen.last : store_last_stamp(p->store);
+    if (p->agreement->counts(p) && !stamp_less(held, abstention->owed)) /* VA1 */
+        durability_recovered(p);
+}
+
+static void checked(struct registry_read *read)
+{
+    struct primary *p = read->ctx;
+    struct abstention *abstention = &p->votes->abstention;
+    INVARIANT(abstention->reading);
+    abstention->reading = false;
+    abstention->next_read = now_ns(p) + p->timing.retry;
+    if (read->err != OK || abstention->read_for != abstention->checks_until)
+        return;
+    abstention->checks_until = 0;
+    if (read->count == 1)
+        fence_see(p, &read->items[0]);
+}
+
+void abstain_tick(struct primary *p)
+{
+    struct abstention *abstention = &p->votes->abstention;
+    uint64_t now = now_ns(p);
+    if (has_paused(p)) /* VA2 */
+        abstention->checks_until = now + CHECK_NS;
+    abstention->ticked = now;
+    if (p->durability.superseded && p->part == PART_PRIMARY &&
+        votes_confirmed(p, abstention->since)) /* VA1 */
+        durability_recovered(p);
+    if (now >= abstention->checks_until || abstention->reading || now < abstention->next_read)
+        return;
+    abstention->reading = true;
+    abstention->read_for = abstention->checks_until;
+    abstention->read = (struct registry_read){.key = p->fence.key, .done = checked, .ctx = p};
+    p->registry->ops->read(p->registry, &abstention->read);
+}

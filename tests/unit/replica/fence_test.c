@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * fence_test.c: a replica whose node was cloned (core/replica/primary_backup/fence.h).
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "manager.h"
+
+#define ALL       (1u << SELF | 1u << 2 | 1u << 3)
+#define HEARTBEAT (FAILOVER / 10)
+#define STARTED   INT64_C(1000)
+#define CLONE     (STARTED + 1)
+
+/* The replica is alone in its view, and the primary. It has not seen node/1 yet. */
+static int set_up(void **state)
+{
+    static struct manager m;
+    manager_new(&m);
+    m.started_ms = STARTED;
+    manager_restart(&m);
+    manager_pass(&m, 2 * FAILOVER);
+    assert_int_equal(primary_part(m.manager), PART_PRIMARY);
+    *state = &m;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    manager_free(*state);
+    return 0;
+}
+
+/* Node 2 is the primary, and silent unless the test speaks for it. */
+static void become_backup(struct manager *m)
+{
+    manager_node_record(m, STARTED);
+    manager_view(m, m->view.number + 1, 2, ALL);
+}
+
+static bool takes_over(struct manager *m)
+{
+    uint64_t number = m->view.number;
+    manager_pass(m, 10 * FAILOVER); /* longer than it would wait after a restart */
+    return m->view.number > number && m->view.primary == SELF;
+}
+
+/* Returns the life that the replica answers with. */
+static uint64_t hear_primary(struct manager *m, uint64_t life, struct stamp last)
+{
+    manager_give(m, 2,
+                 &(struct message){.kind = MESSAGE_HEARTBEAT,
+                                   .heartbeat.sent_ns = 1,
+                                   .heartbeat.view = m->view,
+                                   .heartbeat.life = life,
+                                   .heartbeat.last = last});
+    const struct message *heard = manager_got(m, 2, MESSAGE_HEARD);
+    assert_non_null(heard);
+    return heard->position.life;
+}
+
+/* M7. The clone may have replaced it within one view. */
+static void superseded_backup_waits_until_it_has_caught_up(void **state)
+{
+    struct manager *m = *state;
+    struct stamp last = store_last_stamp(m->store);
+    become_backup(m);
+    manager_node_record(m, CLONE);
+    manager_node_record(m, STARTED);
+    assert_false(takes_over(m));
+    uint64_t life = hear_primary(m, 0, last); /* sent before the clone started */
+    assert_false(takes_over(m));
+    hear_primary(m, life, (struct stamp){last.time + 1, 2});
+    assert_false(takes_over(m));
+    hear_primary(m, life, last);
+    assert_true(takes_over(m));
+}
+
+static void superseded_backup_takes_over_with_a_member(void **state)
+{
+    struct manager *m = *state;
+    become_backup(m);
+    manager_node_record(m, CLONE);
+    assert_false(takes_over(m));
+    manager_give(m, 3,
+                 &(struct message){.kind = MESSAGE_FLUSHED,
+                                   .flush.gapless = true,
+                                   .flush.last = store_last_stamp(m->store)});
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(m->view.primary, SELF);
+    assert_int_equal(m->view.count, 2);
+    assert_int_equal(m->view.lapse, 0);
+}
+
+/* FC1 */
+static void late_watch_lets_no_proposal_through(void **state)
+{
+    struct manager *m = *state;
+    become_backup(m);
+    m->node_revision++;
+    assert_false(takes_over(m));
+    assert_int_equal(m->proposed.primary, SELF);
+    manager_node_record(m, CLONE);
+    assert_false(takes_over(m));
+}
+
+/* FC2 */
+static void predecessors_supersede_nothing(void **state)
+{
+    struct manager *m = *state;
+    manager_node_record(m, STARTED + 5);
+    manager_node_record(m, STARTED + 5);
+    become_backup(m);
+    manager_node_record(m, 0);
+    manager_node_record(m, STARTED - 5);
+    assert_true(takes_over(m));
+}
+
+static void primary_serves_until_the_clone_has_a_view(void **state)
+{
+    struct manager *m = *state;
+    manager_node_record(m, STARTED);
+    manager_node_record(m, CLONE);
+    manager_pass(m, FAILOVER);
+    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    manager_view(m, m->view.number + 1, SELF, 1u << SELF);
+    assert_false(takes_over(m));
+    assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+}
+
+static void deposed_primary_is_still_superseded(void **state)
+{
+    struct manager *m = *state;
+    manager_node_record(m, STARTED);
+    manager_node_record(m, CLONE);
+    become_backup(m);
+    assert_false(takes_over(m));
+}
+
+/* The view may come from a backup, before the watch reports the clone. */
+static void primary_does_not_serve_in_the_view_of_its_clone(void **state)
+{
+    struct manager *m = *state;
+    manager_view(m, m->view.number + 1, SELF, ALL);
+    assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+}
+
+/* Returns the next view, which has this node as its primary. */
+static struct view next_view_is_ours(struct manager *m)
+{
+    become_backup(m);
+    m->view.number++;
+    m->view.primary = SELF;
+    return m->view;
+}
+
+/* FC3 */
+static void backup_does_not_serve_in_the_view_of_its_clone(void **state)
+{
+    struct manager *m = *state;
+    manager_give(m, 3,
+                 &(struct message){.kind = MESSAGE_MOVED, .moved.view = next_view_is_ours(m)});
+    assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+}
+
+static void handover_needs_no_second_view(void **state)
+{
+    struct manager *m = *state;
+    manager_give(
+        m, 2, &(struct message){.kind = MESSAGE_TAKE_OVER, .take_over.view = next_view_is_ours(m)});
+    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    become_backup(m);
+    manager_view(m, m->view.number + 1, SELF, ALL);
+    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int fence_run(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(superseded_backup_waits_until_it_has_caught_up),
+        TEST(superseded_backup_takes_over_with_a_member),
+        TEST(late_watch_lets_no_proposal_through),
+        TEST(predecessors_supersede_nothing),
+        TEST(primary_serves_until_the_clone_has_a_view),
+        TEST(deposed_primary_is_still_superseded),
+        TEST(backup_does_not_serve_in_the_view_of_its_clone),
+        TEST(handover_needs_no_second_view),
+        TEST(primary_does_not_serve_in_the_view_of_its_clone),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
