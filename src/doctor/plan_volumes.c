@@ -107,10 +107,31 @@ static bool is_stranded(const json_t *volume)
     return needs_care(volume) && json_object_get(volume, "cause");
 }
 
+/* The clone's home has the latest changes. Without it, a rescue keeps the most. */
+static json_t *use_clone(const json_t *facts, const json_t *volume)
+{
+    const json_t *node = row_numbered(facts, "nodes", answer_number(volume, "cloned"));
+    if (!node || !status_of(node))
+        return NULL;
+    json_t *step =
+        step_new("use-clone",
+                 "A clone of %s may have the latest changes of %s. Start any other replica of the "
+                 "volume. If that does not help, stop %s, and run pactfs up on the clone.",
+                 name_of(node), name_of(volume), name_of(node));
+    if (answer_ok(json_object_get(volume, "rescue")))
+        return step_or(step, promote(facts, volume));
+    json_t *restart =
+        step_new("give-up-clone", "Let %s continue without the clone.", name_of(volume));
+    return step_or(step, step_loses(step_restart(restart, node, NULL),
+                                    "the changes of %s since the clone started", name_of(volume)));
+}
+
 json_t *plan_rescue(const json_t *facts)
 {
     json_t *step = NULL;
     EACH (volume, facts, "volumes") {
+        if (!step && is_stranded(volume))
+            step = use_clone(facts, volume);
         if (!step && is_stranded(volume))
             step = open_damaged(facts, volume);
         if (!step && is_stranded(volume) && answer_ok(json_object_get(volume, "rescue")))

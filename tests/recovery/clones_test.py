@@ -89,6 +89,17 @@ class Clones(site.Case):
         decision = until('the original decides', lambda: re.search('primary in view.*|waiting for another member', node.log()[before:]))
         self.assertEqual(decision[0], 'waiting for another member')
 
+    def advice(self, node, name):
+        """The doctor's step for a volume that waits for the clone of node `name`."""
+        until('the cause is named', lambda: f'{name} may lack changes that its clone' in node.run('volume', 'show', 'v', code=None).stdout)
+
+        def use_clone():
+            step = node.json('doctor', code=None)['next']
+            while step and step['code'] != 'use-clone':  # it first advises to bring back the nodes that are away
+                step = step.get('otherwise')
+            return step
+        return until('the doctor has stopped waiting for nodes', use_clone)
+
     def original_cannot_reach_the_members(self, is_primary, *contract):
         nodes = self.whole_registry()
         nodes[0].create('v', *contract)
@@ -140,6 +151,7 @@ class Clones(site.Case):
         clone.kill()
         n2.up()
         self.resume_alone(n1)
+        self.advice(n3, 'n1')
         n1.down()
         clone.up()
         self.assertEqual(site.read(clone.mount('v') + '/file'), b'synced')
@@ -156,6 +168,20 @@ class Clones(site.Case):
         n2.down()
         self.assertEqual(site.read(f'{where}/file'), b'synced')
 
+    def test_rescue_keeps_what_another_replica_has(self):
+        n1, n2, n3 = self.whole_registry()
+        n1.create('v', 'replicas=2', '--on', 'n2,n3')
+        clone = self.let_clone_write(n3, n1)
+        signal_all([n2.pid], signal.SIGSTOP)  # if its etcd member lagged, the original's could take the registry back
+        until('the clone is alone', lambda: n1.json('volume', 'show', 'v', code=None)['view']['members'] == [3])
+        clone.kill()
+        n2.resume()
+        self.resume_alone(n3)
+        self.assertEqual(self.advice(n1, 'n3')['otherwise']['code'], 'rescue-volume')
+        n1.run('volume', 'rescue', 'v', '--yes')
+        n3.wait_healthy('v')
+        self.assertEqual(site.read(n3.mount('v') + '/file'), b'synced')
+
     def test_only_member_waits_for_a_person(self):
         n1, n2, n3 = self.whole_registry()
         n1.create('v', 'replicas=2', '--on', 'n2,n3')
@@ -164,6 +190,7 @@ class Clones(site.Case):
         clone = self.let_clone_write(n3, n1)
         clone.kill()
         self.resume_alone(n3)
+        self.assertEqual(self.advice(n1, 'n3')['otherwise']['code'], 'give-up-clone')
         n3.down()
         clone.up()
         n2.resume()

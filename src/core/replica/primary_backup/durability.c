@@ -147,7 +147,7 @@ void durability_tell_waiting(struct primary *p)
     if (p->durability.awaited_in != p->group.view.number)
         tell(&p->group,
              "a clone of this node may have acknowledged changes that this replica lacks: "
-             "waiting for another member. To go on without them, restart this node");
+             "waiting for another member. If none comes, run: pactfs doctor");
     p->durability.awaited_in = p->group.view.number;
 }
 

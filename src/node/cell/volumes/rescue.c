@@ -27,8 +27,8 @@
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 
-static const char *const state_names[] = {"away",       "opening", "failed",
-                                          "incomplete", "whole",   "witness"};
+static const char *const state_names[] = {"away",  "opening", "failed",    "incomplete",
+                                          "whole", "witness", "superseded"};
 
 struct rescue {
     struct edit edit; /* comes first */

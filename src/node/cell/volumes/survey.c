@@ -45,6 +45,8 @@ static void read_row(struct copy_row *row, const json_t *answer)
     if (json_is_boolean(whole)) {
         row->witness = is_here(answer, "witness");
         row->state = !json_is_true(whole) ? COPY_TORN : row->witness ? COPY_WITNESS : COPY_WHOLE;
+        if (row->state != COPY_TORN && json_get_true(answer, "superseded"))
+            row->state = COPY_SUPERSEDED;
         row->serves = json_get_true(answer, "serves");
         row->writes = json_get_true(answer, "writes");
         row->joins = is_here(answer, "joining");
@@ -169,12 +171,22 @@ static void add_missing(const struct survey *survey, struct text *why)
         const char *what = row->state == COPY_AWAY     ? "is unreachable"
                            : row->state == COPY_TORN   ? "has lost its replica"
                            : row->state == COPY_FAILED ? "cannot open its replica"
-                                                       : NULL;
+                           : row->state == COPY_SUPERSEDED
+                               ? "may lack changes that its clone acknowledged"
+                               : NULL;
         if (!what || !view_has(&survey->view, row->node))
             continue;
         text_add(why, "%s%s %s", separator, name_of(survey, row->node), what);
         separator = ", ";
     }
+}
+
+static const struct copy_row *superseded_member(const struct survey *survey)
+{
+    for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++)
+        if (row->state == COPY_SUPERSEDED && view_has(&survey->view, row->node))
+            return row;
+    return NULL;
 }
 
 static bool may_strand(const struct cell_volume *volume)
@@ -197,7 +209,11 @@ bool survey_stranded(const struct survey *survey, const struct cell_volume *volu
     if (votes ? !lacks_votes(survey, volume, &why) : !lacks_members(survey, &why))
         return false;
     add_missing(survey, &why);
-    if (survey_newest(survey, volume))
+    const struct copy_row *cloned = superseded_member(survey);
+    if (cloned)
+        text_add(&why, ". To keep them, stop %s and run pactfs up on the clone; see: pactfs doctor",
+                 name_of(survey, cloned->node));
+    else if (survey_newest(survey, volume))
         text_add(&why, ". If the missing replicas are permanently lost: pactfs volume rescue %s",
                  volume->record.name);
     else
@@ -229,8 +245,12 @@ static void add_cause(struct survey *survey)
 {
     struct inquiry *inquiry = OWNER(survey, struct inquiry, survey);
     struct store_error cause;
-    if (survey_stranded(survey, volume_of(survey->cell, survey->uuid), &cause))
+    const struct copy_row *cloned = superseded_member(survey);
+    if (survey_stranded(survey, volume_of(survey->cell, survey->uuid), &cause)) {
         json_object_set_new(inquiry->report, "cause", json_string(cause.text));
+        if (cloned)
+            json_object_set_new(inquiry->report, "cloned", json_number(cloned->node));
+    }
     ask_finish(inquiry->ask, inquiry->report);
     free(inquiry);
 }
