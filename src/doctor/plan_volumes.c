@@ -169,8 +169,7 @@ static json_t *restore_files(const json_t *facts, const json_t *volume)
                  "restore them from a backup or delete them, and delete the listed snapshots. "
                  "A deleted file counts as damage while a silent client may have it open, by "
                  "default for up to an hour. To avoid that, first save its readable part or check "
-                 "its backup, "
-                 "and then empty it with truncate -s 0.%s",
+                 "its backup, and then empty it with truncate -s 0.%s",
                  name_of(volume), versions);
     step_run_in_cell(step, facts, WORDS("scrub", name_of(volume)));
     step_run_in_cell(step, facts, WORDS("scrub", name_of(volume), "--files", "--snapshots"));

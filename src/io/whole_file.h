@@ -17,7 +17,8 @@
 char *whole_file_read(const char *path, size_t *len);
 
 /* It holds this or, after a crash, what it held: written beside it (PATH.new), synced, renamed, its
- * directory synced. With a sentence. Several processes may write at once; one of them wins. */
+ * directory synced. With a sentence. Several processes may write at once, and one of them wins;
+ * all but the first use PATH.TID.new, which a kill leaves behind. */
 enum err whole_file_write(const char *path, struct bytes data, mode_t mode,
                           struct store_error *error);
 

@@ -4,7 +4,6 @@
  */
 #include "node/cell/maintenance.h"
 #include "node/cell/access/access.h"
-#include "node/cell/machines/clones.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +16,7 @@
 #include "node/cell/machines/announce.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/machines/clock.h"
+#include "node/cell/machines/clones.h"
 #include "node/cell/machines/departed.h"
 #include "node/cell/machines/hello.h"
 #include "node/cell/machines/lost.h"

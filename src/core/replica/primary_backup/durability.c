@@ -59,9 +59,9 @@ void durability_begin(struct primary *p)
     p->durability.later.fire = later_is_now;
     if (!by_memory(p))
         return;
-    while (p->durability.life == 0)
-        p->durability.life = p->env->ops->random(p->env);
-    p->durability.forgot = !MUTANT(nothing_forgotten);
+    durability_forget(p);
+    if (MUTANT(nothing_forgotten))
+        p->durability.forgot = false;
 }
 
 /* --- what others hold --- */

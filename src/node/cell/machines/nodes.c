@@ -208,7 +208,7 @@ static void nodes_caught_up(struct registry_watch *watch)
             forget_node(cell, cell->nodes[i].record.number);
     volumes_sweep(cell);
     if (!cell->stopping)
-        maintenance_refresh(cell); /* before its replicas acknowledge anything: clones.h, CL5 */
+        maintenance_refresh(cell); /* clones.h, CL5: until then a clone goes unnoticed */
 }
 
 /* --- alive/N --- */

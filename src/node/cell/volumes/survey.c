@@ -164,16 +164,28 @@ static bool lacks_members(const struct survey *survey, struct text *why)
     return true;
 }
 
+/* NULL: the replica is not missing. */
+static const char *why_missing(enum copy_state state)
+{
+    switch (state) {
+    case COPY_AWAY:
+        return "is unreachable";
+    case COPY_TORN:
+        return "has lost its replica";
+    case COPY_FAILED:
+        return "cannot open its replica";
+    case COPY_SUPERSEDED:
+        return "may lack changes that its clone acknowledged";
+    default:
+        return NULL;
+    }
+}
+
 static void add_missing(const struct survey *survey, struct text *why)
 {
     const char *separator = ": ";
     for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++) {
-        const char *what = row->state == COPY_AWAY     ? "is unreachable"
-                           : row->state == COPY_TORN   ? "has lost its replica"
-                           : row->state == COPY_FAILED ? "cannot open its replica"
-                           : row->state == COPY_SUPERSEDED
-                               ? "may lack changes that its clone acknowledged"
-                               : NULL;
+        const char *what = why_missing(row->state);
         if (!what || !view_has(&survey->view, row->node))
             continue;
         text_add(why, "%s%s %s", separator, name_of(survey, row->node), what);

@@ -124,7 +124,7 @@ void election_stand(struct primary *p)
     uint64_t last = v->promise.view > v->heard_of ? v->promise.view : v->heard_of;
     if (!MUTANT(poll_ignored))
         poll_load(p);
-    if (!poll_has_us(p) || v->syncing || v->witness || abstains(p)) /* VW3 */
+    if (!poll_has_us(p) || v->syncing || v->witness || abstains(p)) /* VW3, VA1 */
         return;
     MARK(election);
     v->stands_for = (last > p->group.view.number ? last : p->group.view.number) + 1;

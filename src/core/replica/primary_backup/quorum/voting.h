@@ -33,9 +33,9 @@ struct inherit {
 
 /* abstain.c */
 struct abstention {
-    uint64_t since;    /* when it was last superseded */
-    struct stamp owed; /* the end of the primary's log, as first heard since; ZERO: not yet */
-    uint64_t ticked;
+    uint64_t since;        /* when it was last superseded */
+    struct stamp owed;     /* the end of the primary's log, as first heard since; ZERO: not yet */
+    uint64_t ticked;       /* p->ticked has already advanced when abstain_tick runs */
     uint64_t checks_until; /* VA2 */
     uint64_t read_for;     /* the value of checks_until when the read began */
     uint64_t next_read;
