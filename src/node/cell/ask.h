@@ -31,8 +31,10 @@ struct ask {
     uint64_t serial;
     struct env_timer timer; /* while the node does not know enough to answer yet */
     uint64_t began_ns;
-    struct { /* of a volume that the question names and this node does not know */
-        enum { NAME_UNCHECKED, NAME_ABSENT, NAME_EXISTS } state;
+    struct {               /* the last name of a volume that was read: requests.c, RQ3 */
+        unsigned taken;    /* parameters that have been looked at */
+        uint64_t revision; /* of the key; 0: there is none */
+        uint64_t read_at;  /* the registry's revision; 0: no read has succeeded */
         struct registry_read read;
         char key[REGISTRY_KEY_MAX + 1];
     } name;

@@ -4,6 +4,9 @@
  * dispatcher. They arrive on HOME/control or as a CALL. "volume" is a name or a UUID.
  *
  *   RQ1  A handler runs only for a valid request of a caller that has the declared role.
+ *   RQ2  A request sees the edits that this node has finished, unless the watch stalls.
+ *   RQ3  A volume's name is read from the registry before the node says that there is no such
+ *        volume, and before it changes one. It changes none by a name that it knows to be stale.
  */
 #include "node/cell/requests.h"
 
@@ -25,6 +28,7 @@
 #include "node/cell/machines/hello.h"
 #include "node/cell/machines/invitations.h"
 #include "node/cell/migration/migration.h"
+#include "node/cell/registry/local_copy.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/ring/ring.h"
 #include "node/cell/s3/s3.h"
@@ -93,8 +97,11 @@ static void request_stop(struct ask *ask)
 struct row {
     struct request_spec spec;
     enum gate_role least;
-    /* AFTER_REGISTRY: a node that has just started waits briefly for the cell's records. */
-    enum { AT_ONCE, AFTER_REGISTRY } when;
+    enum {
+        AT_ONCE,
+        AFTER_REGISTRY, /* waits briefly for the cell's records, and for RQ2 */
+        AFTER_NAMES,    /* likewise, and it changes a volume: RQ3 */
+    } when;
     void (*run)(struct ask *ask);
 };
 
@@ -216,18 +223,18 @@ static const struct row rows[] = {
     /* Volumes: see volumes/. "replicas" and "on" list node numbers, or one label selector. */
     {{"volume-create", SINCE_0_1, REQUEST_ONCE,
       {NEEDS(TEXT, "name"), NEEDS(TEXT, "contract"), MAY(LIST, "replicas"), MAY(TEXT, "owner")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_create},
+     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_create},
     {{"volume-set", SINCE_0_1, REQUEST_DRY_RUN,
       {NEEDS(TEXT, "volume"), NEEDS(TEXT, "contract"), MAY(TEXT, "was"), MAY(LIST, "on")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_set},
+     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_set},
     {{"volume-rename", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), NEEDS(TEXT, "name")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_rename},
+     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_rename},
     {{"volume-delete", SINCE_0_1, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), MAY(FLAG, "force")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_delete},
+     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_delete},
     {{"volume-purge", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_purge},
+     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_purge},
     {{"volume-restore", SINCE_0_1, REQUEST_ONCE, {NEEDS(TEXT, "volume"), MAY(TEXT, "name")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_restore},
+     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_restore},
     {{"volume-move", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), NEEDS(NODE, "to")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_move},
     {{"hand-over", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), NEEDS(NODE, "to")}},
@@ -236,15 +243,15 @@ static const struct row rows[] = {
      GATE_NODE, AT_ONCE, request_move_blockers},
     {{"volume-relocate", SINCE_0_3, REQUEST_DRY_RUN,
       {NEEDS(TEXT, "volume"), MAY(NODE, "to"), MAY(NODE, "from"), MAY(FLAG, "cancel")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_relocate},
+     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_relocate},
     {{"volume-rescue", SINCE_0_1, REQUEST_ONCE,
       {NEEDS(TEXT, "volume"), MAY(NODE, "node"), MAY(NUMBER, "view"), MAY(FLAG, "force")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_rescue},
+     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_rescue},
     {{"volume-release", SINCE_0_3, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_release},
+     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_release},
     {{"volume-replace", SINCE_0_3, REQUEST_ONCE,
       {NEEDS(TEXT, "volume"), MAY(LIST, "on"), MAY(TEXT, "charter"), MAY(TEXT, "amendment")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_replace},
+     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_replace},
     {{"replica-key", SINCE_0_2, REQUEST_REPEATABLE, {MAY(TEXT, "volume")}},
      GATE_NODE, AT_ONCE, request_replica_key},
 
@@ -404,39 +411,58 @@ static void run_again(struct env_timer *timer)
     dispatch(OWNER(timer, struct ask, timer));
 }
 
-/* The volume that a question names, if the watch has not told of one by that name; or NULL. */
-static const char *unknown_volume(const struct ask *ask)
+/* The next name of a volume in the question that has to be read from the registry, or NULL. */
+static const char *next_name(struct ask *ask, const struct row *row)
 {
-    const char *name = json_get_string(ask->json, "volume");
-    const struct cell_volume *volume = name ? volume_named(ask->cell, name) : NULL;
-    if (volume && (!volume->record.deleted || strcmp(volume->record.name, name) != 0))
-        return NULL;
-    return name && record_name_sound(name) ? name : NULL;
+    static const char *const parameters[] = {"volume", "name"};
+    while (ask->name.taken < (row->when == AFTER_NAMES ? 2u : 1u)) {
+        const char *name = json_get_string(ask->json, parameters[ask->name.taken++]);
+        if (!name || !record_name_sound(name))
+            continue;
+        const struct cell_volume *volume = volume_named(ask->cell, name);
+        if (row->when == AFTER_NAMES || !volume ||
+            (volume->record.deleted && strcmp(volume->record.name, name) == 0))
+            return name;
+    }
+    return NULL;
 }
 
-static void name_checked(struct registry_read *read)
+static void name_read(struct registry_read *read)
 {
     struct ask *ask = read->ctx;
-    INVARIANT(ask->name.state == NAME_UNCHECKED);
-    ask->name.state = read->err == OK && read->count ? NAME_EXISTS : NAME_ABSENT;
+    INVARIANT(ask->name.taken > 0 && read->count <= 1);
+    ask->name.revision = read->err == OK && read->count ? read->items[0].revision : 0;
+    ask->name.read_at = read->err == OK ? read->revision : 0;
     ask->began_ns = cell_now(ask->cell);
     dispatch(ask);
 }
 
-/* The watch lags behind a `volume create` on another node, but a read is linearisable. So the
- * registry is read before a node says that there is no such volume. False: no read is needed. */
-static bool check_name(struct ask *ask)
+/* RQ3: the watch lags behind a change on another node, but a read is linearisable. False: no read
+ * is needed. */
+static bool read_name(struct ask *ask, const struct row *row)
 {
     struct cell *cell = ask->cell;
-    const char *name = unknown_volume(ask);
-    if (!name || ask->name.state != NAME_UNCHECKED || !knows(cell) || registry_trouble(cell)[0])
+    const char *name = knows(cell) && !registry_trouble(cell)[0] ? next_name(ask, row) : NULL;
+    if (!name)
         return false;
     uint8_t uuid[16];
     const char *kind = record_uuid(name, uuid) ? "volume" : "name";
     ask->name.read = (struct registry_read){
-        .key = record_key_text(ask->name.key, kind, name), .done = name_checked, .ctx = ask};
+        .key = record_key_text(ask->name.key, kind, name), .done = name_read, .ctx = ask};
     cell->registry->ops->read(cell->registry, &ask->name.read);
     return true;
+}
+
+/* Has the watch yet to report what the last read_name found? */
+static bool name_lags(const struct ask *ask)
+{
+    const struct mirror *mirror = local_copy_current(ask->cell);
+    if (!mirror || !ask->name.read_at)
+        return false;
+    uint64_t watched = mirror_get(mirror, ask->name.key)->revision;
+    if (ask->name.revision)
+        return mirror->revision < ask->name.revision;
+    return watched && watched <= ask->name.read_at;
 }
 
 /* A mount takes the first answer. One from saved records just lets current nodes go first. */
@@ -448,10 +474,14 @@ static uint64_t patience_of(const struct ask *ask)
     return saved ? SAVED_NS : PATIENCE_NS;
 }
 
-static bool awaits_watch(const struct ask *ask)
+static bool awaits_watch(const struct ask *ask, const struct row *row)
 {
-    bool lags = !knows(ask->cell) || (ask->name.state == NAME_EXISTS && unknown_volume(ask));
-    return lags && cell_now(ask->cell) - ask->began_ns < patience_of(ask);
+    const struct cell *cell = ask->cell;
+    uint64_t waited = cell_now(cell) - ask->began_ns;
+    if (name_lags(ask))
+        return waited < (row->when == AFTER_NAMES ? CELL_REGISTRY_MS * CELL_MS : PATIENCE_NS);
+    bool lags = !knows(cell) || (local_copy_lags(cell) && !registry_trouble(cell)[0]); /* RQ2 */
+    return lags && waited < patience_of(ask);
 }
 
 static void dispatch(struct ask *ask)
@@ -461,10 +491,14 @@ static void dispatch(struct ask *ask)
     INVARIANT(row && gate_call(ask->role, row->least)); /* RQ1 */
     if (cell->stopping && row->run != request_stop) {
         ask_fail(ask, ERR_BUSY, "PactFS is stopping.");
-    } else if (row->when == AFTER_REGISTRY && awaits_watch(ask)) {
+    } else if (row->when != AT_ONCE && awaits_watch(ask, row)) {
         ask->timer.fire = run_again;
         cell->env->ops->timer_start(cell->env, &ask->timer, AGAIN_NS);
-    } else if (row->when == AT_ONCE || !check_name(ask)) {
+    } else if (row->when == AFTER_NAMES && name_lags(ask)) { /* RQ3 */
+        ask_fail(ask, ERR_REGISTRY,
+                 "This node lags behind the registry, so nothing was changed. Try again, or use "
+                 "another node.");
+    } else if (row->when == AT_ONCE || !read_name(ask, row)) {
         row->run(ask);
     }
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "node/cell/cell_private.h"
+#include "node/cell/registry/local_copy.h"
 
 #define AGAIN_NS  (20 * CELL_MS) /* what came first has to arrive here by a watch */
 #define OUTAGE_NS (100 * CELL_MS)
@@ -64,9 +65,25 @@ void edit_delete(struct edit *edit, const char *key)
     write_of(edit, key, (struct bytes){NULL, 0}, false);
 }
 
+/* To delete a key that may not exist is no change that a watch is sure to report. */
+static bool is_reported(const struct edit *edit)
+{
+    for (uint32_t w = 0; w < edit->write_count; w++) {
+        if (edit->writes[w].value.data)
+            return true;
+        for (uint32_t c = 0; c < edit->condition_count; c++)
+            if (edit->conditions[c].revision &&
+                strcmp(edit->writes[w].key, edit->conditions[c].key) == 0)
+                return true;
+    }
+    return false;
+}
+
 static void finish(struct edit *edit, enum err err)
 {
     struct env *env = edit->cell->env;
+    if (err == OK && is_reported(edit))
+        local_copy_expect(edit->cell, edit->revision);
     env->ops->timer_stop(env, &edit->timer);
     arena_free(&edit->arena);
     edit->done(edit, err == ERR_REGISTRY && edit->in_doubt ? ERR_TIMEOUT : err); /* ED2 */

@@ -38,6 +38,7 @@ struct local_copy {
     struct arena superseded_arena;
     struct bytes superseded; /* LC3: until it is on the disk */
     uint64_t changes;
+    uint64_t expected; /* the revision of this node's last change since the watch began */
     struct env_timer timer;
     enum { COPY_IDLE, COPY_WAITING, COPY_WRITING, COPY_ENDED } state;
     bool urgent;                           /* the next write does not wait */
@@ -55,6 +56,18 @@ const struct mirror *local_copy_current(const struct cell *cell)
     const struct mirror *mirror = &cell->local_copy->mirror;
     record_key_number(key, "node", cell->file.node);
     return mirror->current && mirror_get(mirror, key)->revision ? mirror : NULL;
+}
+
+void local_copy_expect(struct cell *cell, uint64_t revision)
+{
+    if (revision > cell->local_copy->expected)
+        cell->local_copy->expected = revision;
+}
+
+bool local_copy_lags(const struct cell *cell)
+{
+    const struct local_copy *copy = cell->local_copy;
+    return copy->mirror.current && copy->mirror.revision < copy->expected;
 }
 
 static bool is_leased(const char *key)
@@ -239,6 +252,8 @@ void local_copy_flush(struct cell *cell)
 static void mirror_changed(struct mirror *mirror, const char *key)
 {
     struct local_copy *copy = OWNER(mirror, struct local_copy, mirror);
+    if (!key[0])
+        copy->expected = 0; /* a restored registry may have gone back */
     if (is_leased(key) || !local_copy_current(copy->cell))
         return;
     copy->changes++;

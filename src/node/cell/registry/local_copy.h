@@ -30,6 +30,10 @@ void local_copy_end(struct cell *cell);
 
 /* All keys of the registry; NULL unless LC1 holds for them. */
 const struct mirror *local_copy_current(const struct cell *cell);
+/* This node has changed the registry, at that revision. */
+void local_copy_expect(struct cell *cell, uint64_t revision);
+/* Have the watches yet to report such a change? */
+bool local_copy_lags(const struct cell *cell);
 /* Writes the file without the usual delay, on a worker. */
 void local_copy_save_soon(struct cell *cell);
 /* Writes unsaved changes before it returns. */
