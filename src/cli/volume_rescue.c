@@ -41,7 +41,7 @@ static const char *state_text(const json_t *row)
                                            {"opening", "being opened"},
                                            {"incomplete", "lost, or not complete"},
                                            {"whole", "whole"},
-                                           {"superseded", "its clone may have more"},
+                                           {"fenced", "its clone may have more"},
                                            {"witness", "witness: no data"}};
     const char *state = answer_text(row, "state"), *trouble = answer_text(row, "trouble");
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)

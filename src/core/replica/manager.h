@@ -99,7 +99,7 @@ struct rm_status {
     bool writes;                           /* `least` members are there */
     struct stamp committed, last, durable; /* durable: on the disk here */
     bool whole;                            /* the store is the volume as it was at `last` */
-    bool superseded;                       /* a clone of its node may have acknowledged more */
+    bool fenced;                       /* a clone of its node may have acknowledged more */
     bool limits;                           /* somebody has one (fs/quota.h); only who leads knows */
     uint64_t view_changes, requests, repeated, refused, ignored; /* since start */
     uint64_t records_sent, records_received;

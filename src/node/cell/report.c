@@ -552,8 +552,8 @@ static void add_live(json_t *json, const struct rm_status *status, struct store 
     json_object_set_new(live, "unrepaired", json_number(s.unrepaired));
     json_object_set_new(live, "locks", json_number(status->locks));
     json_object_set_new(live, "whole", json_boolean(status->whole));
-    if (status->superseded)
-        json_object_set_new(live, "superseded", json_true());
+    if (status->fenced)
+        json_object_set_new(live, "fenced", json_true());
     json_object_set_new(live, "recovers", json_true()); /* release 0.3 asks for it */
     if (status->liar_count)
         json_object_set_new(live, "liars", liars_json(status));

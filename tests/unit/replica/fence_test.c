@@ -64,7 +64,7 @@ static uint64_t hear_primary(struct manager *m, uint64_t life, struct stamp last
 }
 
 /* M7. The clone may have replaced it within one view. */
-static void superseded_backup_waits_until_it_has_caught_up(void **state)
+static void fenced_backup_waits_until_it_has_caught_up(void **state)
 {
     struct manager *m = *state;
     struct stamp last = store_last_stamp(m->store);
@@ -80,7 +80,7 @@ static void superseded_backup_waits_until_it_has_caught_up(void **state)
     assert_true(takes_over(m));
 }
 
-static void superseded_backup_takes_over_with_a_member(void **state)
+static void fenced_backup_takes_over_with_a_member(void **state)
 {
     struct manager *m = *state;
     become_backup(m);
@@ -109,7 +109,7 @@ static void late_watch_lets_no_proposal_through(void **state)
 }
 
 /* FC2 */
-static void predecessors_supersede_nothing(void **state)
+static void predecessors_fence_nothing(void **state)
 {
     struct manager *m = *state;
     manager_node_record(m, STARTED + 5);
@@ -132,7 +132,7 @@ static void primary_serves_until_the_clone_has_a_view(void **state)
     assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
 }
 
-static void deposed_primary_is_still_superseded(void **state)
+static void deposed_primary_is_still_fenced(void **state)
 {
     struct manager *m = *state;
     manager_node_record(m, STARTED);
@@ -183,12 +183,12 @@ static void handover_needs_no_second_view(void **state)
 int fence_run(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(superseded_backup_waits_until_it_has_caught_up),
-        TEST(superseded_backup_takes_over_with_a_member),
+        TEST(fenced_backup_waits_until_it_has_caught_up),
+        TEST(fenced_backup_takes_over_with_a_member),
         TEST(late_watch_lets_no_proposal_through),
-        TEST(predecessors_supersede_nothing),
+        TEST(predecessors_fence_nothing),
         TEST(primary_serves_until_the_clone_has_a_view),
-        TEST(deposed_primary_is_still_superseded),
+        TEST(deposed_primary_is_still_fenced),
         TEST(backup_does_not_serve_in_the_view_of_its_clone),
         TEST(handover_needs_no_second_view),
         TEST(primary_does_not_serve_in_the_view_of_its_clone),

@@ -287,7 +287,7 @@ static bool would_vote(struct manager *m)
 }
 
 /* VA1 */
-static void superseded_replica_takes_no_part_in_elections(void **state)
+static void fenced_replica_takes_no_part_in_elections(void **state)
 {
     struct manager *m = *state;
     follow_2(m, 5);
@@ -302,7 +302,7 @@ static void superseded_replica_takes_no_part_in_elections(void **state)
 }
 
 /* VA1: the clone has not been elected, so it has committed nothing. */
-static void confirmed_primary_is_not_superseded(void **state)
+static void confirmed_primary_is_not_fenced(void **state)
 {
     struct manager *m = *state;
     manager_node_record(m, STARTED + 1);
@@ -691,8 +691,8 @@ int voting_run(void)
         TEST(primary_cut_off_is_as_quick_as_before),
         TEST(primary_answered_late_is_more_patient),
         TEST(other_log_does_not_count),
-        FENCE(superseded_replica_takes_no_part_in_elections),
-        FENCE(confirmed_primary_is_not_superseded),
+        FENCE(fenced_replica_takes_no_part_in_elections),
+        FENCE(confirmed_primary_is_not_fenced),
         FENCE(paused_replica_asks_the_registry_before_it_votes),
         TEST(no_vote_while_the_primary_has_a_lease),
         cmocka_unit_test(no_stamp_is_given_twice),

@@ -25,7 +25,7 @@
  *   M6  What an agent has answered before it is made, nobody waits for: it goes to the disks with
  *       the next record for which somebody does, and LATER behind the first of its kind at the
  *       latest.
- *   M7  A superseded replica (fence.h) begins a new life and has forgotten; a primary does so when
+ *   M7  A fenced replica (fence.h) begins a new life and has forgotten; a primary does so when
  *       its term ends. It proposes no view alone, however long it has waited, because it may lack
  *       synced records.
  *
@@ -113,9 +113,9 @@ void durability_forget(struct primary *p)
 
 void durability_recovered(struct primary *p)
 {
-    if (p->durability.superseded)
+    if (p->durability.fenced)
         tell(&p->group, "this replica has all that its clone acknowledged");
-    p->durability.forgot = p->durability.superseded = false;
+    p->durability.forgot = p->durability.fenced = false;
     p->durability.awaited_in = 0;
 }
 
@@ -143,7 +143,7 @@ bool durability_goes_first(const struct primary *p, uint32_t from, const struct 
 
 void durability_tell_waiting(struct primary *p)
 {
-    INVARIANT(p->durability.superseded);
+    INVARIANT(p->durability.fenced);
     if (p->durability.awaited_in != p->group.view.number)
         tell(&p->group,
              "a clone of this node may have acknowledged changes that this replica lacks: "
@@ -154,12 +154,12 @@ void durability_tell_waiting(struct primary *p)
 bool durability_suffices(struct primary *p, struct view *next)
 {
     bool remembers = !p->durability.forgot;
-    INVARIANT(!remembers || !p->durability.superseded); /* M7 */
+    INVARIANT(!remembers || !p->durability.fenced); /* M7 */
     for (uint32_t i = 0; i < p->peer_count; i++)
         remembers |= view_has(next, p->peers[i].node) && !p->peers[i].forgot;
     if (remembers || MUTANT(proposed_without_memory))
         return true;
-    if (p->durability.superseded && next->count == 1) { /* M7 */
+    if (p->durability.fenced && next->count == 1) { /* M7 */
         durability_tell_waiting(p);
         return false;
     }

@@ -20,7 +20,7 @@ struct view;
 struct durability {
     uint64_t life; /* 0: always the same */
     bool forgot;
-    bool superseded;        /* a clone may have acknowledged more (M7) */
+    bool fenced;        /* a clone may have acknowledged more (M7) */
     uint64_t awaited_in;    /* the last view in which it logged that it waits for that reason */
     struct stamp wanted;    /* somebody waits until it is on the disk here */
     uint64_t unsynced;      /* bytes since the last sync began */
@@ -39,7 +39,7 @@ bool durability_has_all(const struct primary *p, const struct peer *peer);
 struct stamp durability_held_here(const struct primary *p);
 /* Begins a new life, which may lack what this node has acknowledged. */
 void durability_forget(struct primary *p);
-/* Logs, once in a view, that this superseded replica waits. */
+/* Logs, once in a view, that this fenced replica waits. */
 void durability_tell_waiting(struct primary *p);
 /* It is known to hold all that was acknowledged. */
 void durability_recovered(struct primary *p);

@@ -21,7 +21,7 @@ void fence_see(struct primary *p, const struct registry_item *item)
     bool is_news = fence->seen_ms && node.started_ms != fence->seen_ms;
     fence->seen_ms = node.started_ms;
     if (is_news && node.started_ms > fence->started_ms) /* FC2 */
-        p->agreement->superseded(p);
+        p->agreement->fenced(p);
 }
 
 static void node_changed(struct registry_watch *watch, const struct registry_item *item)

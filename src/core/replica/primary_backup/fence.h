@@ -3,13 +3,13 @@
  * fence.h: keeps a replica from forming a view after a clone has acted in its node's name. The
  * clone may have acknowledged records that this store lacks, and the view does not show that.
  *
- * Each node process writes its start time into the registry's node/N. A replica is *superseded*
+ * Each node process writes its start time into the registry's node/N. A replica is *fenced*
  * when a later start time than its own appears there (durability.c, M7; quorum/abstain.c).
  *
  * Invariants
  *   FC1  A proposal is accepted only if node/N is as this replica last saw it. So a replica whose
- *        watch lags cannot propose before it has learned that it is superseded.
- *   FC2  Neither the start time that it finds first nor an earlier one supersedes a replica. They
+ *        watch lags cannot propose before it has learned that it is fenced.
+ *   FC2  Neither the start time that it finds first nor an earlier one fences a replica. They
  *        come from a predecessor with a fast clock, or from a restored registry.
  *   FC3  A view that names this node as the primary may be its clone's. Unless the replica proposed
  *        it, it serves there only if it is not the primary yet, and has the view from the former

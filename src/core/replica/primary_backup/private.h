@@ -31,7 +31,7 @@ struct agreement {
     bool (*busy)(const struct primary *p); /* the store is working for it; NULL: never */
     /* The registry says so, or another replica; revision 0: another replica. */
     void (*learn)(struct primary *p, const struct view *view, uint64_t revision);
-    void (*superseded)(struct primary *p); /* a clone of this node has started: fence.h */
+    void (*fenced)(struct primary *p); /* a clone of this node has started: fence.h */
     bool (*serves)(const struct primary *p);
     uint64_t (*serves_for)(const struct primary *p);
     bool (*confirms)(struct primary *p, uint64_t since); /* see group_ops */

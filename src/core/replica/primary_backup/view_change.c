@@ -44,7 +44,7 @@ static void leave_part(struct primary *p)
 {
     if (p->part == PART_PRIMARY)
         clients_dethrone(p->clients);
-    if (p->part == PART_PRIMARY && p->durability.superseded && !p->votes) /* M7 */
+    if (p->part == PART_PRIMARY && p->durability.fenced && !p->votes) /* M7 */
         durability_forget(p);
     p->settled = false;
     export_reset(p);
@@ -163,9 +163,9 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
 }
 
 /* A primary goes on: a clone serves only in a view of its own (L6), and then FC3 applies. */
-static void superseded(struct primary *p)
+static void fenced(struct primary *p)
 {
-    p->durability.superseded = true;
+    p->durability.fenced = true;
     if (p->part != PART_PRIMARY)
         durability_forget(p);
     if (p->part == PART_CANDIDATE)
@@ -661,7 +661,7 @@ const struct agreement by_views = {
     .end = fence_end,
     .tick = tick,
     .learn = view_learn,
-    .superseded = superseded,
+    .fenced = fenced,
     .serves = lease_serves,
     .serves_for = lease_for_clients,
     .confirms = confirms,

@@ -28,7 +28,7 @@
 #include "node/cell/volumes/trusted.h"
 
 static const char *const state_names[] = {"away",  "opening", "failed",    "incomplete",
-                                          "whole", "witness", "superseded"};
+                                          "whole", "witness", "fenced"};
 
 struct rescue {
     struct edit edit; /* comes first */

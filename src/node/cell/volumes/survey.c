@@ -45,8 +45,8 @@ static void read_row(struct copy_row *row, const json_t *answer)
     if (json_is_boolean(whole)) {
         row->witness = is_here(answer, "witness");
         row->state = !json_is_true(whole) ? COPY_TORN : row->witness ? COPY_WITNESS : COPY_WHOLE;
-        if (row->state != COPY_TORN && json_get_true(answer, "superseded"))
-            row->state = COPY_SUPERSEDED;
+        if (row->state != COPY_TORN && json_get_true(answer, "fenced"))
+            row->state = COPY_FENCED;
         row->serves = json_get_true(answer, "serves");
         row->writes = json_get_true(answer, "writes");
         row->joins = is_here(answer, "joining");
@@ -174,7 +174,7 @@ static const char *why_missing(enum copy_state state)
         return "has lost its replica";
     case COPY_FAILED:
         return "cannot open its replica";
-    case COPY_SUPERSEDED:
+    case COPY_FENCED:
         return "may lack changes that its clone acknowledged";
     default:
         return NULL;
@@ -193,10 +193,10 @@ static void add_missing(const struct survey *survey, struct text *why)
     }
 }
 
-static const struct copy_row *superseded_member(const struct survey *survey)
+static const struct copy_row *fenced_member(const struct survey *survey)
 {
     for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++)
-        if (row->state == COPY_SUPERSEDED && view_has(&survey->view, row->node))
+        if (row->state == COPY_FENCED && view_has(&survey->view, row->node))
             return row;
     return NULL;
 }
@@ -221,7 +221,7 @@ bool survey_stranded(const struct survey *survey, const struct cell_volume *volu
     if (votes ? !lacks_votes(survey, volume, &why) : !lacks_members(survey, &why))
         return false;
     add_missing(survey, &why);
-    const struct copy_row *cloned = superseded_member(survey);
+    const struct copy_row *cloned = fenced_member(survey);
     if (cloned)
         text_add(&why, ". To keep them, stop %s and run pactfs up on the clone; see: pactfs doctor",
                  name_of(survey, cloned->node));
@@ -257,7 +257,7 @@ static void add_cause(struct survey *survey)
 {
     struct inquiry *inquiry = OWNER(survey, struct inquiry, survey);
     struct store_error cause;
-    const struct copy_row *cloned = superseded_member(survey);
+    const struct copy_row *cloned = fenced_member(survey);
     if (survey_stranded(survey, volume_of(survey->cell, survey->uuid), &cause)) {
         json_object_set_new(inquiry->report, "cause", json_string(cause.text));
         if (cloned)

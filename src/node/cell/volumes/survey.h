@@ -18,7 +18,7 @@ enum copy_state {
     COPY_TORN, /* or empty */
     COPY_WHOLE,
     COPY_WITNESS,    /* it knows how far the log goes, and has no data */
-    COPY_SUPERSEDED, /* a clone of its node may have acknowledged more */
+    COPY_FENCED, /* a clone of its node may have acknowledged more */
 };
 
 struct copy_row {
@@ -53,7 +53,7 @@ bool survey_stranded(const struct survey *survey, const struct cell_volume *volu
                      struct store_error *cause);
 
 /* Answers with `report`, which it consumes; if the volume is stranded, with "cause" added,
- * and "cloned": the number of a node whose replica is superseded.
+ * and "cloned": the number of a node whose replica is fenced.
  * `silent`: a node that did not answer just now, or 0. */
 void survey_answer(struct ask *ask, const struct cell_volume *volume, json_t *report,
                    uint32_t silent);

@@ -7,7 +7,7 @@
  * votes like a disk restored from an image.
  *
  * Invariants
- *   VA1  A superseded replica neither votes nor stands. That ends when it holds the log that a
+ *   VA1  A fenced replica neither votes nor stands. That ends when it holds the log that a
  *        primary has named since, or when it is the primary and a read quorum has confirmed that.
  *   VA2  After a pause that is long enough for a clone to start, a replica abstains until it has
  *        read node/N, or has tried for CHECK_NS.
@@ -17,9 +17,9 @@
 #define PAUSE_NS UINT64_C(2000000000) /* a starting node waits so long for its original */
 #define CHECK_NS UINT64_C(5000000000)
 
-void abstain_superseded(struct primary *p)
+void abstain_fenced(struct primary *p)
 {
-    p->durability.superseded = true;
+    p->durability.fenced = true;
     p->votes->abstention.since = now_ns(p);
     p->votes->abstention.owed = STAMP_ZERO;
     if (p->part == PART_CANDIDATE)
@@ -35,9 +35,9 @@ static bool has_paused(const struct primary *p)
 
 bool abstains(struct primary *p)
 {
-    if (p->durability.superseded && p->part != PART_PRIMARY)
+    if (p->durability.fenced && p->part != PART_PRIMARY)
         durability_tell_waiting(p);
-    return p->durability.superseded || has_paused(p) ||
+    return p->durability.fenced || has_paused(p) ||
            now_ns(p) < p->votes->abstention.checks_until;
 }
 
@@ -45,7 +45,7 @@ void abstain_heartbeat(struct primary *p, const struct message *heartbeat)
 {
     struct abstention *abstention = &p->votes->abstention;
     INVARIANT(p->part != PART_PRIMARY);
-    if (!p->durability.superseded)
+    if (!p->durability.fenced)
         return;
     if (stamp_equal(abstention->owed, STAMP_ZERO))
         abstention->owed = heartbeat->heartbeat.last;
@@ -75,7 +75,7 @@ void abstain_tick(struct primary *p)
     if (has_paused(p)) /* VA2 */
         abstention->checks_until = now + CHECK_NS;
     abstention->ticked = now;
-    if (p->durability.superseded && p->part == PART_PRIMARY &&
+    if (p->durability.fenced && p->part == PART_PRIMARY &&
         votes_confirmed(p, abstention->since)) /* VA1 */
         durability_recovered(p);
     if (now >= abstention->checks_until || abstention->reading || now < abstention->next_read)

@@ -33,7 +33,7 @@ struct inherit {
 
 /* abstain.c */
 struct abstention {
-    uint64_t since;        /* when it was last superseded */
+    uint64_t since;        /* when it was last fenced */
     struct stamp owed;     /* the end of the primary's log, as first heard since; ZERO: not yet */
     uint64_t ticked;       /* p->ticked has already advanced when abstain_tick runs */
     uint64_t checks_until; /* VA2 */
@@ -216,7 +216,7 @@ void election_promise(struct primary *p, uint32_t to);
 
 /* abstain.c */
 bool abstains(struct primary *p); /* from elections; logs why */
-void abstain_superseded(struct primary *p);
+void abstain_fenced(struct primary *p);
 void abstain_heartbeat(struct primary *p, const struct message *heartbeat); /* of its primary */
 void abstain_tick(struct primary *p);
 
