@@ -105,9 +105,10 @@ static void print_loss(const json_t *seen, char *chosen, size_t size)
             snprintf(chosen, size, "%s", name);
             last_text(row, last, sizeof last);
         }
-        if (json_get_true(row, "member") && len < sizeof sentence)
-            len += (size_t)snprintf(sentence + len, sizeof sentence - len, "%s%s", len ? ", " : "",
-                                    name);
+        bool cloned = strcmp(answer_text(row, "state"), "fenced") == 0;
+        if ((cloned || json_get_true(row, "member")) && len < sizeof sentence)
+            len += (size_t)snprintf(sentence + len, sizeof sentence - len, "%s%s%s",
+                                    len ? ", " : "", cloned ? "the clone of " : "", name);
     }
     printf("\n"
            "The volume can continue from the replica on %s. Changes made after %s, which are only "

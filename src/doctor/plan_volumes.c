@@ -118,12 +118,8 @@ static json_t *use_clone(const json_t *facts, const json_t *volume)
                  "A clone of %s may have the latest changes of %s. Start any other replica of the "
                  "volume. If that does not help, stop %s, and run pactfs up on the clone.",
                  name_of(node), name_of(volume), name_of(node));
-    if (answer_ok(json_object_get(volume, "rescue")))
-        return step_or(step, promote(facts, volume));
-    json_t *restart =
-        step_new("give-up-clone", "Let %s continue without the clone.", name_of(volume));
-    return step_or(step, step_loses(step_restart(restart, node, NULL),
-                                    "the changes of %s since the clone started", name_of(volume)));
+    bool rescues = answer_ok(json_object_get(volume, "rescue"));
+    return rescues ? step_or(step, promote(facts, volume)) : step;
 }
 
 json_t *plan_rescue(const json_t *facts)

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """A node's home is cloned: only one of the two goes on, and the writes that the clone acknowledged stay."""
+import glob
+import os
 import re
 import signal
 
@@ -83,9 +85,12 @@ class Clones(site.Case):
         return clone
 
     def resume_alone(self, node):
+        self.expect_waiting(node, node.resume)
+
+    def expect_waiting(self, node, begin):
         """Returns when the node has decided not to form a view of its own."""
         before = len(node.log())
-        node.resume()
+        begin()
         decision = until('the original decides', lambda: re.search('primary in view.*|waiting for another member', node.log()[before:]))
         self.assertEqual(decision[0], 'waiting for another member')
 
@@ -115,7 +120,7 @@ class Clones(site.Case):
         original.wait_healthy('v')
         self.assertEqual(site.read(original.mount('v') + '/file'), b'synced')
 
-        until('the original has caught up', lambda: 'has all that its clone acknowledged' in original.log())
+        until('the original has caught up', lambda: 'no longer waits for its clone' in original.log())
         before = len(original.log())
         signal_all([node.pid for node in others], signal.SIGSTOP)
         until('the original is alone', lambda: re.search(r'view \d+ \{\*\d\}', original.log()[before:]))
@@ -137,7 +142,8 @@ class Clones(site.Case):
         n1.wait_healthy('v')
         self.assertEqual(site.read(n2.mount('v') + '/file'), b'synced')
 
-    def test_original_does_not_vote(self):
+    def strand_voter(self):
+        """Only the clone of n1 has `file`, and only the witness n3 knows of it."""
         n1, n2, n3 = self.whole_registry()
         n1.create('v', '--contract', 'mirror', 'witness=n3')
         where = n3.mount('v')
@@ -151,7 +157,19 @@ class Clones(site.Case):
         clone.kill()
         n2.up()
         self.resume_alone(n1)
+        n1.down()
+        self.expect_waiting(n1, n1.up)
         self.advice(n3, 'n1')
+        return n1, n3, clone
+
+    def test_rescue_lets_the_original_vote(self):
+        n1, n3, _ = self.strand_voter()
+        n3.run('volume', 'rescue', 'v', '--node', 'n1', '--yes')
+        n3.wait_healthy('v')
+        self.assertEqual(os.listdir(n3.mount('v')), [])
+
+    def test_original_does_not_vote(self):
+        n1, _, clone = self.strand_voter()
         n1.down()
         clone.up()
         self.assertEqual(site.read(clone.mount('v') + '/file'), b'synced')
@@ -162,7 +180,7 @@ class Clones(site.Case):
         clone = self.let_clone_write(n1, n3)
         clone.kill()
         n1.resume()
-        until('the original has caught up', lambda: 'has all that its clone acknowledged' in n1.log())
+        until('the original has caught up', lambda: 'no longer waits for its clone' in n1.log())
         n1.wait_healthy('v')
         where = n3.mount('v')
         n2.down()
@@ -182,15 +200,34 @@ class Clones(site.Case):
         n3.wait_healthy('v')
         self.assertEqual(site.read(n3.mount('v') + '/file'), b'synced')
 
-    def test_only_member_waits_for_a_person(self):
+    def strand_only_member(self):
+        """Only n3 has the file `before`, and only its clone has `file`. Leaves n2 paused, and n3 waiting after a restart."""
         n1, n2, n3 = self.whole_registry()
         n1.create('v', 'replicas=2', '--on', 'n2,n3')
         signal_all([n2.pid], signal.SIGSTOP)
         until('n3 is alone', lambda: n1.json('volume', 'show', 'v', code=None)['view']['members'] == [3])
+        site.write(f'{(where := n1.mount("v"))}/before', b'synced')
+        n1.umount(where)
         clone = self.let_clone_write(n3, n1)
         clone.kill()
         self.resume_alone(n3)
-        self.assertEqual(self.advice(n1, 'n3')['otherwise']['code'], 'give-up-clone')
+        n3.kill()
+        self.expect_waiting(n3, n3.up)
+        return n1, n2, n3, clone
+
+    def test_rescue_gives_up_only_the_writes_of_the_clone(self):
+        n1, n2, n3, _ = self.strand_only_member()
+        n2.resume()
+        until('n2 answers', lambda: 'whole' in n1.run('volume', 'rescue', 'v', '--dry-run', code=None).stdout)
+        self.assertEqual(self.advice(n1, 'n3')['otherwise']['code'], 'rescue-volume')
+        self.assertIn('only on the clone of n3', n1.run('volume', 'rescue', 'v', '--yes').stdout)
+        n1.wait_healthy('v')
+        self.assertEqual(os.listdir(n1.mount('v')), ['before'])
+        self.assertEqual(glob.glob(f'{n3.home}/volumes/*/fenced'), [])
+
+    def test_only_member_waits_for_a_person(self):
+        n1, n2, n3, clone = self.strand_only_member()
+        self.assertEqual(self.advice(n1, 'n3')['otherwise']['code'], 'rescue-volume')
         n3.down()
         clone.up()
         n2.resume()

@@ -49,6 +49,10 @@ struct rm_options {
     void *ctx;
     /* When the node's process started, as it writes into node/N. 0: clones are not looked for. */
     int64_t started_ms;
+    /* The node stores whether the replica is fenced (primary_backup/fence.h), and sets `was_fenced`
+     * from that. False: it could not. May be NULL. */
+    bool (*keep_fenced)(void *ctx, bool fenced);
+    bool was_fenced;
     struct lineage *lineage;     /* loaded from the store, and kept up to date; may be NULL */
     uint64_t repair_bytes_per_s; /* that this node sends to one that joins; 0: no bound */
     /* A transaction that changes more takes effect in steps; one that takes so much more memory
@@ -99,7 +103,7 @@ struct rm_status {
     bool writes;                           /* `least` members are there */
     struct stamp committed, last, durable; /* durable: on the disk here */
     bool whole;                            /* the store is the volume as it was at `last` */
-    bool fenced;                       /* a clone of its node may have acknowledged more */
+    bool fenced;                           /* a clone of its node may have acknowledged more */
     bool limits;                           /* somebody has one (fs/quota.h); only who leads knows */
     uint64_t view_changes, requests, repeated, refused, ignored; /* since start */
     uint64_t records_sent, records_received;

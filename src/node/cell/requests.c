@@ -247,6 +247,8 @@ static const struct row rows[] = {
     {{"volume-rescue", SINCE_0_1, REQUEST_ONCE,
       {NEEDS(TEXT, "volume"), MAY(NODE, "node"), MAY(NUMBER, "view"), MAY(FLAG, "force")}},
      GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_rescue},
+    {{"replica-unfence", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_NODE, AT_ONCE, request_replica_unfence},
     {{"volume-release", SINCE_0_3, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
      GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_release},
     {{"volume-replace", SINCE_0_3, REQUEST_ONCE,

@@ -52,6 +52,7 @@ void request_volume_replace(struct ask *ask);
 
 /* rescue.c */
 void request_volume_rescue(struct ask *ask);
+void request_replica_unfence(struct ask *ask);
 
 /* enrol.c, certificates.c */
 void request_invite(struct ask *ask);

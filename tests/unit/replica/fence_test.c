@@ -96,6 +96,36 @@ static void fenced_backup_takes_over_with_a_member(void **state)
     assert_int_equal(m->view.lapse, 0);
 }
 
+/* FC4 */
+static void restart_does_not_lift_the_fence(void **state)
+{
+    struct manager *m = *state;
+    struct stamp last = store_last_stamp(m->store);
+    become_backup(m);
+    m->disk_refuses = true;
+    manager_node_record(m, CLONE);
+    m->disk_refuses = false;
+    manager_pass(m, HEARTBEAT);
+    manager_restart(m);
+    manager_node_record(m, STARTED);
+    assert_false(takes_over(m));
+    hear_primary(m, hear_primary(m, 0, last), last);
+    manager_pass(m, HEARTBEAT);
+    assert_false(m->kept_fenced);
+}
+
+/* FC4: the clone has formed no view, so it has acknowledged nothing. */
+static void primary_restarts_without_the_fence(void **state)
+{
+    struct manager *m = *state;
+    manager_node_record(m, STARTED);
+    manager_node_record(m, CLONE);
+    manager_pass(m, FAILOVER);
+    manager_restart(m);
+    manager_node_record(m, STARTED);
+    assert_true(takes_over(m));
+}
+
 /* FC1 */
 static void late_watch_lets_no_proposal_through(void **state)
 {
@@ -185,6 +215,8 @@ int fence_run(void)
     const struct CMUnitTest tests[] = {
         TEST(fenced_backup_waits_until_it_has_caught_up),
         TEST(fenced_backup_takes_over_with_a_member),
+        TEST(restart_does_not_lift_the_fence),
+        TEST(primary_restarts_without_the_fence),
         TEST(late_watch_lets_no_proposal_through),
         TEST(predecessors_fence_nothing),
         TEST(primary_serves_until_the_clone_has_a_view),

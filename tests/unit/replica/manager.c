@@ -301,6 +301,14 @@ static void said(void *ctx, const char *line)
     m->complaints += strstr(line, " cannot be ") != NULL;
 }
 
+static bool keep_fenced(void *ctx, bool fenced)
+{
+    struct manager *m = ctx;
+    if (!m->disk_refuses)
+        m->kept_fenced = fenced;
+    return !m->disk_refuses;
+}
+
 static void start(struct manager *m)
 {
     struct store_options options = options_of(m);
@@ -316,6 +324,8 @@ static void start(struct manager *m)
         .answers = m->answers,
         .leases = m->leases,
         .started_ms = m->started_ms,
+        .keep_fenced = keep_fenced,
+        .was_fenced = m->kept_fenced,
         .transaction_bytes = m->record_bytes ? 32u << 20 : 5u << 19,
         .say = said,
         .ctx = m,

@@ -34,6 +34,7 @@ struct manager {
     struct store_identity identity;
     struct contract contract;
     uint32_t record_bytes, answers, leases; /* see rm_options */
+    bool kept_fenced, disk_refuses;         /* rm_options.keep_fenced */
     int64_t started_ms;                     /* likewise */
     struct net net;
     struct arena arena;

@@ -113,8 +113,10 @@ void durability_forget(struct primary *p)
 
 void durability_recovered(struct primary *p)
 {
-    if (p->durability.fenced)
-        tell(&p->group, "this replica has all that its clone acknowledged");
+    if (p->durability.fenced) {
+        tell(&p->group, "this replica has caught up, and no longer waits for its clone");
+        p->fence.caught_up = store_last_stamp(p->store);
+    }
     p->durability.forgot = p->durability.fenced = false;
     p->durability.awaited_in = 0;
 }
@@ -144,6 +146,7 @@ bool durability_goes_first(const struct primary *p, uint32_t from, const struct 
 void durability_tell_waiting(struct primary *p)
 {
     INVARIANT(p->durability.fenced);
+    fence_keep(p); /* before the log makes a person restart the node */
     if (p->durability.awaited_in != p->group.view.number)
         tell(&p->group,
              "a clone of this node may have acknowledged changes that this replica lacks: "

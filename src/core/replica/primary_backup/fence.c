@@ -20,8 +20,10 @@ void fence_see(struct primary *p, const struct registry_item *item)
         return;
     bool is_news = fence->seen_ms && node.started_ms != fence->seen_ms;
     fence->seen_ms = node.started_ms;
-    if (is_news && node.started_ms > fence->started_ms) /* FC2 */
-        p->agreement->fenced(p);
+    if (!is_news || node.started_ms <= fence->started_ms) /* FC2 */
+        return;
+    p->agreement->fenced(p);
+    fence_keep(p);
 }
 
 static void node_changed(struct registry_watch *watch, const struct registry_item *item)
@@ -44,6 +46,19 @@ void fence_begin(struct primary *p)
     fence->watch = (struct registry_watch){
         .prefix = fence->key, .changed = node_changed, .lost = watch_lost, .ctx = p};
     p->registry->ops->watch(p->registry, &fence->watch);
+    if (fence->kept) /* FC4 */
+        p->agreement->fenced(p);
+}
+
+void fence_keep(struct primary *p)
+{
+    struct fence *fence = &p->fence;
+    /* A primary that stops has seen no view of the clone, and a rescue stops the replica. */
+    bool needed = fence->kept
+                      ? p->durability.fenced || stamp_less(p->durable, fence->caught_up)
+                      : p->durability.fenced && p->part != PART_PRIMARY && !p->group.stopping;
+    if (needed != fence->kept && fence->keep && fence->keep(p->group.ctx, needed))
+        fence->kept = needed;
 }
 
 void fence_end(struct primary *p)

@@ -21,7 +21,7 @@ static void follow_view(struct primary *p)
     bool follows = member && view_sound(&p->group.view) &&
                    (p->part == PART_PRIMARY || p->agreement->counts(p));
     INVARIANT(p->part != PART_LOOKING);
-    p->lineage->current &= member;
+    p->lineage->current &= member && (!p->durability.fenced || p->part == PART_PRIMARY);
     lineage_follow(p->lineage, follows ? &p->group.view : NULL);
     if (p->settled)
         lineage_confirm(p->lineage, p->group.committed);

@@ -269,6 +269,7 @@ static void tick(struct env_timer *timer)
     p->env->ops->timer_start(p->env, &p->tick, p->timing.heartbeat / 4);
     note_pause(p);
     p->agreement->tick(p);
+    fence_keep(p);
     if (p->part == PART_PRIMARY) {
         stream_pump_all(p);
         room_tick(p);
@@ -432,6 +433,8 @@ static enum err make(const struct rm_options *options, struct store *store,
     p->group.may_overwrite = options->may_overwrite;
     p->lineage = options->lineage;
     p->fence.started_ms = options->started_ms;
+    p->fence.keep = options->keep_fenced;
+    p->fence.kept = options->was_fenced;
     p->failed = options->failed;
     p->group.ctx = options->ctx;
     p->part = PART_LOOKING;

@@ -20,7 +20,8 @@ static const char *path_of(const struct host *host, enum replica_flag flag, char
     if (flag == FLAG_USED)
         snprintf(out, FLAG_PATH_MAX, "%s/used-%s", host->cell->home.path, uuid);
     else
-        snprintf(out, FLAG_PATH_MAX, "%s/snapshots-whole", host->dir);
+        snprintf(out, FLAG_PATH_MAX, "%s/%s", host->dir,
+                 flag == FLAG_FENCED ? "fenced" : "snapshots-whole");
     return out;
 }
 

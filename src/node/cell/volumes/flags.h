@@ -4,13 +4,14 @@
  *
  *     HOME/used-UUID                      this node's PBFT replica has executed a batch
  *     HOME/volumes/UUID/snapshots-whole   the replica lacks nothing of its snapshots
+ *     HOME/volumes/UUID/fenced            a clone of this node may have acknowledged more
  */
 #ifndef PACTFS_NODE_CELL_VOLUMES_FLAGS_H
 #define PACTFS_NODE_CELL_VOLUMES_FLAGS_H
 
 #include "node/cell/volumes/host.h"
 
-enum replica_flag { FLAG_USED, FLAG_SNAPSHOTS_WHOLE };
+enum replica_flag { FLAG_USED, FLAG_SNAPSHOTS_WHOLE, FLAG_FENCED };
 
 /* Also for the job that opens the store. */
 bool replica_flag(const struct host *host, enum replica_flag flag);

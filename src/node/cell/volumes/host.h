@@ -120,6 +120,8 @@ enum host_contents host_contents(const struct host *host); /* of one that has a 
 /* planned_hand_over, of a replica that runs. */
 void host_hand_over(struct host *host, uint32_t to, enum successor_history successor, rm_done *done,
                     void *ctx);
+/* Gives up what a clone has acknowledged: the replica starts again, and is not fenced. */
+enum err host_unfence(struct host *host);
 /* clean.c: the cleaner leaves as much of the log as other replicas may ask for. Now and then. */
 void host_keep_log(struct host *host);
 

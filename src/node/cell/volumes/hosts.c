@@ -184,6 +184,7 @@ struct notice {
     enum err err;
     const char *line;
     const struct activity_event *event;
+    bool fenced;
     uint32_t who;
     char name[ACTIVITY_NAME]; /* of `who` */
 };
@@ -229,6 +230,19 @@ static void note_use(void *ctx)
 static void manager_used(void *ctx)
 {
     host_call(ctx, note_use, ctx);
+}
+
+static void note_fence(void *ctx)
+{
+    struct notice *notice = ctx;
+    notice->err = replica_flag_set(notice->host, FLAG_FENCED, notice->fenced);
+}
+
+static bool keep_fenced(void *ctx, bool fenced)
+{
+    struct notice notice = {.host = ctx, .fenced = fenced};
+    host_call(ctx, note_fence, &notice);
+    return notice.err == OK;
 }
 
 static void note_index_damage(void *ctx)
@@ -401,6 +415,8 @@ static enum err start_manager(struct host *host)
                                  .served = served,
                                  .may_overwrite = may_overwrite,
                                  .started_ms = clones_started_ms(cell),
+                                 .keep_fenced = keep_fenced,
+                                 .was_fenced = replica_flag(host, FLAG_FENCED),
                                  .lineage = &host->lineage,
                                  .chunks = &chunks,
                                  .ctx = host};
@@ -621,6 +637,15 @@ static void restart_later(struct host *host)
 static bool restart_due(const struct host *host)
 {
     return host->restart && cell_now(host->cell) >= host->restart_ns;
+}
+
+enum err host_unfence(struct host *host)
+{
+    host_recall(host);
+    enum err err = replica_flag_set(host, FLAG_FENCED, false);
+    if (err == OK && host->state == HOST_OPEN)
+        stop(host); /* after any start, its lineage allows for records that it lacks */
+    return err;
 }
 
 static void host_free(struct host *host)

@@ -10,12 +10,15 @@
  *   R2  The new view replaces the one that the person saw, which is also the one that stood when
  *       the replicas were asked.
  *   R3  Its only member was whole. All others join it as any replica does, and are repaired.
+ *   R4  If that replica is fenced, only a request to its node lifts the fence. A view cannot: the
+ *       original would take its clone's rescue for its own.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/contract/traits.h"
+#include "core/replica/group.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
@@ -24,10 +27,11 @@
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/chunks.h"
+#include "node/cell/volumes/host.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 
-static const char *const state_names[] = {"away",  "opening", "failed",    "incomplete",
+static const char *const state_names[] = {"away",  "opening", "failed", "incomplete",
                                           "whole", "witness", "fenced"};
 
 struct rescue {
@@ -52,6 +56,21 @@ static const char *name_of(const struct rescue *rescue, uint32_t node)
 }
 
 /* --- may it be, and with which? --- */
+
+static bool is_complete(const struct copy_row *row)
+{
+    return row->state == COPY_WHOLE || (row->state == COPY_FENCED && !row->witness);
+}
+
+static const struct copy_row *newest(const struct survey *survey, const struct cell_volume *volume)
+{
+    const struct copy_row *best = survey_newest(survey, volume);
+    for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++)
+        if (is_complete(row) && volume_names(volume, row->node) &&
+            (!best || stamp_less(best->last, row->last)))
+            best = row;
+    return best;
+}
 
 /* R1 */
 static enum err judge_member(struct rescue *rescue, const struct copy_row *row, bool named)
@@ -85,7 +104,7 @@ static enum err judge_wished(struct rescue *rescue, const struct cell_volume *vo
     if (row->state == COPY_AWAY)
         return err_say(&rescue->why, ERR_UNREACHABLE, "Node %u (%s) is unreachable.", row->node,
                        name);
-    if (row->state != COPY_WHOLE)
+    if (!is_complete(row))
         return err_say(&rescue->why, ERR_INVAL, "Node %u (%s) has no complete replica of '%s'.",
                        row->node, name, rescue->name);
     rescue->chosen = row;
@@ -119,7 +138,7 @@ static enum err judge(struct rescue *rescue)
     if (!volume)
         return err_say(&rescue->why, ERR_NO_VOLUME, "The volume is gone.");
     enum err err = judge_need(rescue, volume);
-    rescue->chosen = survey_newest(&rescue->survey, volume);
+    rescue->chosen = newest(&rescue->survey, volume);
     if (err == OK && rescue->wished)
         err = judge_wished(rescue, volume);
     if (err != OK)
@@ -146,7 +165,7 @@ static void finish(struct rescue *rescue, enum err err)
         json_t *json = json_pack("{s:I, s:s, s:s, s:b, s:s}", "node", (json_int_t)row->node, "name",
                                  name_of(rescue, row->node), "state", state_names[row->state],
                                  "member", served, "trouble", row->trouble);
-        if (row->state == COPY_WHOLE || row->state == COPY_WITNESS)
+        if (is_complete(row) || row->state == COPY_WITNESS)
             json_object_set_new(json, "last", report_stamp(row->last));
         json_array_append_new(rows, json);
     }
@@ -174,7 +193,7 @@ static enum err rescue_make(struct edit *edit)
         volume->view_revision != rescue->view_revision)
         return err_say(&rescue->why, ERR_CONFLICT,
                        "The state of '%s' has changed meanwhile; try again.", rescue->name);
-    INVARIANT(rescue->chosen->state == COPY_WHOLE); /* R3 */
+    INVARIANT(is_complete(rescue->chosen)); /* R3 */
     rescue->next = (struct view){.number = rescue->view.number + 1,
                                  .lapse = rescue->view.number + 1,
                                  .primary = rescue->chosen->node,
@@ -192,6 +211,43 @@ static enum err rescue_make(struct edit *edit)
     return OK;
 }
 
+static void unfenced(void *ctx, enum err err, json_t *answer)
+{
+    struct rescue *rescue = ctx;
+    if (err != OK || !json_get_true(answer, "ok")) {
+        const char *why = err == OK ? json_get_string(answer, "error") : NULL;
+        err =
+            err_say(&rescue->why, ERR_UNREACHABLE,
+                    "The replica of '%s' on %s may still wait for its clone (%s). Run the rescue "
+                    "again.",
+                    rescue->name, name_of(rescue, rescue->chosen->node), why ? why : err_text(err));
+    }
+    finish(rescue, err);
+}
+
+/* R4 */
+static void unfence(struct rescue *rescue)
+{
+    char uuid[33];
+    record_uuid_print(rescue->uuid, uuid);
+    json_t *request = json_pack("{s:s, s:s}", "request", "replica-unfence", "volume", uuid);
+    call_node(rescue->ask->cell, rescue->chosen->node,
+              &(struct call_options){
+                  .json = request, .timeout_ms = CELL_ANSWER_MS, .done = unfenced, .ctx = rescue});
+}
+
+void request_replica_unfence(struct ask *ask)
+{
+    const struct cell_volume *volume = ask_volume(ask);
+    if (!volume)
+        return;
+    enum err err = volume->host ? host_unfence(volume->host) : ERR_NOENT;
+    if (err == OK)
+        ask_finish(ask, json_pack("{s:b}", "ok", 1));
+    else
+        ask_fail(ask, err, "cannot remove its file 'fenced': %s", err_text(err));
+}
+
 static void rescued(struct edit *edit, enum err err)
 {
     struct rescue *rescue = (struct rescue *)edit;
@@ -199,7 +255,10 @@ static void rescued(struct edit *edit, enum err err)
         journal_error(
             "volume %s: rescue: node %u continues alone; the members of view %llu are lost",
             rescue->name, rescue->chosen->node, (unsigned long long)rescue->view.number);
-    finish(rescue, err);
+    if (err == OK && rescue->chosen->state == COPY_FENCED)
+        unfence(rescue);
+    else
+        finish(rescue, err);
 }
 
 /* --- what the replicas say --- */

@@ -26,7 +26,7 @@ void rescue_note(struct primary *p, const struct view *view, uint64_t revision)
 void rescue_tick(struct primary *p)
 {
     struct votes *v = p->votes;
-    if (!v->rescues)
+    if (!v->rescues || p->durability.fenced) /* the rescue may have been its clone's */
         return;
     poll_load(p);
     v->rescues = v->poll.view < v->lapse && !v->witness;
