@@ -8,6 +8,8 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 
+#define MISSES_MOST 16u /* each needs a failover or a new session, unless the data is gone */
+
 static struct moment *moment_of(struct executor *executor)
 {
     return (struct moment *)(void *)executor;
@@ -104,6 +106,8 @@ static bool misses(struct moment *moment, struct request *request)
 {
     if (request->err != ERR_SNAPSHOT_GONE && request->err != ERR_SESSION)
         return false;
+    if (request->misses++ == MISSES_MOST) /* M4 */
+        return false;
     MARK(moment_begun_again);
     request_again(request);
     moment->begun = false;
@@ -146,6 +150,7 @@ static bool execute(struct executor *executor, struct request *request)
     }
     fs_forget_atime(op);
     op->txn = moment->txn;
+    request->misses = 0;
     request_push(request, moment, finished);
     if (!carry_out(moment, request))
         return false;

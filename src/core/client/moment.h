@@ -9,6 +9,8 @@
  *   M2  When that state is not kept any more by those who could answer, everything gets
  *       SNAPSHOT_GONE from then on, and `gone` is called.
  *   M3  Whoever wants to change something gets READ_ONLY, and nobody is asked.
+ *   M4  A request that is refused although the state has begun, as for a chunk that was collected,
+ *       ends with that error. Others go on.
  */
 #ifndef PACTFS_AGENT_MOMENT_H
 #define PACTFS_AGENT_MOMENT_H

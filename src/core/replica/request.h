@@ -60,6 +60,7 @@ struct request {
                                 STAMP_ZERO: whoever commits takes one */
     struct edition *edition; /* what an open file sees, client/transaction/editions.h; or NULL */
     bool by_name;            /* but the request does not come through an open file */
+    uint8_t misses;          /* how often client/moment.c has asked for its state again */
     struct waited waited;    /* out; grows while it is executed, as often as that is */
     /* out */
     enum err err;

@@ -39,10 +39,12 @@ static enum err answer_to(struct world *w, struct request *request)
 {
     const struct fs_op *op = &request->op;
     assert_int_equal(op->txn, 7);
+    if (op->code == FS_READ)
+        return ERR_SNAPSHOT_GONE; /* its chunk is */
     if (op->code != FS_BEGIN)
         return w->known ? OK : ERR_SNAPSHOT_GONE;
     assert_int_equal(op->flags, FS_BEGIN_AT);
-    w->begun++;
+    assert_true(++w->begun < 100);
     w->known = w->gives;
     request->result.offset = w->gives;
     return w->gives ? OK : ERR_SNAPSHOT_GONE;
@@ -154,6 +156,23 @@ static void ends_with_what_is_kept(void **state)
     }
 }
 
+/* M4 */
+static void read_of_a_lost_chunk_ends(void **state)
+{
+    struct world w;
+    struct request requests[2] = {0};
+    (void)state;
+    set_up(&w);
+    finished = 0;
+    assert_false(ask(&w, &requests[0], FS_READ));
+    answer_all(&w);
+    assert_int_equal(requests[0].err, ERR_SNAPSHOT_GONE);
+    assert_false(ask(&w, &requests[1], FS_GETATTR));
+    answer_all(&w);
+    assert_true(finished == 2 && requests[1].err == OK && w.gone == 0);
+    free_all(&w, requests, 2);
+}
+
 /* Versions before this one do not know the flag: they begin a transaction. */
 static void asks_an_earlier_version(void **state)
 {
@@ -205,6 +224,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(goes_on_with_another_primary),
         cmocka_unit_test(ends_with_what_is_kept),
+        cmocka_unit_test(read_of_a_lost_chunk_ends),
         cmocka_unit_test(asks_an_earlier_version),
         cmocka_unit_test(takes_no_other_state_for_a_snapshot),
         cmocka_unit_test(changes_nothing),
