@@ -108,7 +108,7 @@ static void print_loss(const json_t *seen, char *chosen, size_t size)
         bool cloned = strcmp(answer_text(row, "state"), "fenced") == 0;
         if ((cloned || json_get_true(row, "member")) && len < sizeof sentence)
             len += (size_t)snprintf(sentence + len, sizeof sentence - len, "%s%s%s",
-                                    len ? ", " : "", cloned ? "the clone of " : "", name);
+                                    len ? ", " : "", name, cloned ? "'s clone" : "");
     }
     printf("\n"
            "The volume can continue from the replica on %s. Changes made after %s, which are only "
