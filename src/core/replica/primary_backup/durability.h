@@ -20,7 +20,7 @@ struct view;
 struct durability {
     uint64_t life; /* 0: always the same */
     bool forgot;
-    bool fenced;        /* a clone may have acknowledged more (M7) */
+    bool fenced;            /* a clone may have acknowledged more (M7) */
     uint64_t awaited_in;    /* the last view in which it logged that it waits for that reason */
     struct stamp wanted;    /* somebody waits until it is on the disk here */
     uint64_t unsynced;      /* bytes since the last sync began */

@@ -17,8 +17,8 @@ enum copy_state {
     COPY_FAILED,
     COPY_TORN, /* or empty */
     COPY_WHOLE,
-    COPY_WITNESS,    /* it knows how far the log goes, and has no data */
-    COPY_FENCED, /* a clone of its node may have acknowledged more */
+    COPY_WITNESS, /* it knows how far the log goes, and has no data */
+    COPY_FENCED,  /* a clone of its node may have acknowledged more */
 };
 
 struct copy_row {

@@ -37,8 +37,7 @@ bool abstains(struct primary *p)
 {
     if (p->durability.fenced && p->part != PART_PRIMARY)
         durability_tell_waiting(p);
-    return p->durability.fenced || has_paused(p) ||
-           now_ns(p) < p->votes->abstention.checks_until;
+    return p->durability.fenced || has_paused(p) || now_ns(p) < p->votes->abstention.checks_until;
 }
 
 void abstain_heartbeat(struct primary *p, const struct message *heartbeat)
