@@ -11,12 +11,15 @@
 #include <cmocka.h>
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "node/cell/cell_private.h"
 #include "node/cell/registry/edit.h"
+#include "node/cell/registry/local_copy.h"
 #include "sim/registry/registry.h"
 
 #define KEY         "volumes/home"
+#define NO_HOME     "/nonexistent"
 #define DEADLINE_NS (1000 * CELL_MS)
 #define ENDED_NS    (2 * (CELL_REGISTRY_MS * CELL_MS))
 
@@ -163,5 +166,9 @@ int main(void)
         TEST(a_lost_request_is_sent_again), TEST(a_lost_answer_is_found_out),
         TEST(a_rivals_write_is_no_success), TEST(an_unconditional_write_is_not_repeated),
         TEST(a_long_outage_leaves_the_outcome_unknown)};
+    for (uint32_t i = 0; i < NODES; i++) { /* it lives as long as the process, as in a node */
+        memcpy(cells[i].home.path, NO_HOME, sizeof NO_HOME);
+        local_copy_open(&cells[i]);
+    }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
