@@ -6,7 +6,7 @@
  *   RQ1  A handler runs only for a valid request of a caller that has the declared role.
  *   RQ2  A request sees the edits that this node has finished, unless the watch stalls.
  *   RQ3  A volume's name is read from the registry before the node says that there is no such
- *        volume, and before it changes one. It changes none by a name that it knows to be stale.
+ *        volume, and before an AFTER_NAMES request, which is refused if the name stays stale.
  */
 #include "node/cell/requests.h"
 
