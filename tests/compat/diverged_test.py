@@ -67,6 +67,10 @@ class Release03(Release02):
     release = '0.3'
 
 
+class Release04(Release02):
+    release = '0.4'
+
+
 if __name__ == '__main__':
     if mm.why_not():
         print(f'skipped: {mm.why_not()}')

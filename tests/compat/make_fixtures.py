@@ -16,6 +16,7 @@ import time
 
 import diverged
 import releases
+import safeguards
 import storage
 import trees
 from harness import machines as mm
@@ -28,7 +29,7 @@ LEFT_OUT = ('mounts', 'log', 'registry/*.log', '*.log.old', 'lock', 'control', '
 def pack(archive, top, paths):
     with tempfile.TemporaryDirectory() as copy:  # with holes for the gigabytes of zeros that logs have reserved
         subprocess.run(['cp', '-a', '--sparse=always', '--parents', *paths, copy], cwd=top, check=True)
-        subprocess.run(['tar', '-c', '--sparse', '--sort=name', '-I', 'xz -9', '-f', archive,
+        subprocess.run(['tar', '-c', '--sparse', '--xattrs', '--sort=name', '-I', 'xz -9', '-f', archive,
                         *(f'--exclude={pattern}' for pattern in LEFT_OUT), '-C', copy, *paths], check=True)
 
 
@@ -166,7 +167,9 @@ def main():
     if release != '0.1' and not os.path.exists(f'{fixtures}/diverged.tar.xz'):
         steps.append(lambda machines: make_diverged(f'{fixtures}/diverged.tar.xz', machines))
     if release not in ('0.1', '0.2') and not os.path.exists(f'{fixtures}/storage.tar.xz'):
-        steps.append(lambda machines: pack(f'{fixtures}/storage.tar.xz', machines.top, storage.make(machines)))
+        steps.append(lambda machines: pack(f'{fixtures}/storage.tar.xz', machines.top, storage.make(machines, release)))
+    if release not in ('0.1', '0.2', '0.3') and not os.path.exists(f'{fixtures}/safeguards.tar.xz'):
+        steps.append(lambda machines: pack(f'{fixtures}/safeguards.tar.xz', machines.top, safeguards.make(machines)))
     if not steps:
         sys.exit(f'fixtures/{release} exists; remove it first if it really has to be made again')
     os.umask(0o022)

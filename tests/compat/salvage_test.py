@@ -56,7 +56,12 @@ class Salvage(site.Case):
                 self.holds(expected, 'taken', 'changed', f'{cell}/x/home', '--volume', 'taken')
 
     def test_chunks(self):
-        top = self.unpack('0.3', 'storage')
+        for path in sorted(FIXTURES.glob('*/storage.tar.xz')):
+            with self.subTest(release=path.parent.name):
+                self.chunks(path.parent.name)
+
+    def chunks(self, release):
+        top = self.unpack(release, 'storage')
 
         def disks(nodes):
             return [f'{top}/{node}/{part}' for node in nodes for part in ('home', 'disk')]
@@ -65,7 +70,10 @@ class Salvage(site.Case):
             with self.subTest(name=name, nodes=nodes), self.salvaged(*disks(nodes), '--volume', name):
                 self.assertTrue(site.read(f'{self.out}/image') == storage.PATCHED)
                 self.assertTrue(site.read(f'{self.out}/.snapshots/before/image') == storage.IMAGE)
-        for name, says in (('coded', 'chunks are not on these disks'), ('in-s3', 'definition of the S3 store')):
+        missing = {'coded': 'chunks are not on these disks'}
+        if release == '0.3':  # later homes have a copy of the registry
+            missing['in-s3'] = 'definition of the S3 store'
+        for name, says in missing.items():
             with self.subTest(name=name), self.salvaged(*disks('a'), '--volume', name, code=4) as done:
                 self.assertIn(says, done.stderr)
                 self.assertRaisesRegex(OSError, 'Input/output', site.read, f'{self.out}/image')

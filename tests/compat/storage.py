@@ -65,14 +65,20 @@ def create(node, name, *contract):
     return node.mount(name, name)
 
 
-def make_chunks(nodes, server):
-    node, keys = nodes[0], f'{nodes[0].folder}/keys'
+def define_store(node, server, *flags):
+    keys = f'{node.folder}/keys'
+    trees.write(keys, s3_server.KEYS.encode())
+    node.run('s3', 'add', 'archive', '--endpoint', server.endpoint, '--bucket', s3_server.BUCKET, '--region', s3_server.REGION,
+             '--keys', keys, *flags, '--home', node.home)
+
+
+def make_chunks(nodes, server, release):
+    node = nodes[0]
     for one in nodes:
         attach_disk(one)
         one.run('disk', 'add', f'{one.folder}/disk', '--home', one.home)
-    trees.write(keys, s3_server.KEYS.encode())
-    node.run('s3', 'add', 'archive', '--endpoint', server.endpoint, '--bucket', s3_server.BUCKET, '--region', s3_server.REGION,
-             '--keys', keys, '--home', node.home)
+    # Ciphertext does not compress, so safeguards.py has a small encrypted object instead.
+    define_store(node, server, *([] if release == '0.3' else ['--no-encryption']))
     for name, (contract, _) in CHUNKED.items():
         mount = create(node, name, 'data=chunks', *contract)
         trees.write(f'{mount}/image', IMAGE)
@@ -122,23 +128,28 @@ def make_cache(node):
         mm.kill_all(node.agents(mount))
 
 
-def make(machines):
+def save_bucket(top, server):
+    """Returns the paths that `settle` needs."""
+    for key, data in server.objects.items():
+        os.makedirs(os.path.dirname(f'{top}/bucket/{key}'), exist_ok=True)
+        trees.write(f'{top}/bucket/{key}', data)
+    trees.write(f'{top}/made.json', json.dumps({'top': top}).encode())
+    return ['bucket', 'made.json']
+
+
+def make(machines, release):
     """Returns the paths to pack."""
     nodes, _ = machines.cell(3)
     mm.until('three members of etcd', lambda: len(nodes[0].json('status')['registry']['members']) == 3)
     with object_store(machines) as server:
-        make_chunks(nodes, server)
+        make_chunks(nodes, server, release)
         make_queue(nodes[0])
         make_cache(nodes[0])
         make_deduplicated(nodes[0], nodes[-1])
         patch_chunks(nodes[0])
         for node in nodes:
             node.down()
-    for key, data in server.objects.items():
-        os.makedirs(os.path.dirname(f'{machines.top}/bucket/{key}'), exist_ok=True)
-        trees.write(f'{machines.top}/bucket/{key}', data)
-    trees.write(f'{machines.top}/made.json', json.dumps({'top': machines.top}).encode())
-    return ['bucket', 'made.json', *(f'{node.name}/{part}' for node in nodes for part in ('home', 'disk'))]
+    return [*save_bucket(machines.top, server), *(f'{node.name}/{part}' for node in nodes for part in ('home', 'disk'))]
 
 
 def settle(top, server):

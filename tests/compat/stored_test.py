@@ -16,6 +16,7 @@ import time
 import unittest
 
 import releases
+import safeguards
 import storage
 import trees
 from harness import machines as mm
@@ -56,7 +57,7 @@ class Stored:
             self.expected = json.load(file)
 
     def unpack(self, name):
-        mm.run('tar', '-x', '-f', f'{HERE}/fixtures/{self.release}/{name}.tar.xz', '-C', self.top)
+        mm.run('tar', '-x', '--xattrs', '-f', f'{HERE}/fixtures/{self.release}/{name}.tar.xz', '-C', self.top)
 
     def formats(self):
         """The format versions of all stores that were unpacked: the first field of the file `format`."""
@@ -205,9 +206,93 @@ class Release03(Release02):
         self.assertEqual(pathlib.Path(self.top, 'recovered').read_bytes(), storage.DRAFT)
 
 
+class Release04(Release03):
+    release = '0.4'
+
+    def test_safeguards(self):
+        *self.nodes, self.client, self.restricted = (self.machines.add(name) for name in 'abxy')
+        self.unpack('safeguards')
+        self.assertIn(safeguards.FORMAT_SHARED_CHUNKS, self.formats())
+        renew(self.top)
+        with storage.object_store(self.machines) as self.server:
+            storage.settle(self.top, self.server)
+            for node in self.nodes:
+                node.up()
+            node = self.nodes[0]
+            checks = {'resumed': self.journal, 'rebooted': self.untrusted_journal, 'overtaken': self.kept_changes, 'forked': self.quarantine,
+                      'shared': self.shared_chunks, 'encrypted': self.encrypted_objects, 'granted': self.grants}
+            for name, check in checks.items():
+                with self.subTest(volume=name):
+                    wait_healthy(node, name)
+                    mount = node.mount(name, name)
+                    check(pathlib.Path(mount))
+                    node.run('scrub', name, '--home', node.home)
+                    node.umount(mount)
+
+    def unsent(self, volume):
+        listed = json.loads(self.client.run('unsent', '--json', '--home', self.client.home, code=None))['unsent']
+        return [one['id'] for one in listed if one['volume'] == volume]
+
+    def recovers(self, volume, present):
+        """The volume keeps its `present` contents, and the unsent ones can be extracted."""
+        mount = self.client.mount(volume, f'client-{volume}')
+        self.assertTrue(pathlib.Path(mount, 'file').read_bytes() == present)
+        mm.until('the changes are kept', lambda: glob.glob(f'{self.client.home}/unsent/{volume}.*.kept'))
+        (kept,) = self.unsent(volume)
+        self.client.run('unsent', '--recover', kept, f'{self.top}/{kept}', '--home', self.client.home)
+        self.assertTrue(pathlib.Path(self.top, kept, 'files/file').read_bytes() == safeguards.UNSENT)
+        self.client.run('umount', mount, '--home', self.client.home, code=None)
+
+    def journal(self, mount):
+        safeguards.undo_reboot(*glob.glob(f'{self.client.home}/unsent/resumed.*.journal'))
+        self.assertEqual(len(self.unsent('resumed')), 1)
+        resumed = self.client.mount('resumed', 'client-resumed')
+        self.assertTrue(pathlib.Path(resumed, 'file').read_bytes() == safeguards.UNSENT)
+        self.client.umount(resumed)
+        self.assertTrue((mount / 'file').read_bytes() == safeguards.UNSENT)
+        self.assertEqual(self.unsent('resumed'), [])
+
+    def untrusted_journal(self, _):
+        self.recovers('rebooted', safeguards.SYNCED)
+
+    def kept_changes(self, _):
+        self.recovers('overtaken', safeguards.THEIRS)
+
+    def quarantine(self, mount):
+        node, kept = self.nodes[1], f'{self.top}/quarantined'
+        self.assertEqual(os.listdir(mount), ['alone'])
+        (entry,) = (one for one in node.json('quarantine')['entries'] if one['volume'] == 'forked')
+        node.run('quarantine', 'mount', entry['id'], kept, '--home', node.home)
+        try:
+            self.holds(kept, 'filled')
+        finally:
+            node.run('umount', kept, '--home', node.home)
+
+    def shared_chunks(self, mount):
+        self.assertTrue((mount / 'image').read_bytes() == storage.IMAGE)
+        (mount / 'image').unlink()
+        self.assertTrue((mount / 'copy').read_bytes() == storage.IMAGE)
+
+    def encrypted_objects(self, mount):
+        node, stored = self.nodes[0], b''.join(self.server.objects.values())
+        self.assertTrue(len(stored) > len(safeguards.CONFIDENTIAL) and b'confidential' not in stored)
+        self.assertEqual(node.json('volume', 'show', 'encrypted')['chunks']['s3_bytes'], len(safeguards.CONFIDENTIAL))
+        self.assertTrue((mount / 'file').read_bytes() == safeguards.CONFIDENTIAL)
+        self.assertEqual(node.run('s3', 'key', 'archive', '--home', node.home), pathlib.Path(self.top, 'archive.key').read_text())
+
+    def grants(self, mount):
+        granted = self.restricted.mount('granted', 'restricted')
+        self.holds(f'{granted}/readable', 'filled')
+        self.assertRaisesRegex(OSError, 'Read-only', os.mkdir, f'{granted}/readable/new')
+        self.assertRaises((PermissionError, FileNotFoundError), os.listdir, f'{granted}/secret')
+        os.mkdir(f'{granted}/squashed/new')
+        self.assertEqual((mount / 'squashed/new').stat().st_uid, 65534)
+        self.restricted.umount(granted)
+
+
 class Complete(unittest.TestCase):
     def test_each_release_is_tested(self):
-        self.assertEqual({case.release for case in (Release01, Release02, Release03)}, set(releases.COMMITS))
+        self.assertEqual({case.release for case in (Release01, Release02, Release03, Release04)}, set(releases.COMMITS))
 
 
 if __name__ == '__main__':
