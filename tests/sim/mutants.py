@@ -120,6 +120,7 @@ PRIMARY = (
 # Of a replica manager, in histories that chance seldom makes: schedules by hand (tests/unit/replica/manager_test.c);
 # and of an agent's locks and leases (tests/unit/client/locks_test.c, leases_test.c), and of commits (tests/unit/txn/commit_test.c).
 BY_HAND = (
+    'version_is_time',
     'chunk_keeps_log_pages',
     'chunk_cut_forgotten',
     'chunk_not_synced',

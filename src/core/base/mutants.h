@@ -110,6 +110,7 @@
     X(rename_keeps_replaced, "what a rename replaced keeps its link count")                        \
     X(rename_loses_link, "a directory moved under another is not counted there")                   \
     X(rename_loop, "a directory can be moved below itself")                                        \
+    X(version_is_time, "a version is a time, which a client repeats after its clock was set back") \
     X(unlink_keeps_count, "unlink does not decrease the link count")                               \
     X(rmdir_keeps_count, "rmdir does not decrease the link count of the parent")                   \
     X(orphan_mark_lost, "what loses its last name is not marked as an orphan")                     \

@@ -33,7 +33,9 @@ struct ref_note {
         uint64_t place;    /* of a directory: the parent that the kernel has it in; 0: not known */
         uint64_t database; /* `shm`, `wal`: a hash of the database's name; 0: it had several */
     };
-    int64_t version; /* of a file: the change time that the kernel was told last */
+    int64_t version;     /* the fs_version_tag that the kernel was told last */
+    uint32_t version_ms; /* when that was made: the wall clock's low bits */
+    uint32_t record;     /* its number in the mount's ledger (io/fuse/ledger.h), or 0 */
 };
 
 struct ref {
@@ -44,7 +46,6 @@ struct ref {
                             bits */
     uint32_t asker;      /* who was told of its attributes: 0, a thread, or REF_SEVERAL */
     uint32_t loser;      /* who took one of several names away and may not know yet; likewise */
-    uint32_t record;     /* its number in the mount's ledger (io/fuse/ledger.h), or 0 */
     struct ref_note note;
 };
 

@@ -11,7 +11,8 @@
 
 static void new_times(const struct fs_call *call, struct inode *inode)
 {
-    inode->atime = inode->mtime = inode->ctime = inode->btime = call->op->now;
+    inode->atime = inode->btime = call->op->now;
+    inode_touch(call, inode);
 }
 
 enum err fs_format(struct fs_call *call)

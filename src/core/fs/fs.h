@@ -40,6 +40,7 @@
 struct fs_volume {
     uint64_t salt; /* of the hashes of names, so that nobody can make them collide; never changes */
     uint32_t trim_max; /* in the place of FS_TRIM_MAX, 16 or more; or 0 */
+    bool versioned;    /* changes are counted: VS4 of version.h */
 };
 
 struct fs_cred {
@@ -161,6 +162,7 @@ struct fs_attr {
     uint64_t rdev;
     int64_t atime, mtime, ctime, btime; /* nanoseconds since 1970 */
     uint64_t flags;                     /* FS_ATTR_* */
+    int64_t version, data_version;      /* version.h; 0: unknown */
 };
 #define FS_ATTR_SEALED    1u /* its contents never change again */
 #define FS_ATTR_SCHEDULED 2u /* a snapshot that nobody asked for but the contract */

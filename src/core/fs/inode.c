@@ -5,6 +5,7 @@
 #include "core/fs/inode.h"
 #include "core/fs/acl.h"
 #include "core/fs/closed.h"
+#include "core/fs/version.h"
 #include "core/fs/xattr.h"
 
 #include <pactfs.pb-c.h>
@@ -107,12 +108,15 @@ enum err inode_decode(struct arena *arena, uint64_t ino, struct bytes value, str
         .mtime = m->mtime,
         .ctime = m->ctime,
         .btime = m->btime,
+        .version = fs_version_from_lead(m->version_lead, m->ctime),
+        .data_version = fs_version_from_lead(m->data_version_lead, m->mtime),
         .target = from_pb(m->target),
         .acl_access = from_pb(m->acl_access),
         .acl_default = from_pb(m->acl_default),
         .closed = closed_from_pb(m->closed),
         .flags = m->flags,
     };
+    out->version_read = out->version;
     return OK;
 }
 
@@ -135,6 +139,8 @@ struct bytes inode_encode(struct arena *arena, const struct inode *inode)
     m.mtime = inode->mtime;
     m.ctime = inode->ctime;
     m.btime = inode->btime;
+    m.version_lead = fs_version_lead(inode->version, inode->ctime);
+    m.data_version_lead = fs_version_lead(inode->data_version, inode->mtime);
     m.target = to_pb(inode->target);
     m.acl_access = to_pb(inode->acl_access);
     m.acl_default = to_pb(inode->acl_default);
@@ -151,6 +157,13 @@ struct bytes inode_encode(struct arena *arena, const struct inode *inode)
     return (struct bytes){buf, len};
 }
 
+/* VS4 */
+static void limit_to_volume(const struct fs_call *call, struct inode *inode)
+{
+    if (!call->volume->versioned)
+        inode->version = inode->data_version = 0;
+}
+
 enum err inode_get(struct fs_call *call, uint64_t ino, enum err missing, struct inode *out)
 {
     struct object_version version;
@@ -159,7 +172,9 @@ enum err inode_get(struct fs_call *call, uint64_t ino, enum err missing, struct 
         return err;
     if (!version.present)
         return missing;
-    return inode_decode(&call->ws->arena, ino, version.value, out);
+    err = inode_decode(&call->ws->arena, ino, version.value, out);
+    limit_to_volume(call, out);
+    return err;
 }
 
 void inode_put(struct fs_call *call, const struct inode *inode)
@@ -167,7 +182,9 @@ void inode_put(struct fs_call *call, const struct inode *inode)
     INVARIANT(mode_known(inode->mode));
     INVARIANT(inode->size <= FS_FILE_MAX);
     fs_expect(call, inode->pages <= (inode->size + PAGE_BYTES - 1) / PAGE_BYTES); /* I3 */
-    ws_put(call->ws, key_inode(inode->ino), inode_encode(&call->ws->arena, inode));
+    struct inode stored = *inode;
+    limit_to_volume(call, &stored);
+    ws_put(call->ws, key_inode(inode->ino), inode_encode(&call->ws->arena, &stored));
 }
 
 struct fs_attr inode_attr(const struct inode *inode)
@@ -185,13 +202,24 @@ struct fs_attr inode_attr(const struct inode *inode)
         .mtime = inode->mtime,
         .ctime = inode->ctime,
         .btime = inode->btime,
+        .version = inode->version,
+        .data_version = inode->data_version,
         .flags = inode->flags & INODE_SEALED ? FS_ATTR_SEALED : 0,
     };
 }
 
+void inode_changed(const struct fs_call *call, struct inode *inode)
+{
+    inode->ctime = call->op->now;
+    inode->version = fs_version_next(inode->version_read, call->op->now); /* VS1 */
+    limit_to_volume(call, inode);
+}
+
 void inode_touch(const struct fs_call *call, struct inode *inode)
 {
-    inode->mtime = inode->ctime = call->op->now;
+    inode_changed(call, inode);
+    inode->mtime = inode->ctime;
+    inode->data_version = inode->version; /* VS2 */
 }
 
 bool inode_accessed(const struct fs_call *call, struct inode *inode)
@@ -223,7 +251,7 @@ void inode_unlinked(struct fs_call *call, struct inode *inode)
     } else if (!MUTANT(unlink_keeps_count)) {
         inode->nlink--;
     }
-    inode->ctime = call->op->now;
+    inode_changed(call, inode);
     if (inode->nlink == 0) {
         MARK(unlink_last_name);
         inode_make_orphan(call, inode);

@@ -56,6 +56,8 @@ struct inode {
     uint64_t size, pages, rdev, parent, entries, xattr_bytes, xattr_names;
     uint64_t tree; /* Q1 of quota.h */
     int64_t atime, mtime, ctime, btime;
+    int64_t version, data_version; /* version.h */
+    int64_t version_read;          /* not stored: all parts of one change count on from here */
     struct bytes target;
     struct bytes acl_access, acl_default;
     struct inode_closed closed;
@@ -83,7 +85,9 @@ void inode_put(struct fs_call *call, const struct inode *inode);
 
 struct fs_attr inode_attr(const struct inode *inode);
 
-/* The change of a directory's names: mtime and ctime. */
+/* A change of attributes or links: ctime and version. */
+void inode_changed(const struct fs_call *call, struct inode *inode);
+/* A change of a file's data or a directory's names: also mtime and data_version. */
 void inode_touch(const struct fs_call *call, struct inode *inode);
 /* relatime: true when the access time moved. */
 bool inode_accessed(const struct fs_call *call, struct inode *inode);

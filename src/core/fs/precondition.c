@@ -5,9 +5,11 @@
 #include "core/fs/precondition.h"
 
 #include "core/fs/inode.h"
+#include "core/fs/version.h"
 
 struct digest {
     struct workspace *ws;
+    bool versioned;
     uint64_t sum; /* so the order of the inodes does not matter */
 };
 
@@ -25,17 +27,18 @@ static bool add_inode(void *ctx, const struct ws_found *object)
     put_u32(&cur, inode.uid);
     put_u32(&cur, inode.gid);
     if (!inode_is_dir(&inode)) {
+        const struct fs_attr attr = inode_attr(&inode);
         put_u64(&cur, inode.size);
-        put_u64(&cur, (uint64_t)inode.ctime);
+        put_u64(&cur, (uint64_t)(digest->versioned ? fs_version_tag(&attr) : attr.ctime));
     }
     INVARIANT(!cur.bad);
     digest->sum += checksum64(text, sizeof text, inode.ino);
     return true;
 }
 
-uint64_t fs_precondition(struct workspace *ws)
+uint64_t fs_precondition(struct workspace *ws, bool versioned)
 {
-    struct digest digest = {.ws = ws};
+    struct digest digest = {.ws = ws, .versioned = versioned};
     ws_each_object(ws, true, add_inode, &digest);
     return digest.sum;
 }

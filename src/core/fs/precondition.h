@@ -9,7 +9,8 @@
 #include "core/txn/workspace.h"
 
 /* Of the inodes that the workspace writes, as they were before. Reading a file does not alter it,
- * nor do other names that come and go in a directory. Part of the wire protocol. */
-uint64_t fs_precondition(struct workspace *ws);
+ * nor do other names that come and go in a directory. Part of the wire protocol. `versioned`:
+ * both ends have WIRE_FEATURE_VERSIONS. It matters only where a clock was behind (version.h). */
+uint64_t fs_precondition(struct workspace *ws, bool versioned);
 
 #endif

@@ -146,7 +146,7 @@ static enum err set_directory(struct fs_call *call, const struct quota_limit *wi
             return ERR_BUSY; /* it was moved, and what it had counts for the old place yet */
         limit = (struct quota_limit){.above = dir.tree};
         dir.tree = dir.ino;
-        dir.ctime = call->op->now;
+        inode_changed(call, &dir);
         inode_put(call, &dir);
         if (dir.entries)
             quota_mark(call, dir.ino, 0);
@@ -200,7 +200,7 @@ static enum err remove_directory(struct fs_call *call)
     if (err != OK || dir.tree != dir.ino)
         return err != OK ? err : ERR_NODATA;
     dir.tree = limit.above;
-    dir.ctime = call->op->now;
+    inode_changed(call, &dir);
     inode_put(call, &dir);
     if (dir.entries)
         quota_mark(call, dir.ino, 0);

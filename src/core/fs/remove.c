@@ -97,7 +97,7 @@ static enum err link_here(struct fs_call *call, struct place *place, struct inod
     }
     target->flags &= ~(uint32_t)INODE_LINKABLE;
     target->nlink++;
-    target->ctime = call->op->now;
+    inode_changed(call, target);
     inode_touch(call, place->dir);
     inode_put(call, place->dir);
     inode_put(call, target);

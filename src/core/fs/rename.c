@@ -141,7 +141,7 @@ static enum err exchange(struct fs_call *call, struct renaming *r)
     }
     place_replace(call, &r->from, r->other.ino, r->other.mode);
     place_replace(call, &r->to, r->moved.ino, r->moved.mode);
-    r->other.ctime = call->op->now;
+    inode_changed(call, &r->other);
     inode_put(call, &r->other);
     return OK;
 }
@@ -231,7 +231,7 @@ enum err fs_rename(struct fs_call *call)
     err = r.exchange ? exchange(call, &r) : move(call, &r);
     if (err != OK)
         return err;
-    r.moved.ctime = op->now;
+    inode_changed(call, &r.moved);
     inode_touch(call, r.from.dir);
     inode_touch(call, r.to.dir);
     inode_put(call, &r.moved);

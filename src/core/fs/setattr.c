@@ -99,7 +99,7 @@ static void change_mode(struct fs_call *call, struct inode *inode)
 static void change_times(const struct fs_call *call, struct inode *inode)
 {
     const struct fs_op *op = call->op;
-    inode->ctime = op->now;
+    inode_changed(call, inode);
     if (op->set & FS_SET_ATIME)
         inode->atime = op->attr.atime;
     if (op->set & FS_SET_MTIME)
@@ -122,27 +122,30 @@ static void keep_times(struct inode *inode, const struct inode *was)
         return;
     inode->mtime = was->mtime;
     inode->ctime = was->ctime;
+    inode->version = was->version;
+    inode->data_version = was->data_version;
 }
 
 /* Nothing but its ctime would change, and that by less than a tick: as where the clock of files
  * ticks, nobody can tell that anything happened, and nothing has to be written. (Of a file that it
  * unpacks, tar sets the owner that the file has.) */
-static bool changes_nothing(struct fs_call *call, struct inode *inode, int64_t ctime)
+static bool changes_nothing(struct fs_call *call, struct inode *inode, const struct inode *was)
 {
-    struct object_version was;
-    int64_t now = inode->ctime;
-    if (now < ctime || now - ctime >= FS_TICK_NS || (call->op->set & FS_SET_CTIME))
+    struct object_version stored;
+    if (inode->ctime < was->ctime || inode->ctime - was->ctime >= FS_TICK_NS ||
+        (call->op->set & FS_SET_CTIME))
         return false;
-    enum err err = ws_get(call->ws, key_inode(inode->ino), &was);
+    enum err err = ws_get(call->ws, key_inode(inode->ino), &stored);
     INVARIANT(err == OK); /* it was read before */
-    inode->ctime = ctime;
-    struct bytes is = inode_encode(&call->ws->arena, inode);
-    if (is.len == was.value.len && memcmp(is.data, was.value.data, is.len) == 0) {
-        MARK(setattr_changes_nothing);
-        return true;
-    }
-    inode->ctime = now;
-    return false;
+    struct inode unchanged = *inode;
+    unchanged.ctime = was->ctime;
+    unchanged.version = was->version;
+    struct bytes is = inode_encode(&call->ws->arena, &unchanged);
+    if (is.len != stored.value.len || memcmp(is.data, stored.value.data, is.len) != 0)
+        return false;
+    MARK(setattr_changes_nothing);
+    *inode = unchanged;
+    return true;
 }
 
 enum err fs_setattr(struct fs_call *call)
@@ -177,7 +180,7 @@ enum err fs_setattr(struct fs_call *call)
         if (err != OK)
             return err;
     }
-    if (op->set && !changes_nothing(call, &inode, was.ctime))
+    if (op->set && !changes_nothing(call, &inode, &was))
         inode_put(call, &inode);
     call->result->attr = inode_attr(&inode);
     return OK;

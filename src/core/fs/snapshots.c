@@ -249,7 +249,7 @@ enum err fs_snapshots_set_setting(struct fs_call *call)
         return err;
     root.flags &= ~(uint32_t)INODE_SNAPSHOTS_AT_ROOT;
     root.flags |= at_root ? INODE_SNAPSHOTS_AT_ROOT : 0;
-    root.ctime = op->now;
+    inode_changed(call, &root);
     inode_put(call, &root);
     return OK;
 }

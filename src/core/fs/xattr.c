@@ -154,7 +154,7 @@ static enum err store_acl(struct fs_call *call, struct inode *inode, bool is_def
         set_access_acl(call, inode, value);
     if (err != OK)
         return err;
-    inode->ctime = call->op->now;
+    inode_changed(call, inode);
     inode_put(call, inode);
     return OK;
 }
@@ -212,7 +212,7 @@ enum err fs_setxattr(struct fs_call *call)
         return err;
     if (xattr_is_capability(op->name))
         inode.flags |= INODE_CAPABILITY;
-    inode.ctime = op->now;
+    inode_changed(call, &inode);
     inode_put(call, &inode);
     return OK;
 }
@@ -267,7 +267,7 @@ enum err fs_removexattr(struct fs_call *call)
     xattr_take(call, &inode, &bucket, x);
     if (xattr_is_capability(call->op->name))
         inode.flags &= ~(uint32_t)INODE_CAPABILITY;
-    inode.ctime = call->op->now;
+    inode_changed(call, &inode);
     inode_put(call, &inode);
     return OK;
 }

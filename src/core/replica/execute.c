@@ -234,7 +234,8 @@ static enum err apply_or_share(struct request *request, const struct fs_volume *
 static enum err apply(struct request *request)
 {
     struct replica *replica = request->replica;
-    struct fs_volume volume = {.salt = replica->volume.salt, .trim_max = request->trim_max};
+    struct fs_volume volume = replica->volume;
+    volume.trim_max = request->trim_max;
     if (replica->rules)
         return replica->rules->apply(replica->rules->ctx, request);
     /* A machine's copy is read as it was when its changes are sent, also by an earlier number. */

@@ -77,6 +77,8 @@ struct replica_rules {
 };
 /* They outlive it. */
 void replica_set_rules(struct replica *replica, const struct replica_rules *rules);
+/* Sets fs_volume.versioned. Not where replicas of several releases execute the same operation. */
+void replica_count_versions(struct replica *replica);
 
 /* Machines may take the volume along. From the first on that does, each change leaves traces, by
  * which theirs are judged that come later (replica/reconcile/trace.h). */

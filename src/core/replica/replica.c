@@ -107,6 +107,11 @@ void replica_abandon(struct replica *replica)
     free(replica);
 }
 
+void replica_count_versions(struct replica *replica)
+{
+    replica->volume.versioned = true;
+}
+
 void replica_set_rules(struct replica *replica, const struct replica_rules *rules)
 {
     replica->rules = rules;

@@ -58,6 +58,7 @@ enum wire_scope {
     X(PLANNED_MOVES, 4, PEER, "cannot tell whether a move would break its mounts")     \
     X(REUSABLE_INVITATIONS, 4, CELL, "takes every invitation for a single-use one")    \
     X(GRANTS, 4, CELL, "cannot enforce grants")                                        \
+    X(VERSIONS, 5, PEER, "does not count the changes of an inode")                     \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

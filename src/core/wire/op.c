@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "core/fs/snapshots.h"
+#include "core/fs/version.h"
 #include "core/wire/private.h"
 
 void wire_pack_attr(const struct fs_attr *attr, Pactfs__Wire__Attr *out)
@@ -27,6 +28,11 @@ void wire_pack_attr(const struct fs_attr *attr, Pactfs__Wire__Attr *out)
     out->ctime = attr->ctime;
     out->btime = attr->btime;
     out->flags = attr->flags;
+    out->versioned = attr->version != 0;
+    if (!out->versioned)
+        return;
+    out->version_lead = fs_version_lead(attr->version, attr->ctime);
+    out->data_version_lead = fs_version_lead(attr->data_version, attr->mtime);
 }
 
 void wire_unpack_attr(const Pactfs__Wire__Attr *attr, struct fs_attr *out)
@@ -50,12 +56,16 @@ void wire_unpack_attr(const Pactfs__Wire__Attr *attr, struct fs_attr *out)
         .btime = attr->btime,
         .flags = attr->flags,
     };
+    if (attr->versioned)
+        out->version = fs_version_from_lead(attr->version_lead, attr->ctime);
+    if (out->version)
+        out->data_version = fs_version_from_lead(attr->data_version_lead, attr->mtime);
 }
 
 bool wire_attr_is_zero(const struct fs_attr *attr)
 {
     static const struct fs_attr zero;
-    STATIC_ASSERT(sizeof zero == 9 * 8 + 4 * 4, "no padding to compare");
+    STATIC_ASSERT(sizeof zero == 11 * 8 + 4 * 4, "no padding to compare");
     return memcmp(attr, &zero, sizeof zero) == 0;
 }
 

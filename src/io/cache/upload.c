@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "core/fs/version.h"
 #include "io/cache/private.h"
 
 #define PARTS_MOST 32u
@@ -40,7 +41,7 @@ static void written(struct request *request)
 {
     struct part *part = OWNER(request, struct part, request);
     cache_answered(part->upload->cache);
-    if (request->err == OK && request->result.attr.ctime >= part->upload->attr.ctime)
+    if (request->err == OK && !fs_version_precedes(&request->result.attr, &part->upload->attr))
         part->upload->attr = request->result.attr;
     bool cut_short = request->err == OK && request->result.length != part->length;
     end_part(part, cut_short ? ERR_IO : request->err);

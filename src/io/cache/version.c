@@ -2,8 +2,7 @@
  *
  * version.c: which pieces make up a version of a file.
  *
- * A version is told by its attributes. Every change renews ctime, to the nanosecond, and no program
- * can set it. That is the key of a file of one piece, which so needs no further round trip.
+ * The inode's version (core/fs/version.h) is the key of a file of one piece, which so needs no further round trip.
  *
  * The pieces of a larger file have the commit timestamps of their blocks as keys (FS_SEEK_BLOCKS).
  * They stay valid when the file is renamed or changed elsewhere, and snapshots share them.
@@ -15,6 +14,7 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "core/fs/version.h"
 #include "io/cache/private.h"
 
 #define VERSIONS_MOST  1024u
@@ -34,7 +34,7 @@ struct map_fetch {
 
 bool file_version_same(const struct fs_attr *a, const struct fs_attr *b)
 {
-    return a->ino == b->ino && a->ctime == b->ctime && a->mtime == b->mtime && a->size == b->size &&
+    return a->ino == b->ino && fs_version_tag(a) == fs_version_tag(b) && fs_same_contents(a, b) &&
            a->btime == b->btime;
 }
 
@@ -108,7 +108,7 @@ bool file_version_key(const struct file_version *version, uint64_t index, struct
                               .index = index,
                               .length = left < PIECE_SIZE ? (uint32_t)left : PIECE_SIZE};
     if (attr->size <= PIECE_SIZE) {
-        const int64_t facts[] = {attr->btime, attr->ctime, attr->mtime};
+        const int64_t facts[] = {attr->btime, fs_version_tag(attr), attr->mtime};
         key->version = checksum64(facts, sizeof facts, key->length) | 1;
         return true;
     }

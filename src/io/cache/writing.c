@@ -24,6 +24,7 @@
 
 #include "core/base/assert.h"
 #include "core/fs/inode.h"
+#include "core/fs/version.h"
 #include "core/replica/quota_probe.h"
 #include "io/cache/private.h"
 
@@ -127,6 +128,7 @@ static void upload_done(struct upload *upload, enum err err)
         return;
     }
     w->attr.blocks = upload->attr.blocks;
+    w->attr.data_version = upload->attr.data_version;
     w->uploaded_attr = upload->attr;
     w->uploaded_attr.size = w->attr.size; /* the answers may have come in any order */
     ranges_free(&w->dirty);
@@ -249,6 +251,14 @@ static void reshaped(struct env_job *job)
     answer(w, OK);
 }
 
+/* As the primary counts a change whose answer has no attributes, or that it has not seen yet. */
+static void count_change(struct fs_attr *attr, int64_t now)
+{
+    attr->ctime = now;
+    if (attr->version)
+        attr->version = fs_version_next(attr->version, now);
+}
+
 static void change_done(struct request *request)
 {
     struct writing *w = request_pop(request);
@@ -258,9 +268,12 @@ static void change_done(struct request *request)
     if (request->err == OK && attr->ino == w->attr.ino) {
         w->uploaded_attr = *attr;
         attr->ctime = attr->ctime > w->attr.ctime ? attr->ctime : w->attr.ctime; /* CW2 */
+        if (attr->version < w->attr.version)
+            attr->version = w->attr.version;
         w->attr = *attr;
     } else if (request->err == OK) {
-        w->attr.ctime = w->uploaded_attr.ctime = op->now;
+        count_change(&w->attr, op->now);
+        count_change(&w->uploaded_attr, op->now);
     }
     if (request->err == OK && resizes && !w->direct)
         submit(w, reshape_draft, reshaped);
@@ -317,7 +330,9 @@ static void drafted(struct env_job *job)
     ranges_add(&w->dirty, (struct range){op->offset, op->offset + op->value.len});
     w->writer = cred_copy(&op->cred);
     attr->size = w->draft->contents.size;
-    attr->mtime = attr->ctime = op->now;
+    count_change(attr, op->now);
+    attr->mtime = op->now;
+    attr->data_version = attr->version;
     attr->blocks += blocks_for(op->value.len); /* an estimate until the upload */
     if (attr->blocks > blocks_for(attr->size))
         attr->blocks = blocks_for(attr->size);

@@ -4,8 +4,7 @@
  *
  * Definitions
  *   promise   as in core/client/kernel/kernel_cache.h
- *   version   of a file's contents: its time of change, which no program can set and every change
- *             renews
+ *   version   of a file: its fs_version_tag
  *   known     of a file under a promise: its version and size
  *   term      a time in which a file is known without a gap
  *   piece     of a file's contents, with its version: FS_IO_MAX bytes at a multiple of that, or
@@ -34,6 +33,7 @@
 #include "core/base/assert.h"
 #include "core/client/read_window.h"
 #include "core/client/refs.h"
+#include "core/fs/version.h"
 #include "io/fuse/private.h"
 
 #define PIECE         FS_IO_MAX
@@ -139,13 +139,13 @@ static void know(struct ahead *ahead, const struct request *request, const struc
     const struct ref_note *note = agent_note(ahead->mount->agent, attr->ino);
     if (!note || note->number) /* no recall would come here: places.c, D2 */
         return;
-    bool goes_on = known_of(ahead, attr->ino) && known->version == attr->ctime;
+    bool goes_on = known_of(ahead, attr->ino) && known->version == fs_version_tag(attr);
     struct stamp token = goes_on ? known->token : STAMP_ZERO;
     *known = (struct known){
         .term = goes_on ? known->term : ++ahead->terms,
         .ino = attr->ino,
         .size = attr->size,
-        .version = attr->ctime,
+        .version = fs_version_tag(attr),
         .until_ns =
             ahead->mount->env->ops->mono_ns(ahead->mount->env) + request->keep_ns - SLACK_NS,
         .token = open_version_routes(&request->op) ? request->result.version.token : token,
@@ -214,7 +214,7 @@ static void keep_small(struct ahead *ahead, const struct call *call)
     memcpy(data, call->request.into, result->length);
     keep(ahead, &(struct piece){.ino = op->ino,
                                 .term = term_of(ahead, op->ino, call->kernel.began),
-                                .version = result->attr.ctime,
+                                .version = fs_version_tag(&result->attr),
                                 .token = result->version.token,
                                 .data = data,
                                 .length = (uint32_t)result->length});
@@ -358,7 +358,7 @@ static void fetched(struct fetch *fetch)
         keep(ahead, &(struct piece){.ino = ino,
                                     .index = fetch->index,
                                     .term = term_of(ahead, ino, fetch->began),
-                                    .version = result->attr.ctime,
+                                    .version = fs_version_tag(&result->attr),
                                     .token = result->version.token,
                                     .data = fetch->request.into,
                                     .length = (uint32_t)result->length});

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "core/fs/fs.h"
+#include "core/fs/saved_attr.h"
 
 /* Another release can take over a mount only if it has the same number. Raise it with any change
  * of this memory, of the records (resume_records.h), of file handles, or of node/mount/keeper.c's
@@ -48,7 +49,7 @@ struct ledger_facts {
         uint64_t first, last;
         uint32_t weight;
     } suspects;
-    struct fs_attr root; /* as last shown; ino 0: never */
+    struct saved_attr root; /* as last shown; ino 0: never */
     struct env_space space;
 };
 

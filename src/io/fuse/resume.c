@@ -147,7 +147,7 @@ void resume_note_root(struct mount *mount)
 {
     if (!mount->resumable.ledger)
         return;
-    ledger_facts(mount->resumable.ledger)->root = mount->root;
+    ledger_facts(mount->resumable.ledger)->root = attr_save(&mount->root);
     (void)resume_space(mount);
 }
 
@@ -299,7 +299,7 @@ void mount_resume(struct mount *mount, const struct mount_resumption *how)
 {
     const uint64_t given_up = weigh_suspects(mount, how->faulted);
     INVARIANT(mount->calls == 0);
-    mount->root = ledger_facts(mount->resumable.ledger)->root;
+    mount->root = attr_load(&ledger_facts(mount->resumable.ledger)->root);
     if (mount->root.ino)
         mount->top = mount->root.ino;
     resume_restore_handles(mount, how->leases_end_ns);

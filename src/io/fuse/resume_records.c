@@ -47,8 +47,8 @@ static void counted(void *ctx, const struct ref *ref)
     struct mount *mount = ctx;
     if (ref->count)
         resume_touch(mount, ref->ino);
-    else if (ref->record)
-        ledger_drop(mount->resumable.ledger, LEDGER_INODES, ref->record);
+    else if (ref->note.record)
+        ledger_drop(mount->resumable.ledger, LEDGER_INODES, ref->note.record);
 }
 
 /* RR1 */
@@ -64,8 +64,8 @@ static void record_inode(struct mount *mount, uint64_t ino)
                                         .shm = ref->note.shm,
                                         .wal = ref->note.wal,
                                         .name_leased = ref->note.name_leased};
-    ref->record =
-        ledger_put(mount->resumable.ledger, LEDGER_INODES, ref->record, &record, sizeof record);
+    ref->note.record = ledger_put(mount->resumable.ledger, LEDGER_INODES, ref->note.record, &record,
+                                  sizeof record);
 }
 
 void resume_restore_inodes(struct mount *mount)
@@ -78,7 +78,7 @@ void resume_restore_inodes(struct mount *mount)
         struct ref *ref = agent_find_ref(mount->agent, record->ino);
         INVARIANT(ref->count == 1 && record->count > 0);
         ref->count = record->count;
-        ref->record = number;
+        ref->note.record = number;
         ref->note.place = record->place;
         ref->note.number = record->number;
         ref->note.shm = record->shm;
@@ -133,10 +133,12 @@ static bool describe(struct mount *mount, const struct opened *opened)
     if (opened->edition && !record.unpublished) {
         record.mtime = edition_version(opened->edition)->mtime;
         record.size = edition_version(opened->edition)->size;
+        record.data_version = edition_version(opened->edition)->data_version;
     }
     store(mount, handle, &record);
     return record.unpublished != old.unpublished ||
-           (old.described && (record.mtime != old.mtime || record.size != old.size));
+           (old.described && (record.mtime != old.mtime || record.size != old.size ||
+                              record.data_version != old.data_version));
 }
 
 /* RR3. `file` 0: the request has named none. */
@@ -190,7 +192,10 @@ static void handle_released(struct mount *mount, const struct awaited_reply *req
 static void restore_opened(struct mount *mount, const struct handle_record *record)
 {
     struct opened *opened = opened_add(mount, record->file, place_inode(record->nodeid));
-    const struct fs_attr shown = {.ino = opened->ino, .mtime = record->mtime, .size = record->size};
+    const struct fs_attr shown = {.ino = opened->ino,
+                                  .mtime = record->mtime,
+                                  .size = record->size,
+                                  .data_version = record->data_version};
     opened->pid = record->pid;
     opened->user = record->user;
     opened->handle.rights = record->rights;

@@ -35,6 +35,7 @@ struct handle_record {
     uint32_t count; /* open directories share their numbers */
     uint8_t seal[ENV_SEAL];
     bool directory, described, writes, written, followed, has_edition, unpublished;
+    int64_t data_version; /* of its edition; 0 from release 0.4, whose record ends before it */
 };
 
 /* A `struct lock_user` of op_lock.c. */

@@ -209,11 +209,12 @@ static bool write_reply(int device, uint64_t unique, void *body, size_t size)
 
 bool wire_show_root(int device, const struct fuse_in_header *in, const struct ledger_facts *facts)
 {
-    if (!facts->root.ino || place_inode(in->nodeid) != facts->root.ino)
+    const struct fs_attr root = attr_load(&facts->root);
+    if (!root.ino || place_inode(in->nodeid) != root.ino)
         return false;
     const uint64_t total = facts->space.total / PAGE_BYTES;
     const uint64_t available = facts->space.available / PAGE_BYTES;
-    struct wire_statx_out statx = statx_of(&facts->root, 0);
+    struct wire_statx_out statx = statx_of(&root, 0);
     struct fuse_attr_out attr = {0};
     struct fuse_statfs_out space = {{.blocks = total,
                                      .bfree = available,
@@ -223,7 +224,7 @@ bool wire_show_root(int device, const struct fuse_in_header *in, const struct le
                                      .bsize = PAGE_BYTES,
                                      .namelen = FS_NAME_MAX,
                                      .frsize = PAGE_BYTES}};
-    attr_to_wire(&facts->root, &attr.attr);
+    attr_to_wire(&root, &attr.attr);
     switch (in->opcode) {
     case FUSE_GETATTR:
         return write_reply(device, in->unique, &attr, sizeof attr);

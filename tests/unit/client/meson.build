@@ -37,3 +37,8 @@ test('round trips', executable('round_trips_test', 'round_trips_test.c', 'distan
   include_directories: include_directories('../replica'), dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 300)
 test('slow store', executable('slow_store_test', 'slow_store_test.c', 'distant.c', '../replica/manager.c',
   include_directories: include_directories('../replica'), dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+inode_version_sources = files('version_test.c', 'distant.c', '../replica/manager.c')
+test('inode version', executable('inode_version_test', inode_version_sources,
+  include_directories: include_directories('../replica'), dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+inode_version_instrumented = executable('inode_version_instrumented', inode_version_sources, build_by_default: false,
+  include_directories: include_directories('../replica'), dependencies: [sim_instrumented_dep, cmocka])

@@ -27,6 +27,7 @@
 #include "core/base/mark.h"
 #include "core/client/remote_private.h"
 #include "core/fs/snapshots.h"
+#include "core/fs/version.h"
 #include "core/replica/open_version.h"
 
 /* With an heir, the machine's own copy answers. */
@@ -149,7 +150,7 @@ void leased_read_answered(struct remote *remote, const struct slot *slot)
     struct fs_attr attr;
     if (slot->leased && request->err == OK && !request->keep_ns &&
         !cache_is_ahead(&remote->leases.cache, read->ino) &&
-        current_attributes(remote, read->ino, &attr) && attr.ctime == read->ctime &&
-        attr.size == read->size)
+        current_attributes(remote, read->ino, &attr) &&
+        fs_version_tag(&attr) == fs_version_tag(read) && fs_same_contents(&attr, read))
         use_lease(remote, request);
 }

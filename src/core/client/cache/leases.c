@@ -34,6 +34,7 @@
 #include "core/client/remote_private.h"
 #include "core/fs/dir.h"
 #include "core/fs/snapshots.h"
+#include "core/wire/features.h"
 
 #define CACHE_BYTES    (32u << 20)
 #define HOLES_OR_ZEROS 18u /* FALLOC_FL_PUNCH_HOLE, FALLOC_FL_ZERO_RANGE: others write no block */
@@ -347,6 +348,8 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
     }
     if (lease->object_count || lease->prefetch)
         leases->volume.salt = lease->salt;
+    leases->volume.versioned =
+        !remote->options.lazy && wire_has(message->version, WIRE_FEATURE_VERSIONS);
     for (uint32_t i = 0; i < message->reply.ino_count && !slot->read; i++)
         cache_drop(&leases->cache, message->reply.inos[i], remote->order);
     bool all = take_objects(remote, slot, lease) && message->reply.ino_count == 0;

@@ -19,7 +19,8 @@
  *       whatever arrives before that costs the replicas a write of its own.
  *   D7  Where others see changes at the next lock only (options.sync), it goes out later, and a
  *       write that begins where the one that is held last ends becomes a part of that: both are
- *       made as one, at the time of the second.
+ *       made as one, at the time of the second. Not if the file's version is ahead of that time: the
+ *       primary would count one change where the cache has counted two.
  *   D8  Where the machine has a copy of the volume, that makes what was answered when the primary
  *       is gone, or could not make it (apart_owed.c). So what is made here has numbers that nobody
  *       else ever gives; and what is appended waits: nobody could tell how much of it is there
@@ -248,12 +249,13 @@ static void record(struct remote *remote, struct owed *owed, struct request *req
     const struct bytes data = data_of(owed);
     if (!remote->journal.file)
         return;
-    struct unsent_change change = {.sequence = owed->sequence,
-                                   .precondition = owed->entry
-                                                       ? owed->entry->kept.change.precondition
-                                                       : fs_precondition(&request->ws),
-                                   .subject = request->result.attr.ino,
-                                   .size_after = request->result.attr.size};
+    struct unsent_change change = {
+        .sequence = owed->sequence,
+        .precondition = owed->entry
+                            ? owed->entry->kept.change.precondition
+                            : fs_precondition(&request->ws, remote->leases.volume.versioned),
+        .subject = request->result.attr.ino,
+        .size_after = request->result.attr.size};
     memcpy(change.touched, owed->touched, sizeof change.touched);
     unsent_change_pack(&change, &owed->request.op, data);
     owed->entry = recording_answered(remote, request, &change, data, owed->entry);
@@ -341,11 +343,14 @@ static void take_effect(struct remote *remote, struct request *request, struct c
     cache_shrink(cache, remote->order);
 }
 
+/* Never twice the same: VS4 of core/fs/version.h. */
 int64_t write_back_time(struct remote *remote)
 {
     int64_t now = (int64_t)remote->env->ops->wall_ns(remote->env);
     if (now > remote->write_back.time)
         remote->write_back.time = now;
+    else if (remote->write_back.time < INT64_MAX && !MUTANT(version_is_time))
+        remote->write_back.time++;
     return remote->write_back.time;
 }
 
@@ -391,7 +396,8 @@ bool write_back_answer(struct remote *remote, struct request *request)
         bool merges = back->heir.ready || remote->options.lazy; /* a merge takes numbers between */
         numbers->next += !check.made ? 0 : merges ? HEIR_STEP : 1;
         request->op.now = op.now;
-        struct owed *last = last_held(remote, &op);
+        struct owed *last =
+            request->result.attr.version > op.now ? NULL : last_held(remote, &op); /* D7 */
         leased_read_note_change(remote, &op);
         take_effect(remote, request, &check, last != NULL);
         if (last)

@@ -54,7 +54,7 @@ void unsent_change_pack(struct unsent_change *change, const struct fs_op *op, st
         change->rdev = op->rdev;
     change->version_time = op->version.time;
     change->version_node = op->version.node;
-    change->attr = op->attr;
+    change->attr = attr_save(&op->attr);
     change->code = op->code;
     change->uid = op->cred.uid;
     change->gid = op->cred.gid;
@@ -108,7 +108,7 @@ bool unsent_change_unpack(const struct unsent_change *change, struct bytes data,
                          .umask = change->umask,
                          .flags = change->flags,
                          .set = change->set,
-                         .attr = change->attr,
+                         .attr = attr_load(&change->attr),
                          .life = change->life};
     if (op->code == FS_FALLOCATE) {
         op->length = change->length;

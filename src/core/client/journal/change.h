@@ -7,6 +7,7 @@
 #define PACTFS_CLIENT_JOURNAL_CHANGE_H
 
 #include "core/fs/fs.h"
+#include "core/fs/saved_attr.h"
 
 #define UNSENT_TOUCHED 8u
 
@@ -31,7 +32,7 @@ struct unsent_change {
         uint64_t length; /* of FS_FALLOCATE */
     };
     uint64_t version_time;
-    struct fs_attr attr;
+    struct saved_attr attr;
     uint32_t version_node, code, uid, gid, powers, mode, umask, flags, set, life;
     uint32_t group_count, name_len, name2_len, value_len;
 };

@@ -86,8 +86,8 @@ static struct unsent_result result_of(const struct request *request)
 {
     const struct fs_result *result = &request->result;
     return (struct unsent_result){.err = unsent_err_pack(request->err),
-                                  .attr = result->attr,
-                                  .attr2 = result->attr2,
+                                  .attr = attr_save(&result->attr),
+                                  .attr2 = attr_save(&result->attr2),
                                   .length = result->length,
                                   .version_ino = result->version.ino,
                                   .version_time = result->version.token.time,

@@ -274,8 +274,8 @@ enum repetition restart_match(struct remote *remote, struct request *request)
     const struct unsent_result *result = &entry->result;
     request->err = unsent_err_unpack(&result->err);
     request->result = (struct fs_result){
-        .attr = result->attr,
-        .attr2 = result->attr2,
+        .attr = attr_load(&result->attr),
+        .attr2 = attr_load(&result->attr2),
         .length = result->length,
         .version = {result->version_ino, {result->version_time, result->version_node}},
         .handle = result->handle};

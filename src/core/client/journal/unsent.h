@@ -16,6 +16,7 @@
 #define PACTFS_CLIENT_JOURNAL_UNSENT_H
 
 #include "core/client/journal/change.h"
+#include "core/fs/saved_attr.h"
 
 #define UNSENT_ENTRIES 1024u
 #define UNSENT_LEAST   (1u << 20) /* bytes of a region; it grows in such steps */
@@ -44,7 +45,7 @@ enum unsent_state {
 
 struct unsent_result {
     struct unsent_err err;
-    struct fs_attr attr, attr2;
+    struct saved_attr attr, attr2;
     uint64_t length, version_ino, version_time;
     uint32_t version_node;
     struct fs_handle handle;

@@ -10,7 +10,7 @@
  *   -> kernel_hold -> [kernel_name, kernel_attributes] -> the reply is written -> kernel_end
  *
  * A *promise* (request.keep_ns) is the agent's word that a result stays true for so long, unless it
- * is recalled. A *version* is an inode's change time. A *node ID* is the kernel's number for an
+ * is recalled. A *version* is an fs_version_tag. A *node ID* is the kernel's number for an
  * inode, which differs from the inode's own only for a directory that has moved (ref_note.number).
  */
 #ifndef PACTFS_CLIENT_KERNEL_CACHE_H

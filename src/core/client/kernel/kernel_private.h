@@ -187,6 +187,8 @@ bool owners_delay(struct kernel_call *call);
 
 bool pages_are_on(const struct kernel_cache *cache);
 bool pages_has_rested(const struct kernel_cache *cache, const struct ref_note *note);
+void pages_note_version(const struct kernel_cache *cache, struct ref_note *note,
+                        const struct fs_attr *attr);
 /* Has the file a cached descriptor? Never where the kernel sends no OPEN. */
 bool pages_is_open(const struct kernel_cache *cache, uint64_t ino);
 bool pages_hold(struct kernel_call *call);

@@ -24,6 +24,7 @@
 #include <stdlib.h>
 
 #include "core/client/kernel/kernel_private.h"
+#include "core/fs/version.h"
 
 #define SWEEP_LEAST 4096u
 
@@ -129,14 +130,15 @@ static bool is_stale(const struct kernel_cache *cache, const struct fs_attr *att
         return false;
     const bool unproven = /* LI6 */
         cache->options.forks && listing->filled && now_ns(cache) >= listing->until;
-    return listing->version != attr->ctime || unproven ? outdate(listing) : listing->state == STALE;
+    return listing->version != fs_version_tag(attr) || unproven ? outdate(listing)
+                                                                : listing->state == STALE;
 }
 
 bool listings_told(struct kernel_cache *cache, const struct fs_attr *attr)
 {
     struct ref_note *note = S_ISDIR(attr->mode) ? agent_note(cache->agent, attr->ino) : NULL;
     if (note)
-        note->version = attr->ctime;
+        pages_note_version(cache, note, attr);
     return !is_stale(cache, attr);
 }
 

@@ -27,6 +27,9 @@
 #include <stdlib.h>
 
 #include "core/client/kernel/rounds.h"
+#include "core/fs/version.h"
+
+#define NS_PER_MS 1000000
 
 struct entry {
     uint64_t ino;
@@ -90,13 +93,25 @@ static struct cached_file *find_or_add(struct kernel_cache *cache, uint64_t ino,
     return entry->file;
 }
 
+void pages_note_version(const struct kernel_cache *cache, struct ref_note *note,
+                        const struct fs_attr *attr)
+{
+    if (note->version == fs_version_tag(attr))
+        return;
+    const int64_t now = (int64_t)cache->env->ops->wall_ns(cache->env),
+                  rested = now - 2 * (int64_t)REST_NS;
+    const int64_t made = attr->ctime > now ? now : attr->ctime < rested ? rested : attr->ctime;
+    note->version = fs_version_tag(attr);
+    note->version_ms = (uint32_t)(made / NS_PER_MS);
+}
+
 void pages_told(struct kernel_cache *cache, const struct fs_attr *attr)
 {
     struct ref_note *note = S_ISREG(attr->mode) ? agent_note(cache->agent, attr->ino) : NULL;
-    if (!note || note->version == attr->ctime)
+    if (!note || note->version == fs_version_tag(attr))
         return;
     note->mixed = note->mixed || note->version != NO_VERSION; /* PG3 */
-    note->version = attr->ctime;
+    pages_note_version(cache, note, attr);
 }
 
 /* --- opening and closing --- */
@@ -116,10 +131,11 @@ bool pages_are_on(const struct kernel_cache *cache)
     return cache->paging == KERNEL_PAGING_ON && !cache->broken && !cache->severed;
 }
 
+/* A wrong clock costs only speed. */
 bool pages_has_rested(const struct kernel_cache *cache, const struct ref_note *note)
 {
-    return note->version != NO_VERSION &&
-           note->version < (int64_t)(cache->env->ops->wall_ns(cache->env) - REST_NS);
+    const uint32_t now_ms = (uint32_t)(cache->env->ops->wall_ns(cache->env) / NS_PER_MS);
+    return note->version != NO_VERSION && now_ms - note->version_ms > REST_NS / NS_PER_MS;
 }
 
 static enum kernel_open open_cached(struct kernel_cache *cache, uint64_t ino,
@@ -207,7 +223,7 @@ static const struct ref_note *outdated(const struct kernel_cache *cache, const s
     const struct ref_note *note =
         cache->all_open && S_ISREG(attr->mode) ? agent_note(cache->agent, attr->ino) : NULL;
     const bool told = note && note->version != NO_VERSION;
-    return note && (note->mixed || (told && note->version != attr->ctime)) ? note : NULL;
+    return note && (note->mixed || (told && note->version != fs_version_tag(attr))) ? note : NULL;
 }
 
 bool pages_hold(struct kernel_call *call)
@@ -219,7 +235,7 @@ bool pages_hold(struct kernel_call *call)
     struct cached_file *file = note   ? find_or_add(cache, attr->ino, note)
                                : attr ? find(cache, attr->ino)
                                       : NULL;
-    if (!file || round_covers(file, attr->ctime, call->cached))
+    if (!file || round_covers(file, fs_version_tag(attr), call->cached))
         return false;
     const enum fs_code code = call->request->op.code;
     if (!cache->options.direct && code != FS_LOOKUP && code != FS_GETATTR &&
@@ -235,7 +251,8 @@ bool pages_hold(struct kernel_call *call)
 bool kernel_may_list(const struct kernel_cache *cache, const struct fs_attr *attr)
 {
     const struct cached_file *file = find(cache, attr->ino);
-    return file ? round_covers(file, attr->ctime, false) : !outdated(cache, attr); /* PG2 */
+    return file ? round_covers(file, fs_version_tag(attr), false)
+                : !outdated(cache, attr); /* PG2 */
 }
 
 void pages_free(struct kernel_cache *cache)

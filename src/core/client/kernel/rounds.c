@@ -26,6 +26,8 @@
  */
 #include "core/client/kernel/rounds.h"
 
+#include "core/fs/version.h"
+
 #define BOUND_NS       UINT64_C(100000000)
 #define PAUSE_NS       UINT64_C(1000000)
 #define OVERTAKEN_MOST 16u
@@ -193,7 +195,7 @@ static void sized(struct kernel_job *job)
     if (job->outcome != KERNEL_DONE) {
         notifier_failed(file, job->outcome);
     } else if (job->looked && job->size == target_of(file)->size) {
-        INVARIANT(file->version == target_of(file)->ctime);
+        INVARIANT(file->version == fs_version_tag(target_of(file)));
         file->sized = true;
         finish(file, OK);
     } else if (file->overtaken >= OVERTAKEN_MOST) {
@@ -208,7 +210,7 @@ static void sized(struct kernel_job *job)
 /* A writer that is alone with idle descriptors is spared step 3. */
 static void size(struct cached_file *file)
 {
-    INVARIANT(file->version == target_of(file)->ctime);
+    INVARIANT(file->version == fs_version_tag(target_of(file)));
     const bool for_others = file->others.noted != NULL;
     release(take_all(&file->others.noted), target_of(file), OK); /* RO3 */
     file->sized = file->sized || KERNEL_MUTANT(round_without_size);
@@ -226,7 +228,7 @@ static void dropped(struct kernel_job *job)
         notifier_failed(file, job->outcome);
         return;
     }
-    file->version = target_of(file)->ctime;
+    file->version = fs_version_tag(target_of(file));
     file->sized = false;
     size(file);
 }
@@ -237,7 +239,7 @@ static void fetched(struct request *request)
     INVARIANT(file->phase == ROUND_FETCHING);
     if (request->err != OK)
         finish(file, request->err);
-    else if (file->version == target_of(file)->ctime)
+    else if (file->version == fs_version_tag(target_of(file)))
         size(file);
     else
         notify(file, KERNEL_DROP, dropped);

@@ -21,6 +21,7 @@
 #include <stdlib.h>
 
 #include "core/client/kernel/kernel_private.h"
+#include "core/fs/version.h"
 
 #define KEEP_SIZE 1u /* FALLOC_FL_KEEP_SIZE */
 
@@ -94,7 +95,8 @@ static const struct fs_attr *target(struct kernel_job *job)
     const struct watch *watch = refresh->watch;
     const struct fs_attr *attr = &refresh->request.result.attr;
     const struct ref_note *note = agent_note(watch->cache->agent, watch->ino);
-    const bool newest = note && (note->version == refresh->told || note->version == attr->ctime) &&
+    const bool newest = note &&
+                        (note->version == refresh->told || note->version == fs_version_tag(attr)) &&
                         kernel_unchanged(watch->cache, watch->ino, refresh->began);
     const struct known_inode *inode = known_inode(watch->cache, watch->ino);
     const bool applied = !inode || receipt_given(watch->cache, inode->setter); /* WA5 */
@@ -128,7 +130,7 @@ static void tell(struct refresh *refresh)
 {
     const struct unchecked *kernel = &refresh->watch->kernel;
     const struct fs_attr *attr = target(&refresh->job);
-    refresh->watch->version = refresh->request.result.attr.ctime;
+    refresh->watch->version = fs_version_tag(&refresh->request.result.attr);
     const bool differs = /* WA3 */
         attr &&
         (attr->size != kernel->size || attr->uid != kernel->uid || attr->gid != kernel->gid);
@@ -163,7 +165,7 @@ static void fetched(struct request *request)
     }
     if (own || kernel_unchanged(watch->cache, watch->ino, refresh->began))
         watch->promised_until = now + request->keep_ns;
-    if (own || !watch->paged || watch->version == request->result.attr.ctime) /* WA2 */
+    if (own || !watch->paged || watch->version == fs_version_tag(&request->result.attr)) /* WA2 */
         tell(refresh);
     else if (!start(refresh, KERNEL_DROP, dropped))
         give_up(refresh);

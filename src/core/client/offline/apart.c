@@ -432,6 +432,7 @@ struct apart_agent *apart_new(const struct apart_options *options)
     enum err err =
         replica_new_member(options->env, options->store, FOLLOWER_NODE, NULL, &a->replica);
     INVARIANT(err == OK);
+    replica_count_versions(a->replica);
     replica_read_traces(a->replica);
     a->since = apart_now(a);
     a->silent = true;

@@ -9,6 +9,7 @@
 #include "core/base/assert.h"
 #include "core/client/offline/apart_open.h"
 #include "core/client/offline/apart_private.h"
+#include "core/fs/version.h"
 
 struct hoard_read {
     struct apart_agent *agent;
@@ -54,8 +55,8 @@ static bool check_version(struct hoard_read *read)
     struct request *request = read->request;
     const struct fs_attr *current = &read->lookup.result.attr, *found = &request->result.attr;
     if (request->err != OK || !hoard_is_current(read->agent, request->op.ino) ||
-        found->ino != current->ino || found->ctime != current->ctime ||
-        found->mtime != current->mtime || found->size != current->size)
+        found->ino != current->ino || fs_version_tag(found) != fs_version_tag(current) ||
+        !fs_same_contents(found, current))
         return fall_back(read);
     uint64_t now = apart_now(read->agent);
     request->result.attr = *current;

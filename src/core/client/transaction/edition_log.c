@@ -22,9 +22,10 @@ enum {
     STATE_INHERITED = 64, /* another process is making them again */
 };
 
-/* The value of a mark, whose operation has the flags above, the attributes and the file's place. */
+/* The value of a mark, whose operation has the flags above, the attributes and the file's place.
+ * Release 0.4 reads no longer value, so the three data versions lie in parameters that it ignores. */
 struct mark {
-    struct fs_attr base, committed;
+    struct saved_attr base, committed;
     struct fs_handle handle; /* of the changes that follow */
     uint64_t origin, beside;
 };
@@ -88,8 +89,8 @@ void edition_log_state(struct edition *e)
 {
     if (e->log.phase != LOG_OPEN && e->log.phase != LOG_RELEASED)
         return;
-    const struct mark mark = {.base = e->base,
-                              .committed = e->log.committed,
+    const struct mark mark = {.base = attr_save(&e->base),
+                              .committed = attr_save(&e->log.committed),
                               .handle = e->log.handle,
                               .origin = e->origin,
                               .beside = e->beside};
@@ -98,6 +99,9 @@ void edition_log_state(struct edition *e)
                              .ino2 = e->parent,
                              .name = {e->name, e->name_length},
                              .value = {(const uint8_t *)&mark, sizeof mark},
+                             .offset = (uint64_t)e->attr.data_version,
+                             .new_ino = (uint64_t)e->base.data_version,
+                             .rdev = (uint64_t)e->log.committed.data_version,
                              .flags = state_of(e),
                              .attr = e->attr};
     append(e, &op);
@@ -140,10 +144,10 @@ void edition_log_change(struct edition *e, const struct request *request)
 }
 
 /* EL3 */
-void edition_log_commit(struct edition *e)
+void edition_log_commit(struct edition *e, const struct fs_attr *attr)
 {
     e->log.commits = true;
-    e->log.committed = e->attr;
+    e->log.committed = *attr;
     edition_log_state(e);
 }
 
@@ -211,9 +215,12 @@ static void load_mark(struct edition *e, const struct fs_op *op)
 {
     struct mark mark;
     memcpy(&mark, op->value.data, sizeof mark);
-    e->base = mark.base;
-    if (!e->redo.first || (op->flags & STATE_RELEASED))
+    e->base = attr_load(&mark.base);
+    e->base.data_version = (int64_t)op->new_ino;
+    if (!e->redo.first || (op->flags & STATE_RELEASED)) {
         e->attr = op->attr;
+        e->attr.data_version = (int64_t)op->offset;
+    }
     e->origin = mark.origin;
     e->beside = mark.beside;
     e->writes = op->flags & STATE_WRITES;
@@ -221,7 +228,8 @@ static void load_mark(struct edition *e, const struct fs_op *op)
     e->removed = op->flags & STATE_REMOVED;
     e->log.wanted = op->flags & STATE_WANTED;
     e->log.commits = op->flags & STATE_COMMITS;
-    e->log.committed = mark.committed;
+    e->log.committed = attr_load(&mark.committed);
+    e->log.committed.data_version = (int64_t)op->rdev;
     e->log.handle = mark.handle;
     e->log.phase = op->flags & STATE_RELEASED ? LOG_RELEASED : LOG_OPEN;
     edition_place(e, op->ino2, op->name);

@@ -7,7 +7,7 @@
  *            wants to change it asks first (editions_recalled)
  *   held     one in a transaction (isolated.h): its snapshot is the version that was opened, and
  *            what is changed here is written into it
- *   version  of a file's contents: its time of modification and its size
+ *   version  of a file's contents: what fs_same_contents compares
  *
  * Law
  *   E1  What is read through an edition is of one version, from opening to closing, but for what
@@ -40,6 +40,7 @@
 
 #include "core/base/assert.h"
 #include "core/client/transaction/editions_private.h"
+#include "core/fs/version.h"
 
 #define REFUSALS_MOST 300u /* ten minutes by default, as in any outage */
 
@@ -79,11 +80,6 @@ static struct edition *newest_of(struct editions *all, uint64_t ino)
         next = edition_next_of(e);
     }
     return e;
-}
-
-bool edition_same(const struct fs_attr *a, const struct fs_attr *b)
-{
-    return a->mtime == b->mtime && a->size == b->size;
 }
 
 uint64_t editions_txn(struct editions *all)
@@ -168,7 +164,7 @@ void edition_released(struct edition *e)
 /* E2, E6: is it the version that was opened? */
 static bool take_version(struct edition *e, const struct fs_attr *attr)
 {
-    bool same = !e->shown || edition_same(&e->attr, attr);
+    bool same = !e->shown || fs_same_contents(&e->attr, attr);
     if (same)
         e->attr = *attr;
     return same;
@@ -335,7 +331,7 @@ static void finished(struct edition *e, struct request *request)
             e->attr = *attr; /* this machine's own */
         e->stays_behind = in_transaction(e) && e->current;
         edition_log_state(e);
-    } else if (isolated && attr->ctime >= e->attr.ctime) {
+    } else if (isolated && !fs_version_precedes(attr, &e->attr)) {
         e->attr = *attr;
     } else if (!isolated && !take_version(e, attr)) {
         request->err = ERR_SNAPSHOT_GONE;
@@ -424,7 +420,7 @@ static void compared(struct request *request)
 {
     struct edition *e = request->ctx;
     e->compared = true;
-    e->current = request->err == OK && edition_same(&e->attr, &request->result.attr);
+    e->current = request->err == OK && fs_same_contents(&e->attr, &request->result.attr);
     request_end(request);
     e->busy--;
     e->outer--;
@@ -625,7 +621,7 @@ static void tick(struct env_timer *timer)
 /* E2: all who open a file on this machine share what one writes, and what the volume has. */
 static bool may_join(const struct edition *e, const struct fs_attr *now)
 {
-    return e && e->state != EDITION_LOST && (e->writes || edition_same(&e->attr, now));
+    return e && e->state != EDITION_LOST && (e->writes || fs_same_contents(&e->attr, now));
 }
 
 static struct edition *join(struct edition *e)
@@ -726,9 +722,9 @@ void editions_removed(struct editions *all, uint64_t ino)
     }
 }
 
-bool edition_shows(const struct edition *e, int64_t ctime)
+bool edition_shows(const struct edition *e, int64_t tag)
 {
-    return e->state == EDITION_LIVE && e->attr.ctime == ctime;
+    return e->state == EDITION_LIVE && fs_version_tag(&e->attr) == tag;
 }
 
 struct edition *editions_find(struct editions *all, uint64_t ino)
@@ -750,6 +746,7 @@ bool editions_attributes(struct editions *all, struct fs_attr *attr)
         attr->size = e->attr.size;
         attr->blocks = e->attr.blocks;
         attr->mtime = e->attr.mtime;
+        attr->data_version = e->attr.data_version;
     }
     return true;
 }

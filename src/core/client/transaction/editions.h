@@ -79,8 +79,8 @@ bool edition_survives(const struct edition *edition);
 void edition_close(struct edition *edition);
 /* Where the file is, should its edition have to be kept beside another. `name` is copied. */
 void edition_place(struct edition *edition, uint64_t parent, struct bytes name);
-/* Is it what the volume has, with this time of change? */
-bool edition_shows(const struct edition *edition, int64_t ctime);
+/* Is it what the volume has, with this fs_version_tag? */
+bool edition_shows(const struct edition *edition, int64_t tag);
 /* Has it changes that are not published, or were lost? */
 bool edition_changed(const struct edition *edition);
 

@@ -111,8 +111,6 @@ uint64_t editions_txn(struct editions *all); /* a number never used before */
 struct edition *edition_add(struct editions *all, const struct fs_attr *attr, uint64_t number);
 /* Nothing is under way, and nobody has it open. */
 void edition_forget(struct edition *e);
-/* Have the contents stayed the same? */
-bool edition_same(const struct fs_attr *a, const struct fs_attr *b);
 /* Asks one thing, of `executor`; own.op is filled in but for its code and inode. */
 void edition_ask(struct edition *e, struct executor *executor, enum fs_code code,
                  void (*done)(struct request *request));
@@ -165,7 +163,7 @@ void publish_end(struct edition *e);
 void edition_log_open(struct edition *e);  /* it is about to be changed */
 void edition_log_state(struct edition *e); /* after a change of what marks record */
 void edition_log_change(struct edition *e, const struct request *request);
-void edition_log_commit(struct edition *e);
+void edition_log_commit(struct edition *e, const struct fs_attr *attr);
 void edition_log_release(struct edition *e); /* it shows what the volume has */
 void edition_log_end(struct edition *e);     /* it is lost, or closed */
 bool edition_log_repeats(const struct edition *e, const struct request *request);

@@ -6,6 +6,7 @@
  */
 #include "core/base/assert.h"
 #include "core/client/transaction/editions_private.h"
+#include "core/fs/version.h"
 #include "core/txn/repeatable.h"
 
 static void ended(struct edition *e)
@@ -20,7 +21,7 @@ static void ended(struct edition *e)
 static void compared(struct request *request)
 {
     struct edition *e = request->ctx;
-    bool same = request->err == OK && edition_same(&e->base, &request->result.attr);
+    bool same = request->err == OK && fs_same_contents(&e->base, &request->result.attr);
     request_end(request);
     if (e->state == EDITION_HELD && !(same && edition_revives(e, ERR_SNAPSHOT_GONE)))
         e->repeatable = false;

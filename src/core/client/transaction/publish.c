@@ -29,6 +29,7 @@
 #include "core/base/date.h"
 #include "core/client/transaction/editions_private.h"
 #include "core/fs/closed.h"
+#include "core/fs/version.h"
 
 #define ATTEMPTS_MOST 20u
 
@@ -117,6 +118,13 @@ static void goes_on(struct edition *e)
     publish_answer(e, OK);
 }
 
+static void rewrite_commits(void *ctx)
+{
+    struct edition *e = ctx;
+    if (e->rewriting.ino == e->ino)
+        edition_log_commit(e, &e->rewriting.written);
+}
+
 static void rewritten(void *ctx, enum err err)
 {
     struct edition *e = ctx;
@@ -129,6 +137,7 @@ static void rewritten(void *ctx, enum err err)
         e->beside = e->rewriting.ino;
         goes_on(e);
     } else {
+        e->attr = e->rewriting.written;
         publish_end(e);
     }
 }
@@ -155,6 +164,7 @@ static void write_anew(struct edition *e, uint64_t ino)
     r->machine = e->closes ? e->all->machine : NULL;
     r->began = !ino || (ino == e->ino && e->beside == 0) ? e->closes : 0;
     r->txn = editions_txn(e->all);
+    r->commits = rewrite_commits;
     r->done = rewritten;
     r->ctx = e;
     rewrite(r);
@@ -179,7 +189,7 @@ static void judged(struct request *request)
         goes_on(e);
     } else if (err != OK && !gone) {
         drop(e, err);
-    } else if (!gone && (edition_same(&now, &e->base) || overrules(e))) {
+    } else if (!gone && (fs_same_contents(&now, &e->base) || overrules(e))) {
         write_anew(e, e->ino);
     } else if (e->all->options.conflict == CONFLICT_KEEP_BOTH && e->parent) {
         write_anew(e, e->beside);
@@ -243,7 +253,7 @@ void publish_begin(struct edition *e)
 {
     e->state = EDITION_ENDING;
     e->isolated.commit_flags = FS_COMMIT_KEEP;
-    edition_log_commit(e);
+    edition_log_commit(e, &e->attr);
     if (e->all->options.versions)
         number(e);
     else

@@ -3,6 +3,7 @@
  * revive.c: an edition whose transaction is gone with its primary: E7 of editions.c.
  */
 #include "core/client/transaction/editions_private.h"
+#include "core/fs/version.h"
 
 #define REVIVALS_MOST 8u                 /* in succession */
 #define REDO_BYTES    ((size_t)64 << 20) /* of all editions */
@@ -58,15 +59,25 @@ void revive_redo(struct edition *e)
         redone(&e->own);
 }
 
+/* A disk cache uploads its writes during the commit, so the log cannot know how many the primary
+ * counts. They all have the time of the last one, to the nanosecond. */
+static bool is_own_commit(const struct fs_attr *committed, const struct fs_attr *attr)
+{
+    struct fs_attr expected = *committed;
+    if (expected.ctime == expected.mtime)
+        expected.data_version = 0;
+    return fs_same_contents(&expected, attr);
+}
+
 /* E2, E7; EL3 of edition_log.h */
 void revive_found(struct edition *e, const struct fs_attr *attr)
 {
     const bool replaced =
         e->log.inherited && e->writes && e->attr.nlink && !attr->nlink && !e->removed;
-    if (!replaced && (!e->shown || edition_same(&e->attr, attr))) {
+    if (!replaced && (!e->shown || fs_same_contents(&e->attr, attr))) {
         e->base = e->attr = *attr;
         revive_redo(e);
-    } else if (e->log.inherited && e->log.commits && edition_same(&e->log.committed, attr)) {
+    } else if (e->log.inherited && e->log.commits && is_own_commit(&e->log.committed, attr)) {
         e->attr = *attr;
         publish_end(e);
     } else {

@@ -149,6 +149,8 @@ static void succeeded(struct rewriting *r)
         wrote(r);
         break;
     case FINISHES:
+        r->written = r->request.result.attr;
+        r->commits(r->ctx);
         r->step = COMMITS;
         isolated_commit(&r->to, told, r);
         break;

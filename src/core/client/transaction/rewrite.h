@@ -20,7 +20,9 @@ struct rewriting {
      * from, 0: the last one */
     const char *machine;
     uint64_t began;
-    uint64_t txn; /* in: a number for the transaction, never used before */
+    uint64_t txn;               /* in: a number for the transaction, never used before */
+    struct fs_attr written;     /* out: the file as the commit leaves it */
+    void (*commits)(void *ctx); /* in: `written` is set, and the commit follows */
     /* in: once. EXIST: the name is taken; STALE: the file, or directory, is gone; else as
      * isolated_commit */
     void (*done)(void *ctx, enum err err);

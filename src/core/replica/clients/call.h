@@ -115,7 +115,8 @@ struct call {
     uint64_t sequence, after, first; /* as in message_behind */
     enum replay_rule replay;         /* these two as in message_resume */
     uint64_t precondition;
-    bool revoked; /* its session has been suspended since it came */
+    bool versioned; /* as fs_precondition takes it */
+    bool revoked;   /* its session has been suspended since it came */
     struct granted *wants[CALL_WANTS];
     uint32_t want_count;
     uint32_t lease_waits;       /* how often it has waited for recalls */

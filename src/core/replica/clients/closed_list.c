@@ -18,6 +18,7 @@
 #include "core/fs/closed.h"
 #include "core/fs/perm.h"
 #include "core/fs/snapshots.h"
+#include "core/fs/version.h"
 #include "core/replica/clients/private.h"
 #include "core/wire/listings.h"
 
@@ -112,8 +113,10 @@ static bool state_at(struct listing *l, struct state *out)
 
 static bool same_contents(const struct state *a, const struct state *b)
 {
-    return a->there && b->there && a->inode.mtime == b->inode.mtime &&
-           a->inode.size == b->inode.size;
+    if (!a->there || !b->there)
+        return false;
+    const struct fs_attr first = inode_attr(&a->inode), second = inode_attr(&b->inode);
+    return fs_same_contents(&first, &second);
 }
 
 static bool same_number(const struct state *a, const struct state *b)

@@ -3,6 +3,7 @@
  * planned_move.c: see planned_move.h.
  */
 #include "core/fs/inode.h"
+#include "core/fs/version.h"
 #include "core/replica/clients/private.h"
 
 #define SECOND_NS       UINT64_C(1000000000)
@@ -29,15 +30,17 @@ static bool read_inode(struct clients *c, uint64_t ino, struct inode *out)
            inode_decode(&c->replies, ino, version.value, out) == OK;
 }
 
-/* As the client will judge it: edition_same. */
+/* As the client will judge it. */
 static bool is_overwritten(struct clients *c, const struct transaction *t)
 {
     struct inode now;
     INVARIANT(t->repeat.state == REPEAT_POSSIBLE);
-    if (!t->repeat.ino)
+    if (!t->repeat.opened.ino)
         return false;
-    return !read_inode(c, t->repeat.ino, &now) || now.mtime != t->repeat.mtime ||
-           now.size != t->repeat.size;
+    if (!read_inode(c, t->repeat.opened.ino, &now))
+        return true;
+    const struct fs_attr attr = inode_attr(&now);
+    return !fs_same_contents(&attr, &t->repeat.opened);
 }
 
 static void found(struct search *search, enum blocker_kind kind, uint64_t id, uint64_t began)

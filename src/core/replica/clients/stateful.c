@@ -233,6 +233,7 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     call->round_trip_ns = m->request.behind.round_trip_ns;
     call->takes_prefetch = wire_has(m->version, WIRE_FEATURE_PREFETCH);
     call->replay = m->request.resume.replay;
+    call->versioned = wire_has(m->version, WIRE_FEATURE_VERSIONS);
     call->precondition = m->request.resume.precondition;
     call->caches &= call->replay == REPLAY_NONE;
     serve_new(call, slot, m);

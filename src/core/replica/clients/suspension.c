@@ -216,5 +216,6 @@ enum err suspension_permits(struct call *call)
     if (call->replay == REPLAY_NONE || call->stepped)
         return OK;
     INVARIANT(!call->caches);
-    return fs_precondition(&call->request.ws) == call->precondition ? OK : ERR_ABORTED;
+    return fs_precondition(&call->request.ws, call->versioned) == call->precondition ? OK
+                                                                                     : ERR_ABORTED;
 }

@@ -447,8 +447,8 @@ static void note_repeat(struct repeat *repeat, const struct request *request)
         return;
     if (request->op.flags & FS_GETATTR_PIN)
         repeat->state = REPEAT_PINNED;
-    else if (!repeat->ino && request->err == OK)
-        *repeat = (struct repeat){REPEAT_POSSIBLE, attr->ino, attr->size, attr->mtime};
+    else if (!repeat->opened.ino && request->err == OK)
+        *repeat = (struct repeat){REPEAT_POSSIBLE, *attr};
 }
 
 static void finish(struct transaction *t, struct call *call)

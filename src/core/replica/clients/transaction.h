@@ -30,8 +30,7 @@ struct transaction {
     uint64_t began_ns;
     struct repeat { /* core/txn/repeatable.h */
         enum { REPEAT_NEVER, REPEAT_POSSIBLE, REPEAT_PINNED } state;
-        uint64_t ino, size; /* the file as it was opened; ino 0: not known yet */
-        int64_t mtime;
+        struct fs_attr opened; /* the file; ino 0: not known yet */
     } repeat;
     struct stamp at;
     struct store_pin pin;

@@ -449,6 +449,7 @@ static enum err make(const struct rm_options *options, struct store *store,
         free(p);
         return err;
     }
+    replica_count_versions(p->replica);
     if (p->contract.apart)
         replica_allow_apart(p->replica);
     p->clients = make_clients(p, options);

@@ -242,7 +242,7 @@ enum err bring_back(struct replay *r, const struct link *link, bool whole)
         inode.parent = place.dir->ino;
         place.dir->nlink++;
     }
-    inode.ctime = r->plain.now;
+    inode_changed(&r->call, &inode);
     inode_touch(&r->call, place.dir);
     ws_delete(r->ws, key_orphan(inode.ino));
     if (keeps_versions(r))
