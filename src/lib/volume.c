@@ -209,6 +209,13 @@ static uint32_t holds(void *ctx, uint64_t *inos, uint32_t count)
     return kept;
 }
 
+static void references(void *ctx, struct range_set *inodes)
+{
+    const struct pactfs *volume = ctx;
+    for (const struct pactfs_file *file = volume->files; file; file = file->next)
+        range_set_cover(inodes, file->ino);
+}
+
 static void started(void *ctx, enum err err)
 {
     struct pactfs *volume = ctx;
@@ -283,7 +290,8 @@ static struct pactfs *make(const char *home, const char *name)
         volume->connection.home = strdup(home);
     volume->connection.quiet = true;
     volume->connection.ready = started;
-    volume->connection.events = (struct remote_options){.holds = holds, .ctx = volume};
+    volume->connection.events =
+        (struct remote_options){.holds = holds, .references = references, .ctx = volume};
     snprintf(volume->connection.volume, sizeof volume->connection.volume, "%s", name);
     return volume;
 }

@@ -17,7 +17,7 @@ fuzz_targets = {
   'etcd': [etcd_dep, '200000'], 's3': [s3_dep, '20000'],
   'clock_file': [cell_dep, '50000'],
   'saved_registry': [node_dep, '50000'], 'etcd_proxy': [etcd_dep, '50000'],
-  'quota': [core_dep, '200000'], 'mountinfo': [os_dep, '200000'],
+  'quota': [core_dep, '200000'], 'range_set': [core_dep, '5000'], 'mountinfo': [os_dep, '200000'],
   'transport': [tls_dep, '100000'], 'segments': [tls_dep, '50000'], 'certificate': [tls_dep, '50000'],
   'scenario': [sim_dep, '200000'], 'order': [node_dep, '200000'], 'cell': [cell_dep, '200000'], 'history': [history_dep, '200000'],
   'backup': [archive_dep, '20000'], 'draft': [file_cache_dep, '50000'], 'unsent': [core_dep, '2000'],

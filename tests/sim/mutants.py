@@ -192,6 +192,7 @@ BY_HAND = (
     'mend_any_version',
     'orphan_reclaimed_at_once',
     'orphan_holders_not_asked',
+    'absent_client_holds_all',
     'leases_not_looked_at',
     'recall_not_waited_for',
     'promise_outlasts_lease',

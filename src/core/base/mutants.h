@@ -190,6 +190,7 @@
     X(changes_out_of_turn, "changes that were answered are made in any order")                     \
     X(exclusive_lease_read, "others read what an agent alone knows to have changed")               \
     X(orphan_reclaimed_at_once, "an inode without a name is reclaimed at once")                    \
+    X(absent_client_holds_all, "an absent client keeps every unlinked file")                       \
     X(orphan_holders_not_asked, "nobody is asked who has an inode without a name open")            \
     X(answers_not_loaded, "a new primary does not know what was answered to clients")              \
     X(answers_without_floor, "a change that was made long ago is made again")                      \

@@ -89,6 +89,7 @@ struct slot {
 struct holds {
     uint64_t *inos; /* NULL: none */
     uint32_t count, waiting;
+    bool all_references; /* as in message_holds */
     uint32_t from;
     uint64_t serial;
 };
@@ -114,7 +115,9 @@ struct remote {
     uint64_t session; /* 0: none */
     uint64_t opening; /* the random number of the question for one; 0: not asked */
     uint64_t renewed_ns;
-    struct message_space space; /* as the primary said last */
+    struct message_space space;  /* as the primary said last */
+    struct range_set near_trees; /* as in message_terms */
+    uint64_t near_trees_hash;    /* 0: they are unknown */
     struct stamp seen;
     uint64_t transaction_ns; /* when an operation of one was asked for last; 0: never */
     struct holds holds;

@@ -119,6 +119,8 @@ void replica_stop_waiting(struct replica *replica, uint64_t most_ns, enum err la
 /* Bits of users, groups and directories that are near a limit (fs/quota.h): so near that so many
  * agents that answer changes before they are made had better ask first. */
 uint64_t replica_near_limits(struct replica *replica, uint32_t agents);
+/* After that: near_trees of message_terms, valid until the next call. `hash` may be NULL. */
+struct bytes replica_near_trees(struct replica *replica, uint64_t *hash);
 
 /* Has it limits, or counts what somebody uses? */
 bool replica_has_limits(struct replica *replica);

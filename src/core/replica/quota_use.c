@@ -8,6 +8,8 @@
  */
 #include "core/replica/quota_use.h"
 
+#include <stdlib.h>
+
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 
@@ -51,6 +53,9 @@ void quotas_init(struct quotas *quotas)
 void quotas_free(struct quotas *quotas)
 {
     arena_free(&quotas->arena);
+    range_set_free(&quotas->trees.near);
+    range_set_free(&quotas->trees.all);
+    free(quotas->trees.encoded);
 }
 
 void quotas_forget(struct quotas *quotas)
@@ -105,6 +110,17 @@ static void note_near(struct quotas *quotas, uint64_t bits)
     quotas->near |= bits;
 }
 
+static void note_account(struct quotas *quotas, struct quota_account account)
+{
+    struct near_trees *trees = &quotas->trees;
+    note_near(quotas, quota_bit(account));
+    if (account.type != QUOTA_DIRECTORY || range_set_has(&trees->near, account.id))
+        return;
+    quotas->surprised |= !range_set_has(&trees->all, account.id);
+    range_set_cover(&trees->near, account.id);
+    trees->outdated = true;
+}
+
 void quotas_counted(struct quotas *quotas, struct store *store, struct quota_account account,
                     const struct quota_use *use)
 {
@@ -113,7 +129,7 @@ void quotas_counted(struct quotas *quotas, struct store *store, struct quota_acc
     enum err err = store_get(store, quota_limit_key(account), STAMP_MAX, &version);
     if (err == OK && version.present && quota_limit_decode(version.value, &limit) &&
         is_near(quotas, &limit, use))
-        note_near(quotas, quota_bit(account));
+        note_account(quotas, account);
 }
 
 bool quotas_forgive(struct quotas *quotas, uint64_t now_ns)
@@ -125,7 +141,7 @@ bool quotas_forgive(struct quotas *quotas, uint64_t now_ns)
 }
 
 struct looking {
-    const struct quotas *quotas;
+    struct quotas *quotas;
     uint64_t sub; /* of `limit` */
     struct quota_limit limit;
     uint64_t near;
@@ -144,24 +160,82 @@ static bool look_at(void *ctx, const struct object_key *key, const struct object
         l->sub = key->sub;
     if ((is_use && !quota_use_decode(version->value, &use)) || l->sub >> 1 != key->sub >> 1)
         return true;
-    if (is_near(l->quotas, &l->limit, &use))
+    if (is_near(l->quotas, &l->limit, &use)) {
         l->near |= quota_bit(account);
+        note_account(l->quotas, account);
+    }
     return true;
 }
 
-uint64_t quotas_near(struct quotas *quotas, struct store *store, uint64_t now_ns)
+static void look(struct quotas *quotas, struct store *store)
 {
     struct looking l = {.quotas = quotas};
-    if (quotas_know(quotas, store) != OK || !quotas->kept)
-        return 0;
-    if (quotas->looked_ns && now_ns - quotas->looked_ns < LOOK_NS)
-        return quotas->near;
+    range_set_free(&quotas->trees.near);
+    quotas->trees.outdated = true;
     enum err err =
         store_scan(store, OBJECT_SESSION, QUOTA_SESSION, quota_key(QUOTA_USER, 0, false).sub,
                    quota_key(QUOTA_MARK, 0, false).sub - 1, STAMP_MAX, look_at, &l);
     note_near(quotas, err == OK ? l.near : UINT64_MAX);
     quotas->near = err == OK ? l.near : UINT64_MAX;
-    quotas->looked_ns = now_ns;
+}
+
+struct nesting {
+    struct quotas *quotas;
+    struct range_set all;
+    bool grew;
+};
+
+static bool look_above(void *ctx, const struct object_key *key,
+                       const struct object_version *version)
+{
+    struct nesting *n = ctx;
+    const struct near_trees *trees = &n->quotas->trees;
+    struct quota_limit limit;
+    bool is_use;
+    const uint64_t tree = quota_account_of(key, &is_use).id;
+    if (is_use || range_set_has(&n->all, tree))
+        return true;
+    if (range_set_has(&trees->near, tree) || !quota_limit_decode(version->value, &limit) ||
+        range_set_has(&n->all, limit.above)) {
+        n->quotas->surprised |= !range_set_has(&trees->all, tree);
+        range_set_cover(&n->all, tree);
+        n->grew = true;
+    }
+    return true;
+}
+
+/* An inode names only its innermost quota, so a client needs all quotas within a near one. */
+static void derive_trees(struct quotas *quotas, struct store *store)
+{
+    struct near_trees *trees = &quotas->trees;
+    struct nesting n = {.quotas = quotas, .grew = trees->near.count > 0};
+    enum err err = OK;
+    while (n.grew && err == OK) {
+        n.grew = false;
+        err = store_scan(store, OBJECT_SESSION, QUOTA_SESSION,
+                         quota_key(QUOTA_DIRECTORY, 0, false).sub,
+                         quota_key(QUOTA_MARK, 0, false).sub - 1, STAMP_MAX, look_above, &n);
+    }
+    range_set_free(&trees->all);
+    free(trees->encoded);
+    *trees = (struct near_trees){.near = trees->near, .all = n.all};
+    if (err != OK || !n.all.count || quotas->near == UINT64_MAX)
+        return;
+    trees->encoded = zalloc(RANGE_SET_BYTES);
+    trees->length = range_set_encode(&trees->all, trees->encoded).len;
+    trees->hash = checksum64(trees->encoded, trees->length, 0);
+}
+
+uint64_t quotas_near(struct quotas *quotas, struct store *store, uint64_t now_ns)
+{
+    if (quotas_know(quotas, store) != OK || !quotas->kept)
+        return 0;
+    if (!quotas->looked_ns || now_ns - quotas->looked_ns >= LOOK_NS) {
+        look(quotas, store);
+        quotas->looked_ns = now_ns;
+    }
+    if (quotas->trees.outdated)
+        derive_trees(quotas, store);
     return quotas->near;
 }
 
@@ -362,7 +436,7 @@ static enum err add_uses(struct tallies *t, bool must, struct write_set *all)
             continue;
         struct quota_use use = use_of(t, tally);
         if (is_near(t->quotas, &tally->limit, &use)) /* who is refused has to hear of it, too */
-            note_near(t->quotas, quota_bit(tally->account));
+            note_account(t->quotas, tally->account);
         if (!must && is_beyond(tally, &use) && !MUTANT(quota_unchecked)) {
             MARK(quota_reached);
             return ERR_DQUOT;

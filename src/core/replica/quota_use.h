@@ -7,8 +7,19 @@
 #ifndef PACTFS_REPLICA_QUOTA_USE_H
 #define PACTFS_REPLICA_QUOTA_USE_H
 
+#include "core/base/range_set.h"
 #include "core/fs/quota.h"
 #include "core/store/store.h"
+
+/* The directories that QUOTA_ANY_DIRECTORY stands for. */
+struct near_trees {
+    struct range_set near; /* to their own quotas */
+    struct range_set all;  /* and those that lie in them */
+    bool outdated;         /* `near` has changed since the rest was derived */
+    uint8_t *encoded;      /* `all` */
+    size_t length;         /* 0: unknown, or none is near */
+    uint64_t hash;         /* likewise */
+};
 
 struct quotas {
     bool known;             /* the rest is as the store says */
@@ -22,6 +33,7 @@ struct quotas {
     bool surprised;         /* somebody is near one who was not when it was told last */
     uint64_t lenient_ns;    /* until then such a change may exceed a limit */
     uint64_t looked_ns;     /* when that was looked for; 0: not since a limit was set */
+    struct near_trees trees;
     struct arena arena;
 };
 

@@ -275,6 +275,14 @@ uint64_t replica_near_limits(struct replica *replica, uint32_t agents)
     return quotas_near(&replica->quotas, replica->store, replica->env->ops->mono_ns(replica->env));
 }
 
+struct bytes replica_near_trees(struct replica *replica, uint64_t *hash)
+{
+    const struct near_trees *trees = &replica->quotas.trees;
+    if (hash)
+        *hash = trees->hash;
+    return (struct bytes){trees->encoded, trees->length};
+}
+
 enum err replica_probe_quota(struct replica *replica, struct workspace *ws, uint64_t ino)
 {
     struct write write = {.action = WRITE_PUT, .key = {.kind = OBJECT_INODE, .ino = ino}};

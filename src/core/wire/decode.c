@@ -90,6 +90,8 @@ static bool unpack_common(const Pactfs__Wire__Message *head, struct wire_head *o
     out->forgot = head->forgot != 0;
     out->durable = head->durable != 0;
     out->parted = head->parted != 0;
+    out->all_references = head->all_references != 0;
+    out->near_trees_hash = head->near_trees_hash;
     out->err = wire_err(head->exact);
     if (out->err == OK || out->err == ERR_IO)
         out->err = wire_err(head->err);
@@ -125,6 +127,8 @@ static bool unpack_parts(const Pactfs__Wire__Message *head, struct arena *arena,
     out->head = wire_bytes(head->head);
     out->text = wire_bytes(head->text);
     out->body = wire_bytes(head->body);
+    out->references = wire_bytes(head->references);
+    out->near_trees = wire_bytes(head->near_trees);
     out->scopes = wire_bytes(head->scopes);
     if (out->kind == MESSAGE_REQUEST &&
         (!head->op || !wire_unpack_op(head->op, out->payload, &out->op)))

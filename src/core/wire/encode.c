@@ -88,6 +88,8 @@ static void pack_common(const struct wire_head *message, struct packing *p)
     head->forgot = message->forgot;
     head->durable = message->durable;
     head->parted = message->parted;
+    head->all_references = message->all_references;
+    head->near_trees_hash = message->near_trees_hash;
     head->err = (char *)(uintptr_t)wire_err_name(message->err);
     head->exact = (char *)(uintptr_t)wire_err_exact(message->err);
     head->stamp = pack_stamp(message->stamp, &p->stamps[0]);
@@ -121,6 +123,8 @@ static void pack_parts(const struct wire_head *message, struct packing *p, struc
     head->head = wire_binary(message->head);
     head->text = wire_binary(message->text);
     head->body = wire_binary(message->body);
+    head->references = wire_binary(message->references);
+    head->near_trees = wire_binary(message->near_trees);
     head->scopes = wire_binary(message->scopes);
 }
 

@@ -59,6 +59,7 @@ enum wire_scope {
     X(REUSABLE_INVITATIONS, 4, CELL, "takes every invitation for a single-use one")    \
     X(GRANTS, 4, CELL, "cannot enforce grants")                                        \
     X(VERSIONS, 5, PEER, "does not count the changes of an inode")                     \
+    X(HOLDINGS, 5, REPLICAS, "cannot tell which files an absent client may have open") \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

@@ -45,7 +45,7 @@ LAYOUT(opened, CLIENT, SAME(serial), AS(terms.view, view), AS(terms.space.total,
 LAYOUT(renewed, CLIENT, AS(terms.view, view), AS(terms.space.total, space.total),
        AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
        AS(terms.direct_least, count), AS(terms.numbers, numbers), AS(terms.lease, lease),
-       AS(terms.sent_ns, serial), AS(terms.resume, resume));
+       AS(terms.sent_ns, serial), AS(terms.resume, resume), AS(terms.near_trees, near_trees));
 LAYOUT(request, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(request.op, op),
        AS(request.seen, last), AS(request.caches, caches), AS(request.durable, durable),
        AS(request.epoch, lease.epoch), AS(request.behind, behind), AS(request.resume, resume),
@@ -54,8 +54,9 @@ LAYOUT(reply, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(reply.result, 
        AS(reply.stamp, stamp), AS(reply.seen, last), AS(reply.before, before),
        AS(reply.parted, parted), AS(reply.lease, lease), AS(reply.inos, inos),
        AS(reply.ino_count, ino_count), AS(reply.near_quota, space.limits),
-       AS(reply.written, written));
-LAYOUT(holds, CLIENT, SAME(serial), AS(holds.inos, inos), AS(holds.ino_count, ino_count));
+       AS(reply.written, written), AS(reply.near_trees_hash, near_trees_hash));
+LAYOUT(holds, CLIENT, SAME(serial), AS(holds.inos, inos), AS(holds.ino_count, ino_count),
+       AS(holds.all_references, all_references), AS(holds.references, references));
 LAYOUT(recall, CLIENT, SAME(serial), AS(recall.epoch, lease.epoch), AS(recall.inos, inos),
        AS(recall.ino_count, ino_count));
 LAYOUT(claim, CLIENT, SAME(serial), AS(claim.delegated_ino, from.ino),

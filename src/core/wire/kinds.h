@@ -197,6 +197,8 @@ struct message_terms {
     uint64_t sent_ns;             /* RENEWED: echoed */
     struct message_lease lease;   /* RENEWED */
     struct message_resume resume; /* RENEWED, if the client's generation is over */
+    /* RENEWED: the directories that QUOTA_ANY_DIRECTORY means, as a range_set; empty: all. */
+    struct bytes near_trees;
 };
 
 struct message_request {
@@ -220,7 +222,8 @@ struct message_reply {
     struct message_lease lease;
     const uint64_t *inos; /* used, but not leased */
     uint32_t ino_count;
-    uint64_t near_quota; /* adds to that of message_space */
+    uint64_t near_quota;      /* adds to that of message_space */
+    uint64_t near_trees_hash; /* of the current near_trees of message_terms; 0: unknown */
     struct message_written written;
 };
 
@@ -228,6 +231,8 @@ struct message_reply {
 struct message_holds {
     const uint64_t *inos;
     uint32_t ino_count;
+    bool all_references;     /* HOLDS, without inos: which inodes does it reference at all? */
+    struct bytes references; /* HELD: these, as a range_set */
 };
 
 /* RECALL, RECALLED */

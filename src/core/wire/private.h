@@ -62,6 +62,9 @@ struct wire_head {
     const struct message_name *names;
     uint32_t ino_count, lock_count, leaf_count, name_count;
     struct bytes head, text, body, payload, scopes;
+    bool all_references;
+    struct bytes references, near_trees;
+    uint64_t near_trees_hash;
 };
 
 struct wire_place {

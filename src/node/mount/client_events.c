@@ -24,6 +24,18 @@ static uint32_t holds(void *ctx, uint64_t *inos, uint32_t count)
     return known;
 }
 
+static void cover(void *inodes, uint64_t ino)
+{
+    range_set_cover(inodes, ino);
+}
+
+static void references(void *ctx, struct range_set *inodes)
+{
+    const struct mounting *mounting = ctx;
+    if (mounting->agent && !mounting->options->at_ns)
+        agent_each(mounting->agent, cover, inodes);
+}
+
 static void forgotten(void *ctx, uint64_t token)
 {
     struct mounting *mounting = ctx;
@@ -93,6 +105,7 @@ void client_events_attach(struct mounting *mounting)
 {
     mounting->connection.events = (struct remote_options){.failed = failed,
                                                           .holds = holds,
+                                                          .references = references,
                                                           .recalled = recalled,
                                                           .renewed = renewed,
                                                           .resumed = resumed,

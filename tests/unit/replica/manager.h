@@ -156,5 +156,6 @@ int told_run(void);
 int sick_member_run(void);
 int starvation_run(void);
 int fence_run(void);
+int holdings_run(void);
 
 #endif

@@ -76,6 +76,8 @@ static const struct wire_head whole = {
     .durable = true,
     .forgot = true,
     .parted = true,
+    .all_references = true,
+    .near_trees_hash = UINT64_MAX,
     .life = UINT64_MAX,
     .lease =
         {.left_ns = 800000000, .epoch = UINT64_MAX, .salt = 1, .known = true, .exclusive = true},
@@ -171,6 +173,8 @@ static void add_parts(struct wire_head *head)
     head->head = TEXT("a record's head");
     head->text = TEXT("{\"request\":\"status\"}");
     head->body = TEXT("what a scheme has encoded");
+    head->references = TEXT("a set of inodes");
+    head->near_trees = TEXT("a set of directories");
     head->payload = TEXT("and what it has not");
 }
 
@@ -364,6 +368,8 @@ static bool same_head(const struct wire_head *a, const struct wire_head *b)
            a->space.total == b->space.total && a->space.left == b->space.left &&
            a->space.state == b->space.state && a->space.limits == b->space.limits &&
            same_lists(a, b) && same_bytes(a->head, b->head) && same_bytes(a->text, b->text) &&
+           a->all_references == b->all_references && same_bytes(a->references, b->references) &&
+           a->near_trees_hash == b->near_trees_hash && same_bytes(a->near_trees, b->near_trees) &&
            same_bytes(a->body, b->body) && same_bytes(a->payload, b->payload);
 }
 

@@ -559,6 +559,13 @@ bool cache_give(struct cache *cache, struct workspace *ws)
 
 /* --- looking --- */
 
+struct bytes cache_inode(const struct cache *cache, uint64_t ino)
+{
+    const struct cached *cached = find(cache, ino);
+    return cached && cached->inode ? found_of(ino, cached->inode).version.value
+                                   : (struct bytes){NULL, 0};
+}
+
 bool cache_each(const struct cache *cache, bool (*each)(void *ctx, const struct ws_found *object),
                 void *ctx)
 {

@@ -114,6 +114,8 @@ void cache_set_token(struct cache *cache, uint64_t ino, struct stamp token);
 void cache_own(struct cache *cache, uint64_t ino);
 void cache_own_since(struct cache *cache, uint64_t ino, uint64_t order); /* unless K2 forbids it */
 bool cache_is_ours(const struct cache *cache, uint64_t ino);
+/* The encoded inode, until the cache changes; empty: it is not here. */
+struct bytes cache_inode(const struct cache *cache, uint64_t ino);
 /* It has just been made, and is ours: all that there is of it will be written here. */
 void cache_make(struct cache *cache, uint64_t ino);
 /* A change that was answered writes it / has been made, or will never be. */

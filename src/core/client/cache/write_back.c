@@ -29,6 +29,8 @@
  *       recall waits about that long, on any link. A change beyond that waits for the primary.
  *   D10 So does one that needs a page that may be in a chunk (logged_pages.h). Nothing is ordered
  *       behind it then, so only its own program waits for a slow chunk server or S3 store.
+ *   D11 So does one that may exceed a quota: its account is near the quota, or it would bring the
+ *       unsent bytes beyond DIRTY_MOST by moving a file to another account (replica/quota_use.c).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -65,6 +67,7 @@ struct owed {
     struct unsent_entry *entry; /* in the journal; or NULL */
     uint8_t *bytes;
     size_t room, size;
+    uint64_t moved_pages;  /* D11 */
     struct shared *lender; /* of a large write's data, which is then not in `bytes`; or NULL */
 };
 
@@ -136,6 +139,7 @@ struct check {
     struct remote *remote;
     struct arena *arena; /* for a moment */
     uint64_t made, touched[TOUCHED];
+    uint64_t moved_pages; /* D11 */
     uint32_t count;
     bool good;
 };
@@ -158,7 +162,38 @@ static bool check_written(void *ctx, const struct ws_found *object)
     return check->good;
 }
 
-/* Nor what may exceed a limit: somebody who is near one has the primary decide. */
+/* --- D11 --- */
+
+static bool is_near_quota(const struct remote *remote, const struct inode *inode)
+{
+    const uint64_t bits = quota_bits(inode) & remote->space.near_quota;
+    if (bits == QUOTA_ANY_DIRECTORY && remote->near_trees_hash)
+        return range_set_has(&remote->near_trees, inode->tree);
+    return bits != 0;
+}
+
+static bool may_move_pages(const struct fs_op *op)
+{
+    return op->code == FS_RENAME || op->code == FS_LINK ||
+           (op->code == FS_SETATTR && (op->set & (FS_SET_UID | FS_SET_GID)));
+}
+
+static bool changes_account(const struct check *check, const struct inode *inode)
+{
+    const struct bytes before = cache_inode(&check->remote->leases.cache, inode->ino);
+    struct inode was;
+    return !before.len || inode_decode(check->arena, inode->ino, before, &was) != OK ||
+           was.uid != inode->uid || was.gid != inode->gid || was.tree != inode->tree ||
+           (!was.nlink && inode->nlink);
+}
+
+static bool has_margin(const struct write_back *back, uint64_t pages)
+{
+    for (const struct owed *owed = back->all; owed; owed = owed->all)
+        pages += owed->moved_pages;
+    return pages + back->bytes / PAGE_BYTES <= DIRTY_MOST / PAGE_BYTES;
+}
+
 static bool check_limits(void *ctx, const struct ws_found *object)
 {
     struct check *check = ctx;
@@ -167,7 +202,11 @@ static bool check_limits(void *ctx, const struct ws_found *object)
         return true;
     check->good =
         inode_decode(check->arena, object->key.ino, object->version.value, &inode) == OK &&
-        !(quota_bits(&inode) & check->remote->space.near_quota);
+        !is_near_quota(check->remote, &inode);
+    if (check->good && inode.pages && changes_account(check, &inode)) {
+        check->moved_pages += inode.pages;
+        check->good = has_margin(&check->remote->write_back, check->moved_pages);
+    }
     return check->good;
 }
 
@@ -267,6 +306,7 @@ static void ask_for(struct remote *remote, struct request *request, const struct
 {
     struct owed *owed = owed_new(remote, op, ++remote->write_back.last, check->touched);
     INVARIANT(owed->touched_count == check->count);
+    owed->moved_pages = check->moved_pages;
     record(remote, owed, request);
     slots_ask(remote, &owed->request, owed->sequence, owed->entry);
 }
@@ -383,7 +423,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
     enum err err = apply(remote, request, &op);
     if (err == OK)
         ws_each_object(&request->ws, true, check_written, &check);
-    if (err == OK && check.good && remote->space.near_quota)
+    if (err == OK && check.good && (remote->space.near_quota || may_move_pages(&op)))
         ws_each_object(&request->ws, true, check_limits, &check);
     if (leases_cannot_tell(remote, err) || !check.good || request->result.again) {
         ws_reset(&request->ws);
@@ -533,6 +573,7 @@ static void owed_done(struct request *request)
     INVARIANT(back->count > 0 && back->bytes >= owed->size);
     back->count--;
     back->bytes -= owed->size;
+    owed->moved_pages = 0;
     for (uint32_t i = 0; i < owed->touched_count; i++)
         cache_follow(&remote->leases.cache, owed->touched[i]);
     if (request->err != OK) {

@@ -109,6 +109,8 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
         break;
     case MESSAGE_REPLY:
         remote->space.near_quota |= message->reply.near_quota; /* all of them come with RENEWED */
+        if (message->reply.near_quota && message->reply.near_trees_hash != remote->near_trees_hash)
+            remote->near_trees_hash = 0;
         reply(remote, from, message);
         break;
     case MESSAGE_HOLDS:
@@ -267,6 +269,7 @@ void remote_abandon(struct remote *remote)
     write_back_free(remote);
     postponed_free(remote);
     free(remote->holds.inos);
+    range_set_free(&remote->near_trees);
     free(remote->slots);
     free(remote->waiting);
     free(remote->syncs);

@@ -25,6 +25,7 @@
 #ifndef PACTFS_AGENT_REMOTE_H
 #define PACTFS_AGENT_REMOTE_H
 
+#include "core/base/range_set.h"
 #include "core/client/executor.h"
 #include "core/contract/contract.h"
 #include "core/membership/view.h"
@@ -79,6 +80,8 @@ struct remote_options {
     /* Which of these inodes does the kernel still know? Leaves those in `inos`, returns how many.
      * NULL: none. */
     uint32_t (*holds)(void *ctx, uint64_t *inos, uint32_t count);
+    /* Covers all inodes that `holds` would keep. NULL: the primary has to assume the worst. */
+    void (*references)(void *ctx, struct range_set *inodes);
     /* Others are about to change these inodes: what was answered about them with keep_ns (names in
      * them, attributes, extended attributes, data) must not be used from now on. When it is gone,
      * remote_forgotten(remote, token) has to be called, once, maybe before this returns: until then

@@ -95,6 +95,15 @@ void session_probe(struct remote *remote, uint64_t now)
     session_use(remote, now);
 }
 
+static void take_space(struct remote *remote, const struct message_terms *terms)
+{
+    remote->space = terms->space;
+    range_set_free(&remote->near_trees);
+    remote->near_trees_hash = range_set_cover_encoded(&remote->near_trees, terms->near_trees)
+                                  ? checksum64(terms->near_trees.data, terms->near_trees.len, 0)
+                                  : 0;
+}
+
 /* Errors that pass; the others are final. */
 static bool passes(enum err err)
 {
@@ -116,7 +125,7 @@ void session_opened(struct remote *remote, uint32_t from, const struct message *
     if (remote->session)
         return;
     remote->session = message->session;
-    remote->space = message->terms.space;
+    take_space(remote, &message->terms);
     memcpy(remote->seal, message->visit.seal, sizeof remote->seal);
     write_back_begin(remote, &message->terms.numbers);
     direct_offered(remote, message);
@@ -143,7 +152,7 @@ void session_renewed(struct remote *remote, uint32_t from, const struct message 
         return;
     restart_renewed(remote);
     if (message->terms.space.total)
-        remote->space = message->terms.space;
+        take_space(remote, &message->terms);
     direct_offered(remote, message);
     logged_pages_offered(remote, message);
     agent_locks_renewed(remote, message);
@@ -211,13 +220,26 @@ void session_tick(struct remote *remote, uint64_t now)
 
 /* --- what the kernel knows --- */
 
+static struct bytes references(const struct remote *remote, uint8_t out[RANGE_SET_BYTES])
+{
+    struct range_set inodes = {0};
+    if (remote->options.references)
+        remote->options.references(remote->options.ctx, &inodes);
+    const struct bytes encoded = range_set_encode(&inodes, out);
+    range_set_free(&inodes);
+    return encoded;
+}
+
 static void answer_holds(struct remote *remote)
 {
     struct holds holds = remote->holds;
     struct message held = remote_message(remote, MESSAGE_HELD);
+    uint8_t encoded[RANGE_SET_BYTES];
     uint32_t kept = 0;
     remote->holds = (struct holds){0};
-    if (remote->options.holds)
+    if (holds.all_references)
+        held.holds.references = references(remote, encoded);
+    else if (remote->options.holds)
         kept = remote->options.holds(remote->options.ctx, holds.inos, holds.count);
     INVARIANT(kept <= holds.count);
     held.session = remote->session;
@@ -230,15 +252,31 @@ static void answer_holds(struct remote *remote)
 
 void session_settle(struct remote *remote)
 {
-    if (remote->holds.inos && remote->holds.waiting > 0 && --remote->holds.waiting == 0)
+    if (remote->holds.waiting > 0 && --remote->holds.waiting == 0)
+        answer_holds(remote);
+}
+
+/* It is repeated, so it yields to a question about unlinked files. */
+static void report_references(struct remote *remote, uint32_t from, uint64_t serial)
+{
+    if (remote->holds.inos || (remote->options.holds && !remote->options.references))
+        return;
+    remote->holds = (struct holds){.all_references = true,
+                                   .from = from,
+                                   .serial = serial,
+                                   .waiting = slots_mark_asked(remote)};
+    if (remote->holds.waiting == 0)
         answer_holds(remote);
 }
 
 void session_holds(struct remote *remote, uint32_t from, const struct message *message)
 {
     struct holds *holds = &remote->holds;
-    if (!remote->session || message->session != remote->session || message->holds.ino_count == 0 ||
-        message->holds.ino_count > WIRE_ENTRIES_MAX)
+    if (!remote->session || message->session != remote->session)
+        return;
+    if (message->holds.all_references)
+        report_references(remote, from, message->serial);
+    if (message->holds.ino_count == 0 || message->holds.ino_count > WIRE_ENTRIES_MAX)
         return;
     if (holds->inos && holds->serial == message->serial && holds->from == from)
         return; /* the same again; the answer is due */

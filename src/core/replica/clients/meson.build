@@ -14,6 +14,7 @@ core_sources += files(
   'extension.c',
   'grants.c',
   'guests.c',
+  'holdings.c',
   'keeping.c',
   'lease_ahead.c',
   'extras.c',

@@ -7,7 +7,7 @@
  *
  * In rounds: those that are there are noted; after timing.failover, when every answer that named
  * one has arrived, all sessions are asked which of them their kernels know; those that nobody knows
- * are reclaimed. A session that does not answer holds everything, until it expires.
+ * are reclaimed. A session whose client is absent holds what it may have open: holdings.c.
  */
 #include <stdlib.h>
 
@@ -19,6 +19,7 @@ void orphans_reset(struct clients *c)
 {
     struct orphans *o = &c->orphans;
     free(o->inos);
+    range_set_free(&o->created);
     *o = (struct orphans){.step = ORPHANS_REST, .round = o->round};
 }
 
@@ -81,10 +82,25 @@ static void forget(struct orphans *o, uint64_t ino)
     o->count = kept;
 }
 
+void orphans_spare(struct clients *c, const struct session *session)
+{
+    struct orphans *o = &c->orphans;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < o->count; i++)
+        if (!holdings_include(c, session, o->inos[i]))
+            o->inos[kept++] = o->inos[i];
+    o->count = kept;
+}
+
 void orphans_held(struct clients *c, uint32_t from, const struct message *m)
 {
     struct orphans *o = &c->orphans;
     struct session *session = session_find(c, m->session);
+    if (m->holds.references.len) {
+        if (session && leads(c))
+            holdings_reported(c, session, m);
+        return;
+    }
     if (!leads(c) || o->step != ORPHANS_ASKED || m->serial != o->round)
         return;
     if (session) {

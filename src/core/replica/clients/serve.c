@@ -80,6 +80,9 @@ static void response(struct call *call)
         if (session->write_back.able)
             m.reply.near_quota = replica_near_limits(c->replica, c->session_count);
     }
+    if (m.reply.near_quota & QUOTA_ANY_DIRECTORY)
+        replica_near_trees(c->replica, &m.reply.near_trees_hash);
+    holdings_note_reply(call, &m);
     direct_call_reply(call, &m);
     if (m.err == OK && request->op.code == FS_READ && request->into)
         payload = (struct env_iov){request->into, request->direct ? m.reply.result.length
@@ -604,6 +607,7 @@ void serve_new(struct call *call, struct slot *slot, const struct message *m)
     make_room(call);
     if (fs_takes_number(&m->request.op) && !m->request.op.new_ino)
         call->request.op.new_ino = replica_new_ino(c->replica);
+    holdings_note_call(call);
     if (write_back_waits(call))
         call_block(call, REASON_WRITE_BACK);
     else if (call->change && must_wait(c, m->request.op.txn))

@@ -10,6 +10,7 @@
 
 #include "core/replica/clients/call.h"
 #include "core/replica/clients/client_leases.h"
+#include "core/replica/clients/holdings.h"
 #include "core/replica/clients/schedule.h"
 #include "core/replica/clients/suspension.h"
 #include "core/replica/clients/write_back.h"
@@ -62,6 +63,7 @@ struct session {
     struct write_back write_back;
     struct suspension suspension;
     struct prefetching prefetching;
+    struct holdings holdings;
 };
 RB_HEAD(sessions, session);
 
@@ -72,6 +74,7 @@ struct orphans {
     uint64_t since, round, from; /* from: where the next look begins */
     uint64_t *inos;
     uint32_t count, next;
+    struct range_set created; /* inodes that were made in this reign: holdings.c, HO4 */
 };
 
 struct counting {
@@ -131,6 +134,8 @@ void orphans_tick(struct clients *c);
 /* During a round: a session is asked what it has open. */
 void orphans_ask(struct clients *c, uint32_t to, uint64_t session, uint32_t asker);
 void orphans_held(struct clients *c, uint32_t from, const struct message *message);
+/* In place of its answer: the round spares what the session may have open. */
+void orphans_spare(struct clients *c, const struct session *session);
 void orphans_reset(struct clients *c);
 
 /* counting.c */

@@ -87,6 +87,7 @@ void session_drop(struct clients *c, struct session *session)
     c->away_count -= session->write_back.away;
     RB_REMOVE(sessions, &c->sessions, session);
     c->session_count--;
+    range_set_free(&session->holdings.inodes);
     free(session->slots);
     free(session);
 }
@@ -118,6 +119,7 @@ static bool load_one(void *ctx, const struct object_key *key, const struct objec
     }
     struct session *session = session_add(ctx, key->ino);
     locks_loaded(session, key->sub);
+    holdings_load(ctx, session, key->sub, version->value);
     suspension_load(session, key->sub, version);
     write_back_load(ctx, session, key->sub, version->value);
     return true;
@@ -175,6 +177,7 @@ void session_heard(struct clients *c, struct session *session, uint32_t from,
     session->from = from;
     session->version = m->version;
     session->asker = m->visit.asker;
+    holdings_heard(session);
     session->heard = now_ns(c);
 }
 
@@ -187,6 +190,7 @@ struct message session_answer(struct clients *c, const struct message *question,
     m.terms.view = c->group->view;
     c->group->ops->tell_room(c->group, &m);
     m.terms.space.near_quota = replica_near_limits(c->replica, c->session_count);
+    m.terms.near_trees = replica_near_trees(c->replica, NULL);
     m.terms.direct_least = chunk_direct_least(replica_chunks(c->replica));
     return m;
 }

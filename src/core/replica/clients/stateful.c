@@ -87,7 +87,9 @@ static void open(struct clients *c, uint32_t from, const struct message *m)
         send_message(c->group, from, &refused);
         return;
     }
-    session_add(c, id)->write_back = begun;
+    struct session *session = session_add(c, id);
+    session->write_back = begun;
+    holdings_begin(c, session);
     answer_when_committed(c, from, id, m);
 }
 
@@ -138,6 +140,7 @@ static void tick(struct clients *c)
 {
     struct session *session;
     uint64_t now = now_ns(c);
+    holdings_tick(c);
     if (!serves(c) || !has_least(c))
         return;
     RB_FOREACH(session, sessions, &c->sessions)
@@ -319,19 +322,12 @@ static void take_back(struct clients *c)
 
 /* --- what its machine has open --- */
 
-/* A client that has only been paused for a while keeps its unlinked files. */
-static bool holds_nothing(const struct clients *c, const struct session *session)
-{
-    return suspension_in_force(session) &&
-           now_ns(c) - session->heard > SUSPENDED_HOLDS * c->timing.failover;
-}
-
 static void ask_holders(struct clients *c)
 {
     struct session *session;
     RB_FOREACH(session, sessions, &c->sessions)
     {
-        session->held = holds_nothing(c, session) || MUTANT(orphan_holders_not_asked);
+        session->held = MUTANT(orphan_holders_not_asked);
         if (session->from)
             orphans_ask(c, session->from, session->id, session->asker);
     }
@@ -340,9 +336,15 @@ static void ask_holders(struct clients *c)
 static enum orphan_step holders_asked(struct clients *c)
 {
     struct session *session;
+    const bool due = now_ns(c) - c->orphans.since > c->timing.failover;
     RB_FOREACH(session, sessions, &c->sessions)
-    if (!session->held)
-        return now_ns(c) - c->orphans.since > c->timing.failover ? ORPHANS_REST : ORPHANS_ASKED;
+    {
+        if (session->held)
+            continue;
+        if (!due || !holdings_apply(c, session))
+            return due ? ORPHANS_REST : ORPHANS_ASKED;
+        orphans_spare(c, session);
+    }
     return ORPHANS_RECLAIM;
 }
 
