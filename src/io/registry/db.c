@@ -114,7 +114,7 @@ static enum err state_get(MDB_txn *txn, MDB_dbi dbi, struct entry *state)
 
 static enum err guard_put(MDB_txn *txn, MDB_dbi dbi)
 {
-    uint8_t name[LMDB_GUARD_LEN], raw[LMDB_GUARD_BYTES];
+    uint8_t name[LMDB_GUARD_LEN], raw[LMDB_GUARD_BYTES] = {0};
     struct cursor c = cursor_over(raw, sizeof raw);
     memset(name, 0xff, sizeof name);
     put_u64(&c, mdb_txn_id(txn));

@@ -53,7 +53,7 @@ static void send(struct caster *node, uint32_t to, enum letter letter, struct by
 
 static void ask_for_state(struct caster *node)
 {
-    uint8_t bytes[8];
+    uint8_t bytes[8] = {0};
     struct cursor cur = cursor_over(bytes, sizeof bytes);
     const struct item *first = node->items;
     if (node->whole || !first || now_ns(node) - node->asked_at < AGAIN_MS * MS)
