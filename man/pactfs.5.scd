@@ -112,6 +112,9 @@ The presets *vm* and *bft* are experimental.
 *lease* = a time, as 30s, auto
 	How long clients keep their caches without hearing from the primary. It is fixed when the volume is created.
 
+*grace* = a time, as 1m
+	How long others wait for a silent client that may have unsent changes.
+
 *replace* = a time, as 10m, never
 	How long a replica may be down before a spare node replaces it.
 
@@ -286,6 +289,12 @@ fifths of this time after it last heard from the others, and a replica that is s
 it, to 30s for example, on a volume that is mostly read. Changes then wait up to 1.25 times as long after the primary is lost, and
 for a client that has failed, as do its locks. A planned handover takes that long, too. The key is legal in *strong*, *vm*,
 *mirror* and *fast-read*, with leases and *offline = no*.
+
+## grace
+
+A duration from 0s to 5m. The default is 1m. A silent client with *cache = write-back* keeps its locks, and the files that it has
+just changed, for this time. Other clients' calls that need them wait, so an outage of that length loses nothing.
+*pactfs volume evict* ends the wait.
 
 ## replace
 

@@ -22,6 +22,10 @@
     X(delegation_survives_claim, "a client grants locks that its new primary does not know of")    \
     X(delegation_returned_empty, "a client returns a delegation without the locks it has granted") \
     X(delegation_withdrawn_kept, "a lock that a returned delegation did not list counts as held")  \
+    X(no_grace_period, "others go on at once without a silent client's acknowledged changes")      \
+    X(footprint_ignored, "a new primary lets others use the files of a client that is missing")    \
+    X(lease_released_early, "an idle lease is released before the changes under it are made")      \
+    X(replay_after_refusal, "a late change is made although an earlier one was refused")           \
     X(header_outdated, "a cached file header is read after it was overwritten")                    \
     X(leased_read_overtakes, "a backup is asked for a file that has unsent changes")               \
     X(leased_read_any_version, "a backup answers a leased read with whatever version it has")

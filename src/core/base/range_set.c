@@ -51,7 +51,7 @@ static void insert(struct range_set *set, struct set_range range)
     INVARIANT(at == 0 || set->ranges[at - 1].last + 1 < range.first); /* RG1 */
 }
 
-static void cover(struct range_set *set, struct set_range range)
+void range_set_cover_range(struct range_set *set, struct set_range range)
 {
     insert(set, range);
     if (set->count <= RANGE_SET_MAX)
@@ -65,7 +65,7 @@ static void cover(struct range_set *set, struct set_range range)
 
 void range_set_cover(struct range_set *set, uint64_t number)
 {
-    cover(set, (struct set_range){number, number});
+    range_set_cover_range(set, (struct set_range){number, number});
 }
 
 void range_set_sample(struct range_set *set, uint64_t number)
@@ -118,6 +118,6 @@ bool range_set_cover_encoded(struct range_set *set, struct bytes encoded)
             return false;
     }
     while (cursor_left(&cur))
-        cover(set, get_range(&cur));
+        range_set_cover_range(set, get_range(&cur));
     return true;
 }

@@ -6,6 +6,7 @@
 
 #include "core/client/routing/jury.h"
 #include "core/contract/delegation.h"
+#include "core/contract/grace.h"
 #include "core/contract/sessions.h"
 #include "core/contract/traits.h"
 #include "core/fs/closed.h"
@@ -49,6 +50,7 @@ static void set_caching(struct remote_options *client, const struct contract *co
     client->leased_reads = client->caches && contract_leases_reads(contract);
     client->backup_reads = client->caches && contract_reads_at_backups(contract);
     client->behind = files && contract->cache == CACHE_WRITE_BACK;
+    client->releases_idle = client->behind && contract_takes_grace(contract);
     client->tokens = client->behind && contract_has_tokens(contract);
     client->total = client->tokens && contract_has_total_tokens(contract);
     client->sync = client->tokens ? contract->sync : SYNC_ALWAYS;

@@ -44,7 +44,7 @@ struct asked {
     uint64_t after;             /* the last that was answered before */
     uint64_t covers;            /* so many changes had been answered */
     bool durable;               /* it is answered when it is on the disks, with options.synced */
-    bool fenced;                /* it may rest on a lock that a suspension has revoked */
+    bool fenced;                /* it may rest on a revoked lock, or a refused change */
     struct unsent_entry *entry; /* in the journal; or NULL */
 };
 
@@ -201,8 +201,11 @@ void slots_restore(struct remote *remote, struct request *request, struct unsent
 void slots_release(struct remote *remote, struct slot *slot);
 /* All that wait get slots, as far as there are some. */
 void slots_serve(struct remote *remote);
-/* The session was suspended: everything is to be sent again. `fences`: see asked.fenced. */
-void slots_resume(struct remote *remote, bool locks_lost, bool fences);
+/* The session was suspended: everything is to be sent again. */
+void slots_resume(struct remote *remote, bool locks_lost);
+/* Each request whose caller still waits. */
+void slots_each_unanswered(struct remote *remote, void (*each)(void *ctx, struct asked *asked),
+                           void *ctx);
 /* The number of the first that the primary has not answered. */
 uint64_t slots_first_unmade(const struct remote *remote);
 /* Slots that are kept free for what has been answered: all others may have to wait for that. */

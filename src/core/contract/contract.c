@@ -11,6 +11,7 @@
 #include "core/base/assert.h"
 #include "core/contract/chunks.h"
 #include "core/contract/duration.h"
+#include "core/contract/grace.h"
 #include "core/contract/keys.h"
 #include "core/contract/lease.h"
 #include "core/contract/rules.h"
@@ -307,6 +308,8 @@ static const char *value_of(const struct contract *c, enum rule_key key, char bu
         return duration_print(c->failover_ns, buf);
     case KEY_LEASE:
         return c->lease_ns ? duration_print(c->lease_ns, buf) : "auto";
+    case KEY_GRACE:
+        return contract_grace_ns(c) ? duration_print(contract_grace_ns(c), buf) : "0s";
     case KEY_SIZE:
         return c->size_bytes ? size_print(c->size_bytes, buf) : "unlimited";
     case KEY_VERSIONS:
@@ -335,6 +338,8 @@ static bool has_value(const struct contract *c, enum rule_key key)
         return c->page_cache;
     if (key == KEY_LEASE) /* likewise */
         return c->lease_ns > 0;
+    if (key == KEY_GRACE) /* likewise */
+        return c->grace.is_set;
     if (key == KEY_DOMAIN) /* likewise */
         return c->by_rack;
     if (key == KEY_DATA) /* likewise */

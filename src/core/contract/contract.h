@@ -110,6 +110,12 @@ struct contract_vote {
     uint32_t votes; /* 0 to CONTRACT_VOTES_MAX */
 };
 
+/* See grace.h. The default is not stored, because release 0.4 refuses the key. */
+struct contract_grace {
+    bool is_set;
+    uint64_t ns;
+};
+
 struct contract {
     enum contract_preset preset;
     enum contract_replicate replicate;
@@ -128,8 +134,9 @@ struct contract {
     enum contract_guests guests;   /* likewise */
     enum contract_data data;       /* CHUNKS with REPLICATE_PRIMARY only */
     struct cold_policy cold;       /* with DATA_CHUNKS; else zeros */
-    bool page_cache;               /* with leases and SHARE_UNIX */
-    bool by_rack;                  /* with REPLICATE_PRIMARY */
+    struct contract_grace grace;
+    bool page_cache; /* with leases and SHARE_UNIX */
+    bool by_rack;    /* with REPLICATE_PRIMARY */
     bool apart; /* REPLICATE_PRIMARY: machines may take it along, and change it while cut off */
     uint64_t away_ns;       /* apart: for so long it is remembered what they have not seen; or 0 */
     uint32_t replicas;      /* copies of the volume: 1 for REPLICATE_ONE, else 2 to GROUP_MAX */

@@ -12,6 +12,7 @@
 #include "core/base/assert.h"
 #include "core/contract/chunks.h"
 #include "core/contract/duration.h"
+#include "core/contract/grace.h"
 #include "core/contract/lease.h"
 #include "core/contract/pages.h"
 #include "core/contract/sessions.h"
@@ -29,7 +30,8 @@ static struct times times_of(const struct contract *c)
     rounded(timing.failover, t.failover);
     rounded(timing_of(c->failover_ns).lease, t.lease);
     rounded(timing.suspect, t.suspect);
-    rounded(timing.silence, t.silence);
+    const uint64_t grace = c->cache == CACHE_WRITE_BACK ? contract_grace_ns(c) : 0;
+    rounded(grace > timing.silence ? grace : timing.silence, t.silence);
     rounded(timing.lease + timing.lease / 4, t.recall);
     return t;
 }
@@ -204,19 +206,13 @@ static void say_written_back(struct speaker *s, const struct contract *c)
 
 void explain_write_back_loss(struct speaker *s, const struct contract *c)
 {
-    struct times t = times_of(c);
     if (contract_has_tokens(c))
         say(s, "A write to a file with another client's buffered changes waits until these are "
                "written back; a read does not wait.");
     else
         say(s, "Other machines never see stale data: an access to a file with another client's "
                "buffered changes waits until these are written back.");
-    say(s,
-        "If a client's machine crashes, its last changes without fsync can be lost. If it is "
-        "paused or partitioned for longer than %s%s, other clients continue without them. They are "
-        "applied when it is back, unless others have changed those files or it has lost a lock: "
-        "then fsync fails, and pactfs unsent recovers them.",
-        t.suspect, c->apart ? " and it has not hoarded the volume" : "");
+    grace_explain(s, c);
 }
 
 static void say_synced(struct speaker *s, const struct contract *c)

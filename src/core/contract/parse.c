@@ -14,6 +14,7 @@
 #include "core/base/settings.h"
 #include "core/contract/chunks.h"
 #include "core/contract/duration.h"
+#include "core/contract/grace.h"
 #include "core/contract/keys.h"
 #include "core/contract/lease.h"
 #include "core/contract/nearest.h"
@@ -167,6 +168,18 @@ static enum err take_lease(struct reading *r, const struct line *line)
     if (ns > LEASE_MOST_NS)
         return not_legal(r, line, "a failed client would block changes for too long", "1m");
     r->contract.lease_ns = ns;
+    return OK;
+}
+
+static enum err take_grace(struct reading *r, const struct line *line)
+{
+    uint64_t ns = 0;
+    if (strcmp(line->value, "0") != 0 && !duration_parse(line->value, &ns))
+        return not_legal(r, line, "it is not a duration like 0s, 20s or 2m", "1m");
+    if (ns > GRACE_MOST_NS)
+        return not_legal(r, line, "calls that wait for a failed client would time out", "5m");
+    r->contract.grace.is_set = ns != GRACE_DEFAULT_NS;
+    r->contract.grace.ns = r->contract.grace.is_set ? ns : 0;
     return OK;
 }
 
@@ -425,6 +438,8 @@ static enum err take_value(struct reading *r, enum rule_key key, const struct li
         return take_failover(r, line);
     case KEY_LEASE:
         return take_lease(r, line);
+    case KEY_GRACE:
+        return take_grace(r, line);
     case KEY_REPLACE:
         return take_replace(r, line);
     case KEY_CACHE:

@@ -24,6 +24,7 @@ enum rule_key {
     KEY_PAGES,
     KEY_FAILOVER,
     KEY_LEASE,
+    KEY_GRACE,
     KEY_REPLACE,
     KEY_VERSIONS,
     KEY_SNAPSHOTS,

@@ -77,6 +77,7 @@ struct scheme {
     "others see a change without a lock; with replicate = " \
     "active they may see it at the next lock"
 #define PAGES_NEED_LEASES    "the page cache needs leases, and one order of all changes"
+#define GRACE_NEEDS_PRIMARY  "this scheme does not wait for a silent client"
 #define LEASE_NEEDS_PRIMARY  "longer leases need a primary that serves all clients"
 #define DOMAIN_NEEDS_PRIMARY "placement by racks needs replicate = primary"
 #define DATA_NEEDS_PRIMARY   "chunks need replicate = primary, and each replica has all data"

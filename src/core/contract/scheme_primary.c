@@ -249,6 +249,7 @@ const struct scheme scheme_primary = {
             [KEY_PAGES] = {LEGAL_ALL, "files are read with direct I/O, or through the page cache"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_LEASE] = {LEGAL_ALL, NULL},
+            [KEY_GRACE] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},

@@ -174,6 +174,7 @@ const struct scheme scheme_quorum = {
             [KEY_CACHE] = {LEGAL_ALL, "a change is written through or written back"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_LEASE] = {LEGAL_ALL, NULL},
+            [KEY_GRACE] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},

@@ -1,1 +1,1 @@
-core_sources += files('delegation.c', 'table.c')
+core_sources += files('delegation.c', 'table.c', 'taken.c')

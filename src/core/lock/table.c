@@ -569,7 +569,9 @@ bool lock_soften(struct lock_table *table, uint64_t session, const struct lock *
     return found;
 }
 
-void lock_drop_session(struct lock_table *table, uint64_t session)
+enum dropping { DROP_WAITS, DROP_ALL };
+
+static void drop(struct lock_table *table, uint64_t session, enum dropping what)
 {
     struct party *party = party_find(table, session);
     struct owner *owner = party ? RB_MIN(lock_owners, &party->owners) : NULL;
@@ -581,12 +583,31 @@ void lock_drop_session(struct lock_table *table, uint64_t session)
             wait_leave(table, wait);
             free(wait);
         }
-        while ((piece = LIST_FIRST(&owner->pieces)))
+        while (what == DROP_ALL && (piece = LIST_FIRST(&owner->pieces)))
             piece_remove(table, piece);
         owner_tidy(table, owner); /* with the last one goes the party */
         owner = next;
     }
     settle(table);
+}
+
+void lock_drop_session(struct lock_table *table, uint64_t session)
+{
+    drop(table, session, DROP_ALL);
+}
+
+void lock_drop_waits(struct lock_table *table, uint64_t session)
+{
+    drop(table, session, DROP_WAITS);
+}
+
+void lock_drop_owner(struct lock_table *table, uint64_t session, uint64_t ino, uint64_t owner)
+{
+    for (int whole = 0; whole < 2; whole++) {
+        const struct lock none = {.ino = ino, .owner = owner, .last = LOCK_END, .whole = whole};
+        enum err err = lock_take(table, session, &none);
+        INVARIANT(err == OK); /* no range is split */
+    }
 }
 
 /* --- looking --- */
@@ -629,7 +650,7 @@ bool lock_test(const struct lock_table *table, uint64_t session, const struct lo
     return true;
 }
 
-bool lock_waited_for(const struct lock_table *table, uint64_t session)
+bool lock_waited_for(const struct lock_table *table, uint64_t session, struct lock *found)
 {
     struct party *party = party_find(table, session);
     struct owner *owner;
@@ -640,8 +661,10 @@ bool lock_waited_for(const struct lock_table *table, uint64_t session)
     RB_FOREACH(owner, lock_owners, &party->owners)
     LIST_FOREACH(piece, &owner->pieces, of_owner)
     TAILQ_FOREACH(wait, &piece->file->waits, of_file)
-    if (wait->session != session)
+    if (wait->session != session && in_the_way(piece, wait->owner, &wait->lock)) {
+        *found = lock_of(piece);
         return true;
+    }
     return false;
 }
 

@@ -42,9 +42,8 @@ bool lock_granted(struct lock_table *table, uint64_t *session, uint64_t *number)
  * place, that of the smallest session and owner. */
 bool lock_test(const struct lock_table *table, uint64_t session, const struct lock *lock,
                struct lock *found, uint64_t *found_session);
-/* Does another session wait for a lock on a file on which this one holds some? It may stand behind
- * one of this session's own that waits. */
-bool lock_waited_for(const struct lock_table *table, uint64_t session);
+/* A lock of the session that is in the way of another session's wait: true, and which. */
+bool lock_waited_for(const struct lock_table *table, uint64_t session, struct lock *found);
 /* Exclusive locks of the owner in the range become shared. False: there are none. */
 bool lock_soften(struct lock_table *table, uint64_t session, const struct lock *lock);
 /* Does the owner hold anything on the inode, of this kind? */
@@ -55,6 +54,9 @@ bool lock_any(const struct lock_table *table, uint64_t ino);
 bool lock_only_of(const struct lock_table *table, uint64_t session, const struct lock *lock);
 /* Everything that the session holds and waits for goes. */
 void lock_drop_session(struct lock_table *table, uint64_t session);
+void lock_drop_waits(struct lock_table *table, uint64_t session);
+/* The owner's locks on the file go, of both kinds. */
+void lock_drop_owner(struct lock_table *table, uint64_t session, uint64_t ino, uint64_t owner);
 
 /* Locks held by a session; and by all, waits not counted. */
 uint32_t lock_count(const struct lock_table *table, uint64_t session);

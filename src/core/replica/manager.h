@@ -23,6 +23,8 @@ struct replica_manager;
 struct repair;
 struct signer; /* core/env/sign.h */
 
+#define RM_MACHINE_NAME 64u /* bytes, with the NUL */
+
 struct rm_options {
     struct env *env;
     struct net *net;                       /* self is this node's number */
@@ -39,6 +41,8 @@ struct rm_options {
     void (*failed)(void *ctx, enum err err);
     /* A client's request has been answered: for figures (core/metrics/activity.h). May be NULL. */
     void (*served)(void *ctx, const struct activity_event *event);
+    /* The name of the machine at the other end of a connection. May be NULL. */
+    void (*machine)(void *ctx, uint32_t peer, char name[RM_MACHINE_NAME]);
     /* A state transfer is about to replace a whole store. False: not yet; the replica manager asks
      * again. NULL: it always may. */
     bool (*may_overwrite)(void *ctx);

@@ -34,6 +34,12 @@ struct sync_target {
     bool peeks;                 /* the next sync reports them, too */
 };
 
+/* The processes of one user in one process group: client/journal/fencing.h. */
+struct program_id {
+    uint32_t group; /* 0: the caller is unknown */
+    uint32_t uid;
+};
+
 /* The caller owns the memory until the request has finished and request_end was called. */
 struct request {
     /* in: fill these after request_begin */
@@ -44,6 +50,7 @@ struct request {
     bool answered;   /* whoever asks for the change has answered it already */
     uint64_t token;  /* names the call across a restart: client/journal/restart.h; or 0 */
     struct sync_target target;
+    struct program_id program;   /* of a change, a lock or a sync */
     uint8_t *into;               /* FS_READ: where the data goes, op.length bytes */
     struct chunk_direct *direct; /* its data bypasses the replica: core/chunk/direct.h; or NULL */
     /* For replica control, before each commit of the request: adds by ws_put what is committed with

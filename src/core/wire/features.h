@@ -60,6 +60,8 @@ enum wire_scope {
     X(GRANTS, 4, CELL, "cannot enforce grants")                                        \
     X(VERSIONS, 5, PEER, "does not count the changes of an inode")                     \
     X(HOLDINGS, 5, REPLICAS, "cannot tell which files an absent client may have open") \
+    X(GRACE, 5, REPLICAS, "gives a silent client no grace period")                     \
+    X(TAKEN_LOCKS, 5, REPLICAS, "can revoke only all locks of a client")               \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

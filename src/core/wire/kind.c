@@ -61,7 +61,7 @@ LAYOUT(recall, CLIENT, SAME(serial), AS(recall.epoch, lease.epoch), AS(recall.in
        AS(recall.ino_count, ino_count));
 LAYOUT(claim, CLIENT, SAME(serial), AS(claim.delegated_ino, from.ino),
        AS(claim.lock_number, from.sub), AS(claim.locks, locks), AS(claim.lock_count, lock_count),
-       SAME(scopes));
+       AS(claim.generation, resume.generation), SAME(scopes));
 LAYOUT(granted, CLIENT, AS(granted.wait, serial));
 LAYOUT(heartbeat, AS(heartbeat.view, view), AS(heartbeat.sent_ns, serial),
        AS(heartbeat.committed, stamp), AS(heartbeat.last, last), AS(heartbeat.life, life),

@@ -139,6 +139,8 @@ struct message_behind {
     uint64_t after;         /* it takes effect behind that one */
     uint64_t first;         /* all before that one have an answer of the primary */
     uint64_t round_trip_ns; /* REQUEST: its shortest to the primary; 0: unknown */
+    uint64_t order;         /* REQUEST: its number among all of the client's; 0: unknown */
+    uint64_t released;      /* RENEW: leases last used up to this order are exclusive no more */
 };
 
 /* Whether a change from before a suspension is made, if it has not been. */
@@ -146,6 +148,7 @@ enum replay_rule {
     REPLAY_NONE,         /* it is not such a one */
     REPLAY_IF_UNCHANGED, /* if its precondition holds; else ABORTED */
     REPLAY_NEVER,        /* LOCK_LOST */
+    REPLAY_DEPENDS,      /* on a refused change; only in the journal, and sent as NEVER */
 };
 
 /* Of a client with a journal: see replica/clients/suspension.c. */
@@ -155,6 +158,7 @@ struct message_resume {
     uint64_t locks_lost;     /* RENEWED: the last generation that began without its locks */
     uint64_t precondition;   /* REQUEST: core/fs/precondition.h */
     enum replay_rule replay; /* REQUEST */
+    struct bytes taken;      /* RENEWED: single locks that it has lost (core/lock/taken.h) */
 };
 
 /* Numbers for new inodes: from <= n < to. */
@@ -246,6 +250,7 @@ struct message_recall {
 struct message_claim {
     uint64_t delegated_ino;   /* the file whose delegation ends; 0: a new primary asks for all */
     uint64_t lock_number;     /* of the request for that delegation, else of the client's last */
+    uint64_t generation;      /* CLAIMED: as in message_resume */
     const struct lock *locks; /* CLAIMED */
     uint32_t lock_count;
 };

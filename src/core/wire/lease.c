@@ -2,6 +2,7 @@
  *
  * lease.c: promises on the wire, and the objects that they are about.
  */
+#include "core/lock/taken.h"
 #include "core/wire/private.h"
 
 static bool may_be_kept(uint32_t kind)
@@ -180,7 +181,8 @@ Pactfs__Wire__Behind *wire_pack_behind(const struct wire_head *head, struct aren
 {
     const struct message_behind *behind = &head->behind;
     if (!behind->able && !behind->sequence && !behind->after && !behind->first &&
-        !behind->round_trip_ns && !head->numbers.from && !head->numbers.to)
+        !behind->round_trip_ns && !behind->order && !behind->released && !head->numbers.from &&
+        !head->numbers.to)
         return NULL;
     Pactfs__Wire__Behind *out = arena_alloc(arena, sizeof *out);
     pactfs__wire__behind__init(out);
@@ -189,6 +191,8 @@ Pactfs__Wire__Behind *wire_pack_behind(const struct wire_head *head, struct aren
     out->after = behind->after;
     out->first = behind->first;
     out->round_trip_ns = behind->round_trip_ns;
+    out->order = behind->order;
+    out->released = behind->released;
     out->from = head->numbers.from;
     out->to = head->numbers.to;
     return out;
@@ -198,14 +202,15 @@ void wire_unpack_behind(const Pactfs__Wire__Behind *behind, struct wire_head *ou
 {
     if (!behind)
         return;
-    out->behind = (struct message_behind){behind->able != 0, behind->sequence, behind->after,
-                                          behind->first, behind->round_trip_ns};
+    out->behind = (struct message_behind){behind->able != 0, behind->sequence,      behind->after,
+                                          behind->first,     behind->round_trip_ns, behind->order,
+                                          behind->released};
     out->numbers = (struct message_numbers){behind->from, behind->to};
 }
 
 Pactfs__Wire__Resume *wire_pack_resume(const struct message_resume *resume, struct arena *arena)
 {
-    if (!resume->incarnation && !resume->generation && !resume->locks_lost &&
+    if (!resume->incarnation && !resume->generation && !resume->locks_lost && !resume->taken.len &&
         !resume->precondition && resume->replay == REPLAY_NONE)
         return NULL;
     Pactfs__Wire__Resume *out = arena_alloc(arena, sizeof *out);
@@ -215,6 +220,7 @@ Pactfs__Wire__Resume *wire_pack_resume(const struct message_resume *resume, stru
     out->locks_lost = resume->locks_lost;
     out->precondition = resume->precondition;
     out->replay = resume->replay;
+    out->taken = wire_binary(resume->taken);
     return out;
 }
 
@@ -227,7 +233,8 @@ bool wire_unpack_resume(const Pactfs__Wire__Resume *resume, struct message_resum
     out->locks_lost = resume->locks_lost;
     out->precondition = resume->precondition;
     out->replay = (enum replay_rule)resume->replay;
-    return resume->replay <= REPLAY_NEVER;
+    out->taken = wire_bytes(resume->taken);
+    return resume->replay <= REPLAY_NEVER && taken_sound(out->taken);
 }
 
 /* --- caches without leases --- */

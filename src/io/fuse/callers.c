@@ -22,6 +22,7 @@
 #define STAT_FLAGS          9u          /* fields of /proc/PID/stat */
 #define STAT_PENDING        31u
 #define THREAD_SIGNALED     0x400u /* in STAT_FLAGS */
+#define RECENT_NS           UINT64_C(50000000)
 
 /* A /proc of another PID namespace shows other processes under the same numbers. */
 static bool proc_is_ours(void)
@@ -110,10 +111,36 @@ static bool merges(const struct mount_options *options)
     return options->merges && options->merges(options->ctx);
 }
 
+/* The folder of a thread belongs to its effective user. */
+static struct program_id look_up_program(uint32_t who)
+{
+    char path[32];
+    struct stat folder;
+    const pid_t group = who ? getpgid((pid_t)who) : 0;
+    snprintf(path, sizeof path, "/proc/%u", who);
+    if (caller_is_hidden(who) || stat(path, &folder) != 0)
+        folder.st_uid = 0;
+    return (struct program_id){group > 0 ? (uint32_t)group : 0, folder.st_uid};
+}
+
+static void name_program(struct call *call)
+{
+    struct recent_caller *recent = &call->mount->recent_callers[call->who % RECENT_CALLERS];
+    const struct fs_op *op = &call->request.op;
+    if (!call->syncs && op->code != FS_LOCK && fs_only_reads(op))
+        return;
+    if (recent->who != call->who || call->since_ns >= recent->until_ns)
+        *recent = (struct recent_caller){call->who, call->since_ns + RECENT_NS,
+                                         look_up_program(call->who)};
+    call->request.program = recent->program;
+}
+
 void caller_complete(struct call *call)
 {
     const struct mount_options *options = &call->mount->options;
     const struct fs_op *op = &call->request.op;
+    if (options->shared)
+        name_program(call);
     if (op->cred.uid != CALLER_NO_ID)
         return;
     const bool watched = options->activity && options->activity->busiest;

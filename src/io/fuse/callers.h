@@ -11,6 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/replica/request.h"
+
 struct call;
 struct fuse_init_in;
 struct fuse_init_out;
@@ -19,6 +21,15 @@ struct mount;
 /* Once a mount allows ID mappings, only requests that create an inode carry user and group IDs.
  * All others carry this one, which has no privilege and owns nothing. */
 #define CALLER_NO_ID UINT32_MAX
+
+#define RECENT_CALLERS 16u
+
+/* Spares a thread that makes many changes the system calls. */
+struct recent_caller {
+    uint32_t who;
+    uint64_t until_ns;
+    struct program_id program;
+};
 
 enum caller_fate { CALLER_HIDDEN, CALLER_LIVES, CALLER_KILLED };
 
@@ -30,7 +41,8 @@ enum caller_fate caller_fate(uint32_t who);
 /* Replaces CALLER_NO_ID in the call's credentials by the caller's IDs, unless it is hidden. No ID
  * mapping applies, so a container's root is not the volume's. Takes some microseconds. */
 void caller_identify(struct call *call);
-/* Before a call runs: the same, if its operation or `pactfs top` needs the user. */
+/* Before a call runs: the same, if its operation or `pactfs top` needs the user. Names the
+ * program of a change, a lock or a sync. */
 void caller_complete(struct call *call);
 
 /* Adds to the answer to FUSE_INIT: allows ID mappings if no caller is expected to be hidden. */

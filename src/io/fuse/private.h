@@ -101,6 +101,7 @@ struct call {
 
 struct mount {
     struct env *env;
+    struct recent_caller recent_callers[RECENT_CALLERS];
     uv_loop_t *loop;
     struct agent *agent;
     struct mount_options options;

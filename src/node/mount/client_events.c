@@ -2,6 +2,9 @@
  *
  * client_events.c: how a mount answers its client: recalls, open files, and losses for the log.
  */
+#include <errno.h>
+#include <signal.h>
+
 #include "node/mount/mounting_private.h"
 
 static uint32_t knows(void *ctx, uint64_t *inos, uint32_t count)
@@ -75,6 +78,13 @@ static void resumed(void *ctx, uint32_t changes)
     journal("the session was suspended, and resumes with %u unsent changes", changes);
 }
 
+static bool stays_fenced(void *ctx, struct program_id program)
+{
+    const struct mounting *mounting = ctx;
+    const bool runs = killpg((pid_t)program.group, 0) == 0 || errno != ESRCH;
+    return runs && unsent_file_has_kept(&mounting->journal);
+}
+
 static void locks_lost(void *ctx, uint32_t count)
 {
     (void)ctx;
@@ -97,8 +107,9 @@ static void failed(void *ctx, enum err err)
     /* IO is what programs get for any change that was lost: it does not mean a disk here. */
     journal_error("write-back of an acknowledged change failed: %s",
                   err == ERR_IO ? "the replicas did not confirm it; the primary's log says why"
-                  : err == ERR_ABORTED ? "another machine has changed the file meanwhile"
-                                       : err_text(err));
+                  : err == ERR_ABORTED
+                      ? "another machine has changed its file, or that of an earlier change"
+                      : err_text(err));
 }
 
 void client_events_attach(struct mounting *mounting)
@@ -109,6 +120,7 @@ void client_events_attach(struct mounting *mounting)
                                                           .recalled = recalled,
                                                           .renewed = renewed,
                                                           .resumed = resumed,
+                                                          .stays_fenced = stays_fenced,
                                                           .locks_lost = locks_lost,
                                                           .forgot = forgot,
                                                           .ctx = mounting};

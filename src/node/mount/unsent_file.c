@@ -380,6 +380,20 @@ void unsent_file_open(struct unsent_file *file, const char *home, const struct v
     let_go(file, true);
 }
 
+bool unsent_file_has_kept(const struct unsent_file *file)
+{
+    DIR *dir = opendir(file->path);
+    struct unsent_name name;
+    bool found = false;
+    if (!dir)
+        return errno != ENOENT;
+    for (const struct dirent *one; !found && (one = readdir(dir));)
+        found = unsent_name_parse(one->d_name, &name) && !name.is_journal &&
+                is_of_volume(file, one->d_name, &name);
+    closedir(dir);
+    return found;
+}
+
 uint32_t unsent_file_changes(const struct unsent_file *file)
 {
     const int count = file->region.size ? count_changes(file->lock) : 0;

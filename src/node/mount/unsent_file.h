@@ -51,6 +51,8 @@ struct signer *unsent_file_key(const struct unsent_file *file);
 bool unsent_file_may_grow(const struct unsent_file *file);
 /* Makes this file of the folder one of kept changes. */
 void unsent_file_keep(const struct unsent_file *file, const char *name);
+/* Does the home keep changes of this volume? */
+bool unsent_file_has_kept(const struct unsent_file *file);
 /* How many changes the journal holds. */
 uint32_t unsent_file_changes(const struct unsent_file *file);
 /* `ends`: no process will go on with this mount. */

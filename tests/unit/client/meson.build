@@ -31,8 +31,14 @@ test('agent causal', executable('agent_causal_test', 'causal_test.c', 'managers.
 # Its own objects, with the mutants, take the place of the library's.
 test('agent kernel', executable('agent_kernel_test', 'kernel_test.c', 'kernel_model.c', 'kernel_programs.c', kernel_cache_sources,
   c_args: '-DPACTFS_KERNEL_MUTANTS', dependencies: core_dep), suite: ['unit', 'computing'], timeout: 300)
-test('agent journal', executable('agent_journal_test', 'journal_test.c', '../replica/manager.c', include_directories: include_directories('../replica'),
-  dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 120)
+journal_world_dep = declare_dependency(sources: files('journal_world.c', '../replica/manager.c'),
+  include_directories: include_directories('../replica'), dependencies: cmocka)
+foreach name : ['journal', 'grace']
+  test('agent ' + name, executable(f'agent_@name@_test', name + '_test.c', dependencies: [sim_dep, journal_world_dep]),
+    suite: ['unit', 'computing'], timeout: 120)
+endforeach
+grace_instrumented = executable('agent_grace_instrumented', 'grace_test.c', build_by_default: false,
+  dependencies: [sim_instrumented_dep, journal_world_dep])
 test('round trips', executable('round_trips_test', 'round_trips_test.c', 'distant.c', '../replica/manager.c',
   include_directories: include_directories('../replica'), dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 300)
 test('slow store', executable('slow_store_test', 'slow_store_test.c', 'distant.c', '../replica/manager.c',

@@ -236,8 +236,9 @@ static void two_that_want_more(void **state)
     a.type = b.type = LOCK_EXCLUSIVE;
     assert_int_equal(lock_wait(table, 1, &a, 1), ERR_QUEUED);
     assert_int_equal(lock_wait(table, 2, &b, 1), OK);
-    assert_true(lock_waited_for(table, 2));
-    assert_false(lock_waited_for(table, 1)); /* it has given up what it had */
+    struct lock in_the_way;
+    assert_true(lock_waited_for(table, 2, &in_the_way));
+    assert_false(lock_waited_for(table, 1, &in_the_way)); /* it has given up what it had */
     b.type = LOCK_NONE;
     assert_int_equal(lock_take(table, 2, &b), OK);
     assert_true(lock_granted(table, &session, &number));

@@ -142,6 +142,8 @@ static void own_stall_ends_no_session(void **state)
                                 .ino = FS_ROOT_INO,
                                 .name = {(const uint8_t *)"f", 1},
                                 .mode = S_IFREG | 0644}};
+    manager_free(m);
+    manager_new_with(m, &(struct contract){.grace = {.is_set = true}}); /* no grace period */
     m->session = manager_open(m, AGENT, true);
     m->other = manager_open(m, OTHER, false);
     assert_int_equal(manager_do(m, &make, &reply), OK);

@@ -305,22 +305,34 @@ void cache_take_range(struct cache *cache, const struct ws_range *range, uint64_
 
 /* --- changes that are answered here --- */
 
-void cache_own(struct cache *cache, uint64_t ino)
+static void own(struct cached *inode, uint64_t order)
 {
-    need(cache, ino)->ours = true;
+    if (!inode->ours || inode->used < order)
+        inode->used = order;
+    inode->ours = true;
+}
+
+void cache_own(struct cache *cache, uint64_t ino, uint64_t order)
+{
+    own(need(cache, ino), order);
 }
 
 void cache_own_since(struct cache *cache, uint64_t ino, uint64_t order)
 {
     struct cached *inode = find(cache, ino);
     if (inode && inode->inode && order > inode->after)
-        inode->ours = true;
+        own(inode, order);
+}
+
+bool cache_was_used_as_ours(const struct cache *cache, uint64_t ino, uint64_t from_order)
+{
+    const struct cached *inode = find(cache, ino);
+    return inode && inode->ours && inode->used >= from_order && !inode->doubts;
 }
 
 bool cache_is_ours(const struct cache *cache, uint64_t ino)
 {
-    const struct cached *inode = find(cache, ino);
-    return inode && inode->ours && !inode->doubts;
+    return cache_was_used_as_ours(cache, ino, cache->owned_from);
 }
 
 void cache_make(struct cache *cache, uint64_t ino)
@@ -338,6 +350,7 @@ void cache_lead(struct cache *cache, uint64_t ino, struct led led)
     struct cached *inode = need(cache, ino);
     inode->ahead++;
     inode->led = led;
+    inode->used = led.order;
 }
 
 void cache_follow(struct cache *cache, uint64_t ino)

@@ -66,6 +66,7 @@ struct cached {
     uint32_t ahead; /* changes that were answered here and have yet to be made */
     struct led led; /* the last of them */
     bool ours;      /* nobody else has a lease on it */
+    uint64_t used;  /* the order of the last request that has used that lease */
     uint8_t *header;
     uint32_t header_len;
     struct stamp token; /* of its open files, or ZERO: grantor.c, GR5 */
@@ -76,7 +77,8 @@ struct cache {
     struct hash_table inodes; /* by number */
     struct cached *oldest, *newest;
     size_t bytes, limit;
-    uint64_t after; /* K2, for inodes that are not here */
+    uint64_t after;      /* K2, for inodes that are not here */
+    uint64_t owned_from; /* an inode that was used before this order is ours no more */
 };
 
 void cache_init(struct cache *cache, size_t limit);
@@ -111,8 +113,9 @@ void cache_set_token(struct cache *cache, uint64_t ino, struct stamp token);
 /* --- changes that are answered here: write_back.c --- */
 
 /* Nobody else has a lease on it. / Has this session alone one? */
-void cache_own(struct cache *cache, uint64_t ino);
+void cache_own(struct cache *cache, uint64_t ino, uint64_t order);
 void cache_own_since(struct cache *cache, uint64_t ino, uint64_t order); /* unless K2 forbids it */
+bool cache_was_used_as_ours(const struct cache *cache, uint64_t ino, uint64_t from_order);
 bool cache_is_ours(const struct cache *cache, uint64_t ino);
 /* The encoded inode, until the cache changes; empty: it is not here. */
 struct bytes cache_inode(const struct cache *cache, uint64_t ino);

@@ -76,19 +76,25 @@ bool leases_cannot_tell(const struct remote *remote, enum err err)
            (err == ERR_STALE && remote->options.lazy); /* grantor.c, GR4 */
 }
 
+/* IL3: for longer than the kernel keeps a name. */
+static bool stays_ours(const struct leases *leases, uint64_t ino)
+{
+    return cache_was_used_as_ours(&leases->cache, ino, leases->idle.period_from);
+}
+
 /* Has nobody else a lease on what was found, and on where? */
-static bool found_alone(const struct cache *cache, const struct fs_op *op,
+static bool found_alone(const struct leases *leases, const struct fs_op *op,
                         const struct fs_result *result)
 {
     bool lists = op->code == FS_READDIR && (op->flags & FS_READDIR_PLUS);
-    if ((op->code != FS_LOOKUP && !lists) || !cache_is_ours(cache, op->ino))
+    if ((op->code != FS_LOOKUP && !lists) || !stays_ours(leases, op->ino))
         return false;
     if (!lists)
-        return cache_is_ours(cache, result->attr.ino);
+        return stays_ours(leases, result->attr.ino);
     for (uint32_t i = 0; i < result->entry_count; i++) {
         const struct fs_entry *entry = &result->entries[i];
         bool dots = name_is_dot(entry->name) || name_is_up(entry->name); /* that may be anybody's */
-        if (!dots && !cache_is_ours(cache, entry->attr.ino))
+        if (!dots && !stays_ours(leases, entry->attr.ino))
             return false;
     }
     return true;
@@ -118,7 +124,7 @@ bool leases_answer(struct remote *remote, struct request *request)
     request->err = err;
     grantor_answered(remote, request, 0);
     request->keep_ns = now < leases->until ? leases->until - now : 0;
-    request->alone = err == OK && found_alone(&leases->cache, &op, &request->result);
+    request->alone = err == OK && found_alone(leases, &op, &request->result);
     leases->used_ns = now;
     leases->answered++;
     leases_wake(remote);
@@ -296,7 +302,7 @@ static bool take_objects(struct remote *remote, const struct slot *slot,
             cache_drop(cache, object->key.ino, remote->order);
         all = all && taken == CACHE_TAKEN && !cache_in_doubt(cache, object->key.ino);
         if (lease->exclusive && taken != CACHE_REFUSED)
-            cache_own(cache, object->key.ino);
+            cache_own(cache, object->key.ino, order);
     }
     for (uint32_t i = 0; i < lease->range_count; i++)
         if (!cache_is_newer(cache, lease->ranges[i].ino, asked) ||
@@ -361,8 +367,7 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
     struct request *request = slot->asked.request;
     if (all && now < leases->until && (message->err == OK || slot->read)) {
         request->keep_ns = leases->until - now;
-        request->alone =
-            request->err == OK && found_alone(&leases->cache, &request->op, &request->result);
+        request->alone = request->err == OK && found_alone(leases, &request->op, &request->result);
     }
     leases_wake(remote);
 }
@@ -561,6 +566,7 @@ void leases_tick(struct remote *remote, uint64_t now)
     for (uint32_t i = 0; i < RECALLS_MAX; i++)
         if (remote->leases.recalls[i].answered)
             begin_newer(remote, &remote->leases.recalls[i]);
+    idle_leases_tick(remote, now);
     if (!is_used(remote, now))
         return;
     if (now >= renew_at(remote)) {

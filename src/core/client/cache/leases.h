@@ -8,6 +8,7 @@
 
 #include "core/client/cache/cache.h"
 #include "core/client/cache/grantor.h"
+#include "core/client/cache/idle_leases.h"
 #include "core/client/cache/round_trip.h"
 #include "core/client/cache/slices.h"
 #include "core/client/cache/write_errors.h"
@@ -49,6 +50,7 @@ struct leases {
     struct recall recalls[RECALLS_MAX];
     struct slice slices[SLICES_MAX];
     struct round_trip round_trip;
+    struct idle_leases idle;
     uint64_t tokens;
     uint64_t answered, recalled; /* since start: requests, inodes */
 };

@@ -3,6 +3,7 @@ core_sources += files(
   'cache.c',
   'leased_reads.c',
   'grantor.c',
+  'idle_leases.c',
   'leases.c',
   'logged_pages.c',
   'memo.c',

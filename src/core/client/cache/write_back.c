@@ -514,16 +514,33 @@ void write_back_lose(struct remote *remote)
         back->heir.loses(back->heir.ctx);
 }
 
-void write_back_note_error(struct remote *remote, const uint64_t *inos, uint32_t count,
-                           enum err err)
+static struct write_errors *errors_of(struct remote *remote)
 {
     struct write_back *back = &remote->write_back;
     if (!back->errors)
         back->errors = zalloc(sizeof *back->errors);
+    return back->errors;
+}
+
+void write_back_note_error(struct remote *remote, const uint64_t *inos, uint32_t count,
+                           enum err err)
+{
     if (!inos)
-        write_errors_note(back->errors, EVERY_INODE, err);
+        write_errors_note(errors_of(remote), EVERY_INODE, err);
     for (uint32_t i = 0; inos && i < count && inos[i]; i++)
-        write_errors_note(back->errors, inos[i], err);
+        write_errors_note(errors_of(remote), inos[i], err);
+    recording_save_errors(remote);
+}
+
+/* WE3 of write_errors.h */
+static void note_failure(struct remote *remote, const struct owed *owed, enum err err)
+{
+    if (!owed->entry || !fencing_has(remote, owed->entry->result.owed.program)) {
+        write_back_note_error(remote, owed->touched, owed->touched_count, err);
+        return;
+    }
+    for (uint32_t i = 0; i < owed->touched_count; i++)
+        write_errors_note_fenced(errors_of(remote), owed->touched[i], err);
     recording_save_errors(remote);
 }
 
@@ -557,9 +574,8 @@ static void owed_failed(struct remote *remote, struct owed *owed)
     if (is_for_heir(remote, owed->sequence) && bequeath(remote, owed))
         return;
     recording_failed(remote, owed->entry, err);
-    if (!remote->journal.file || remote->options.journal->restarts ||
-        owed->sequence > remote->journal.last_restored) /* else its programs are gone */
-        write_back_note_error(remote, owed->touched, owed->touched_count, err);
+    if (restart_has_caller(remote, owed->sequence))
+        note_failure(remote, owed, err);
     recording_keep(remote, owed->entry, data_of(owed));
     if (remote->options.failed)
         remote->options.failed(remote->options.ctx, err);
@@ -601,7 +617,7 @@ enum err write_back_error(struct remote *remote, const struct request *sync)
     enum err err = errors ? write_errors_report(errors, &sync->target) : OK;
     if (err != OK) /* a sync that is executed again must fail again */
         remote->journal.reporting = sync->token;
-    return err;
+    return err == OK && fencing_bars(remote, sync->program) ? ERR_IO : err;
 }
 
 /* --- D8 --- */

@@ -15,7 +15,7 @@ static struct write_error *place_of(struct write_errors *errors, uint64_t ino)
     return NULL;
 }
 
-void write_errors_note(struct write_errors *errors, uint64_t ino, enum err err)
+static void note(struct write_errors *errors, uint64_t ino, enum err err, uint32_t *unreported)
 {
     INVARIANT(errors && err != OK);
     struct write_error *error = ino == EVERY_INODE ? &errors->every : place_of(errors, ino);
@@ -24,8 +24,18 @@ void write_errors_note(struct write_errors *errors, uint64_t ino, enum err err)
         error = &errors->every;
     }
     *error = (struct write_error){ino, ++errors->counter, UINT64_MAX, (uint64_t)err_errno(err)};
-    if (!errors->unreported)
-        errors->unreported = error->errno_value;
+    if (!*unreported)
+        *unreported = (uint32_t)error->errno_value;
+}
+
+void write_errors_note(struct write_errors *errors, uint64_t ino, enum err err)
+{
+    note(errors, ino, err, &errors->unreported);
+}
+
+void write_errors_note_fenced(struct write_errors *errors, uint64_t ino, enum err err)
+{
+    note(errors, ino, err, &errors->unreported_fenced);
 }
 
 static bool has_heard(const struct write_errors *errors, const struct write_error *error,
@@ -65,7 +75,9 @@ static uint64_t report_to_file(struct write_errors *errors, const struct sync_ta
 enum err write_errors_report(struct write_errors *errors, const struct sync_target *target)
 {
     INVARIANT(!target->peeks || !target->ino);
-    uint64_t value = target->ino ? report_to_file(errors, target) : 0;
+    uint64_t value = target->ino ? report_to_file(errors, target) : errors->unreported_fenced;
+    if (value && !target->peeks)
+        errors->unreported_fenced = 0;
     if (!value)
         value = errors->unreported;
     if (!target->peeks)

@@ -7,7 +7,8 @@
  *   WE2  An open file's sync reports its inode's failures once, whoever else has been told. A file
  *        that is opened after the first such report hears nothing.
  *   WE3  A sync covers all earlier changes of the mount, so the first after a failure reports it,
- *        whatever its file.
+ *        whatever its file. If the change's program is fenced instead (journal/fencing.h), only a
+ *        sync of the whole mount does.
  *   WE4  A full table never hides a failure: it then counts for every inode, or is reported twice.
  */
 #ifndef PACTFS_CLIENT_CACHE_WRITE_ERRORS_H
@@ -29,7 +30,7 @@ struct write_error {
 /* Zero at first. The journal stores it as it is: any bytes are a valid one. */
 struct write_errors {
     uint64_t counter;
-    uint64_t unreported; /* WE3: an errno, or 0 */
+    uint32_t unreported, unreported_fenced; /* WE3: each an errno, or 0 */
     struct write_error every, inodes[WRITE_ERROR_INODES];
     struct write_error_report {
         uint64_t ino, file, counter;
@@ -38,6 +39,7 @@ struct write_errors {
 };
 
 void write_errors_note(struct write_errors *errors, uint64_t ino, enum err err);
+void write_errors_note_fenced(struct write_errors *errors, uint64_t ino, enum err err);
 /* What the sync has to report: OK, NOSPC, DQUOT or IO. With OK nothing has changed. */
 enum err write_errors_report(struct write_errors *errors, const struct sync_target *target);
 

@@ -7,10 +7,12 @@
  *   restart.c     the next process goes on from there
  *   hoarded.c     likewise while it is disconnected
  *   replay.c      the primary has suspended the session
+ *   fencing.c     the programs that have lost changes by that
  */
 #ifndef PACTFS_CLIENT_JOURNAL_JOURNALING_H
 #define PACTFS_CLIENT_JOURNAL_JOURNALING_H
 
+#include "core/client/journal/fencing.h"
 #include "core/client/journal/restart.h"
 #include "core/client/journal/unsent.h"
 #include "core/wire/message.h"
@@ -19,7 +21,8 @@ struct lock_table;
 struct request;
 struct slot;
 
-/* NOTE_SESSION: members of struct remote. Later versions may only add to its end. */
+/* NOTE_SESSION: members of struct remote, and then struct fenced_programs, if there are any. Later
+ * versions may only add to its end. */
 struct session_note {
     uint64_t incarnation, session, generation, slot_count;
     uint64_t incomplete; /* a result or a lock could not be recorded */
@@ -57,6 +60,7 @@ struct journaling {
     uint64_t reporting;   /* the call that last reported a write-back error */
     uint64_t last_locked; /* the last change that was answered while a lock was held */
     uint64_t last_replayed;
+    struct fencing fencing;
     /* restart.c */
     enum restart_phase phase;
     uint64_t asking_until;
@@ -69,6 +73,7 @@ struct journaling {
 
 void recording_save(struct remote *remote); /* the session's state, if it has changed */
 void recording_save_errors(struct remote *remote);
+void recording_save_fenced(struct remote *remote);
 bool recording_has_room(struct remote *remote, size_t size);
 /* `request` is about to be answered. `change` is packed. The entry takes the place of `joined`, if
  * that is not NULL. */
@@ -102,6 +107,8 @@ void restart_open(struct remote *remote); /* before there are slots; may ask for
 void restart_begin(struct remote *remote);
 /* Serials and lock numbers of this process lie above. */
 uint64_t restart_floor(const struct remote *remote);
+/* Did a program of this mount make the change? Those of an adopted session are gone. */
+bool restart_has_caller(const struct remote *remote, uint64_t sequence);
 enum repetition { REPEATS_NOTHING, REPEATS_FINISHED, REPEATS_UNDER_WAY };
 /* Does the request repeat a change of the last process? Then it has taken that one's place. */
 enum repetition restart_match(struct remote *remote, struct request *request);
@@ -116,5 +123,9 @@ bool replay_renewed(struct remote *remote, const struct message *renewed);
 void replay_describe(const struct remote *remote, const struct slot *slot, struct message *request);
 /* May changes that the last generation answered still be made? */
 bool replay_is_pending(const struct remote *remote);
+/* Must the slot's request wait for those before it is sent? */
+bool replay_delays(const struct remote *remote, const struct slot *slot);
+/* The slot's request has its answer. True: requests that were delayed may be sent. */
+bool replay_answered(struct remote *remote, const struct slot *slot);
 
 #endif

@@ -1,5 +1,6 @@
 core_sources += files(
   'change.c',
+  'fencing.c',
   'held_locks.c',
   'hoarded.c',
   'recording.c',

@@ -56,8 +56,18 @@ void recording_save(struct remote *remote)
         save_seen(remote);
     if (memcmp(&note, &journal->saved, sizeof note) == 0)
         return;
-    unsent_set_note(journal->file, NOTE_SESSION, &note, sizeof note);
     journal->saved = note;
+    recording_save_fenced(remote);
+}
+
+void recording_save_fenced(struct remote *remote)
+{
+    const struct journaling *journal = &remote->journal;
+    const struct bytes fenced = fencing_note(&journal->fencing);
+    uint8_t note[sizeof journal->saved + sizeof(struct fenced_programs)];
+    memcpy(note, &journal->saved, sizeof journal->saved);
+    memcpy(note + sizeof journal->saved, fenced.data, fenced.len);
+    unsent_set_note(journal->file, NOTE_SESSION, note, sizeof journal->saved + fenced.len);
 }
 
 void recording_save_errors(struct remote *remote)
@@ -164,13 +174,15 @@ struct unsent_entry *recording_answered(struct remote *remote, const struct requ
                                         const struct unsent_change *change, struct bytes data,
                                         struct unsent_entry *joined)
 {
-    const struct unsent_entry entry = {.state = UNSENT_OWED,
-                                       .token = request->token,
-                                       .locked = lock_count_all(remote->locks.table) > 0 ||
-                                                 (joined && joined->locked),
-                                       .slot = joined ? joined->slot : 0,
-                                       .result = result_of(request),
-                                       .kept.change = *change};
+    struct unsent_entry entry = {.state = UNSENT_OWED,
+                                 .token = request->token,
+                                 .locked = lock_count_all(remote->locks.table) > 0 ||
+                                           (joined && joined->locked),
+                                 .slot = joined ? joined->slot : 0,
+                                 .result = result_of(request),
+                                 .kept.change = *change};
+    INVARIANT(!entry.result.owed.no_rights);
+    entry.result.owed.program = request->program;
     recording_save(remote); /* its number, and that of its inode, are used up */
     struct unsent_entry *added = add(remote, &entry, data);
     INVARIANT(added && (!joined || !joined->serial));

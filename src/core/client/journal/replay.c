@@ -5,56 +5,110 @@
  *
  * Invariants
  *   JP1  Every change keeps its slot and serial, so one that was made gets its first reply.
- *   JP2  Any other that was answered here is made only if its files are as they were then. One that
- *        builds on a refused change therefore fails, too.
- *   JP3  If the locks were revoked, nothing is made from the first change on that was answered
- *        while a program here held any lock: a lock can protect other files than its own.
+ *   JP2  Any other that was answered here is made only if its files are as they were then.
+ *   JP3  No change is made that a revoked lock may have protected. A lock can protect other files
+ *        than its own (PF4 of fencing.h), except those whose own locks have survived.
  *   JP4  Otherwise nobody else gets such a lock before those changes have ended: no delegation is
  *        returned, and no new primary's claim answered.
  *   JP5  The journal has these rules before it has the new generation.
+ *   JP6  The changes that are made are a prefix of those that were answered, because any may depend
+ *        on an earlier one. So each is sent only when the one before has been made.
+ *   JP7  Changes that were not answered wait for all of those. After a refusal they fail if their
+ *        program is fenced, or unknown.
  */
 #include "core/base/assert.h"
+#include "core/base/mark.h"
 #include "core/client/remote_private.h"
+#include "core/lock/taken.h"
 
-/* JP3. UINT64_MAX: there is none. */
-static uint64_t first_locked(const struct unsent *file)
+/* --- lost locks: JP3 --- */
+
+struct loss {
+    struct remote *remote;
+    bool all;
+    struct bytes taken;
+    bool held; /* a program holds one of them now */
+};
+
+/* Of a change that was made while some lock was held. */
+static bool was_protected(const struct loss *loss, uint64_t ino, struct program_id program)
 {
-    uint64_t first = UINT64_MAX;
-    for (uint32_t i = 0; i < UNSENT_ENTRIES; i++) {
-        const struct unsent_entry *entry = &file->entries[i];
-        if (entry->state == UNSENT_OWED && entry->locked && entry->kept.change.sequence < first)
-            first = entry->kept.change.sequence;
-    }
-    return first;
+    const struct remote *remote = loss->remote;
+    const bool has_own = lock_any(remote->locks.table, ino);
+    struct bytes rest = loss->taken;
+    for (struct taken_lock lock; taken_next(&rest, &lock);)
+        if (lock.ino == ino || (!has_own && fencing_lock_covers(remote, lock.ino, program)))
+            return true;
+    return loss->all;
 }
 
-static void set_rules(struct unsent *file, uint64_t fenced_from, bool fences_calls)
+static void note_held(void *ctx, const struct lock *lock)
 {
+    struct loss *loss = ctx;
+    loss->held |= loss->all || taken_has(loss->taken, &(struct taken_lock){.ino = lock->ino,
+                                                                           .owner = lock->owner});
+}
+
+static void fence_call(struct remote *remote, struct asked *asked)
+{
+    asked->fenced = true;
+    if (asked->entry)
+        UNSENT_SET(remote->journal.file, asked->entry->replay, REPLAY_NEVER);
+}
+
+static void fence_if_protected(void *ctx, struct asked *asked)
+{
+    const struct loss *loss = ctx;
+    const struct fs_op *op = &asked->request->op;
+    if (was_protected(loss, op->code == FS_COPY ? op->ino2 : op->ino, asked->request->program))
+        fence_call(loss->remote, asked);
+}
+
+/* The file of a call of the last process is not known until it comes again. */
+static void fence_calls(struct loss *loss)
+{
+    struct remote *remote = loss->remote;
+    slots_each_unanswered(remote, fence_if_protected, loss);
+    for (uint32_t i = 0; i < remote->slot_count; i++)
+        if (remote->slots[i].reserved)
+            UNSENT_SET(remote->journal.file, remote->slots[i].reserved->replay, REPLAY_NEVER);
+}
+
+/* --- resuming --- */
+
+static void set_rules(struct loss *loss)
+{
+    struct unsent *file = loss->remote->journal.file;
     for (uint32_t i = 0; i < UNSENT_ENTRIES; i++) {
         struct unsent_entry *entry = &file->entries[i];
-        const bool owed = entry->state == UNSENT_OWED;
-        if (owed ? entry->kept.change.sequence >= fenced_from
-                 : entry->state == UNSENT_ASKED && fences_calls)
+        if (entry->state != UNSENT_OWED)
+            continue;
+        if (entry->locked &&
+            was_protected(loss, entry->kept.change.ino, entry->result.owed.program))
             UNSENT_SET(file, entry->replay, REPLAY_NEVER);
-        else if (owed && entry->replay == REPLAY_NONE)
+        else if (entry->replay == REPLAY_NONE)
             UNSENT_SET(file, entry->replay, REPLAY_IF_UNCHANGED);
     }
+    lock_each(loss->remote->locks.table, 0, note_held, loss);
+    if (loss->held)
+        fence_calls(loss);
 }
 
 static void resume(struct remote *remote, const struct message_resume *told)
 {
     struct journaling *journal = &remote->journal;
-    const bool lost = told->locks_lost > journal->generation;
-    const uint64_t fenced_from = lost ? first_locked(journal->file) : UINT64_MAX;
-    const bool fences = fenced_from != UINT64_MAX || (lost && lock_count_all(remote->locks.table));
+    struct loss loss = {
+        .remote = remote, .all = told->locks_lost > journal->generation, .taken = told->taken};
     INVARIANT(told->generation > journal->generation);
-    set_rules(journal->file, fenced_from, fences); /* JP5 */
-    if (lost)
+    set_rules(&loss); /* JP5 */
+    if (loss.all)
         agent_locks_session_lost(remote);
+    else if (loss.taken.len)
+        agent_locks_taken(remote, loss.taken);
     journal->generation = told->generation;
-    journal->last_replayed = remote->write_back.last;
+    journal->last_replayed = remote_owes(remote) ? remote->write_back.last : 0;
     leases_revoked(remote);
-    slots_resume(remote, lost, fences);
+    slots_resume(remote, loss.all || loss.taken.len);
     if (remote->options.resumed)
         remote->options.resumed(remote->options.ctx, remote->write_back.count);
     session_use(remote, remote_now(remote));
@@ -85,6 +139,16 @@ bool replay_renewed(struct remote *remote, const struct message *renewed)
     return !ends && !suspended;
 }
 
+/* --- sending --- */
+
+/* JP6, JP7 */
+bool replay_delays(const struct remote *remote, const struct slot *slot)
+{
+    if (slot->read || !replay_is_pending(remote))
+        return false;
+    return slot->asked.sequence != slots_first_unmade(remote);
+}
+
 void replay_describe(const struct remote *remote, const struct slot *slot, struct message *request)
 {
     const struct unsent_entry *entry = slot->asked.entry;
@@ -94,10 +158,50 @@ void replay_describe(const struct remote *remote, const struct slot *slot, struc
     resume->generation = remote->journal.generation;
     if (op->txn || fs_only_reads(op)) /* the suspension has ended all transactions */
         return;
-    if (slot->asked.fenced || (entry && entry->replay >= REPLAY_NEVER)) {
+    if (slot->asked.fenced ||
+        (!slot->asked.sequence && fencing_has(remote, slot->asked.request->program)) ||
+        (entry && entry->replay >= REPLAY_NEVER)) {
         resume->replay = REPLAY_NEVER;
     } else if (entry && entry->replay == REPLAY_IF_UNCHANGED) {
         resume->replay = REPLAY_IF_UNCHANGED;
         resume->precondition = entry->kept.change.precondition;
     }
+}
+
+static void fence_if_unknown(void *ctx, struct asked *asked)
+{
+    if (!asked->request->program.group)
+        fence_call(ctx, asked);
+}
+
+/* JP6, JP7 */
+static void refuse_the_rest(struct remote *remote, const struct unsent_entry *refused)
+{
+    struct unsent *file = remote->journal.file;
+    for (uint32_t i = 0; i < UNSENT_ENTRIES; i++) {
+        struct unsent_entry *entry = &file->entries[i];
+        if (entry == refused || entry->state != UNSENT_OWED || entry->replay >= REPLAY_NEVER ||
+            entry->kept.change.sequence < refused->kept.change.sequence)
+            continue;
+        UNSENT_SET(file, entry->replay, REPLAY_DEPENDS);
+    }
+    if (!restart_has_caller(remote, refused->kept.change.sequence))
+        return;
+    fencing_add(remote, refused->result.owed.program); /* PF1 */
+    slots_each_unanswered(remote, fence_if_unknown, remote);
+}
+
+bool replay_answered(struct remote *remote, const struct slot *slot)
+{
+    const struct unsent_entry *entry = slot->asked.entry;
+    enum err *err = &slot->asked.request->err;
+    if (!slot->asked.sequence || !entry || entry->replay == REPLAY_NONE)
+        return false;
+    if (*err == ERR_LOCK_LOST && entry->replay == REPLAY_DEPENDS)
+        *err = ERR_ABORTED;
+    if (*err != OK && !MUTANT(replay_after_refusal))
+        refuse_the_rest(remote, entry);
+    if (remote->write_back.count == 1)
+        remote->journal.last_replayed = 0;
+    return true;
 }

@@ -27,6 +27,12 @@ uint64_t restart_floor(const struct remote *remote)
     return remote->journal.file ? (remote->journal.incarnation - 1) << SERIAL_BITS : 0;
 }
 
+bool restart_has_caller(const struct remote *remote, uint64_t sequence)
+{
+    return !remote->journal.file || remote->options.journal->restarts ||
+           sequence > remote->journal.last_restored;
+}
+
 bool remote_is_resumed(const struct remote *remote)
 {
     return remote->journal.resumed;
@@ -48,6 +54,9 @@ void restart_open(struct remote *remote)
     const struct bytes note = unsent_note(journal->file, NOTE_SESSION);
     if (note.len >= sizeof journal->saved)
         memcpy(&journal->saved, note.data, sizeof journal->saved);
+    if (note.len > sizeof journal->saved && remote->options.journal->restarts)
+        fencing_load(&journal->fencing, (struct bytes){note.data + sizeof journal->saved,
+                                                       note.len - sizeof journal->saved});
     journal->incarnation = journal->saved.incarnation + 1;
     if (journal->saved.slot_count > remote->slot_count &&
         journal->saved.slot_count <= REMOTE_SLOTS_MAX) /* the contract has changed */

@@ -17,6 +17,7 @@
 
 #include "core/client/journal/change.h"
 #include "core/fs/saved_attr.h"
+#include "core/replica/request.h"
 
 #define UNSENT_ENTRIES 1024u
 #define UNSENT_LEAST   (1u << 20) /* bytes of a region; it grows in such steps */
@@ -48,7 +49,13 @@ struct unsent_result {
     struct saved_attr attr, attr2;
     uint64_t length, version_ino, version_time;
     uint32_t version_node;
-    struct fs_handle handle;
+    union {
+        struct fs_handle handle;
+        struct {
+            uint32_t no_rights;
+            struct program_id program;
+        } owed; /* a change that was answered here has no handle */
+    };
 };
 
 struct unsent_entry {

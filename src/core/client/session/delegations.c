@@ -141,6 +141,13 @@ void delegations_reveal(struct remote *remote, const struct lock *lock)
     }
 }
 
+void delegation_revoked(struct remote *remote, uint64_t ino)
+{
+    struct delegation *file = find(remote, ino);
+    if (file)
+        *file = (struct delegation){0};
+}
+
 /* DC5 */
 void delegations_forget(struct remote *remote)
 {

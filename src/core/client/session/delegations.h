@@ -51,5 +51,7 @@ void delegations_forget(struct remote *remote);
 void delegations_followed(struct remote *remote);
 bool delegations_in_use(const struct remote *remote);
 void delegations_tick(struct remote *remote, uint64_t now);
+/* The primary has ended the file's delegation, if there was one. */
+void delegation_revoked(struct remote *remote, uint64_t ino);
 
 #endif

@@ -34,6 +34,7 @@
 #include "core/base/grow.h"
 #include "core/base/mark.h"
 #include "core/client/remote_private.h"
+#include "core/lock/taken.h"
 
 #define WAIT_OF_CALL (UINT64_C(1) << 63)
 
@@ -342,6 +343,7 @@ bool agent_locks_execute(struct executor *executor, struct request *request)
     const struct lock *lock = &request->op.lock;
     bool gives_back = lock->type == LOCK_NONE;
     expire(remote);
+    fencing_note_lock(remote, request);
     if (answered_here(remote, request))
         return true;
     if (request->op.code != FS_LOCK || (request->op.flags & FS_LOCK_TEST) || remote->given_up)
@@ -429,6 +431,15 @@ static void add_claim(void *ctx, const struct lock *lock)
     claim->locks[claim->count++] = *lock;
 }
 
+/* `locks` is the caller's, by free. */
+static struct claim list_held(const struct remote *remote)
+{
+    struct claim all = {.locks =
+                            zalloc(sizeof *all.locks * (lock_count(remote->locks.table, 0) + 1))};
+    lock_each(remote->locks.table, 0, add_claim, &all);
+    return all;
+}
+
 /* W3 */
 static void weaken(struct remote *remote)
 {
@@ -447,7 +458,6 @@ static void weaken(struct remote *remote)
 
 void agent_locks_claim(struct remote *remote, uint32_t from, const struct message *message)
 {
-    struct claim claim = {0};
     if (!remote->session || message->session != remote->session ||
         message->number < remote->locks.claimed)
         return;
@@ -464,15 +474,13 @@ void agent_locks_claim(struct remote *remote, uint32_t from, const struct messag
         delegations_forget(remote);
     weaken(remote);
     held_locks_save(remote);
-    uint32_t count = lock_count(remote->locks.table, 0);
-    claim.locks = calloc(count + 1, sizeof *claim.locks);
-    INVARIANT(claim.locks != NULL);
-    lock_each(remote->locks.table, 0, add_claim, &claim);
+    const struct claim claim = list_held(remote);
     struct message claimed = remote_message(remote, MESSAGE_CLAIMED);
     claimed.number = message->number;
     claimed.session = remote->session;
     claimed.visit.fence = remote->locks.era;
     claimed.serial = message->serial;
+    claimed.claim.generation = remote->journal.generation;
     claimed.claim.lock_number = remote->locks.delegations.number;
     claimed.claim.locks = claim.locks;
     claimed.claim.lock_count = claim.count < WIRE_LOCKS_MAX ? claim.count : WIRE_LOCKS_MAX;
@@ -507,6 +515,25 @@ void agent_locks_session_lost(struct remote *remote)
     locks->era += locks->era > 0;
     TAILQ_FOREACH(ask, &locks->asks, link)
     ask->due_ns = 0;
+    if (count && remote->options.locks_lost)
+        remote->options.locks_lost(remote->options.ctx, count);
+}
+
+void agent_locks_taken(struct remote *remote, struct bytes taken)
+{
+    const struct claim held = list_held(remote);
+    uint32_t count = 0;
+    for (const struct lock *lock = held.locks; lock < held.locks + held.count; lock++) {
+        if (!taken_has(taken, &(struct taken_lock){.ino = lock->ino, .owner = lock->owner}))
+            continue;
+        lose(remote, lock);
+        lock_drop_owner(remote->locks.table, 0, lock->ino, lock->owner);
+        count++;
+    }
+    free(held.locks);
+    held_locks_save(remote);
+    for (struct taken_lock one; taken_next(&taken, &one);)
+        delegation_revoked(remote, one.ino);
     if (count && remote->options.locks_lost)
         remote->options.locks_lost(remote->options.ctx, count);
 }

@@ -50,6 +50,8 @@ void agent_locks_granted(struct remote *remote, const struct message *message);
 bool agent_locks_outdated(const struct remote *remote, const struct slot *slot,
                           const struct message *answer);
 void agent_locks_session_lost(struct remote *remote);
+/* Only these are lost: core/lock/taken.h. */
+void agent_locks_taken(struct remote *remote, struct bytes taken);
 void agent_locks_lose(struct remote *remote, const struct lock *lock);
 void agent_locks_view_changed(struct remote *remote);
 bool agent_locks_in_use(const struct remote *remote);

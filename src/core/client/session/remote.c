@@ -171,6 +171,7 @@ static void fire(struct env_timer *timer)
     leases_tick(remote, now);
     agent_locks_tick(remote, now);
     promises_tick(remote, now);
+    fencing_tick(remote, now);
     restart_go_on(remote);
     bool waits = remote->busy || !remote->session || !remote->route.serves;
     remote_wake(remote, now + (waits ? remote_quick(remote) : session_pause(remote)));
@@ -273,6 +274,7 @@ void remote_abandon(struct remote *remote)
     free(remote->slots);
     free(remote->waiting);
     free(remote->syncs);
+    fencing_free(&remote->journal.fencing);
     free(remote->journal.file);
     free(remote);
 }

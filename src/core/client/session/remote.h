@@ -65,6 +65,7 @@ struct remote_options {
     bool backup_reads;       /* likewise */
     bool direct;             /* uses chunk servers, if the primary offers that */
     bool behind;             /* answers changes before they are made: see write_back.c */
+    bool releases_idle;      /* with `behind`: see cache/idle_leases.h */
     bool tokens;             /* with `behind`: and others go on reading meanwhile; see tokens.c */
     bool total;              /* with `tokens`: all see all changes in one order: TK5 of tokens.c */
     enum contract_sync sync; /* with `tokens`: when others' changes have to be seen: acquired.c */
@@ -74,6 +75,9 @@ struct remote_options {
     uint64_t only_session; /* not 0: it cannot resume another, because a key names the session */
     /* With a journal: the session had been suspended, with so many changes unsent. May be NULL. */
     void (*resumed)(void *ctx, uint32_t changes);
+    /* Does the program still run, and are refused changes still kept? See journal/fencing.h. NULL: a
+     * fence is never lifted. */
+    bool (*stays_fenced)(void *ctx, struct program_id program);
     /* A change that was answered could not be made, or was lost with the session: the next sync
      * says so, too. May be NULL. */
     void (*failed)(void *ctx, enum err err);

@@ -65,7 +65,8 @@ void session_use(struct remote *remote, uint64_t now)
     m.renew.epoch = remote->leases.epoch;
     m.renew.behind = (struct message_behind){.able = remote->write_back.able,
                                              .sequence = remote->write_back.last,
-                                             .first = slots_first_unmade(remote)};
+                                             .first = slots_first_unmade(remote),
+                                             .released = remote->leases.idle.released};
     if (remote->options.lazy && !write_back_lacks_numbers(remote))
         m.renew.numbers_end = remote->write_back.given.to;
     if (!remote->write_back.able && !remote->write_back.last && !m.renew.numbers_end)

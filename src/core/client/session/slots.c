@@ -77,7 +77,8 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
                                     .sequence = slot->asked.sequence,
                                     .after = slot->asked.after,
                                     .first = slots_first_unmade(remote),
-                                    .round_trip_ns = remote->leases.round_trip.ns};
+                                    .round_trip_ns = remote->leases.round_trip.ns,
+                                    .order = restart_floor(remote) + slot->asked.order};
     message.request.op = *op;
     if (remote->limits.avoids_root && op->cred.uid == 0)
         message.request.op.cred.uid = SCOPE_NO_CALLER;
@@ -123,7 +124,7 @@ static bool send_to(struct remote *remote, struct slot *slot, uint32_t to, uint6
 
 static void try_send(struct remote *remote, struct slot *slot, uint64_t now)
 {
-    if (remote->full || now < slot->due_ns)
+    if (remote->full || now < slot->due_ns || replay_delays(remote, slot))
         return;
     uint32_t to = remote->policy->whom(remote, slot);
     if (to != 0 && !direct_holds(remote, slot))
@@ -323,6 +324,10 @@ bool slots_execute(struct executor *executor, struct request *request)
     enum repetition repeats = restart_match(remote, request);
     if (repeats != REPEATS_NOTHING)
         return repeats == REPEATS_FINISHED;
+    if (fencing_refuses(remote, request)) {
+        request->err = ERR_IO;
+        return true;
+    }
     if (causal_wait_applies(&request->op))
         return causal_wait_execute(remote, request);
     if (!(request->durable && remote->options.synced) && remote->policy->answer(remote, request))
@@ -446,17 +451,25 @@ void slots_serve(struct remote *remote)
     tell_room(remote);
 }
 
-void slots_resume(struct remote *remote, bool locks_lost, bool fences)
+void slots_each_unanswered(struct remote *remote, void (*each)(void *ctx, struct asked *asked),
+                           void *ctx)
+{
+    for (uint32_t i = 0; i < remote->waiting_count; i++)
+        if (!waiting_at(remote, i)->sequence)
+            each(ctx, waiting_at(remote, i));
+    for (uint32_t i = 0; i < remote->slot_count; i++)
+        if (remote->slots[i].asked.request && !remote->slots[i].asked.sequence)
+            each(ctx, &remote->slots[i].asked);
+}
+
+void slots_resume(struct remote *remote, bool locks_lost)
 {
     slots_unsend(remote, 0);
-    for (uint32_t i = 0; i < remote->waiting_count; i++)
-        waiting_at(remote, i)->fenced |= fences && !waiting_at(remote, i)->sequence;
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         struct slot *slot = &remote->slots[i];
         if (!slot->asked.request)
             continue;
         slot->outdated = true;
-        slot->asked.fenced |= fences && !slot->asked.sequence;
         if (locks_lost && slot->asked.request->op.code == FS_LOCK)
             slot->head = (struct bytes){NULL, 0}; /* its first reply may name a revoked lock */
     }
@@ -541,6 +554,7 @@ void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
         return;
     }
     syncs_note(remote, slot, message->number);
+    others_may |= replay_answered(remote, slot);
     finish(remote, slot);
     if (others_may)
         slots_send(remote);

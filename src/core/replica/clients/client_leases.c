@@ -40,6 +40,7 @@
 #include <string.h>
 
 #include "core/replica/clients/private.h"
+#include "core/txn/repeatable.h"
 #include "core/wire/scopes.h"
 
 #define RECALL_MAX 1024u /* inodes in one message */
@@ -175,6 +176,7 @@ static void want(struct call *call, struct granted *inode)
 void client_leases_unwant(struct call *call)
 {
     call->lease_waits += call->want_count > 0;
+    call->missing_ino = 0;
     while (call->want_count) {
         struct granted *inode = call->wants[--call->want_count];
         INVARIANT(inode->wanted > 0); /* H5 */
@@ -186,7 +188,7 @@ void client_leases_unwant(struct call *call)
 /* One that was not heard of until its promise ended is not waited for; H4 does the rest. One that
  * may know more than anybody else is, while it is alive and makes progress (write_back.c, J8): it
  * gives nothing back before the changes that it has answered are committed. */
-static bool may_answer_from(const struct clients *c, const struct grant *grant)
+static bool is_returning(const struct clients *c, const struct grant *grant)
 {
     const struct session *session = grant->session;
     uint64_t now = now_ns(c), asked = now - grant->since;
@@ -196,6 +198,18 @@ static bool may_answer_from(const struct clients *c, const struct grant *grant)
                  asked < c->timing.heartbeat + grace(c);
     return session->write_back.ahead && grant->number && alive &&
            !write_back_is_stuck(c, session, grant->since);
+}
+
+static bool may_answer_from(const struct clients *c, const struct grant *grant)
+{
+    return is_returning(c, grant) || (grant->exclusive && grace_protects(c, grant->session));
+}
+
+/* J3 of write_back.c. A session with a grace period survives the loss of a shared lease. */
+static bool ends_session(const struct clients *c, const struct grant *grant)
+{
+    return grant->session->write_back.ahead &&
+           (grant->exclusive || !grace_period_of(c, grant->session));
 }
 
 /* lessees.c, LE6 */
@@ -224,6 +238,8 @@ static bool write_of(void *ctx, const struct ws_found *object)
     bool waits = false;
     for (struct grant *grant = inode ? inode->first : NULL; grant; grant = grant->next) {
         if (is_own(w->call, grant)) {
+            if (grant->exclusive && grant->order < w->call->order) /* J10 of write_back.c */
+                grant->order = w->call->order;
             /* It cannot return the lease before this change is made. */
             if (w->call->sequence && w->call->stateless.irregular && !grant->number)
                 ask_back(c, grant);
@@ -234,7 +250,7 @@ static bool write_of(void *ctx, const struct ws_found *object)
         bool lasts = may_answer_from(c, grant);
         waits |= !w->asks || lasts;
         grant->session->passed_over |= w->asks && !lasts;
-        if (w->asks && grant->session->write_back.ahead && !lasts)
+        if (w->asks && !lasts && ends_session(c, grant))
             w->lost = grant->session;
     }
     if (waits && w->asks)
@@ -253,6 +269,17 @@ static bool read_of(void *ctx, const struct ws_found *object)
     return true;
 }
 
+/* J4 of write_back.c */
+static bool note_missing(void *ctx, const struct ws_found *object)
+{
+    struct writing *w = ctx;
+    if (object->key.kind == OBJECT_SESSION || !write_back_misses(w->call, object->key.ino))
+        return true;
+    w->call->missing_ino = object->key.ino;
+    w->waits = true;
+    return false;
+}
+
 /* What is being prepared is in the transaction's workspace: leases go before it is recorded (Q2 of
  * prepared.c), and none are given after that. */
 static struct workspace *work_of(struct call *call)
@@ -265,6 +292,9 @@ static void look_at_others(struct writing *w, bool writes)
 {
     struct clients *c = w->call->clients;
     struct workspace *ws = work_of(w->call);
+    if (c->missing_count &&
+        !(ws_each_object(ws, true, note_missing, w) && ws_each_object(ws, false, note_missing, w)))
+        return;
     do {
         if (w->lost && !write_back_end(c, w->lost)) {
             w->waits = true; /* it is tried again */
@@ -307,9 +337,15 @@ bool client_leases_delay_read(struct call *call)
     struct clients *c = call->clients;
     struct writing w = {.call = call, .asks = true};
     client_leases_unwant(call);
-    if (c->leases.grants.exclusive)
+    if (c->leases.grants.exclusive || c->missing_count)
         look_at_others(&w, false);
     return w.waits;
+}
+
+/* The transaction of an open file reads only that file, for which its open has waited. */
+static bool is_of_open_file(const struct call *call)
+{
+    return call && (call->request.op.flags & FS_BEGIN_REPEATABLE);
 }
 
 /* write_back.c, J6: the exclusive leases of a session. */
@@ -328,7 +364,7 @@ static void gather_from(struct clients *c, struct writing *w, struct session *se
             continue;
         bool own = w->call && session->id == w->call->session;
         bool lasts = own || may_answer_from(c, grant);
-        w->waits |= lasts;
+        w->waits |= lasts && (own || !is_of_open_file(w->call) || is_returning(c, grant));
         session->passed_over |= !lasts;
         if (!lasts && session->write_back.ahead)
             w->lost = session;
@@ -337,7 +373,7 @@ static void gather_from(struct clients *c, struct writing *w, struct session *se
 
 static bool gather(struct clients *c, struct call *call)
 {
-    struct writing w = {.call = call};
+    struct writing w = {.call = call, .waits = c->missing_count && !is_of_open_file(call)};
     struct session *session;
     if (c->leases.grants.exclusive)
         RB_FOREACH(session, sessions, lessees_of(c))
@@ -407,7 +443,7 @@ bool client_leases_block(const struct call *call)
 {
     const struct clients *c = call->clients;
     INVARIANT(call->phase == CALL_BLOCKED);
-    if (is_inherited(call) && call->change)
+    if ((is_inherited(call) && call->change) || write_back_misses(call, call->missing_ino))
         return true;
     for (uint32_t i = 0; i < call->want_count; i++)
         for (const struct grant *g = call->wants[i]->first; g; g = g->next)
@@ -521,12 +557,24 @@ static void forget(struct clients *c, struct session *session)
     grants_drop_all(&c->leases.grants, session);
     INVARIANT(now_ns(c) >= session->promised_until); /* H1: nobody will wait for it */
     session->epoch++;
-    session->crowded = false;
+    session->crowded = session->passed_over = false;
+}
+
+static bool may_forget(const struct clients *c, const struct session *session)
+{
+    return now_ns(c) >= session->promised_until && (!session->exclusive_count || c->lessees.soft);
+}
+
+/* Its expired leases would keep others from getting exclusive ones. */
+static bool is_left_behind(const struct clients *c, const struct session *session)
+{
+    return session->passed_over && grace_period_of(c, session) && session_is_silent(c, session) &&
+           may_forget(c, session);
 }
 
 static void make_room(struct clients *c, struct session *session)
 {
-    if (now_ns(c) >= session->promised_until) {
+    if (may_forget(c, session)) {
         forget(c, session);
         return;
     }
@@ -545,6 +593,8 @@ void client_leases_tick(struct clients *c)
     if (c->leases.grants.recalled || c->leases.grants.count >= c->leases.most)
         RB_FOREACH(session, sessions, lessees_of(c))
         {
+            if (is_left_behind(c, session))
+                forget(c, session);
             if (session->recalled_grants.oldest && now >= session->remind_at) {
                 session->reminded++;
                 remind_later(c, session);

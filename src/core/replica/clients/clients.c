@@ -50,6 +50,7 @@ struct clients *clients_new(const struct clients_options *options)
     c->transaction_bytes =
         manager->transaction_bytes ? manager->transaction_bytes : TRANSACTION_MEMORY;
     c->served = manager->served;
+    c->machine = manager->machine;
     c->served_ctx = manager->ctx;
     RB_INIT(&c->sessions);
     c->lessees.soft = contract_traits(&c->contract)->independent;
@@ -68,8 +69,9 @@ static void forget_all(struct clients *c)
     lessees_forget_all(c);
     snapshot_reads_end(c, 0);
     clients_let_go(c);
-    INVARIANT(!c->away_count && !c->leases.due && !c->leases.grants.count); /* J4, H1 */
-    INVARIANT(!c->transactions.count && !c->snapshot_reads.count);          /* T4, A3 */
+    INVARIANT(!c->away_count && !c->missing_count && !c->leases.due &&
+              !c->leases.grants.count);                            /* J4, H1 */
+    INVARIANT(!c->transactions.count && !c->snapshot_reads.count); /* T4, A3 */
     answers_free(c);
     orphans_reset(c);
     counting_end(c);
@@ -135,6 +137,8 @@ void clients_tick(struct clients *c)
     clients_release(c);
     clients_go_on(c);
     write_back_tick(c);
+    grace_tick(c);
+    footprints_tick(c);
     schedule_tick(c);
     prepared_tick(c);
     deadlock_tick(c);

@@ -151,11 +151,11 @@ void delegated_tick(struct clients *c)
         struct delegated_file *file = file_at(c, i);
         if (!file->remind_ns)
             continue;
-        const struct session *holder = session_find(c, file->session);
-        if (holder && session_is_silent(c, holder) && !suspension_took_locks(holder))
-            c->locks.doomed = holder->id; /* DP3 */
         if (now_ns(c) >= file->remind_ns)
             recall(c, file);
+        struct session *holder = session_find(c, file->session);
+        if (holder) /* DP3 */
+            lock_takeover(c, holder, &(struct taken_lock){.ino = file->ino, .every_owner = true});
     }
 }
 
@@ -186,6 +186,20 @@ bool delegated_to(const struct clients *c, uint64_t session)
         if (file_at(c, i)->session == session)
             return true;
     return false;
+}
+
+void delegated_cover(const struct clients *c, uint64_t session, struct range_set *files)
+{
+    for (uint32_t i = 0; i < c->locks.delegated.files.count; i++)
+        if (file_at(c, i)->session == session)
+            range_set_cover(files, file_at(c, i)->ino);
+}
+
+void delegated_revoke(struct clients *c, uint64_t session, uint64_t ino)
+{
+    const struct delegated_file *file = find(c, ino);
+    if (file && file->session == session)
+        forget(c, ino);
 }
 
 /* Parked requests go on at the next tick: the caller may be in the middle of another. */

@@ -29,6 +29,10 @@ void delegated_executed(struct call *call, struct session *session);
 /* A CLAIMED that returns a delegation. True: it has ended, and waits may have been granted. */
 bool delegated_returned(struct clients *c, const struct message *message);
 bool delegated_to(const struct clients *c, uint64_t session); /* is any file? */
+/* Adds the files that are delegated to the session. */
+void delegated_cover(const struct clients *c, uint64_t session, struct range_set *files);
+/* The session has lost its locks on the file, which need not be delegated. */
+void delegated_revoke(struct clients *c, uint64_t session, uint64_t ino);
 /* The end of the session is committed. */
 void delegated_drop(struct clients *c, uint64_t session);
 void delegated_tick(struct clients *c);

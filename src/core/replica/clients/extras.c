@@ -123,7 +123,7 @@ bool extras_conflict(const struct extras *extras, uint64_t ino, bool exclusive)
     for (const struct grant *grant = inode ? inode->first : NULL; grant; grant = grant->next)
         if (grant->session != extras->session && (exclusive || grant->exclusive))
             return true;
-    return false;
+    return write_back_misses(extras->call, ino);
 }
 
 /* XL4 */
@@ -172,10 +172,11 @@ struct grant *extras_add_inode(struct extras *extras, uint64_t ino, bool exclusi
     add_object(extras, copy_of(call, key_inode(ino), version));
     if (exclusive && !grant->exclusive) {
         INVARIANT(extras->session->write_back.ahead); /* XL2 */
-        grant_exclude(&c->leases.grants, grant);
+        footprint_add_lease(call, grant);
         grant->prefetched = true;
     }
     if (grant->exclusive) {
+        grant->order = grant->order > call->order ? grant->order : call->order;
         extras->exclusive = extend(call, extras->exclusive, extras->exclusive_count, sizeof ino);
         extras->exclusive[extras->exclusive_count++] = ino;
         rest_on(call, store_last_stamp(c->store)); /* J5 */

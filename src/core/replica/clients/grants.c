@@ -93,10 +93,12 @@ struct grant *grant_new(struct grants *grants, struct granted *inode, struct ses
     return grant;
 }
 
-void grant_used(struct grant *grant)
+void grant_used(struct grant *grant, uint64_t order)
 {
     struct grant_list *held = &grant->session->held_grants;
     grant->prefetched = false;
+    if (grant->order < order)
+        grant->order = order;
     if (grant->number || held->newest == grant)
         return;
     list_remove(held, grant);
@@ -116,7 +118,42 @@ void grant_exclude(struct grants *grants, struct grant *grant)
 {
     INVARIANT(!grant->next && grant->inode->first == grant);
     grants->exclusive += !grant->exclusive;
+    grant->session->exclusive_count += !grant->exclusive;
     grant->exclusive = true;
+}
+
+static void share(struct grants *grants, struct grant *grant)
+{
+    grants->exclusive -= grant->exclusive;
+    grant->session->exclusive_count -= grant->exclusive;
+    grant->exclusive = false;
+}
+
+/* Exclusive leases were used lately, so the search ends long before a large cache does. */
+void grants_each_exclusive(struct session *session, void (*each)(void *ctx, struct grant *grant),
+                           void *ctx)
+{
+    const struct grant_list *lists[] = {&session->recalled_grants, &session->held_grants};
+    uint32_t left = session->exclusive_count;
+    for (size_t i = 0; i < 2; i++)
+        for (struct grant *grant = lists[i]->newest; grant && left; grant = grant->older)
+            if (grant->exclusive) {
+                left--;
+                each(ctx, grant);
+            }
+    INVARIANT(left == 0);
+}
+
+static void share_if_released(void *ctx, struct grant *grant)
+{
+    if (grant->order <= grant->session->released)
+        share(ctx, grant);
+}
+
+void grants_release(struct grants *grants, struct session *session, uint64_t order)
+{
+    session->released = order;
+    grants_each_exclusive(session, share_if_released, grants);
 }
 
 void grant_drop(struct grants *grants, struct grant *grant)
@@ -129,7 +166,7 @@ void grant_drop(struct grants *grants, struct grant *grant)
     *at = grant->next;
     list_remove(grant->number ? &session->recalled_grants : &session->held_grants, grant);
     grants->recalled -= grant->number != 0;
-    grants->exclusive -= grant->exclusive;
+    share(grants, grant);
     grants->count--;
     free(grant);
     grants_leave(grants, inode);

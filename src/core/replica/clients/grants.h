@@ -37,6 +37,7 @@ struct grant {
     bool prefetched; /* prefetch.c: no request has used it yet */
     uint64_t number; /* of the recall that asked it back; 0: none has */
     uint64_t since;  /* when it was given, or asked back */
+    uint64_t order;  /* of the last request that has used it: message_behind */
     /* prefetch.c */
     uint32_t supplied_in, listed_in; /* the last scan that sent the inode, and all its names */
     struct tree_position name;       /* by which the session has found it */
@@ -70,12 +71,17 @@ void grants_leave(struct grants *grants, struct granted *inode);
 struct grant *grant_find(const struct granted *inode, const struct session *session);
 struct grant *grant_new(struct grants *grants, struct granted *inode, struct session *session);
 /* The session has asked about the inode again. */
-void grant_used(struct grant *grant);
+void grant_used(struct grant *grant, uint64_t order);
 /* The session is asked to give it back. */
 void grant_recall(struct grants *grants, struct grant *grant, uint64_t number);
 void grant_exclude(struct grants *grants, struct grant *grant); /* it is the only one */
 void grant_drop(struct grants *grants, struct grant *grant);    /* maybe the inode, too */
 void grants_drop_all(struct grants *grants, struct session *session);
+/* `each` may make the grant shared. */
+void grants_each_exclusive(struct session *session, void (*each)(void *ctx, struct grant *grant),
+                           void *ctx);
+/* The session's exclusive leases that no request after this order has used become shared. */
+void grants_release(struct grants *grants, struct session *session, uint64_t order);
 
 void grants_check(const struct grants *grants); /* asserts the law; slow; for tests */
 

@@ -14,6 +14,7 @@
  *   HO5  A client that also reads from backups or a hoard reports regularly. It holds every inode
  *        during the first part of an absence, because it can still open them.
  */
+#include "core/contract/grace.h"
 #include "core/replica/clients/private.h"
 
 #define HOLDINGS_MARK UINT64_C(0xfffffff0) /* the slot of the record */
@@ -34,8 +35,10 @@ static bool is_absent(const struct clients *c, const struct session *session)
 
 static bool is_long_absent(const struct clients *c, const struct session *session)
 {
+    const uint64_t grace_ns = contract_grace_ns(&c->contract);
     return now_ns(c) - session->heard >
-           UINT64_C(60000000000) + SUSPENDED_HOLDS * c->timing.failover;
+           (grace_ns > GRACE_DEFAULT_NS ? grace_ns : GRACE_DEFAULT_NS) +
+               SUSPENDED_HOLDS * c->timing.failover;
 }
 
 bool holdings_apply(const struct clients *c, const struct session *session)
@@ -55,11 +58,6 @@ bool holdings_include(const struct clients *c, const struct session *session, ui
 }
 
 /* --- the record --- */
-
-static bool can_commit(const struct clients *c)
-{
-    return serves(c) && has_least(c) && !c->group->yields && !c->group->stopping;
-}
 
 static bool has_calls(const struct session *session)
 {
@@ -146,7 +144,7 @@ void holdings_note_call(struct call *call)
     note(session, op->new_ino);
     if (op->new_ino)
         range_set_sample(&c->orphans.created, op->new_ino);
-    if (session->holdings.state == HOLDINGS_OUTDATED && can_commit(c))
+    if (session->holdings.state == HOLDINGS_OUTDATED && clients_may_record(c))
         withdraw(c, session);
     if (stamp_less(c->group->committed, session->holdings.withdrawn))
         call->recorded = session->holdings.withdrawn; /* HO3 */
@@ -208,7 +206,7 @@ void holdings_tick(struct clients *c)
 {
     struct session *session;
     const uint64_t now = now_ns(c);
-    if (!can_commit(c))
+    if (!clients_may_record(c))
         return;
     RB_FOREACH(session, sessions, &c->sessions)
     {

@@ -55,21 +55,24 @@ static void count_leases(struct clients *c, struct session *session)
 }
 
 /* `must`: it has answered changes of it already, and nobody else knows of it. */
-static bool lease(struct clients *c, struct session *session, uint64_t ino, bool must)
+static bool lease(const struct supply *s, uint64_t ino, bool must)
 {
+    struct clients *c = s->clients;
+    struct session *session = s->session;
     struct granted *inode = grants_need(&c->leases.grants, ino);
     struct grant *grant = grant_find(inode, session);
     if (grant) {
-        grant_used(grant);
+        grant_used(grant, s->call->order);
         return grant->number == 0 || (must && grant->sliced); /* time_slices.c, SL2 */
     }
     count_leases(c, session);
-    bool may = must || may_grant(c, inode, session);
+    bool may = must || (may_grant(c, inode, session) && !write_back_misses(s->call, ino));
     if (may) {
         INVARIANT(!prepared_bars(c, ino, false));                             /* Q2 */
         INVARIANT(must || !inode->wanted || MUTANT(lease_on_what_is_wanted)); /* H5 */
         grant = grant_new(&c->leases.grants, inode, session);
         grant->since = now_ns(c);
+        grant->order = s->call->order;
         c->leases.made++;
     }
     grants_leave(&c->leases.grants, inode);
@@ -92,7 +95,7 @@ static bool is_leased(struct supply *s, uint64_t ino)
         return s->leased;
     s->last = ino;
     bool gone = ino == s->orphan && !s->call->able;
-    s->leased = gone ? give_up_orphan(s) : lease(s->clients, s->session, ino, s->call->sequence);
+    s->leased = gone ? give_up_orphan(s) : lease(s, ino, s->call->sequence);
     s->full |= !s->leased && s->ino_count == s->room;
     if (!s->leased && !s->full)
         s->inos[s->ino_count++] = ino;
@@ -199,7 +202,7 @@ static bool make_exclusive(struct supply *s)
     for (uint32_t i = 0; i < s->object_count; i++) {
         struct grant *grant = only_lease(s, s->objects[i].key.ino);
         if (grant)
-            grant_exclude(&c->leases.grants, grant);
+            footprint_add_lease(s->call, grant);
     }
     return all;
 }
@@ -271,7 +274,7 @@ static void supply_next(struct supply *s)
     struct ws_found next[LEASES_AHEAD];
     uint32_t count = lease_ahead(s->call, s->session, next);
     for (uint32_t i = 0; i < count && s->ino_count == 0; i++)
-        if (lease(s->clients, s->session, next[i].key.ino, false)) {
+        if (lease(s, next[i].key.ino, false)) {
             s->others = true;
             add(s, &next[i]);
         }
@@ -300,7 +303,7 @@ static bool is_known_there(const struct supply *s)
     return s->call->sequence && s->ino_count == 0 && !s->others && !s->call->stateless.irregular;
 }
 
-void client_leases_supply(struct call *call, struct session *session)
+static void fill_reply(struct call *call, struct session *session)
 {
     INVARIANT(call->phase == CALL_EXECUTING && !call->reason); /* H6 */
     struct clients *c = call->clients;
@@ -343,4 +346,15 @@ void client_leases_supply(struct call *call, struct session *session)
         prefetch_note_names(call, session);
     if (extras && !time_slice_supply(call, session) && scan)
         prefetch_supply(call, session, scan);
+}
+
+void client_leases_supply(struct call *call, struct session *session)
+{
+    fill_reply(call, session);
+    const bool excludes = call->sequence || call->lease.exclusive ||
+                          (call->lease.prefetch && call->lease.prefetch->exclusive_count);
+    if (excludes && footprint_record(call->clients, session, &call->recorded) != OK) { /* FP1 */
+        call->lease.exclusive = false;
+        call->lease.prefetch = NULL;
+    }
 }

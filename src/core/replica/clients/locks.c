@@ -4,10 +4,9 @@
  *
  * Who holds what is in the primary's memory alone, so a lock costs one question and no disk. A new
  * primary learns it from those who hold: what is kept in the volume is only which sessions may have
- * locks, one object each, written with the first one. Until each of those sessions has said what it
- * holds, or has ended, nobody is given any lock. (The other way, a record for every change of a
- * lock, needs no questions and gives locks at once after a failover, but every fcntl(2) would cost
- * what an fsync does; a database asks for four locks to read one row.)
+ * locks, and for those with a grace period on which files (footprint.h). (The other way, a record
+ * for every change of a lock, needs no questions and gives locks at once after a failover, but every
+ * fcntl(2) would cost what an fsync does; a database asks for four locks to read one row.)
  *
  * Definitions
  *   marked     of a session: the volume says that it may hold locks
@@ -16,13 +15,12 @@
  *              often while it holds locks
  *
  * Law
- *   K1  A lock is given only while all marked sessions have claimed.
+ *   K1  A lock is given only when all marked sessions that may hold one on its file have claimed.
  *   K2  A session is marked, and the mark committed, before it is answered that it has a lock.
  *   K3  What a session holds lives as long as the session. It is given to others when the end of
  *       the session is committed: then every later primary refuses what the session asks for, and
  *       its agent learns that its locks are gone before anything else of it is carried out.
- *   K4  A silent session is ended when others want what it holds, or may hold, or test for
- *       it (F_GETLK); not before.
+ *   K4  A silent session loses locks to others that want them: lock_takeover.h.
  *   K5  An answer is kept for the request that comes again, in memory: in another reign the request
  *       is carried out anew, on top of what was claimed.
  *
@@ -170,7 +168,7 @@ static void ask_claims(struct clients *c)
 {
     struct session *session;
     RB_FOREACH(session, sessions, &c->sessions)
-    if (session->marked && !session->claimed)
+    if (locks_unclaimed(session))
         locks_ask_claim(c, session);
 }
 
@@ -190,6 +188,9 @@ void locks_claimed(struct clients *c, uint32_t from, const struct message *m)
         return;
     if (suspension_in_force(session)) /* JP4 of core/client/journal/replay.c */
         return;
+    if (wire_has(m->version, WIRE_FEATURE_TAKEN_LOCKS) &&
+        m->claim.generation != session->suspension.generation)
+        return; /* it may list locks that were taken since */
     session_heard(c, session, from, m);
     session->lock_number = m->claim.lock_number;
     for (uint32_t i = 0; i < m->claim.lock_count && err == OK; i++)
@@ -228,12 +229,16 @@ static void ended(struct call *call)
     tell_granted(c);
 }
 
+bool locks_held_by(const struct clients *c, uint64_t session)
+{
+    return lock_count(c->locks.table, session) > 0 || delegated_to(c, session);
+}
+
 void locks_session_ended(struct clients *c, uint64_t id, struct stamp record)
 {
     if (!c->locks.table)
         return;
-    bool holds = lock_count(c->locks.table, id) > 0 || delegated_to(c, id);
-    if (!holds || stamp_equal(record, STAMP_ZERO)) {
+    if (!locks_held_by(c, id) || stamp_equal(record, STAMP_ZERO)) {
         lock_drop_session(c->locks.table, id); /* what it waited for, too */
         tell_granted(c);
         return;
@@ -284,17 +289,16 @@ void clients_break_locks(struct clients *c, uint64_t session)
 
 /* --- what is asked for --- */
 
-/* K4. A holder that is gone, or silent, will not hold its lock much longer: until the end of its
- * session is committed, the request has to come again. */
-static bool is_leaving(struct clients *c, uint64_t holder)
+/* K4. A holder that is gone, or silent beyond its grace period, will not hold the lock much longer:
+ * the request has to come again. */
+static bool is_leaving(struct clients *c, uint64_t holder, const struct lock *lock)
 {
-    const struct session *session = session_find(c, holder);
-    if (session && suspension_took_locks(session))
+    struct session *session = session_find(c, holder);
+    if (!session || suspension_took_locks(session))
         return true;
-    if (session && !session_is_silent(c, session))
+    if (!session_is_silent(c, session) || grace_protects(c, session))
         return false;
-    if (session)
-        c->locks.doomed = holder;
+    lock_takeover(c, session, &(struct taken_lock){.ino = lock->ino, .owner = lock->owner});
     return true;
 }
 
@@ -304,7 +308,7 @@ static enum err held(struct clients *c, const struct call *call)
     uint64_t id;
     if (!lock_test(c->locks.table, call->session, &call->request.op.lock, &found, &id))
         return ERR_HELD;
-    return is_leaving(c, id) ? ERR_AGAIN : ERR_HELD;
+    return id != call->session && is_leaving(c, id, &found) ? ERR_AGAIN : ERR_HELD;
 }
 
 static enum err test(struct clients *c, struct call *call)
@@ -313,7 +317,7 @@ static enum err test(struct clients *c, struct call *call)
     uint64_t id;
     if (!lock_test(c->locks.table, call->session, &call->request.op.lock, found, &id))
         *found = (struct lock){.type = LOCK_NONE};
-    else if (id != call->session && is_leaving(c, id))
+    else if (id != call->session && is_leaving(c, id, found))
         return ERR_AGAIN;
     else if (id != call->session)
         found->pid = 0; /* of another machine: here it would be somebody else's */
@@ -341,6 +345,15 @@ static void give_back(struct clients *c, const struct call *call)
     INVARIANT(err == OK || err == ERR_NOLCK);
 }
 
+/* K1. A session that has lost locks gets none while its record still lists them. */
+static bool may_execute(struct clients *c, const struct session *session, const struct lock *lock)
+{
+    if (c->group->yields || locks_unclaimed(session))
+        return false;
+    return lock->type == LOCK_NONE || (!session->suspension.taken.len &&
+                                       (all_claimed(c) || lock_takeover_unclaimed(c, lock->ino)));
+}
+
 struct stamp locks_execute(struct call *call, struct stamp need)
 {
     struct clients *c = call->clients;
@@ -352,18 +365,20 @@ struct stamp locks_execute(struct call *call, struct stamp need)
         *err = ERR_LOCK_LOST;
         return need;
     }
-    if (c->group->yields || (session->marked && !session->claimed) ||
-        (!gives_back && !all_claimed(c))) {
-        c->locks.wanted = true;
+    if (!may_execute(c, session, &op->lock)) {
         *err = ERR_AGAIN;
         return need;
     }
+    if (stamp_less(need, c->locks.taken)) /* LT3 */
+        need = c->locks.taken;
     if (op->flags & FS_LOCK_TEST) {
         *err = test(c, call);
         delegated_executed(call, session);
         return need;
     }
-    *err = change(c, call);
+    *err = gives_back ? OK : footprint_add_lock(c, session, op->lock.ino, &need);
+    if (*err == OK)
+        *err = change(c, call);
     if (*err == OK && !gives_back) {
         *err = mark(c, session, &need);
         if (*err != OK)
@@ -390,4 +405,5 @@ void locks_tick(struct clients *c)
         ask_claims(c);
     delegated_tick(c);
     c->server->take_back(c);
+    tell_granted(c);
 }

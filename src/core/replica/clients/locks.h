@@ -20,13 +20,20 @@ struct last_grant {
 struct locks {
     struct lock_table *table;      /* NULL: not the primary */
     bool claiming;                 /* not all have said what they hold */
-    bool wanted;                   /* somebody asked for a lock meanwhile */
     uint64_t serves_since, looked; /* the lease was held at each look since; the last look */
-    uint64_t doomed;               /* a silent session that holds what somebody wants */
+    struct stamp taken;            /* LT3 of lock_takeover.h */
     struct last_grant grants[LOCKS_GRANTS];
     struct delegated delegated;
 };
 
+/* It may hold locks of which this primary does not know. */
+static inline bool locks_unclaimed(const struct session *session)
+{
+    return session->marked && !session->claimed;
+}
+
+/* Has the session a lock or a delegation here? */
+bool locks_held_by(const struct clients *c, uint64_t session);
 /* A reign begins: the sessions have been loaded, locks_loaded was called for each of their objects.
  */
 void locks_begin(struct clients *c);

@@ -4,7 +4,8 @@
  *
  *   requests           serve.c: one in its five phases; call.h: its states; near.c: at any replica
  *   who asks           session.c; server.h: what is remembered, by stateful.c or by stateless.c
- *                      with answers.c and relay.c; suspension.c
+ *                      with answers.c and relay.c
+ *   silent clients     grace_period.c, footprint.c, then suspension.c and lock_takeover.c
  *   guests             guests.c: machines of which nothing is remembered, and that only read
  *   bound clients      paths.c: the directories above an inode; name_hints.c
  *   restricted ones    confinement.c: the directories that they were granted
@@ -35,6 +36,7 @@
 #include "core/replica/clients/extension.h"
 #include "core/replica/clients/guests.h"
 #include "core/replica/clients/lessees.h"
+#include "core/replica/clients/lock_takeover.h"
 #include "core/replica/clients/locks.h"
 #include "core/replica/clients/paths.h"
 #include "core/replica/clients/planned_move.h"
@@ -93,10 +95,12 @@ struct clients {
     struct guests guests;
     struct paths paths;
     struct letter *letters;
-    uint32_t away_count; /* write_back.c, J4 */
+    uint32_t away_count, missing_count; /* sessions that are AWAY, and MISSING: write_back.h */
     uint64_t away_until;
+    uint64_t grace_looked;                                         /* the last grace_tick */
     uint64_t requests, repeated, refused, ignored;                 /* since start */
     void (*served)(void *ctx, const struct activity_event *event); /* as in rm_options */
+    void (*machine)(void *ctx, uint32_t peer, char name[RM_MACHINE_NAME]);
     void *served_ctx;
 };
 
@@ -150,6 +154,12 @@ static inline uint64_t grace(const struct clients *c)
 static inline bool has_least(const struct clients *c)
 {
     return c->group->view.count >= c->contract.least;
+}
+
+/* May this replica commit a record for which no client has asked? */
+static inline bool clients_may_record(const struct clients *c)
+{
+    return serves(c) && has_least(c) && !c->group->yields && !c->group->stopping;
 }
 
 /* Another replica is to lead, and what was promised has ended: nothing new is begun. */

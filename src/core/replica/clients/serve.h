@@ -10,6 +10,8 @@
 
 #include "core/replica/clients/call.h"
 #include "core/replica/clients/client_leases.h"
+#include "core/replica/clients/footprint.h"
+#include "core/replica/clients/grace_period.h"
 #include "core/replica/clients/holdings.h"
 #include "core/replica/clients/schedule.h"
 #include "core/replica/clients/suspension.h"
@@ -46,6 +48,8 @@ struct session {
     bool closing;
     /* client_leases.c */
     struct grant_list held_grants, recalled_grants;
+    uint32_t exclusive_count;
+    uint64_t released; /* as in message_behind */
     uint64_t promised_until, epoch;
     uint64_t remind_at;
     uint32_t reminded;
@@ -61,6 +65,8 @@ struct session {
     uint32_t asker;       /* relay.c: `from` passes on what is said to it */
     struct stamp mark;    /* of the record that says so */
     struct write_back write_back;
+    struct absence absence;
+    struct footprint footprint;
     struct suspension suspension;
     struct prefetching prefetching;
     struct holdings holdings;

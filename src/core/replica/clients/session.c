@@ -84,7 +84,9 @@ void session_drop(struct clients *c, struct session *session)
     client_leases_forget(c, session);
     transactions_end(c, session->id);
     snapshot_reads_end(c, session->id);
-    c->away_count -= session->write_back.away;
+    write_back_set_presence(c, session, PRESENT);
+    footprint_free(session);
+    suspension_free(session);
     RB_REMOVE(sessions, &c->sessions, session);
     c->session_count--;
     range_set_free(&session->holdings.inodes);
@@ -121,6 +123,7 @@ static bool load_one(void *ctx, const struct object_key *key, const struct objec
     locks_loaded(session, key->sub);
     holdings_load(ctx, session, key->sub, version->value);
     suspension_load(session, key->sub, version);
+    footprint_load(session, key->sub, version->value);
     write_back_load(ctx, session, key->sub, version->value);
     return true;
 }

@@ -233,6 +233,7 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     call->sequence = m->request.behind.sequence;
     call->after = m->request.behind.after;
     call->first = m->request.behind.first;
+    call->order = m->request.behind.order;
     call->round_trip_ns = m->request.behind.round_trip_ns;
     call->takes_prefetch = wire_has(m->version, WIRE_FEATURE_PREFETCH);
     call->replay = m->request.resume.replay;
@@ -281,7 +282,7 @@ static bool all_claimed(struct clients *c)
 {
     struct session *session;
     RB_FOREACH(session, sessions, &c->sessions)
-    if (session->marked && !session->claimed)
+    if (locks_unclaimed(session))
         return false;
     return true;
 }
@@ -289,35 +290,6 @@ static bool all_claimed(struct clients *c)
 static struct session *locker(struct call *call)
 {
     return session_find(call->clients, call->session);
-}
-
-/* K4: whom others wait for, or whose claim. */
-static bool is_doomed(struct clients *c, const struct session *session)
-{
-    if (!session_is_silent(c, session) || client_leases_protect(c, session) ||
-        suspension_took_locks(session))
-        return false;
-    if (session->marked && !session->claimed)
-        return c->locks.wanted;
-    return session->id == c->locks.doomed || lock_waited_for(c->locks.table, session->id);
-}
-
-static void take_back(struct clients *c)
-{
-    struct session *session;
-    if (!has_least(c))
-        return;
-    RB_FOREACH(session, sessions, &c->sessions)
-    if (is_doomed(c, session)) {
-        MARK(lock_holder_silent);
-        if (suspension_is_possible(c, session)) {
-            suspension_begin(c, session, REVOKE_LOCKS_TOO);
-            return;
-        }
-        tell(c->group, "a client that holds locks is silent: its session ends");
-        session_end(c, session->id);
-        return; /* one a tick: it is a commit */
-    }
 }
 
 /* --- what its machine has open --- */
@@ -367,7 +339,7 @@ const struct server_ops server_stateful = {
     .transact = transaction_takes,
     .all_claimed = all_claimed,
     .locker = locker,
-    .take_back = take_back,
+    .take_back = lock_takeover_tick,
     .ask_holders = ask_holders,
     .holders_asked = holders_asked,
 };

@@ -8,7 +8,8 @@
  * Invariants
  *   SN1  A suspension is a record that begins the session's next generation. No request of an
  *        earlier generation is executed behind it, by any primary.
- *   SN2  It revokes all leases. It revokes the locks only if others want one, or in a failover.
+ *   SN2  It revokes all leases. It revokes the locks that others want (lock_takeover.h), and lists
+ *        them until the client is back. Release 0.4 cannot read that list, and takes all for lost.
  *   SN3  The client learns the generation when the record is committed and revoked locks are gone.
  *   SN4  A change that was answered in an earlier generation is committed only if its precondition
  *        holds. It waits for others' leases like any change, and gets none.
@@ -17,12 +18,16 @@
  *        there (P8 of core/client/offline/apart.h). So two slots take turns.
  */
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "core/fs/precondition.h"
 #include "core/replica/clients/private.h"
 
 #define SUSPENSION_MARKS UINT64_C(0xfffffffc) /* this slot, and the next */
-#define MARK_BYTES       17u
+#define OLD_MARK_BYTES   17u                  /* that release 0.4 reads */
+#define MARK_BYTES       (OLD_MARK_BYTES + 8 + TAKEN_MAX * TAKEN_BYTES)
+
+STATIC_ASSERT(MARK_BYTES <= OBJECT_VALUE_MAX, "the list of taken locks fits into an object");
 
 /* --- what is recorded --- */
 
@@ -36,21 +41,46 @@ static struct bytes encode(const struct suspension *suspension, uint8_t mark[MAR
     struct cursor cur = cursor_over(mark, MARK_BYTES);
     put_u8(&cur, suspension->state == SUSPENSION_IN_FORCE);
     put_u64(&cur, suspension->generation);
+    if (suspension->taken.len)
+        put_u64(&cur, suspension->generation); /* SN2: where release 0.4 has locks_lost */
     put_u64(&cur, suspension->locks_lost);
-    INVARIANT(!cur.bad && cursor_left(&cur) == 0);
-    return (struct bytes){mark, MARK_BYTES};
+    if (suspension->taken.len)
+        put_bytes(&cur, suspension->taken.data, suspension->taken.len);
+    INVARIANT(!cur.bad);
+    return (struct bytes){mark, MARK_BYTES - cursor_left(&cur)};
+}
+
+void suspension_free(struct session *session)
+{
+    free((void *)(uintptr_t)session->suspension.taken.data);
+}
+
+/* Copies the list. */
+static void replace(struct session *session, struct suspension next)
+{
+    uint8_t *at = next.taken.len ? zalloc(next.taken.len) : NULL;
+    INVARIANT(taken_sound(next.taken));
+    next.taken = at ? bytes_copy(&at, next.taken) : (struct bytes){NULL, 0};
+    suspension_free(session);
+    session->suspension = next;
 }
 
 void suspension_load(struct session *session, uint64_t slot, const struct object_version *version)
 {
     struct cursor cur = cursor_over(version->value.data, version->value.len);
-    struct suspension *suspension = &session->suspension;
-    if ((slot != slot_of(0) && slot != slot_of(1)) || version->value.len < MARK_BYTES)
+    struct suspension stored = {.recorded = version->stamp};
+    if ((slot != slot_of(0) && slot != slot_of(1)) || version->value.len < OLD_MARK_BYTES)
         return;
-    suspension->state = get_u8(&cur) ? SUSPENSION_IN_FORCE : SUSPENSION_POSSIBLE;
-    suspension->generation = get_u64(&cur);
-    suspension->locks_lost = get_u64(&cur);
-    suspension->recorded = version->stamp;
+    stored.state = get_u8(&cur) ? SUSPENSION_IN_FORCE : SUSPENSION_POSSIBLE;
+    stored.generation = get_u64(&cur);
+    stored.locks_lost = get_u64(&cur);
+    const uint64_t locks_lost = get_u64(&cur);
+    const struct bytes taken = {cur.at, cursor_left(&cur)};
+    if (!cur.bad && taken_sound(taken)) {
+        stored.locks_lost = locks_lost;
+        stored.taken = taken;
+    }
+    replace(session, stored);
 }
 
 static bool record_possible(struct clients *c, struct session *session)
@@ -58,9 +88,12 @@ static bool record_possible(struct clients *c, struct session *session)
     uint8_t mark[MARK_BYTES] = {0};
     struct suspension next = session->suspension;
     next.state = SUSPENSION_POSSIBLE;
+    next.taken.len = 0;
     if (session_put(c, session->id, slot_of(next.generation), encode(&next, mark), true) != OK)
         return false;
-    session->suspension = next;
+    if (session->suspension.taken.len) /* else a new primary would take them for free */
+        c->locks.taken = store_last_stamp(c->store);
+    replace(session, next);
     return true;
 }
 
@@ -71,7 +104,8 @@ void suspension_prepare(struct clients *c, struct session *session)
 }
 
 /* SN1, SN6 */
-static bool record_suspension(struct clients *c, struct session *session, enum revocation what)
+static bool record_suspension(struct clients *c, struct session *session, enum revocation what,
+                              struct bytes taken)
 {
     uint8_t mark[MARK_BYTES] = {0}, exists[WRITE_BACK_MARK] = {0};
     const uint64_t id = session->id;
@@ -80,6 +114,7 @@ static bool record_suspension(struct clients *c, struct session *session, enum r
     level.ahead = false;
     next.state = SUSPENSION_IN_FORCE;
     next.generation++;
+    next.taken = what == REVOKE_LOCKS_TOO ? (struct bytes){NULL, 0} : taken;
     if (what == REVOKE_LOCKS_TOO)
         next.locks_lost = next.generation;
     struct write writes[] = {
@@ -96,7 +131,7 @@ static bool record_suspension(struct clients *c, struct session *session, enum r
     if (replica_commit(c->replica, &(struct write_set){writes, count}, true) != OK)
         return false;
     next.recorded = store_last_stamp(c->store);
-    session->suspension = next;
+    replace(session, next);
     return true;
 }
 
@@ -130,27 +165,22 @@ static void revoke_leases(struct clients *c, struct session *session)
     INVARIANT(!session->held_grants.count && !session->recalled_grants.count); /* SN2 */
     session->epoch++;
     session->due = session->passed_over = session->crowded = false;
-    c->away_count -= w->away;
-    w->ahead = w->away = w->owes = false;
+    write_back_set_presence(c, session, PRESENT);
+    w->ahead = w->owes = false;
 }
 
 static void revoke_locks(struct clients *c, struct session *session)
 {
     session->marked = false;
     session->claimed = true; /* a claim that is on its way counts no more */
-    if (c->locks.doomed == session->id)
-        c->locks.doomed = 0;
     INVARIANT(suspension_took_locks(session));
     locks_session_ended(c, session->id, session->suspension.recorded);
 }
 
-bool suspension_begin(struct clients *c, struct session *session, enum revocation what)
+static void tell_suspended(const struct clients *c, const struct session *session,
+                           const char *locks)
 {
-    INVARIANT(session->suspension.state != SUSPENSION_IMPOSSIBLE);
-    if (!serves(c) || !record_suspension(c, session, what))
-        return false;
-    const char *locks = what == REVOKE_LEASES ? "" : " and locks";
-    if (session->write_back.away)
+    if (session->write_back.presence != PRESENT)
         tell(c->group,
              "the session of a client that has not returned since the failover is suspended: it "
              "loses its leases%s",
@@ -160,6 +190,19 @@ bool suspension_begin(struct clients *c, struct session *session, enum revocatio
              "the session of a client that was silent for %" PRIu64
              " ms is suspended: it loses its leases%s",
              (now_ns(c) - session->heard) / 1000000, locks);
+}
+
+static bool suspend(struct clients *c, struct session *session, enum revocation what,
+                    struct bytes taken)
+{
+    const bool told = session->suspension.taken.len > 0;
+    INVARIANT(session->suspension.state != SUSPENSION_IMPOSSIBLE);
+    if (!serves(c) || !record_suspension(c, session, what, taken))
+        return false;
+    if (what == REVOKE_LOCKS_TOO)
+        tell_suspended(c, session, " and locks");
+    else if (!told)
+        tell_suspended(c, session, taken.len ? ", and the locks that others want" : "");
     revoke_leases(c, session);
     transactions_end(c, session->id); /* SN5 */
     if (what == REVOKE_LOCKS_TOO)
@@ -168,7 +211,32 @@ bool suspension_begin(struct clients *c, struct session *session, enum revocatio
     return true;
 }
 
+bool suspension_begin(struct clients *c, struct session *session, enum revocation what)
+{
+    return suspend(c, session, what, session->suspension.taken);
+}
+
+bool suspension_take_lock(struct clients *c, struct session *session, const struct taken_lock *lock)
+{
+    uint8_t list[TAKEN_MAX * TAKEN_BYTES] = {0};
+    struct cursor cur = cursor_over(list, sizeof list);
+    const struct bytes before = session->suspension.taken;
+    if (before.len)
+        put_bytes(&cur, before.data, before.len);
+    taken_put(&cur, lock);
+    if (!cur.bad && !c->group->ops->lacks(c->group, WIRE_FEATURE_TAKEN_LOCKS))
+        return suspend(c, session, REVOKE_LEASES, (struct bytes){list, before.len + TAKEN_BYTES});
+    suspension_begin(c, session, REVOKE_LOCKS_TOO);
+    return false;
+}
+
 /* --- resuming --- */
+
+/* SN2 */
+static bool misses_list(const struct session *session)
+{
+    return session->suspension.taken.len && !wire_has(session->version, WIRE_FEATURE_TAKEN_LOCKS);
+}
 
 /* What only the last process knew of ends, and recalls that it missed are repeated. */
 static void note_restart(struct clients *c, struct session *session)
@@ -187,10 +255,11 @@ bool suspension_hears(struct clients *c, struct session *session, const struct m
             note_restart(c, session);
         suspension->incarnation = said->incarnation;
     }
+    if (misses_list(session) && clients_may_record(c))
+        suspension_begin(c, session, REVOKE_LOCKS_TOO);
     if (said->generation != suspension->generation) /* SN1 */
         return false;
-    if (suspension_in_force(session) && has_least(c) && !c->group->yields && !c->group->stopping &&
-        record_possible(c, session))
+    if (suspension_in_force(session) && clients_may_record(c) && record_possible(c, session))
         c->group->ops->recorded(c->group);
     return true;
 }
@@ -200,11 +269,11 @@ bool suspension_tell(const struct clients *c, const struct session *session,
                      struct message_resume *out)
 {
     const struct suspension *suspension = &session->suspension;
-    bool holds = lock_count(c->locks.table, session->id) || delegated_to(c, session->id);
     out->generation = suspension->generation;
     out->locks_lost = suspension->locks_lost;
-    return !stamp_less(c->group->committed, suspension->recorded) &&
-           !(holds && suspension_took_locks(session));
+    out->taken = suspension->taken;
+    return !stamp_less(c->group->committed, suspension->recorded) && !misses_list(session) &&
+           !(locks_held_by(c, session->id) && suspension_took_locks(session));
 }
 
 /* SN1, SN4 */

@@ -5,6 +5,7 @@
 #ifndef PACTFS_REPLICA_CLIENTS_SUSPENSION_H
 #define PACTFS_REPLICA_CLIENTS_SUSPENSION_H
 
+#include "core/lock/taken.h"
 #include "core/wire/message.h"
 
 #define SUSPENDED_SESSIONS 168u /* times timing.session it is kept: a week by default */
@@ -24,6 +25,7 @@ enum suspension_state {
 struct suspension {
     enum suspension_state state;
     uint64_t incarnation, generation, locks_lost;
+    struct bytes taken; /* its own copy; empty unless IN_FORCE */
     struct stamp recorded;
 };
 
@@ -36,6 +38,11 @@ void suspension_prepare(struct clients *c, struct session *session);
 bool suspension_is_possible(const struct clients *c, const struct session *session);
 /* It must be possible. False: not now. */
 bool suspension_begin(struct clients *c, struct session *session, enum revocation what);
+/* Likewise, for its leases and this lock, which the caller then drops. False: not now, or all its
+ * locks had to be revoked. */
+bool suspension_take_lock(struct clients *c, struct session *session,
+                          const struct taken_lock *lock);
+void suspension_free(struct session *session);
 bool suspension_in_force(const struct session *session);
 bool suspension_took_locks(const struct session *session);
 

@@ -15,14 +15,16 @@
  *   J2  Changes that a session has answered are made in the order of their numbers, each once;
  *       whatever else it asks for is done behind those that it had answered by then. One that its
  *       agent does not wait for any more is not made: those before it may never come.
- *   J3  A session that is ahead, and has not given back a lease when its promise has ended, is
- *       ended by a record before that is done to which it was in the way: no primary makes a change
- *       of it any more. If its client has a journal, it is suspended instead: suspension.c.
- *   J4  A new primary serves others only when each session that is ahead has come back, and all
- *       that it had answered has been made, or it has been ended.
+ *   J3  A session that is ahead, and has not given back a lease when its promise and its grace
+ *       period (grace_period.c) have ended, is ended by a record before that is done to which it was
+ *       in the way: no primary makes a change of it any more. If its client has a journal, it is
+ *       suspended instead: suspension.c.
+ *   J4  A new primary lets others use an inode only when each session that may have changed it has
+ *       come back, and all that it had answered has been made, or it has been ended.
  *   J5  That a session is ahead is committed before the session knows it.
  *   J6  A transaction begins when there are no exclusive leases, and none are given while there are
  *       transactions: what has been answered is in their snapshots, and what they validate against.
+ *       Only that of an open file does not wait for a silent session.
  *   J7  Where the machine has a copy of the volume, that makes what could not be made here, and all
  *       that was answered behind it. So nothing behind it is made here.
  *   J8  J3 and J4 end no session that is heard and has made progress within 2 F. It does when a
@@ -31,6 +33,8 @@
  *       meanwhile (H4). Moving data counts as being heard even if it owes nothing: its answer may
  *       be queued behind it.
  *   J9  No two sessions are lent the same inode number.
+ *   J10 An exclusive lease becomes shared when its client has released the last request that used
+ *       it (core/client/cache/idle_leases.h).
  */
 #include <inttypes.h>
 
@@ -119,12 +123,13 @@ void write_back_load(struct clients *c, struct session *session, uint64_t slot, 
     if (slot != SESSION_MARK || value.len != WRITE_BACK_MARK)
         return;
     w->able = true;
-    w->ahead = w->away = get_u8(&cur) == 3;
+    w->ahead = get_u8(&cur) == 3;
     w->loan.to = get_u64(&cur);
     if (!w->loan.from)
         w->loan.from = w->loan.to - COUNTED_LOAN;
     numbering_keep_off(replica_numbering(c->replica), w->loan.to);
-    c->away_count += w->away;
+    if (w->ahead && !footprint_is_empty(session, FOOTPRINT_LEASES))
+        write_back_set_presence(c, session, AWAY);
 }
 
 bool write_back_record(struct clients *c, struct session *session)
@@ -144,13 +149,13 @@ bool write_back_record(struct clients *c, struct session *session)
 bool write_back_end(struct clients *c, struct session *session)
 {
     uint64_t id = session->id;
+    INVARIANT(!grace_protects(c, session)); /* GP1 */
     if (c->lessees.soft) {
         lessee_revoke(c, session);
         return true;
     }
     if (!session->write_back.cut_off && suspension_is_possible(c, session))
-        return suspension_begin(c, session,
-                                session->write_back.away ? REVOKE_LOCKS_TOO : REVOKE_LEASES);
+        return suspension_begin(c, session, REVOKE_LEASES);
     if (!session->write_back.cut_off)
         tell(c->group,
              "the session of a client that was silent for %" PRIu64
@@ -165,13 +170,36 @@ bool write_back_end(struct clients *c, struct session *session)
 
 /* --- turns --- */
 
+void write_back_set_presence(struct clients *c, struct session *session, enum presence presence)
+{
+    const enum presence was = session->write_back.presence;
+    INVARIANT(presence != MISSING || (was == AWAY && session->footprint.is_kept));
+    c->away_count = c->away_count - (was == AWAY) + (presence == AWAY);
+    c->missing_count = c->missing_count - (was == MISSING) + (presence == MISSING);
+    session->write_back.presence = presence;
+}
+
+/* A footprint may still have an inode that has passed to another session. So a change that was
+ * answered under an exclusive lease does not wait. */
+bool write_back_misses(const struct call *call, uint64_t ino)
+{
+    struct clients *c = call->clients;
+    struct session *session;
+    if (!c->missing_count || !ino || call_is_written_back(call) || MUTANT(footprint_ignored))
+        return false;
+    RB_FOREACH(session, sessions, &c->sessions)
+    if (session->write_back.presence == MISSING && session->id != call->session &&
+        footprint_has(session, FOOTPRINT_LEASES, ino))
+        return true;
+    return false;
+}
+
 static void look_whether_back(struct clients *c, struct session *session)
 {
     struct write_back *w = &session->write_back;
-    if (!w->away || !w->back || w->turn <= w->last)
+    if (w->presence == PRESENT || !w->back || w->turn <= w->last)
         return;
-    w->away = false;
-    c->away_count--;
+    write_back_set_presence(c, session, PRESENT);
     if (c->away_count == 0)
         calls_go_on(c);
 }
@@ -185,6 +213,10 @@ void write_back_heard(struct clients *c, struct session *session, const struct m
         return;
     if (m->kind == MESSAGE_RENEW)
         w->owes = behind->sequence && behind->first <= behind->sequence;
+    else
+        w->hoards |= m->request.op.life != 0;
+    if (behind->released && behind->released >= session->released) /* J10 */
+        grants_release(&c->leases.grants, session, behind->released);
     bool skips = w->turn < behind->first;
     if (skips)
         w->turn = behind->first;
@@ -297,7 +329,7 @@ static void note_chunk_reads(struct clients *c)
 static void note_progress(struct clients *c)
 {
     struct session *session;
-    if (!c->away_count && !c->leases.grants.recalled)
+    if (!c->away_count && !c->missing_count && !c->leases.grants.recalled)
         return; /* nobody is waited for */
     RB_FOREACH(session, sessions, lessees_of(c))
     if (session->write_back.owes || (session->write_back.ahead && session->recalled_grants.oldest))
@@ -328,15 +360,22 @@ void write_back_tick(struct clients *c)
     struct session *session;
     uint64_t now = now_ns(c);
     note_progress(c);
-    if (!c->away_count || !serves(c) || !has_least(c))
+    if ((!c->away_count && !c->missing_count) || !serves(c) || !has_least(c))
         return;
     if (!c->away_until)
         c->away_until = now + c->timing.failover / 4;
     if (now < c->away_until + grace(c) || now < c->leases.inherited_until)
         return;
     RB_FOREACH(session, sessions, &c->sessions)
-    if (session->write_back.away && !is_at_it(c, session, now)) {
-        write_back_end(c, session);
-        return; /* one a tick: it is a commit */
+    {
+        const enum presence presence = session->write_back.presence;
+        if (presence == PRESENT || is_at_it(c, session, now))
+            continue;
+        if (!grace_protects(c, session)) {
+            write_back_end(c, session);
+            return; /* one a tick: it is a commit */
+        }
+        if (presence == AWAY)
+            write_back_set_presence(c, session, MISSING);
     }
 }

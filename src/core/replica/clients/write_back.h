@@ -19,12 +19,21 @@ struct session;
 struct call;
 struct message;
 
+/* J4: has a new primary got all changes that the session's client had answered? */
+enum presence {
+    PRESENT,
+    AWAY,    /* all calls wait */
+    MISSING, /* only those wait that use its footprint */
+};
+
 /* Of a session. */
 struct write_back {
-    bool able;             /* it answers changes before they are made */
-    bool ahead;            /* it may have; recorded */
-    bool cut_off;          /* J3: its end has begun */
-    bool away, back;       /* J4: it has not come back / it has said what it has answered */
+    bool able;    /* it answers changes before they are made */
+    bool ahead;   /* it may have; recorded */
+    bool cut_off; /* J3: its end has begun */
+    bool hoards;  /* J7 */
+    enum presence presence;
+    bool back;             /* J4: it has said what it has answered */
     uint64_t turn;         /* the sequence of the next change */
     uint64_t last;         /* `back`: of the last that it has answered */
     struct ino_range loan; /* J9: the numbers that it may give to inodes, in all its life */
@@ -49,6 +58,9 @@ bool write_back_end(struct clients *c, struct session *session);
 
 /* A message of the session says what it has answered, and what was answered to it. */
 void write_back_heard(struct clients *c, struct session *session, const struct message *message);
+void write_back_set_presence(struct clients *c, struct session *session, enum presence presence);
+/* J4: may another session than the call's, which is MISSING, have changed the inode? */
+bool write_back_misses(const struct call *call, uint64_t ino);
 /* J2, J4: is it the call's turn? */
 bool write_back_waits(const struct call *call);
 /* J2, J7: why it is not made, though it is its turn. OK: it is. */

@@ -10,6 +10,7 @@ core_sources += files(
   'lease.c',
   'look.c',
   'planned.c',
+  'silent.c',
   'primary.c',
   'reader.c',
   'room.c',

@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "core/client/options.h"
+#include "core/contract/grace.h"
 #include "core/contract/traits.h"
 #include "core/replica/pbft/liar.h"
 #include "core/replica/primary_backup/export.h"
@@ -413,6 +414,7 @@ static enum err start_manager(struct host *host)
                                  .say = manager_says,
                                  .failed = manager_failed,
                                  .served = served,
+                                 .machine = machine,
                                  .may_overwrite = may_overwrite,
                                  .started_ms = clones_started_ms(cell),
                                  .keep_fenced = keep_fenced,
@@ -615,6 +617,7 @@ static bool contract_moved(const struct contract *a, const struct contract *b)
 {
     return a->least != b->least || a->failover_ns != b->failover_ns || a->read != b->read ||
            a->isolate != b->isolate || a->apart != b->apart ||
+           contract_grace_ns(a) != contract_grace_ns(b) ||
            (a->data == DATA_CHUNKS && b->data == DATA_LOG) ||
            memcmp(a->snapshots, b->snapshots, sizeof a->snapshots) != 0;
 }

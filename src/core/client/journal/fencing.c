@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * fencing.c: see fencing.h.
+ */
+#include "core/base/assert.h"
+#include "core/client/remote_private.h"
+
+#define LIST_AT offsetof(struct fenced_programs, programs)
+
+struct bytes fencing_note(const struct fencing *fencing)
+{
+    const uint64_t count = fencing->fenced.count;
+    return (struct bytes){(const uint8_t *)&fencing->fenced,
+                          count ? LIST_AT + count * sizeof(struct program_id) : 0};
+}
+
+void fencing_load(struct fencing *fencing, struct bytes note)
+{
+    struct fenced_programs *fenced = &fencing->fenced;
+    memcpy(fenced, note.data, note.len < sizeof *fenced ? note.len : sizeof *fenced);
+    if (fenced->count > FENCED_MAX || fencing_note(fencing).len > note.len)
+        fenced->count = 0;
+}
+
+void fencing_free(struct fencing *fencing)
+{
+    hash_free(&fencing->lockers);
+}
+
+/* --- fences --- */
+
+bool fencing_has(const struct remote *remote, struct program_id program)
+{
+    const struct fenced_programs *fenced = &remote->journal.fencing.fenced;
+    for (uint64_t i = 0; i < fenced->count; i++)
+        if (fenced->programs[i].group == program.group && fenced->programs[i].uid == program.uid)
+            return true;
+    return fenced->count == FENCED_MAX;
+}
+
+void fencing_add(struct remote *remote, struct program_id program)
+{
+    struct fenced_programs *fenced = &remote->journal.fencing.fenced;
+    if (!program.group || fencing_has(remote, program))
+        return;
+    INVARIANT(fenced->count < FENCED_MAX);
+    fenced->programs[fenced->count++] = program;
+    recording_save_fenced(remote); /* PF2 */
+}
+
+/* A refused change stays in the journal while the home has no space to keep it. */
+static bool is_still_refusing(const struct remote *remote)
+{
+    for (uint32_t i = 0; i < UNSENT_ENTRIES; i++)
+        if (remote->journal.file->entries[i].state == UNSENT_FAILED)
+            return true;
+    return replay_is_pending(remote);
+}
+
+/* PF3 */
+static void lift_fences(struct remote *remote)
+{
+    struct fenced_programs *fenced = &remote->journal.fencing.fenced;
+    const uint64_t before = fenced->count;
+    if (!before || !remote->options.stays_fenced || is_still_refusing(remote))
+        return;
+    for (uint64_t i = before; i-- > 0;)
+        if (!remote->options.stays_fenced(remote->options.ctx, fenced->programs[i]))
+            fenced->programs[i] = fenced->programs[--fenced->count];
+    if (fenced->count < before)
+        recording_save_fenced(remote);
+}
+
+bool fencing_bars(struct remote *remote, struct program_id program)
+{
+    if (fencing_has(remote, program))
+        lift_fences(remote);
+    return fencing_has(remote, program);
+}
+
+bool fencing_refuses(struct remote *remote, const struct request *request)
+{
+    return remote->journal.fencing.fenced.count && !fs_only_reads(&request->op) &&
+           fencing_bars(remote, request->program);
+}
+
+/* Before the number of a process group is used again. */
+void fencing_tick(struct remote *remote, uint64_t now)
+{
+    struct fencing *fencing = &remote->journal.fencing;
+    if (now - fencing->looked_ns < remote->timing.failover)
+        return;
+    fencing->looked_ns = now;
+    lift_fences(remote);
+    if (!remote_owes(remote) && (!agent_locks_in_use(remote) || fencing->lockers.count > LOCKS_MAX))
+        hash_free(&fencing->lockers);
+}
+
+/* --- locks: PF4 --- */
+
+struct locker {
+    uint64_t ino;
+    uint32_t uid;
+};
+static const struct hash_shape by_ino = {sizeof(uint64_t), sizeof(struct locker)};
+
+/* The table may have been emptied, or lost with the last process. */
+static bool may_be_unnoted(const struct remote *remote, uint64_t ino)
+{
+    return lock_any(remote->locks.table, ino) || remote_is_recovering(remote);
+}
+
+void fencing_note_lock(struct remote *remote, const struct request *request)
+{
+    const struct fs_op *op = &request->op;
+    bool fresh;
+    if (op->code != FS_LOCK || (op->flags & FS_LOCK_TEST) || !remote->journal.file)
+        return;
+    struct locker *locker = hash_add(&remote->journal.fencing.lockers, by_ino, &op->ino, &fresh);
+    if (fresh && !may_be_unnoted(remote, op->ino))
+        locker->uid = request->program.uid;
+    else if (fresh || (op->lock.type != LOCK_NONE && locker->uid != request->program.uid))
+        locker->uid = ANY_USER;
+}
+
+bool fencing_lock_covers(const struct remote *remote, uint64_t ino, struct program_id program)
+{
+    const struct locker *locker = hash_find(&remote->journal.fencing.lockers, by_ino, &ino);
+    if (!locker)
+        return may_be_unnoted(remote, ino);
+    return locker->uid == program.uid || locker->uid == ANY_USER || program.uid == ANY_USER;
+}

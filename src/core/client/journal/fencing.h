@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * fencing.h: which programs are affected when acknowledged changes are refused (replay.c).
+ *
+ * Such a program believes in a state that never existed: git would go on to publish a branch whose
+ * objects were refused. Its helpers and its script share that belief, so a *program* here is a
+ * process group, as far as one user runs it.
+ *
+ * Invariants
+ *   PF1  A program is fenced before the journal has the refusal of its change.
+ *   PF2  Every change and sync of a fenced program fails, also after a restart of this process.
+ *   PF3  A fence lasts until the program ends, or the kept changes are recovered or discarded.
+ *   PF4  A lock may protect any change of the user who took it. Root may act for every user, and
+ *        stands for one that is unknown.
+ */
+#ifndef PACTFS_CLIENT_JOURNAL_FENCING_H
+#define PACTFS_CLIENT_JOURNAL_FENCING_H
+
+#include "core/base/hash_table.h"
+#include "core/replica/request.h"
+
+#define FENCED_MAX 1024u /* with so many, every program counts as fenced */
+#define ANY_USER   0u    /* PF4 */
+
+struct remote;
+
+/* The journal stores it up to its last program. */
+struct fenced_programs {
+    uint64_t count;
+    struct program_id programs[FENCED_MAX];
+};
+
+struct fencing {
+    struct fenced_programs fenced;
+    uint64_t looked_ns;
+    struct hash_table lockers; /* by inode: the user who has locked it lately */
+};
+
+struct bytes fencing_note(const struct fencing *fencing);
+void fencing_load(struct fencing *fencing, struct bytes note); /* any bytes */
+void fencing_free(struct fencing *fencing);
+
+void fencing_add(struct remote *remote, struct program_id program);
+bool fencing_has(const struct remote *remote, struct program_id program);
+/* As fencing_has, after PF3. */
+bool fencing_bars(struct remote *remote, struct program_id program);
+/* Likewise, if the request is a change. */
+bool fencing_refuses(struct remote *remote, const struct request *request);
+void fencing_tick(struct remote *remote, uint64_t now);
+
+/* Before any request is executed. */
+void fencing_note_lock(struct remote *remote, const struct request *request);
+/* PF4: might a lock on this file have protected a change of the program that is not yet made? */
+bool fencing_lock_covers(const struct remote *remote, uint64_t ino, struct program_id program);
+
+#endif
