@@ -349,6 +349,14 @@ See _docs/guides/contracts.md_.
 	*--dry-run*
 		show what would happen, and change nothing
 
+*pactfs volume evict* _VOLUME_ _CLIENT_
+	Stop waiting for a silent client. This ends its grace period, so that others can use its files and locks. If it returns, its changes that conflict are not applied, but kept on that machine. pactfs volume show lists the silent clients.
+
+	See docs/guides/mounts.md.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
 *pactfs volume rescue* _VOLUME_
 	Promote a stale replica after all current ones are lost. It chooses the newest replica, shows what will be lost, and asks first. With data = chunks, the volume then deletes no chunk until *--release*.
 

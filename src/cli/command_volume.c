@@ -19,6 +19,7 @@
 #include "cli/taken.h"
 #include "cli/volume.h"
 #include "cli/volume_delete.h"
+#include "cli/volume_evict.h"
 #include "cli/volume_migrate.h"
 #include "cli/volume_replace.h"
 #include "core/contract/keys.h"
@@ -614,6 +615,7 @@ static const struct verb {
      {"--yes", "--force", "--dry-run"},
      volume_delete},
     {"purge", "volume purge NAME [--yes]", 2, 2, {"--yes", "--dry-run"}, volume_purge},
+    {"evict", "volume evict NAME CLIENT", 3, 3, {"--dry-run"}, volume_evict},
     {"restore", "volume restore NAME", 2, 2, {NULL}, volume_restore},
     {"move",
      "volume move NAME NODE [--from NODE] [--yes], NAME --to CODE [--force], or NAME --cancel",

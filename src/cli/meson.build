@@ -59,6 +59,7 @@ cli_sources += files(
   'volume_owner.c',
   'volume_print.c',
   'volume_replace.c',
+  'volume_evict.c',
   'volume_rescue.c',
 )
 subdir('access')

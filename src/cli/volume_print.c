@@ -11,6 +11,7 @@
 #include "cli/labels.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
+#include "cli/volume_evict.h"
 #include "core/contract/duration.h"
 #include "core/membership/view.h"
 #include "io/json.h"
@@ -320,6 +321,7 @@ void volume_print(const json_t *volume)
                  answer_text(volume, "name"));
     print_places(volume);
     print_clients(volume);
+    volume_print_silent(volume);
     if (json_object_get(volume, "taken"))
         say_hint("hoarded   by this machine: %s\n",
                  taken_words(json_object_get(volume, "taken"), words, sizeof words));

@@ -354,6 +354,19 @@ json_t *plan_imports(const json_t *facts)
     return NULL;
 }
 
+static json_t *await_client(const json_t *facts, const json_t *volume, const json_t *client)
+{
+    const char *machine = answer_text(client, "machine");
+    json_t *wait =
+        step_new("wait", "Reconnect the client %s, or wait %llu s until %s goes on without it.",
+                 machine, answer_number(client, "left_ms") / 1000 + 1, name_of(volume));
+    json_t *evict =
+        step_new("evict-client", "Stop waiting for %s, if it is switched off.", machine);
+    step_run_in_cell(evict, facts, WORDS("volume", "evict", name_of(volume), machine));
+    return step_or(wait,
+                   step_loses(evict, "the locks and unsent changes of %s that conflict", machine));
+}
+
 json_t *plan_await_volumes(const json_t *facts)
 {
     EACH (volume, facts, "volumes") {
@@ -372,6 +385,9 @@ json_t *plan_await_volumes(const json_t *facts)
                 return step_new("repair-replica",
                                 "If this lasts a minute, the replica of %s on %s needs help: %s",
                                 name_of(volume), name_of(replica), answer_text(replica, "trouble"));
+        if (count_of(volume, "silent_clients"))
+            return await_client(facts, volume,
+                                json_array_get(json_object_get(volume, "silent_clients"), 0));
         return step_new("wait", "Wait while the cell repairs %s.", name_of(volume));
     }
     return NULL;

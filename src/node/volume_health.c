@@ -295,6 +295,20 @@ static bool lacks_evidence(struct subject *s)
     return false;
 }
 
+/* A machine often fails with a replica and a mount, so neither hides the other. */
+static struct volume_health with_silent_client(struct subject *s)
+{
+    const json_t *first = json_array_get(json_object_get(s->report, "silent_clients"), 0);
+    const struct volume_health was = s->verdict;
+    const bool healthy = was.state == HEALTH_HEALTHY;
+    if (!first)
+        return was;
+    s->verdict.state = healthy ? HEALTH_DEGRADED : was.state;
+    snprintf(s->verdict.text, sizeof s->verdict.text, "%.100s; client %.63s is SILENT",
+             healthy ? "works" : was.text, text(first, "machine"));
+    return s->verdict;
+}
+
 struct volume_health volume_health(const json_t *report)
 {
     static bool (*const rules[])(struct subject *) = {
@@ -306,11 +320,11 @@ struct volume_health volume_health(const json_t *report)
                         .name = text(report, "name")};
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
         if (rules[i](&s))
-            return s.verdict;
+            return with_silent_client(&s);
     INVARIANT(serves(report)); /* VH1 */
     const char *moved = json_get_string(json_object_get(report, "migration"), "text");
     decide(&s, HEALTH_HEALTHY, "%s", moved ? moved : "healthy");
-    return s.verdict;
+    return with_silent_client(&s);
 }
 
 void volume_health_put(json_t *row, const json_t *report)

@@ -5,6 +5,7 @@ recovery_tests += 'dry_run'
 recovery_tests += ['salvage', 'bad_sectors', 'backup_settings', 'backup_lost_chunk']
 recovery_tests += 'patience'
 recovery_tests += 'mount_restart'
+recovery_tests += 'eviction'
 recovery_tests += 'health'
 recovery_tests += 'addresses'
 recovery_tests += 'clones'

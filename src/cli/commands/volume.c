@@ -105,6 +105,16 @@ static const struct verb verbs[] = {
      .flags = FLAGS(YES, DRY_RUN),
      .examples = "pactfs volume purge scratch",
      .as = "volume purge $*"},
+    {.name = "evict",
+     .words = "VOLUME CLIENT",
+     .summary = "stop waiting for a silent client",
+     .text = "This ends its grace period, so that others can use its files and locks. If it "
+             "returns, its changes that conflict are not applied, but kept on that machine. pactfs "
+             "volume show lists the silent clients.",
+     .details = "See docs/guides/mounts.md.",
+     .flags = FLAGS(DRY_RUN),
+     .examples = "pactfs volume evict work laptop",
+     .as = "volume evict $*"},
     {.name = "rescue",
      .words = "VOLUME",
      .summary = "promote a stale replica after all current ones are lost",

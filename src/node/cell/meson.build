@@ -10,6 +10,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'access/change.c', 'access/grants.c', 'access/machines.c', 'access/table.c',
   'health/evidence.c', 'health/home_disk.c',
   'migration/clearance.c', 'migration/import.c', 'migration/intercept.c', 'migration/origin.c', 'volumes/admit.c', 'volumes/blockers.c',
+  'volumes/eviction.c',
   'migration/link.c', 'migration/moves.c', 'migration/poll.c', 'migration/report.c', 'migration/source.c', 'migration/target.c', 'migration/upkeep.c', 'ring/publish.c',
   'quarantined.c', 'registry/refill.c', 'registry/rescue.c', 'registry/writeback.c', 'volumes/clone.c', 'volumes/guard.c', 'volumes/unregistered.c',
   'chunks/contents.c', 'chunks/generation.c', 'chunks/look.c', 's3/complete.c', 's3/kept.c',

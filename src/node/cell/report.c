@@ -36,6 +36,7 @@
 #include "node/cell/registry/moved.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
+#include "node/cell/volumes/eviction.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/places.h"
 #include "node/cell/volumes/relocate.h"
@@ -397,6 +398,7 @@ static void simplify(json_t *line, const struct cell_volume *volume)
     plain.data = DATA_LOG; /* the primary reads and writes the chunks */
     plain.cold = (struct cold_policy){0};
     plain.by_rack = false;
+    plain.grace = (struct contract_grace){0};
     plain.mount = MOUNT_EXPLICIT;
     plain.guests = GUESTS_NONE;
     if (contract_is_lazy(&plain)) /* release 0.2 has none there */
@@ -600,6 +602,7 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
         json_object_set_new(json, "damaged_log", json_true());
     if (view.known && host_scrub_failed(volume->host))
         json_object_set_new(json, "scrub_failed", json_true());
+    eviction_report(volume, json);
     if (view.known)
         add_live(json, &view.status, host_store(volume));
     else if (!volume->host)

@@ -33,6 +33,7 @@
 #include "node/cell/ring/ring.h"
 #include "node/cell/s3/s3.h"
 #include "node/cell/volumes/blockers.h"
+#include "node/cell/volumes/eviction.h"
 #include "node/cell/volumes/guard.h"
 #include "node/cell/volumes/log_repair.h"
 #include "node/cell/volumes/relocate.h"
@@ -235,6 +236,8 @@ static const struct row rows[] = {
      GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_purge},
     {{"volume-restore", SINCE_0_1, REQUEST_ONCE, {NEEDS(TEXT, "volume"), MAY(TEXT, "name")}},
      GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_restore},
+    {{"volume-evict", SINCE_0_5, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), NEEDS(TEXT, "client")}},
+     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_evict},
     {{"volume-move", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), NEEDS(NODE, "to")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_move},
     {{"hand-over", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), NEEDS(NODE, "to")}},

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * volume_evict.c: see volume_evict.h.
+ */
+#include "cli/volume_evict.h"
+
+#include <stdio.h>
+
+#include "admin/dry_run.h"
+#include "admin/hint.h"
+#include "io/json.h"
+#include "io/json_name.h"
+
+static const char *holdings_of(const json_t *client)
+{
+    if (!json_get_true(client, "changes"))
+        return "locks";
+    return json_get_true(client, "locks") ? "latest files and locks" : "latest files";
+}
+
+void volume_print_silent(const json_t *volume)
+{
+    const json_t *clients = json_object_get(volume, "silent_clients");
+    for (size_t i = 0; i < json_array_size(clients); i++) {
+        const json_t *client = json_array_get(clients, i);
+        printf("SILENT    client %s, for %llu s; calls that need its %s wait up to %llu s more\n",
+               answer_text(client, "machine"), answer_number(client, "silent_ms") / 1000,
+               holdings_of(client), answer_number(client, "left_ms") / 1000 + 1);
+        say_hint("          if it is switched off: pactfs volume evict %s %s\n",
+                 answer_text(volume, "name"), answer_text(client, "machine"));
+    }
+}
+
+int volume_evict(const struct arguments *arguments, const struct cell_home *home)
+{
+    const char *name = arguments->words[1], *client = arguments->words[2];
+    json_t *request = cell_request("volume-evict", "volume", name);
+    json_object_set_new(request, "client", json_name(client));
+    json_t *answer = cell_ask(home, dry_run_request(arguments, request), CELL_ASK_MS);
+    if (dry_run(arguments))
+        return dry_run_report(arguments, answer, "evict the client '%s' from '%s'", client, name);
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    printf("'%s' no longer waits for the client '%s'. Changes that conflict when it returns are "
+           "kept on that machine\n",
+           name, client);
+    json_decref(answer);
+    return EXIT_DONE;
+}

@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""A silent client is named and waited for, also by a new primary, until an administrator evicts it."""
+import fcntl
+import os
+import signal
+import subprocess
+
+import harness
+from harness import site
+from harness.processes import PATIENCE_S, signal_all, until
+
+
+class Eviction(site.Case):
+    def begin(self, nodes, *contract):
+        self.nodes = self.cell(nodes)
+        self.laptop = self.machine('laptop')
+        self.laptop.join(self.nodes[0], role='client')
+        self.nodes[0].create('v', 'grace=5m', *contract)
+        self.far = self.laptop.mount('v')
+
+    def signal_laptop(self, number):
+        signal_all(self.laptop.mount_pids(self.far), number)
+
+    def await_silence(self, node):
+        until('status names the client', lambda: 'client laptop is SILENT' in node.run('status', code=None).stdout)
+
+    def test_locks_outlast_a_failover_until_the_eviction(self):
+        self.begin(3)
+        number = self.nodes[0].json('volume', 'show', 'v')['view']['primary']
+        primary, node = self.nodes[number - 1], self.nodes[number % 3]
+        until('the registry survives a node', lambda: len(node.json('status')['registry'].get('members', ())) == 3)
+        near = node.mount('v')
+        for name in ('wanted', 'other', 'free'):
+            site.write(f'{near}/{name}', b'')
+        self.assertIn('nothing was evicted', node.run('volume', 'evict', 'v', 'laptop', code=1).stderr)
+        # Only a child may have the files open: each later child would close them, and wait for the stopped mount.
+        script = f'exec 3>>{self.far}/wanted 4>>{self.far}/other; flock 3; flock 4; echo; read; ! echo a >&3 && echo b >&4'
+        with subprocess.Popen(['bash', '-c', script], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+            holder.stdout.readline()
+            self.signal_laptop(signal.SIGSTOP)
+            try:
+                primary.kill()
+                waiter = subprocess.Popen(['flock', f'{near}/wanted', 'true'])
+                self.await_silence(node)
+                node.execute(['flock', f'{near}/free', 'true'])
+                node.run('volume', 'evict', 'v', 'desktop', code=1)
+                node.run('volume', 'evict', 'v', 'laptop', '--dry-run')
+                self.assertIn('volume evict v laptop', node.run('volume', 'show', 'v', code=None).stdout)
+                self.assertIsNone(waiter.poll())
+                node.run('volume', 'evict', 'v', 'LAPTOP')
+                self.assertEqual(waiter.wait(PATIENCE_S), 0)
+            finally:
+                self.signal_laptop(signal.SIGCONT)
+            site.read(f'{self.far}/free')
+            with open(f'{near}/other', 'rb') as other:
+                self.assertRaises(BlockingIOError, fcntl.flock, other, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        self.assertEqual((holder.returncode, site.read(f'{near}/wanted'), site.read(f'{near}/other')), (0, b'', b'b\n'))
+
+    def test_a_program_that_lost_a_change_is_fenced_until_the_recovery(self):
+        self.begin(2, 'replicas=2', 'failover=6s')
+        node = self.nodes[0]
+        with open(f'{self.far}/file', 'wb', buffering=0) as file:
+            os.fsync(file.fileno())
+            self.kill(*self.nodes)
+            file.write(b'mine')
+        self.signal_laptop(signal.SIGSTOP)
+        try:
+            self.up(*self.nodes)
+            self.await_silence(node)
+            node.run('volume', 'evict', 'v', 'laptop')
+            site.write(f'{node.mount("v")}/file', b'yours')
+        finally:
+            self.signal_laptop(signal.SIGCONT)
+        self.assertRaises(OSError, os.mkdir, f'{self.far}/result')
+        self.laptop.execute(['setsid', '-w', 'dd', 'if=/dev/null', f'of={self.far}/unrelated', 'conv=fsync'])
+        kept, = self.laptop.json('unsent')['unsent']
+        self.laptop.run('unsent', 'recover', kept['id'], self.path('saved'))
+        self.assertEqual(site.read(self.path('saved', 'files', 'file')), b'mine')
+        os.mkdir(f'{self.far}/result')
+        self.laptop.kill_mount(self.far)
+
+
+if __name__ == '__main__':
+    harness.main()
