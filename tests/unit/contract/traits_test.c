@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "core/contract/grace.h"
 #include "core/contract/keys.h"
 #include "core/contract/pages.h"
 #include "core/contract/rules.h"
@@ -271,6 +272,23 @@ static void long_leases_need_a_primary_that_grants_them(void **state)
         assert_false(compose("", values[i], &c));
 }
 
+static void grace_is_stored_only_when_it_is_set(void **state)
+{
+    struct contract c, usual, again;
+    struct contract_fault fault;
+    char text[CONTRACT_PRINT_MAX];
+    (void)state;
+    assert_true(compose("", "grace=60s", &usual) && wire_since(wire_record_feature(&usual)) < 5);
+    assert_int_equal(contract_grace_ns(&usual), UINT64_C(60000000000));
+    assert_true(compose("", "grace=0", &c) && wire_since(wire_record_feature(&c)) == 5);
+    assert_int_equal(contract_change_legal(&usual, &c, &fault), OK);
+    contract_print(&c, text, sizeof text);
+    assert_true(compose(text, NULL, &again) && contract_grace_ns(&again) == 0);
+    assert_false(compose("", "grace=6m", &c) || compose("", "grace=5", &c));
+    assert_false(compose("preset = edge", "grace=5s", &c));
+    assert_true(compose("preset = edge", NULL, &c) && contract_grace_ns(&c) == 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +301,7 @@ int main(void)
         cmocka_unit_test(page_cache_needs_leases_and_one_version),
         cmocka_unit_test(page_cache_is_a_comment_to_older_programs),
         cmocka_unit_test(long_leases_need_a_primary_that_grants_them),
+        cmocka_unit_test(grace_is_stored_only_when_it_is_set),
         cmocka_unit_test(hoarding_is_offered_only_where_it_can_be_turned_on),
         cmocka_unit_test(all_keys_and_presets_are_listed)};
     return cmocka_run_group_tests(tests, NULL, NULL);

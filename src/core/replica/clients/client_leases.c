@@ -318,6 +318,21 @@ void client_leases_ask_ahead(struct clients *c, const struct session *session, u
             ask_back(c, grant);
 }
 
+/* Files that one client has written and another reads often pass to that one. So the writer's lease
+ * is recalled as if it were still exclusive, but nobody waits for it. */
+struct grant *client_leases_grant(const struct call *call, struct session *session,
+                                  struct granted *inode)
+{
+    struct clients *c = call->clients;
+    if (inode->first && inode->first->released && !inode->first->number)
+        ask_back(c, inode->first);
+    struct grant *grant = grant_new(&c->leases.grants, inode, session);
+    grant->since = now_ns(c);
+    grant->order = call->order;
+    c->leases.made++;
+    return grant;
+}
+
 bool client_leases_recall(struct clients *c, uint64_t ino)
 {
     const struct granted *inode = grants_find(&c->leases.grants, ino);

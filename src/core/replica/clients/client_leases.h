@@ -51,6 +51,9 @@ void client_leases_unwant(struct call *call);      /* it does not wait for any *
  * change: nobody waits for them yet. client_leases_asked: that was all of them. */
 void client_leases_ask_ahead(struct clients *c, const struct session *session, uint64_t ino);
 void client_leases_asked(struct clients *c);
+/* A new, shared lease. client_leases_asked follows. */
+struct grant *client_leases_grant(const struct call *call, struct session *session,
+                                  struct granted *inode);
 /* Recalls a lease without a message: the reply at hand has to carry the number that it returns. */
 uint64_t client_leases_ask_in_reply(struct clients *c, struct grant *grant);
 /* lease_supply.c: is the inode so contended that nobody gets a lease on it for now? */

@@ -142,15 +142,14 @@ static void add_object(struct extras *extras, struct ws_found object)
     rest_on(extras->call, object.version.stamp);
 }
 
-static struct grant *new_grant(struct clients *c, struct session *session, uint64_t ino)
+static struct grant *new_grant(const struct call *call, struct session *session, uint64_t ino)
 {
+    struct clients *c = call->clients;
     struct grants *grants = &c->leases.grants;
     if (session->held_grants.count + 1 >= c->leases.most || grants->count + 1 >= 2 * c->leases.most)
         return NULL; /* XL4 */
-    struct grant *grant = grant_new(grants, grants_need(grants, ino), session);
-    grant->since = now_ns(c);
+    struct grant *grant = client_leases_grant(call, session, grants_need(grants, ino));
     grant->prefetched = true;
-    c->leases.made++;
     return grant;
 }
 
@@ -166,7 +165,7 @@ struct grant *extras_add_inode(struct extras *extras, uint64_t ino, bool exclusi
         return NULL; /* XL1 */
     if (!read_inode(call, ino, &version) || !has_room(extras, 1, version.value.len))
         return NULL;
-    grant = grant ? grant : new_grant(c, extras->session, ino);
+    grant = grant ? grant : new_grant(call, extras->session, ino);
     if (!grant)
         return NULL;
     add_object(extras, copy_of(call, key_inode(ino), version));

@@ -146,8 +146,11 @@ void grants_each_exclusive(struct session *session, void (*each)(void *ctx, stru
 
 static void share_if_released(void *ctx, struct grant *grant)
 {
-    if (grant->order <= grant->session->released)
-        share(ctx, grant);
+    if (grant->order > grant->session->released)
+        return;
+    share(ctx, grant);
+    grant->released = true;
+    grant->prefetched = false;
 }
 
 void grants_release(struct grants *grants, struct session *session, uint64_t order)

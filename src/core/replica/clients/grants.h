@@ -33,6 +33,7 @@ struct grant {
     struct granted *inode;
     struct session *session;
     bool exclusive;  /* write_back.c */
+    bool released;   /* it was exclusive until it fell idle */
     bool sliced;     /* time_slices.c: it was recalled when it was given */
     bool prefetched; /* prefetch.c: no request has used it yet */
     uint64_t number; /* of the recall that asked it back; 0: none has */

@@ -70,10 +70,7 @@ static bool lease(const struct supply *s, uint64_t ino, bool must)
     if (may) {
         INVARIANT(!prepared_bars(c, ino, false));                             /* Q2 */
         INVARIANT(must || !inode->wanted || MUTANT(lease_on_what_is_wanted)); /* H5 */
-        grant = grant_new(&c->leases.grants, inode, session);
-        grant->since = now_ns(c);
-        grant->order = s->call->order;
-        c->leases.made++;
+        client_leases_grant(s->call, session, inode);
     }
     grants_leave(&c->leases.grants, inode);
     return may;
@@ -351,6 +348,7 @@ static void fill_reply(struct call *call, struct session *session)
 void client_leases_supply(struct call *call, struct session *session)
 {
     fill_reply(call, session);
+    client_leases_asked(call->clients);
     const bool excludes = call->sequence || call->lease.exclusive ||
                           (call->lease.prefetch && call->lease.prefetch->exclusive_count);
     if (excludes && footprint_record(call->clients, session, &call->recorded) != OK) { /* FP1 */
