@@ -14,6 +14,7 @@ foreach name : ['cell', 'away', 'boot', 'mount', 'subdirectory', 'invitations', 
   test('cell_' + name, python, suite: name in ['many_volumes', 'joint'] ? ['cell', 'heavy'] : 'cell', args: files(name + '_test.py'), depends: [cell_tool, crowd_tool, library_tool, pactfs, pactfs_next, fsx_exe, posix_exe], env: cell_env, timeout: {'twins': 18000, 'access': 600, 'planned_move': 600, 'many_volumes': 1200}.get(name, 300),
     is_parallel: name != 'crowd', priority: name != 'crowd' ? 0 : -1)
 endforeach
+test('cell_deleted_space', python, suite: 'cell', args: files('deleted_space_test.py'), depends: pactfs, env: cell_env, timeout: 300)
 test('cell_grammar', python, suite: 'cell', args: files('grammar_test.py'), depends: pactfs, env: cell_env, timeout: 300)
 group_judge = executable('group_judge', 'group_judge.c', '../../src/sim/multicast/judge.c', dependencies: core_dep)
 group_library = executable('group_library', 'group_library.c', dependencies: libpactfs_dep)

@@ -17,6 +17,7 @@
 #include "core/base/assert.h"
 #include "io/fuse/notifier.h"
 #include "io/fuse/private.h"
+#include "io/fuse/saved_names.h"
 #include "io/whole_file.h"
 
 #define MS           UINT64_C(1000000)
@@ -340,6 +341,7 @@ void caches_init(struct mount *mount)
         .user_of = user_of,
         .doubt = doubt,
         .varies = varies,
+        .save_name = saved_names_put,
     };
     const struct mount_options *options = &mount->options;
     struct timespec tick = {0};
@@ -358,6 +360,7 @@ void caches_inherit(struct mount *mount, uint64_t until_ns)
 {
     kernel_inherit(&mount->cache,
                    until_ns ? until_ns : mount->env->ops->mono_ns(mount->env) + INHERITED_MS * MS);
+    saved_names_restore(mount);
 }
 
 void caches_sever(struct mount *mount)

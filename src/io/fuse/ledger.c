@@ -247,6 +247,11 @@ void ledger_commit(struct ledger *ledger)
     in_order();
 }
 
+bool ledger_has_changes(const struct ledger *ledger)
+{
+    return ledger->header->undos > 0;
+}
+
 uint64_t ledger_in_doubt(const struct ledger *ledger)
 {
     return ledger->header->prepared;

@@ -76,6 +76,8 @@ uint32_t ledger_next(const struct ledger *ledger, enum ledger_table table, uint3
 /* Directly before and after the act that ends the request `unique`. */
 void ledger_prepare(struct ledger *ledger, uint64_t unique);
 void ledger_commit(struct ledger *ledger);
+/* Has a record changed since the last commit? */
+bool ledger_has_changes(const struct ledger *ledger);
 /* The request of the transaction that was prepared and not committed, or 0. */
 uint64_t ledger_in_doubt(const struct ledger *ledger);
 /* Keeps the last transaction if that request has `ended`, and else undoes it. May be repeated. */

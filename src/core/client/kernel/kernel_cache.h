@@ -194,6 +194,8 @@ void kernel_inherit(struct kernel_cache *cache, uint64_t until);
 /* After that, for each cached descriptor of that process. */
 void kernel_inherit_cached(struct kernel_cache *cache, uint64_t ino);
 void kernel_inherit_listing(struct kernel_cache *cache, uint64_t nodeid);
+/* Likewise for each name that it has saved. */
+void kernel_inherit_name(struct kernel_cache *cache, const struct kernel_dentry *dentry);
 /* The kernel is gone. Held calls go on as soon as the jobs and the agent's requests have ended. */
 void kernel_sever(struct kernel_cache *cache);
 /* After that, when no call, recall or other work is left. */

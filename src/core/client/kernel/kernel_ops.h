@@ -62,6 +62,14 @@ struct kernel_user {
     bool unprivileged; /* it is known to have no capability that overrides ownership */
 };
 
+/* A name that the kernel may have. */
+struct kernel_dentry {
+    uint64_t dir; /* a node ID */
+    uint64_t ino; /* 0: it is gone */
+    struct bytes name;
+    uint32_t saved; /* the last result of kernel_ops.save_name for it, or 0 */
+};
+
 struct kernel_ops {
     /* Invalidates the attributes at once; replies under way become void. */
     void (*invalidate)(struct kernel_cache *cache, struct kernel_invalidation item);
@@ -89,6 +97,9 @@ struct kernel_ops {
     void (*doubt)(struct kernel_cache *cache, uint64_t ino);
     /* Does the inode's version depend on who asks? Then the kernel may keep nothing of it. */
     bool (*varies)(struct kernel_cache *cache, uint64_t ino);
+    /* Keeps the name for the next process's kernel_inherit_name, in place of its last state.
+     * Returns a number for it, or 0. May be NULL. */
+    uint32_t (*save_name)(struct kernel_cache *cache, const struct kernel_dentry *dentry);
 };
 
 #endif

@@ -51,6 +51,7 @@ struct known_name {
     uint64_t leased_until;          /* dentries.c; it has timed out by then */
     uint64_t brief_until;           /* brief.c; likewise */
     uint64_t told;                  /* the cache's names_told at its last update */
+    uint32_t saved;                 /* kernel_ops.save_name */
     enum name_lease lease;
     bool shared, evicting;
     uint8_t length;

@@ -13,6 +13,7 @@
  *   KN2  A missing name has a record only while it is leased, or being evicted.
  *   KN3  The records of forgotten inodes are swept whenever the table has doubled.
  *   KN4  A name whose eviction fails keeps its record: the primary asks in every round.
+ *   KN5  Each name that leads to an inode is saved, so the next process can evict it too.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -62,7 +63,12 @@ struct known_name *known_name(const struct kernel_cache *cache, uint64_t dir, st
     return entry ? entry->name : NULL;
 }
 
-/* KN1. */
+static uint32_t save(struct kernel_cache *cache, struct kernel_dentry dentry)
+{
+    return cache->ops->save_name ? cache->ops->save_name(cache, &dentry) : 0;
+}
+
+/* KN1, KN5. */
 static void lead_to(struct kernel_cache *cache, struct known_name *name, uint64_t ino)
 {
     if (name->ino == ino)
@@ -77,6 +83,8 @@ static void lead_to(struct kernel_cache *cache, struct known_name *name, uint64_
         former->names = name->next;
     }
     name->ino = ino;
+    name->saved = save(
+        cache, (struct kernel_dentry){name->dir, ino, {name->text, name->length}, name->saved});
     name->next = name->prev = NULL;
     if (!ino)
         return;
@@ -103,6 +111,13 @@ struct known_name *known_name_set(struct kernel_cache *cache, uint64_t dir, stru
     name->told = ++cache->names_told;
     lead_to(cache, name, ino);
     return name;
+}
+
+void kernel_inherit_name(struct kernel_cache *cache, const struct kernel_dentry *dentry)
+{
+    if (agent_knows(cache->agent, dentry->ino))
+        known_name_set(cache, dentry->dir, dentry->name, dentry->ino); /* which saves it anew */
+    save(cache, (struct kernel_dentry){.saved = dentry->saved});
 }
 
 void known_name_release(struct kernel_cache *cache, struct known_name *name)
