@@ -18,6 +18,7 @@
 #include "core/client/cache/round_trip.h"
 #include "core/client/read_window.h"
 #include "core/fs/dir.h"
+#include "core/fs/quota.h"
 #include "distant.h"
 
 #define A (&distant.clients[0])
@@ -560,6 +561,65 @@ static void random_lookups_in_large_directories_prefetch_nothing(void **state)
     assert_true(B->prefetched > 0);
 }
 
+/* --- quotas --- */
+
+static void set_quota(uint64_t ino, const char *attribute, const char *wish)
+{
+    struct fs_op op = on(FS_SETXATTR, ino, attribute);
+    op.value = bytes_from(wish);
+    must(A, op);
+    distant_pass(3 * FAILOVER);
+}
+
+static uint64_t quota_directory(uint64_t parent, const char *name, const char *wish)
+{
+    const uint64_t dir = change_name(A, FS_MKDIR, parent, name);
+    set_quota(dir, QUOTA_ATTRIBUTE, wish);
+    return dir;
+}
+
+static void a_full_quota_slows_only_its_own_tree(void **state)
+{
+    (void)state;
+    const uint64_t roomy = quota_directory(FS_ROOT_INO, "roomy", "files=1000000");
+    const uint64_t tight = quota_directory(FS_ROOT_INO, "tight", "files=12");
+    const uint64_t inner = quota_directory(tight, "inner", "files=1000000");
+    begin_counting();
+    for (uint32_t i = 0; i < 100; i++)
+        change_name(A, FS_MKNOD, roomy, numbered(i));
+    expect_trips("100 files beside a full quota", 20);
+    for (uint32_t i = 0; i < 10; i++)
+        change_name(A, FS_MKNOD, inner, numbered(i));
+    assert_int_equal(client_call(A, on(FS_MKNOD, inner, "more"))->err, ERR_DQUOT);
+}
+
+/* The quotas are too far for write-through, and each file fits alone. */
+static void moves_and_new_owners_stop_at_a_quota(void **state)
+{
+    enum { MOVED = 11, MIB_EACH = 14 };
+    static const char wish[] = "bytes=150000000";
+    uint64_t inos[MOVED];
+    (void)state;
+    const uint64_t project = quota_directory(FS_ROOT_INO, "project", wish);
+    set_quota(FS_ROOT_INO, QUOTA_ATTRIBUTE_USER "7", wish);
+    for (uint32_t i = 0; i < MOVED; i++) {
+        inos[i] = change_name(A, FS_MKNOD, FS_ROOT_INO, numbered(i));
+        for (uint64_t k = 0; k < MIB_EACH; k++)
+            write_at(A, inos[i], k << 20, 1u << 20);
+    }
+    change_name(A, FS_MKNOD, project, "note");
+    sync_all(A);
+    for (uint32_t i = 0; i < MOVED; i++) {
+        const struct fs_op chown = {
+            .code = FS_SETATTR, .ino = inos[i], .set = FS_SET_UID, .attr.uid = 7};
+        struct fs_op rename = on(FS_RENAME, FS_ROOT_INO, numbered(i));
+        rename.ino2 = project;
+        rename.name2 = rename.name;
+        assert_int_equal(client_call(A, rename)->err, i < MOVED - 1 ? OK : ERR_DQUOT);
+        assert_int_equal(client_call(A, chown)->err, i < MOVED - 1 ? OK : ERR_DQUOT);
+    }
+}
+
 static int strong(void **state)
 {
     (void)state;
@@ -584,6 +644,8 @@ int main(void)
         TEST(a_large_file),
         TEST(a_stream_fills_the_link),
         TEST(no_client_sees_the_past),
+        TEST(a_full_quota_slows_only_its_own_tree),
+        TEST(moves_and_new_owners_stop_at_a_quota),
         cmocka_unit_test_teardown(git_status_on_config_keeps_its_caches, distant_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
