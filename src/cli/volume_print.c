@@ -333,7 +333,9 @@ void volume_print(const json_t *volume)
                  (unsigned long long)volume_damage(volume));
     print_replicas(volume);
     if (answer_text(volume, "exports")[0])
-        printf("for NFS, in /etc/exports:\n  %s\n", answer_text(volume, "exports"));
+        printf("for NFS, turn delegations off (sysctl fs.leases-enable=0), and add to "
+               "/etc/exports:\n  %s\n",
+               answer_text(volume, "exports"));
 }
 
 void volume_name_primaries(const struct cell_home *home, json_t *volumes)

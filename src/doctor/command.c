@@ -80,6 +80,7 @@ int command_doctor(const struct arguments *arguments)
     json_decref(paths);
     if (!facts)
         return complain("%s", error.text);
+    doctor_inspect_exports(facts);
     doctor_ask_nodes(facts);
     json_t *diagnosis = doctor_diagnose(facts);
     int code = text_is(diagnosis, "state", "healthy")    ? EXIT_DONE

@@ -25,6 +25,7 @@
  *             status: its answer, if any. current: it has the registry. clock_ms: how far ahead.
  *   volumes   rows of volume-list or answers to volume-show, with "health"; and "rescue": what
  *             volume-rescue would do. volumes_error: why the list is incomplete.
+ *   unsafe_exports  [{server, path, setting, file}]: the setting is missing from that file
  */
 #ifndef PACTFS_DOCTOR_DOCTOR_H
 #define PACTFS_DOCTOR_DOCTOR_H
@@ -34,6 +35,8 @@
 /* inspect.c: the facts that these absolute paths hold. NULL, with a sentence: one is neither a home
  * nor a data disk, or they are of different cells. */
 json_t *doctor_inspect(const json_t *paths, struct store_error *error);
+/* exports.c: adds the unsafe NFS and SMB exports of this machine. */
+void doctor_inspect_exports(json_t *facts);
 /* ask_nodes.c: adds what the running nodes say. */
 void doctor_ask_nodes(json_t *facts);
 /* findings.c: the output of --json, as docs/guides/troubleshooting.md describes it. */

@@ -191,6 +191,14 @@ static void check_home(struct findings *f, const json_t *home)
                  answer_text(entry, "volume"), answer_text(entry, "reason"));
 }
 
+static void check_export(struct findings *f, const json_t *export)
+{
+    f->subject = path_of(export);
+    find(f, WARNING, "export-unsafe",
+         "%s exports it without `%s`, so its clients can miss other machines' changes or locks",
+         answer_text(export, "server"), answer_text(export, "setting"));
+}
+
 /* --- the cell and its volumes --- */
 
 static void check_cell(struct findings *f)
@@ -326,6 +334,8 @@ json_t *doctor_diagnose(const json_t *facts)
         check_node(&f, node);
     EACH (home, facts, "homes")
         check_home(&f, home);
+    EACH (export, facts, "unsafe_exports")
+        check_export(&f, export);
     EACH (volume, facts, "volumes") {
         check_volume(&f, volume);
         check_departed(&f, volume);

@@ -15,6 +15,7 @@ import threading
 
 from harness import cell
 import nfs
+import recipes
 
 TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..')
 INSIDE = 'PACTFS_TEST_INSIDE'
@@ -26,8 +27,8 @@ ENTRIES = 1000
 GANESHA = '''
 NFS_CORE_PARAM {{ Protocols = 4; Enable_NLM = false; Enable_RQUOTA = false; Enable_UDP = false; }}
 NFSv4 {{ RecoveryRoot = "{top}/recovery"; Graceless = true; }}
-EXPORT {{ Export_Id = 1; Path = "{where}"; Pseudo = "/v"; Protocols = 4; Access_Type = RW; Squash = None; SecType = sys;
-    FSAL {{ Name = VFS; }} }}
+EXPORT_DEFAULTS {{ Squash = None; }}
+{ganesha}
 '''
 SAMBA = '''
 [global]
@@ -45,11 +46,8 @@ SAMBA = '''
     pid directory = {top}/samba
     ncalrpc dir = {top}/samba/ncalrpc
     log file = {top}/samba.log
-[v]
-    path = {where}
+{samba}
     guest only = yes
-    oplocks = no
-    read only = no
 '''
 
 
@@ -112,7 +110,7 @@ class Served(cell.Mounting):
         """Starts a server of the mount, which ends with the test."""
         config, log = os.path.join(self.top, name + '.conf'), os.path.join(self.top, name + '.out')
         with open(config, 'w', encoding='utf-8') as file:
-            file.write(text.format(top=self.top, where=self.here))
+            file.write(text.format(top=self.top, ganesha=recipes.recipe('nfs-ganesha', self.here), samba=recipes.recipe('Samba', self.here)))
         with open(log, 'w', encoding='utf-8') as out:
             server = subprocess.Popen([*words, config], stdout=out, stderr=out, cwd=self.top)
         self.addCleanup(server.wait)
@@ -138,7 +136,7 @@ class Nfs(Served):
             with open(log, encoding='utf-8') as file:
                 self.fail(f'the server has ended:\n{file.read()}')
         try:
-            return nfs.Client('127.0.0.1', '/v')
+            return nfs.Client('127.0.0.1', '/work')
         except OSError:
             return None
 
@@ -199,6 +197,22 @@ class Nfs(Served):
         self.worked(others)
         self.assertEqual(sorted(name for name in listed if not name.startswith('other')), sorted(names))
 
+    def test_changes_of_another_machine(self):
+        """Also if they leave the directory's time as it was, as rsync or a clock that lags do."""
+        self.client.mkdir('/d')
+        for name in ('file', 'replaced'):
+            self.client.write(f'/d/{name}', b'old')
+            self.assertEqual(self.client.read(f'/d/{name}'), b'old')
+        self.assertEqual(sorted(self.list('/d')), ['file', 'replaced'])
+        before = os.stat(f'{self.other}/d')
+        os.rename(f'{self.other}/d/replaced', f'{self.other}/d/aside')
+        for name in ('file', 'replaced'):
+            with open(f'{self.other}/d/{name}', 'wb') as file:
+                file.write(b'newer and longer')
+        os.utime(f'{self.other}/d', ns=(before.st_atime_ns, before.st_mtime_ns))
+        self.assertEqual([self.client.read(f'/d/{name}') for name in ('file', 'replaced')], [b'newer and longer'] * 2)
+        self.assertEqual(sorted(self.list('/d')), ['aside', 'file', 'replaced'])
+
     def test_locks(self):
         """Those of NFS are the cell's."""
         self.client.write('/file', b'text')
@@ -222,7 +236,7 @@ class Samba(Served):
 
     def run_client(self, *commands):
         config = os.path.join(self.top, 'samba.conf')
-        return subprocess.run(['smbclient', '-s', config, '-N', '//127.0.0.1/v', '-c', '; '.join(commands)], stdout=subprocess.PIPE,
+        return subprocess.run(['smbclient', '-s', config, '-N', '//127.0.0.1/work', '-c', '; '.join(commands)], stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=cell.PATIENCE_S, check=False)
 
     def client(self, *commands):

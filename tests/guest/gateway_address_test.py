@@ -25,6 +25,7 @@ pactfs volume create work replicas=2 least=1 cache=write-through+invalidate
 for dir in /srv/1 /srv/2; do until mountpoint -q $dir; do pactfs mount work $dir >&2 || sleep 1; done; done
 pactfs volume show work | sed -n 's|^  .*CLIENTS(\(.*\)|/srv/work 192.0.2.20(no_root_squash,\1|p' >/etc/exports
 modprobe nfsd
+echo 0 >/proc/sys/fs/leases-enable
 ip link add lan up type bridge
 ip address add 192.0.2.20/24 dev lan
 '''

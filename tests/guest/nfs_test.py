@@ -17,7 +17,7 @@ mkdir -p /srv/work /srv/work2 /mnt /etc/nfs.conf.d && printf '[nfsd]\ngrace-time
 pactfs init /srv/cell --cell lab --listen 10.0.2.15 && pactfs volume create work replicas=2 least=1 &&
 mounted /srv/work && mounted /srv/work2 &&
 pactfs volume show work | sed -n 's/^  \(.*\)CLIENTS(\(.*\)/\1localhost(no_root_squash,\2/p' >/etc/exports &&
-systemctl start nfs-server && mount -t nfs -o vers=4.2 localhost:/srv/work /mnt
+echo 0 >/proc/sys/fs/leases-enable && systemctl start nfs-server && mount -t nfs -o vers=4.2 localhost:/srv/work /mnt
 '''
 TREE = '''
 (until [ -e /tmp/stop ]; do echo 1 >/srv/work2/one && mv /srv/work2/one /srv/work2/two && rm /srv/work2/two && echo 1 >>/tmp/rounds; done) &

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * exports.c: finds the NFS and SMB exports of this machine that serve a mounted volume with
+ * settings under which their clients miss other machines' changes. It touches no mounted volume,
+ * because one may hang.
+ */
+#include <glob.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "core/base/saved.h"
+#include "doctor/export_files.h"
+#include "doctor/step.h"
+#include "io/os/mountinfo.h"
+#include "io/whole_file.h"
+
+#define LINKS_MAX 40u
+
+static const struct server {
+    const char *name;
+    export_parser *parse;
+    const char *files;                          /* a pattern */
+    const char *program, *option, *long_option; /* with which a process names another file */
+} servers[] = {
+    {"Linux's NFS server", exports_of_nfsd,
+     "{/etc/exports,/etc/exports.d/*.exports,/var/lib/nfs/etab}", NULL, NULL, NULL},
+    {"nfs-ganesha", exports_of_ganesha, "/etc/ganesha/ganesha.conf", "ganesha.nfsd", "-f", "-f"},
+    {"Samba", exports_of_samba, "/etc/samba/smb.conf", "smbd", "-s", "--configfile"},
+};
+
+/* --- paths --- */
+
+static bool is_within(const char *path, const char *dir)
+{
+    const size_t length = strlen(dir);
+    return strncmp(path, dir, length) == 0 && (path[length] == '/' || !path[length]);
+}
+
+/* Is the path in a mounted volume; or with `below`, is a volume mounted below it? */
+static bool meets_volume(const char *path, bool below)
+{
+    struct mount_table table;
+    struct mount_entry entry;
+    bool meets = false;
+    if (!mount_table_open(&table, 0))
+        return false;
+    while (!meets && mount_table_next(&table, &entry))
+        meets = mount_type_is_pactfs(entry.type) &&
+                (below ? is_within(entry.dir, path) : is_within(path, entry.dir));
+    mount_table_close(&table);
+    return meets;
+}
+
+/* Resolves `path` from the directory `at`, where the root is "". True: it has entered a volume. */
+static bool walk(char at[PATH_MAX], const char *path, unsigned *links)
+{
+    char target[PATH_MAX];
+    if (path[0] == '/')
+        at[0] = 0;
+    for (size_t length; *(path += strspn(path, "/")); path += length) {
+        const size_t end = strlen(at);
+        length = strcspn(path, "/");
+        if (length <= 2 && strspn(path, ".") == length) {
+            char *slash = strrchr(at, '/');
+            if (length == 2 && slash)
+                *slash = 0;
+            continue;
+        }
+        snprintf(at + end, PATH_MAX - end, "/%.*s", (int)length, path);
+        if (meets_volume(at, false))
+            return true;
+        const ssize_t got = readlink(at, target, sizeof target - 1);
+        if (got <= 0 || ++*links > LINKS_MAX)
+            continue;
+        target[got] = at[end] = 0;
+        if (walk(at, target, links))
+            return true;
+    }
+    return false;
+}
+
+static bool serves_volume(const json_t *export)
+{
+    char at[PATH_MAX] = "";
+    unsigned links = 0;
+    return path_of(export)[0] == '/' &&
+           (walk(at, path_of(export), &links) ||
+            (json_get_true(export, "submounts") && meets_volume(at, true)));
+}
+
+/* --- files --- */
+
+/* True: the line is an include directive of Ganesha or Samba, for the files of `pattern`. */
+static bool includes(const char *file, const char *line, char pattern[PATH_MAX])
+{
+    line += strspn(line, " \t");
+    const bool folder = strncasecmp(line, "%dir", 4) == 0;
+    if (!folder && strncasecmp(line + (*line == '%'), "include", 7) != 0)
+        return false;
+    line += strcspn(line, " \t=");
+    line += strspn(line, " \t=\"");
+    int length = (int)strcspn(line, "\"#");
+    while (length && strchr(" \t", line[length - 1]))
+        length--;
+    const char *slash = *line == '/' ? NULL : strrchr(file, '/');
+    snprintf(pattern, PATH_MAX, "%.*s%.*s%s", slash ? (int)(slash + 1 - file) : 0, file, length,
+             line, folder ? "/*" : "");
+    return true;
+}
+
+/* Appends the file with all that it includes. `open` has the files that include it. */
+static void read_config(const char *file, json_t *open, FILE *out)
+{
+    char pattern[PATH_MAX];
+    struct text plain = {0};
+    size_t length;
+    char *raw = json_object_get(open, file) || json_object_size(open) > LINKS_MAX
+                    ? NULL
+                    : whole_file_read(file, &length);
+    if (!raw)
+        return;
+    json_object_set_new_nocheck(open, file, json_true());
+    (void)saved_text((struct bytes){(const uint8_t *)raw, length}, &plain);
+    free(raw);
+    for (char *rest = plain.data, *line; (line = strsep(&rest, "\n"));) {
+        glob_t found = {0};
+        if (!includes(file, line, pattern))
+            fprintf(out, "%s\n", line);
+        else if (glob(pattern, 0, NULL, &found) == 0)
+            for (size_t i = 0; i < found.gl_pathc; i++)
+                read_config(found.gl_pathv[i], open, out);
+        globfree(&found);
+    }
+    json_object_del(open, file);
+    text_free(&plain);
+}
+
+static json_t *exports_in(const struct server *server, const char *file)
+{
+    char *text = NULL;
+    size_t length;
+    FILE *out = allocated(open_memstream(&text, &length));
+    json_t *open = json_object();
+    read_config(file, open, out);
+    json_decref(open);
+    fclose(out);
+    json_t *exports = server->parse(allocated(text));
+    free(text);
+    return exports;
+}
+
+static bool kernel_grants_leases(void)
+{
+    FILE *file = fopen("/proc/sys/fs/leases-enable", "re");
+    const bool grants = !file || fgetc(file) != '0';
+    if (file)
+        fclose(file);
+    return grants;
+}
+
+static void add_fact(json_t *facts, const struct server *server, const json_t *export,
+                     const char *setting, const char *file)
+{
+    json_t *fact =
+        json_pack("{s:s, s:o, s:s, s:o}", "server", server->name, "path",
+                  json_name(path_of(export)), "setting", setting, "file", json_name(file));
+    bool known = false;
+    EACH (other, facts, "unsafe_exports")
+        known = known || json_equal(fact, other);
+    if (!known)
+        json_array_append(json_object_get(facts, "unsafe_exports"), fact);
+    json_decref(fact);
+}
+
+static void inspect_file(json_t *facts, const struct server *server, const char *file)
+{
+    json_t *exports = exports_in(server, file), *export;
+    for (size_t i = 0; (export = json_array_get(exports, i)); i++) {
+        if (!serves_volume(export))
+            continue;
+        if (server->parse == exports_of_nfsd && kernel_grants_leases())
+            add_fact(facts, server, export, "fs.leases-enable = 0", "/etc/sysctl.d/pactfs.conf");
+        EACH (setting, export, "needs")
+            add_fact(facts, server, export, json_string_value(setting), file);
+    }
+    json_decref(exports);
+}
+
+/* --- processes --- */
+
+/* The value of this option, if `word` is it. Another word follows, which may be empty. */
+static const char *value_in(const char *word, const char *option)
+{
+    if (strncmp(word, option, strlen(option)) != 0)
+        return NULL;
+    word += strlen(option);
+    return word + (*word == '=' || !*word);
+}
+
+/* Two NULs follow the contents, whose length it returns. */
+static size_t read_proc(const char *process, const char *name, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/%s", process, name);
+    FILE *file = fopen(out, "re");
+    const size_t length = file ? fread(out, 1, PATH_MAX - 2, file) : 0;
+    if (file)
+        fclose(file);
+    out[length] = out[length + 1] = 0;
+    return length;
+}
+
+/* The name comes first: reading the arguments of a process that hangs can hang. */
+static void inspect_process(json_t *facts, const struct server *server, const char *process)
+{
+    char words[PATH_MAX];
+    read_proc(process, "comm", words);
+    if (strncmp(words, server->program, strlen(server->program)) != 0)
+        return;
+    const size_t length = read_proc(process, "cmdline", words);
+    for (const char *word = words; word < words + length; word += strlen(word) + 1) {
+        const char *value = value_in(word, word[1] == '-' ? server->long_option : server->option);
+        if (value && value[0] == '/')
+            inspect_file(facts, server, value);
+    }
+}
+
+static void inspect_each(json_t *facts, const struct server *server, const char *pattern,
+                         void (*inspect)(json_t *, const struct server *, const char *))
+{
+    glob_t found = {0};
+    if (glob(pattern, GLOB_BRACE, NULL, &found) == 0)
+        for (size_t i = 0; i < found.gl_pathc; i++)
+            inspect(facts, server, found.gl_pathv[i]);
+    globfree(&found);
+}
+
+void doctor_inspect_exports(json_t *facts)
+{
+    bool shared = false; /* no other machine changes a local volume */
+    EACH (home, facts, "homes")
+        shared = shared || !text_is(home, "role", "local");
+    json_object_set_new(facts, "unsafe_exports", json_array());
+    for (size_t i = 0; shared && i < sizeof servers / sizeof *servers; i++) {
+        inspect_each(facts, &servers[i], servers[i].files, inspect_file);
+        if (servers[i].program)
+            inspect_each(facts, &servers[i], "/proc/[0-9]*", inspect_process);
+    }
+}
+
+json_t *plan_exports(const json_t *facts)
+{
+    const json_t *export = json_array_get(json_object_get(facts, "unsafe_exports"), 0);
+    if (!export)
+        return NULL;
+    const char *file = answer_text(export, "file");
+    return step_new("fix-export", "Put `%s` into %s, %sand restart %s.",
+                    answer_text(export, "setting"), file,
+                    is_within(file, "/etc/sysctl.d") ? "run `sysctl --system`, " : "",
+                    answer_text(export, "server"));
+}
