@@ -174,6 +174,19 @@ static void a_later_primary_does_not_wait_again(void **state)
     expect_all_made(f);
 }
 
+static void a_machine_that_has_rebooted_does_not_wait_for_itself(void **state)
+{
+    const struct files f = leave_unsent(1);
+    (void)state;
+    kill_client();
+    w.region.boot++;
+    start_client(false, 0);
+    append(f.one, "c");
+    pass(2 * FAILOVER);
+    assert_int_equal(call(locking(f.one, LOCK_EXCLUSIVE)), OK);
+    expect_text(f.dir, "one", "ac");
+}
+
 static bool evict(void *ctx, const struct silent_client *client)
 {
     assert_true(client->has_changes && client->has_locks);
@@ -308,6 +321,7 @@ int main(int argc, char **argv)
         TEST(a_lease_with_unsent_changes_is_not_released, in_grace),
         TEST(the_period_ends_also_for_a_client_that_is_only_deaf, in_grace),
         TEST(a_later_primary_does_not_wait_again, in_grace),
+        TEST(a_machine_that_has_rebooted_does_not_wait_for_itself, in_grace),
         TEST(only_a_silent_client_is_evicted, in_grace),
         TEST(nothing_is_made_behind_a_refused_change, after_grace),
         TEST(only_the_affected_program_is_fenced, after_grace),

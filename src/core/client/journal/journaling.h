@@ -65,7 +65,8 @@ struct journaling {
     enum restart_phase phase;
     uint64_t asking_until;
     uint64_t last_restored;
-    uint32_t reserved; /* slots */
+    uint64_t predecessor; /* the session that the journal named at the start; or 0 */
+    uint32_t reserved;    /* slots */
     bool resumed, kernel_unknown;
 };
 

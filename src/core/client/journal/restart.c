@@ -45,11 +45,22 @@ bool remote_is_recovering(const struct remote *remote)
 
 /* --- the session --- */
 
+static uint64_t predecessor_in(const struct unsent_region *region)
+{
+    const struct bytes note =
+        unsent_untrusted_note((struct bytes){region->bytes, region->size}, NOTE_SESSION);
+    struct session_note last = {0};
+    if (note.len >= sizeof last)
+        memcpy(&last, note.data, sizeof last);
+    return last.writes_back ? last.session : 0;
+}
+
 void restart_open(struct remote *remote)
 {
     struct journaling *journal = &remote->journal;
     if (!remote->options.journal)
         return;
+    journal->predecessor = predecessor_in(remote->options.journal);
     journal->file = unsent_open(remote->options.journal, remote->options.volume);
     const struct bytes note = unsent_note(journal->file, NOTE_SESSION);
     if (note.len >= sizeof journal->saved)

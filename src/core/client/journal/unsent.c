@@ -171,9 +171,9 @@ void unsent_settle(struct unsent *journal, struct unsent_entry *entry)
 
 /* --- notes --- */
 
-static uint32_t note_at(const struct unsent *journal, enum unsent_note note)
+static uint32_t note_at(enum unsent_note note, uint32_t copy)
 {
-    return (uint32_t)(NOTES_AT + NOTE_BYTES * (2 * note + journal->copies[note] % 2));
+    return (uint32_t)(NOTES_AT + NOTE_BYTES * (2 * note + copy % 2));
 }
 
 void unsent_set_note(struct unsent *journal, enum unsent_note note, const void *data, size_t len)
@@ -182,14 +182,14 @@ void unsent_set_note(struct unsent *journal, enum unsent_note note, const void *
     uint32_t *copy = &journal->copies[note];
     INVARIANT(sizeof head + len <= NOTE_BYTES);
     *copy ^= 1;
-    unsent_write(journal, note_at(journal, note), &head, sizeof head);
-    unsent_write(journal, note_at(journal, note) + sizeof head, data, len);
+    unsent_write(journal, note_at(note, *copy), &head, sizeof head);
+    unsent_write(journal, note_at(note, *copy) + sizeof head, data, len);
     unsent_write(journal, offsetof(struct head, copies) + sizeof *copy * note, copy, sizeof *copy);
 }
 
-struct bytes unsent_note(const struct unsent *journal, enum unsent_note note)
+static struct bytes note_in(struct bytes all)
 {
-    const struct bytes none = {NULL, 0}, all = unsent_data(journal, note_at(journal, note));
+    const struct bytes none = {NULL, 0};
     struct note_head head;
     if (all.len < NOTE_BYTES)
         return none;
@@ -198,6 +198,11 @@ struct bytes unsent_note(const struct unsent *journal, enum unsent_note note)
     bool intact =
         head.len <= NOTE_BYTES - sizeof head && head.sum == checksum32(body.data, body.len);
     return intact ? body : none;
+}
+
+struct bytes unsent_note(const struct unsent *journal, enum unsent_note note)
+{
+    return note_in(unsent_data(journal, note_at(note, journal->copies[note])));
 }
 
 /* --- opening --- */
@@ -220,6 +225,11 @@ bool unsent_volume(struct bytes region, uint8_t volume[16])
     const struct head head = head_of(region);
     memcpy(volume, head.volume, sizeof head.volume);
     return head.format == FORMAT;
+}
+
+struct bytes unsent_untrusted_note(struct bytes region, enum unsent_note note)
+{
+    return note_in(from(region, note_at(note, head_of(region).copies[note])));
 }
 
 /* False: it is damaged. A free one is not copied. */

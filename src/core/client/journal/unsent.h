@@ -104,6 +104,8 @@ uint32_t unsent_each(struct bytes region,
                      void *ctx);
 /* False: it is of another format, and must be left alone. */
 bool unsent_is_readable(struct bytes region);
+/* Before unsent_open, which may erase it. After a reboot it can be of any earlier time. */
+struct bytes unsent_untrusted_note(struct bytes region, enum unsent_note note);
 /* The UUID of its volume. False: it has none yet. */
 bool unsent_volume(struct bytes region, uint8_t volume[16]);
 

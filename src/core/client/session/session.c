@@ -50,6 +50,8 @@ static void ask_session(struct remote *remote, uint64_t now)
     while (!remote->opening)
         remote->opening = remote->env->ops->random(remote->env);
     open.serial = remote->opening;
+    if (!remote->options.stateless)
+        open.session = remote->journal.predecessor; /* GP5 of replica/clients/grace_period.c */
     open.open.writes_back = remote->options.behind;
     /* Making one is work for all replicas: not as often as a mere question. */
     remote->route.probe_ns = now + remote->timing.retry;

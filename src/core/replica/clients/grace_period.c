@@ -12,6 +12,9 @@
  *   GP3  After a failover it covers the session's footprint (footprint.h). A session without a
  *        recorded one has no grace period until its client is back, because all calls would wait.
  *   GP4  When it ends, a session with exclusive leases is suspended, so no later primary waits.
+ *   GP5  It ends early if an administrator evicts the client, or an OPEN names the session as its
+ *        predecessor, as after a reboot. A client that responds has its whole period again, so a
+ *        copy of its journal does it no harm.
  */
 #include "core/contract/grace.h"
 #include "core/replica/clients/private.h"
