@@ -21,7 +21,7 @@ class WithoutThePrimary(Mounting):
         self.programs = []
         super().setUp()
         self.cell_of(3)
-        self.volume('v')
+        self.volume('v', 'grace = 1s\n')
         self.move('v', 3)
         self.wait_for('three members', lambda: self.members('v') == {1, 2, 3})
         self.here, self.there = (self.mount(node) for node in self.nodes[:2])

@@ -66,7 +66,7 @@ class Case(Mounting):
         for name in self.names[1:self.node_count]:
             self.join(name)
         self.wait_for('all nodes run', lambda: all(self.alive(node) == self.node_count for node in self.nodes))
-        self.volume('v', 'failover = 500ms\n' if self.node_count == 3 else 'least = 1\n', replicas=self.node_count)
+        self.volume('v', 'grace = 1s\n' + ('failover = 500ms\n' if self.node_count == 3 else 'least = 1\n'), replicas=self.node_count)
         self.sides = [self.mount(node, name=f'home-{node.name}/work') for node in self.nodes[:2]]
         self.work = self.sides[0].where
         self.queue = f'{self.work}/queue'

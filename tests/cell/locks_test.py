@@ -73,7 +73,7 @@ class Program:
 
 
 class Locks(Mounting):
-    contract = ''
+    contract = 'grace = 1s'
 
     def setUp(self):
         self.programs = []

@@ -6,6 +6,7 @@ import json
 import os
 import signal
 import subprocess
+import sys
 from pathlib import Path
 
 from harness import cell
@@ -35,7 +36,7 @@ class Loss(Mounting):
 
     def test_a_paused_mount_applies_or_keeps_its_changes(self):
         node = self.first()
-        self.volume('v', 'failover = 8s\n', replicas=2)
+        self.volume('v', 'failover = 8s\ngrace = 0s\n', replicas=2)
         writer, other = self.mount(node), self.mount(node)
         files = {name: self.open(writer, name) for name in ('untouched', 'read', 'changed', 'truncated')}
         files['changed again'] = self.open(writer, 'changed')
@@ -44,9 +45,9 @@ class Loss(Mounting):
             os.fsync(fd)
 
         node.process.send_signal(signal.SIGSTOP)
-        os.pwrite(files['read'], b'new', 0)
-        os.pwrite(files['changed'], b'new', 0)
-        os.ftruncate(files['truncated'], 0)
+        late = 'import os; os.pwrite({read}, b"new", 0); os.pwrite({changed}, b"new", 0); os.ftruncate({truncated}, 0)'.format(**files)
+        # In this process group, every later fsync would fail.
+        subprocess.run([sys.executable, '-Sc', late], pass_fds=files.values(), start_new_session=True, timeout=PATIENCE_S, check=True)
         writer.process.send_signal(signal.SIGSTOP)
         node.end(signal.SIGKILL)  # with the changes in its socket
         node.start()
@@ -57,7 +58,7 @@ class Loss(Mounting):
             os.fsync(fd)
         writer.process.send_signal(signal.SIGCONT)
 
-        self.assertEqual(list(map(fsync_error, files.values())), [errno.EIO, 0, errno.EIO, errno.EIO, errno.EIO])
+        self.assertEqual(list(map(fsync_error, files.values())), [0, 0, errno.EIO, errno.EIO, errno.EIO])
         self.assertEqual(list(map(fsync_error, files.values())), [0] * 5)
         for mount in (writer, other):
             self.assertEqual([Path(mount.where, name).read_bytes() for name in ('read', 'changed', 'truncated')],
@@ -73,7 +74,7 @@ class Loss(Mounting):
 
     def test_the_journal_outlives_its_mount_and_the_mount_its_journal(self):
         node = self.first()
-        self.volume('v', replicas=2)
+        self.volume('v', 'grace = 1s\n', replicas=2)
         data = os.urandom(8 << 20)
         first = self.mount(node)
         Path(first.where, 'file').write_bytes(data)

@@ -23,7 +23,7 @@ KINDS = ('append', 'overwrite', 'truncate', 'rename')
 FILES = 200
 REST_S, LEASE_S = 2.1, 1.6
 # A node that starves must not look dead: a failover can end a session with write-back.
-CONTRACT = 'preset = strong\nreplicas = 2\nfailover = 4s\npage-cache = {}\n'
+CONTRACT = 'preset = strong\nreplicas = 2\nfailover = 4s\ngrace = 1s\npage-cache = {}\n'
 OLD_KERNEL = tuple(map(int, os.uname().release.split('.')[:2])) < (6, 6)
 
 

@@ -28,7 +28,7 @@ class TwoMachines(Mounting):
     def setUp(self):
         super().setUp()
         self.cell_of(2)
-        self.volume('v', replicas=2)
+        self.volume('v', 'grace = 1s\n', replicas=2)
         for node in self.nodes:
             self.mount(node)
 

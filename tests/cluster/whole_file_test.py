@@ -48,7 +48,7 @@ class WholeFile(unittest.TestCase):
         """A new volume. Returns its mount on the node."""
         WholeFile.volumes += 1
         self.volume = f'v{self.volumes}'
-        self.node.run('volume', 'create', self.volume, f'replicas={3 if SOAK else 2}', *contract, '--home', self.node.home)
+        self.node.run('volume', 'create', self.volume, f'replicas={3 if SOAK else 2}', 'grace=1s', *contract, '--home', self.node.home)
         self.addCleanup(shutil.rmtree, self.cache_dir, ignore_errors=True)
         there = self.node.mount(self.volume, f'{self.volume}-there')
         self.addCleanup(self.node.umount, there)

@@ -188,7 +188,7 @@ class Restart(site.Case):
     def test_unpublished_changes_without_a_journal_give_errors(self):
         self.begin()
         pathlib.Path(f'{self.node.home}/unsent').touch()
-        self.volume('v', 'replicas=2', 'share=session')
+        self.volume('v', 'replicas=2', 'share=session', 'grace=1s')
         for name in ('read', 'draft'):
             site.write(f'{self.here}/{name}', b'old')
         with open(f'{self.here}/read', 'r+b', buffering=0) as unchanged:
@@ -214,7 +214,7 @@ class Restart(site.Case):
     def test_a_lock_that_cannot_be_kept_gives_errors(self):
         self.begin()
         pathlib.Path(f'{self.node.home}/unsent').touch()  # so that there is no journal
-        self.volume('v', 'replicas=2')
+        self.volume('v', 'replicas=2', 'grace=1s')
         self.lose_lock(lambda: self.assertIn('hold locks', self.node.run('handover', self.here, code=1).stderr))
 
     def test_bft(self):
@@ -230,7 +230,7 @@ class Restart(site.Case):
 
     def test_syncfs_waits_for_the_replicas(self):
         self.begin()
-        self.volume('v', 'replicas=2')
+        self.volume('v', 'replicas=2', 'grace=1s')
         where = self.path('synced')
         done = self.node.run('mount', 'v', where, '--syncfs', code=None)
         if 'the option syncfs needs' in done.stderr:

@@ -10,7 +10,7 @@ from harness import site
 class PowerCut(site.Case):
     def test_synced_chunks_survive(self):
         nodes = self.cell(3, disk='2g')
-        nodes[0].create('v', 'data=chunks')
+        nodes[0].create('v', 'data=chunks', 'grace=1s')
         client = self.machine('client').join(nodes[0], role='client')
         where, data = client.mount('v'), os.urandom(3 << 20)
         site.write(f'{where}/file', data)
