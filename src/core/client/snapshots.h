@@ -20,6 +20,8 @@
  *       path through it fails as soon as the snapshot is deleted.
  *   V5  Releases up to 0.3 could give an inode a number that reaches above SNAPSHOTS_SHIFT. The
  *       number for the snapshot then stands for that excess too, and is never as small as one.
+ *   V6  Locks on a snapshot's files hold among the programs of this mount. They protect no change,
+ *       so no replica hears of them, and they never meet those on the live file.
  */
 #ifndef PACTFS_AGENT_SNAPSHOTS_H
 #define PACTFS_AGENT_SNAPSHOTS_H
@@ -39,11 +41,17 @@ struct snapshots_view {
     uint64_t times[SNAPSHOTS_SLOTS];    /* which snapshot a number stands for: V2; 0: none yet */
     uint32_t excesses[SNAPSHOTS_SLOTS]; /* V5 */
     uint64_t looks, looked[SNAPSHOTS_SLOTS]; /* counts; and when that was, by this count */
+    struct lock_table *locks;                /* V6; NULL until the first */
+    struct request *waiting;                 /* for those */
+    uint64_t waits;                          /* numbers them */
 };
 
-/* `inner` stays the caller's and must outlive it. `now`: nanoseconds since 1970. Nothing to
- * free. */
+/* `inner` stays the caller's and must outlive it. `now`: nanoseconds since 1970. */
 struct executor *snapshots_view_init(struct snapshots_view *view, struct executor *inner,
                                      uint64_t now);
+/* The mount ends: all that wait for a lock are answered with HELD. */
+void snapshots_view_give_up(struct snapshots_view *view);
+/* Needed if `inner` has locks. No request may be under way. A view of zeros may be freed. */
+void snapshots_view_free(struct snapshots_view *view);
 
 #endif

@@ -125,6 +125,7 @@ static void let_go(uv_timer_t *timer)
     struct mounting *mounting = timer->data;
     agent_free(mounting->agent);
     mounting->agent = NULL;
+    snapshots_view_free(&mounting->snapshots);
     stack_detach_files(&mounting->connection.stack);
     other_volumes_close(mounting, close_cache);
 }
@@ -304,6 +305,7 @@ static void space(void *ctx, struct env_space *out)
 
 static void give_up(void *ctx)
 {
+    snapshots_view_give_up(&OWNER(ctx, struct mounting, connection)->snapshots);
     connection_give_up(ctx);
 }
 
