@@ -20,7 +20,7 @@ test('marks', python, suite: 'sim', timeout: 1200, is_parallel: false, priority:
 # The same of a replicated volume, by its own scenarios.
 primary = ['--primary', pactfs_instrumented, '--scenarios']
 foreach name : ['agents', 'attributes', 'cut-off', 'machines', 'write-back', 'fenced', 'clocks', 'disk-errors', 'disk-stall', 'everything3', 'everything5', 'kills', 'leases', 'limits', 'locks', 'lost-disk',
-    'one-way', 'pauses', 'power-cuts', 'read-one', 'stateless', 'registry-outage', 'hand-over', 'partitions', 'rot', 'transactions', 'tree', 'snapshots', 'versions']
+    'one-way', 'pauses', 'power-cuts', 'read-one', 'stateless', 'registry-outage', 'hand-over', 'partitions', 'rot', 'transactions', 'tree', 'snapshots', 'snapshots-parts', 'versions']
   primary += files('../../scenarios/primary-' + name + '.scn')
 endforeach
 foreach name : ['two-phase-bank', 'two-phase-lists', 'timestamp-bank', 'timestamp-lists', 'synced-kills', 'synced-everything',

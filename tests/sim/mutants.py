@@ -265,6 +265,8 @@ BY_HAND = (
     'versions_lost_unnoticed',
     'snapshot_not_kept',
     'snapshot_not_compared',
+    'long_history_dropped',
+    'part_forgets_versions',
     'past_not_held',
     'past_reads_newest',
     'cleaner_leaves_deletion',

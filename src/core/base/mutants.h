@@ -87,6 +87,8 @@
     X(past_reads_newest, "who reads an earlier state is shown what is there now")                  \
     X(versions_lost_unnoticed, "a time is read of which versions are missing")                     \
     X(snapshot_not_kept, "what is overwritten goes although a snapshot has it")                    \
+    X(long_history_dropped, "a copy lacks the old versions that one record does not take")         \
+    X(part_forgets_versions, "a later part of an object supersedes what snapshots have")           \
     X(snapshot_not_compared, "what only a snapshot has is not copied to another replica")          \
     /* replicas */                                                                                 \
     X(note_not_logged, "the note is kept in memory only")                                          \

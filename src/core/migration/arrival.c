@@ -301,6 +301,7 @@ void arrival_lend(struct arrival *a, struct store *store)
                                                           .net = a->options.net,
                                                           .store = store,
                                                           .timing = a->options.timing,
+                                                          .becomes_replica = true,
                                                           .say = a->options.say,
                                                           .failed = a->options.failed,
                                                           .ctx = a->options.ctx});

@@ -9,6 +9,7 @@
 #include "core/store/ship.h"
 
 #define ABSENT_MOST 1024u /* objects deleted by one record */
+#define PART_FLAGS  (FRAME_MOVED | FRAME_STAMPED | FRAME_CONTINUES)
 
 static bool is_run(const struct entry *entry)
 {
@@ -20,6 +21,8 @@ static bool is_run(const struct entry *entry)
 static bool goes_on(const struct entry *last, const struct entry *entry)
 {
     int order = stamp_compare(entry->stamp, last->stamp);
+    if (!object_key_equal(&last->key, &entry->key))
+        return false;
     if (order != 0)
         return order > 0 && !(last->replaces && last->action == WRITE_DELETE);
     return is_run(last) && is_run(entry) &&
@@ -32,11 +35,11 @@ static bool well_formed(const struct shipment *s)
 {
     for (uint32_t i = 0; i < s->count; i++) {
         const struct entry *entry = &s->entries[i], *last = i ? entry - 1 : NULL;
-        bool first = !last || !object_key_equal(&last->key, &entry->key);
+        bool first = entry->replaces;
         bool stamped =
             stamp_compare(entry->stamp, STAMP_ZERO) > 0 && entry->stamp.time != UINT64_MAX;
         if (first ? entry->action == WRITE_PUNCH || (entry->action != WRITE_DELETE && !stamped)
-                  : !stamped || !goes_on(last, entry))
+                  : !stamped || (last && !goes_on(last, entry)))
             return false;
     }
     return true;
@@ -49,9 +52,9 @@ static enum err can_write(const struct store *store)
 }
 
 /* Appends and applies; the record says which commit was the last. */
-static enum err put_record(struct store *store, struct append *append)
+static enum err put_record(struct store *store, struct append *append, uint32_t flags)
 {
-    append->flags = FRAME_ADOPTED;
+    append->flags = flags;
     append->stamp = store->last_stamp;
     enum err err = log_append(store, append);
     err = err ? err : store_apply(store, append->entries, append->count);
@@ -100,6 +103,20 @@ static enum err open_merged(struct store *store, const struct store_shipped *shi
 typedef enum err shipment_opener(struct store *store, const struct store_shipped *shipped,
                                  uint32_t flags, struct shipment *out);
 
+static enum err put_shipment(struct store *store, const struct store_shipped *shipped,
+                             struct shipment *s, uint32_t flags)
+{
+    if (!well_formed(s))
+        return ERR_DECODE;
+    if (!s->count)
+        return OK;
+    for (uint32_t i = 0; i < s->count && store->identity.format != FORMAT_PARTIAL; i++)
+        store->counters.unrepaired += s->entries[i].action == WRITE_ELSEWHERE;
+    shipment_thin(store, shipped, s);
+    struct append append = shipment_append(shipped, s);
+    return put_record(store, &append, flags);
+}
+
 static enum err adopt(struct store *store, const struct store_shipped *shipped,
                       shipment_opener *opener)
 {
@@ -107,15 +124,7 @@ static enum err adopt(struct store *store, const struct store_shipped *shipped,
     enum err err = can_write(store);
     arena_reset(&store->arena);
     err = err ? err : opener(store, shipped, FRAME_ADOPTED, &s);
-    if (!err && !well_formed(&s))
-        err = ERR_DECODE;
-    if (err || !s.count)
-        return err;
-    for (uint32_t i = 0; i < s.count && store->identity.format != FORMAT_PARTIAL; i++)
-        store->counters.unrepaired += s.entries[i].action == WRITE_ELSEWHERE;
-    shipment_thin(store, shipped, &s);
-    struct append append = shipment_append(shipped, &s);
-    return put_record(store, &append);
+    return err ? err : put_shipment(store, shipped, &s, FRAME_ADOPTED);
 }
 
 enum err store_adopt(struct store *store, const struct store_shipped *shipped)
@@ -131,6 +140,30 @@ enum err store_adopt_lost(struct store *store, const struct store_shipped *shipp
 enum err store_adopt_merged(struct store *store, const struct store_shipped *shipped)
 {
     return adopt(store, shipped, open_merged);
+}
+
+enum err store_adopt_part(struct store *store, const struct store_shipped *shipped,
+                          struct stamp after)
+{
+    struct shipment s;
+    struct version newest;
+    enum err err = can_write(store);
+    arena_reset(&store->arena);
+    err = err ? err : shipment_open_lossy(store, shipped, FRAME_ADOPTED, &s);
+    if (err || !s.count)
+        return err;
+    if (stamp_compare(s.entries[0].stamp, after) <= 0)
+        return ERR_DECODE;
+    if (store->base.state != BASE_ADOPTING ||
+        lookup(store, &s.entries[0].key, STAMP_MAX, &newest) != OK ||
+        stamp_compare(newest.stamp, after) != 0)
+        return ERR_STALE;
+    for (uint32_t i = 0; i < s.count; i++) { /* as a replay decodes them */
+        s.entries[i].replaces = false;
+        s.entries[i].follows = !MUTANT(part_forgets_versions);
+    }
+    snapshots_want_checkpoint(store);
+    return put_shipment(store, shipped, &s, PART_FLAGS);
 }
 
 bool store_keeps_older(struct store *store, const struct object_key *key)
@@ -159,7 +192,7 @@ enum err store_adopt_absent(struct store *store, const struct object_key *keys, 
                 append.entries[append.count++] =
                     (struct entry){.action = WRITE_DELETE, .key = keys[done], .replaces = true};
         if (append.count)
-            err = put_record(store, &append);
+            err = put_record(store, &append, FRAME_ADOPTED);
     }
     return err;
 }

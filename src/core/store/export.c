@@ -7,15 +7,21 @@
  *
  * Before the version that is asked for stand those that the volume's snapshots have of the object,
  * oldest first; of a block, what each changed.
+ *
+ * Invariants
+ *   XP1  No version that a snapshot has is left out, unless the caller asks for OVERFLOW_OMITS.
+ *   XP2  An object that overflows has its records to itself. Each has at least one version, and
+ *        ends between two versions.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/store/store_private.h"
 
-#define ENTRY_COST 64u        /* of an encoded entry beyond value and checksums, at most */
-#define BARE_COST  256u       /* of a block without its bytes, mostly */
-#define PAST_MOST  (3u << 20) /* bytes of one object for snapshots: it has to fit a message */
+#define ENTRY_COST    64u        /* of an encoded entry beyond value and checksums, at most */
+#define BARE_COST     256u       /* of a block without its bytes, mostly */
+#define PART_MOST     (3u << 20) /* bytes of one object in one record: it has to fit a message */
+#define PARTS_PENDING 16u        /* so many fit into what may wait for the log */
 
 struct exporting {
     struct store_read read;
@@ -186,53 +192,29 @@ static enum err next_past(struct store *store, const struct object_key *key, str
 struct past {
     struct version last; /* the one that the entries so far have made */
     bool any;
-    struct stamp from; /* the first that there is room for; ZERO: all */
-    uint64_t cost;
 };
 
-/* A version that snapshots have, and what it takes: as the first one, or behind the one before. */
-struct step {
-    struct stamp stamp;
-    uint64_t first, behind;
-};
-
-/* The oldest of the steps with which all that follows fits; what that takes is past->cost. */
-static uint32_t first_that_fits(const struct step *steps, uint32_t count, uint32_t most,
-                                struct past *past)
+/* It has to fit the joiner's segments, too, which are as large as those here. */
+static uint64_t part_bytes(const struct store *store)
 {
-    uint64_t later = steps[count].behind;
-    uint32_t from = count;
-    past->cost = steps[count].first;
-    while (from > 0 && steps[from - 1].first + later <= most) {
-        from--;
-        past->cost = steps[from].first + later;
-        later += steps[from].behind;
-    }
-    return from;
+    uint64_t segment = store->limits.segment_bytes / 8 * 7;
+    uint64_t pending = store->limits.pending_bytes / PARTS_PENDING;
+    uint64_t most = segment < pending ? segment : pending;
+    return most < PART_MOST ? most : PART_MOST;
 }
 
-/* From which one on they fit a message, and the joiner's segments, which are as large as those
- * here. */
+/* What `newest` adds to the record with all that snapshots have before it. */
 static enum err measure_past(struct store *store, const struct object_key *key,
-                             const struct version *newest, struct past *past)
+                             const struct version *newest, uint64_t *cost)
 {
-    uint32_t most = store->limits.segment_bytes / 8 * 7, count = 0;
-    struct step *steps = allocated(malloc(sizeof *steps * (store->snapshots.count + 1)));
-    struct version version, last;
-    struct stamp at = STAMP_ZERO;
+    struct version version, last = {.stamp = STAMP_ZERO};
     enum err err;
-    while ((err = next_past(store, key, at, newest->stamp, &version)) == OK) {
-        steps[count] = (struct step){version.stamp, cost_of(&version, NULL),
-                                     cost_of(&version, count ? &last : NULL)};
-        at = version.stamp;
+    *cost = 0;
+    while ((err = next_past(store, key, last.stamp, newest->stamp, &version)) == OK) {
+        *cost += cost_of(&version, *cost ? &last : NULL);
         last = version;
-        count++;
     }
-    steps[count] =
-        (struct step){newest->stamp, cost_of(newest, NULL), cost_of(newest, count ? &last : NULL)};
-    uint32_t from = first_that_fits(steps, count, most < PAST_MOST ? most : PAST_MOST, past);
-    past->from = from ? steps[from - 1].stamp : STAMP_ZERO;
-    free(steps);
+    *cost += cost_of(newest, *cost ? &last : NULL);
     return err == ERR_NOENT ? OK : err;
 }
 
@@ -249,43 +231,27 @@ static void add_state(struct exporting *e, const struct object_key *key,
     past->last = *version;
 }
 
-/* The last of the snapshots that have the version at `from` of the object, or one before it: what
- * they have does not go into the message. */
-static struct stamp left_out(struct store *store, const struct object_key *key, struct stamp from)
+/* As add_state, for the versions behind past->last up to `newest`, or for one part of them. */
+static enum err add_history(struct exporting *e, const struct object_key *key, struct stamp newest,
+                            struct past *past)
 {
-    const struct snapshots *all = &store->snapshots;
-    struct stamp last = STAMP_ZERO;
-    struct version version;
-    for (uint32_t i = 0; i < all->count && stamp_compare(from, STAMP_ZERO) != 0; i++)
-        if (lookup(store, key, all->list[i].at, &version) == OK &&
-            stamp_compare(version.stamp, from) <= 0)
-            last = all->list[i].at;
-    return last;
-}
-
-/* As add_state, for all that snapshots have of the object; what is left out is noted. */
-static enum err add_past(struct store *store, struct exporting *e, const struct object_key *key,
-                         const struct version *newest, struct past *past)
-{
-    struct version version;
-    enum err err;
-    struct stamp at = past->from, without = left_out(store, key, at);
-    if (stamp_compare(without, e->export->left_out) > 0)
-        e->export->left_out = without;
-    while ((err = next_past(store, key, at, newest->stamp, &version)) == OK) {
+    uint32_t count = e->count;
+    for (uint64_t bytes = 0; stamp_compare(past->last.stamp, newest) < 0;) {
+        struct version version;
+        enum err err = next_past(e->store, key, past->last.stamp, newest, &version);
+        if (err == ERR_NOENT)
+            err = lookup(e->store, key, newest, &version);
+        if (err)
+            return err;
+        bytes += cost_of(&version, past->any ? &past->last : NULL);
+        if (e->count > count && bytes > part_bytes(e->store)) {
+            INVARIANT(count == 0 && e->export->overflow == OVERFLOW_CONTINUES); /* XP2 */
+            e->export->reached = e->entries[e->count - 1].stamp;
+            break;
+        }
         add_state(e, key, &version, past);
-        at = version.stamp;
     }
-    return err == ERR_NOENT ? OK : err;
-}
-
-bool snapshots_fit(struct store *store, const struct object_key *key)
-{
-    struct version newest;
-    struct past past = {.cost = 0};
-    return lookup(store, key, STAMP_MAX, &newest) == OK &&
-           measure_past(store, key, &newest, &past) == OK &&
-           stamp_compare(left_out(store, key, past.from), store->snapshots.lost) <= 0;
+    return OK;
 }
 
 /* The object as it is to be given; NOENT: it is not there. */
@@ -305,47 +271,92 @@ static enum err version_of(struct store *store, const struct store_export *expor
     return lookup(store, key, export->at, version);
 }
 
-static enum err add_object(struct store *store, struct exporting *e, const struct object_key *key,
-                           const struct version *version, struct past *past)
+static void add_newest(struct exporting *e, const struct object_key *key,
+                       const struct version *version)
 {
-    uint32_t count = e->count;
-    enum err err = past->cost ? add_past(store, e, key, version, past) : OK;
-    if (!err)
-        add_state(e, key, version, past);
-    if (!err && e->count == count)
+    if (version_present(version))
+        add_state(e, key, version, &(struct past){.any = false});
+    else
         add_entry(e, key, version->stamp, WRITE_DELETE);
-    return err;
+}
+
+/* XP1, of the first key. */
+static enum err add_overflowing(struct exporting *e, const struct version *newest)
+{
+    struct store_export *export = e->export;
+    struct past past = {.any = false};
+    if (export->overflow == OVERFLOW_OMITS || MUTANT(long_history_dropped)) {
+        export->left_out = MUTANT(long_history_dropped) ? STAMP_ZERO : newest->stamp;
+        snapshots_before(e->store, &export->left_out);
+        add_newest(e, export->keys, newest);
+        return OK;
+    }
+    return export->overflow == OVERFLOW_CONTINUES
+               ? add_history(e, export->keys, newest->stamp, &past)
+               : ERR_LIMIT;
 }
 
 /* Takes as many of the keys as go into one record. */
-static enum err plan(struct store *store, struct exporting *e)
+static enum err add_objects(struct store *store, struct exporting *e)
 {
     struct store_export *export = e->export;
-    uint64_t bytes = 0;
-    if (!store_readable(store, export->at))
-        return ERR_SNAPSHOT_GONE;
-    for (; export->taken < export->count; export->taken++) {
+    for (uint64_t bytes = 0; export->taken < export->count; export->taken++) {
         const struct object_key *key = &export->keys[export->taken];
         struct version version = {.stamp = STAMP_ZERO, .block = object_kind_is_block(key->kind)};
-        struct past past = {.cost = 0};
+        uint64_t history = 0;
         if (!object_kind_is_shared(key->kind))
             return ERR_DECODE;
         enum err err = version_of(store, export, key, &version);
         if (!err && snapshots_history(store, key, version.stamp))
-            err = measure_past(store, key, &version, &past);
+            err = measure_past(store, key, &version, &history);
         if (err && err != ERR_NOENT)
             return err;
         if (err)
             version = (struct version){.stamp = STAMP_ZERO, .block = version.block};
-        bool bare = export->bare && key->kind == OBJECT_BLOCK;
-        bytes += past.cost ? past.cost : bare ? BARE_COST : cost_of(&version, NULL);
-        if (export->taken && bytes > export->most_bytes)
+        bool bare = export->bare && key->kind == OBJECT_BLOCK,
+             overflows = history > part_bytes(store);
+        bytes += history ? history : bare ? BARE_COST : cost_of(&version, NULL);
+        if (export->taken && (overflows || bytes > export->most_bytes))
             return OK;
-        err = add_object(store, e, key, &version, &past);
-        if (err)
+        if (overflows) {
+            err = add_overflowing(e, &version);
+            export->taken = !export->reached.time;
+            return err;
+        }
+        if (!history)
+            add_newest(e, key, &version);
+        else if ((err = add_history(e, key, version.stamp, &(struct past){.any = false})) != OK)
             return err;
     }
     return OK;
+}
+
+/* Is the version with which the last part ended still here? Its snapshot may have been deleted. */
+static bool can_continue(const struct exporting *e, struct version *last, struct version *newest)
+{
+    const struct store_export *export = e->export;
+    return export->after.time && export->count && export->overflow == OVERFLOW_CONTINUES &&
+           object_kind_is_tree(export->keys->kind) &&
+           lookup(e->store, export->keys, export->after, last) == OK &&
+           stamp_compare(last->stamp, export->after) == 0 &&
+           version_of(e->store, export, export->keys, newest) == OK &&
+           stamp_compare(newest->stamp, export->after) > 0;
+}
+
+static enum err plan(struct store *store, struct exporting *e)
+{
+    struct store_export *export = e->export;
+    struct past past = {.any = true};
+    struct version newest;
+    if (!store_readable(store, export->at))
+        return ERR_SNAPSHOT_GONE;
+    if (!can_continue(e, &past.last, &newest)) {
+        export->after = STAMP_ZERO;
+        return add_objects(store, e);
+    }
+    enum err err = add_history(e, export->keys, newest.stamp, &past);
+    export->taken = !export->reached.time;
+    return err;
 }
 
 static void encode_head(struct exporting *e)
@@ -404,7 +415,7 @@ static struct exporting *begin(struct store *store, struct store_export *export)
     e->export = export;
     export->impl = e;
     export->taken = 0;
-    export->left_out = STAMP_ZERO;
+    export->left_out = export->reached = STAMP_ZERO;
     export->head = export->payload = (struct bytes){NULL, 0};
     arena_init(&e->arena);
     return e;

@@ -166,22 +166,22 @@ enum err record_decode(const struct record_in *record, struct arena *arena,
         struct object_key key = {(uint8_t)e->kind, e->ino, e->sub};
         bool first = !last || !object_key_equal(last, &key);
         uint32_t at = e->shares ? entry.payload.offset : payload;
-        entry = (struct entry){.action = (enum write_action)e->action,
-                               .key = key,
-                               .value = {e->value.data, e->value.len},
-                               .first_page = e->first_page,
-                               .length = e->length,
-                               .sums = e->sums,
-                               .stamp = flags & FRAME_OWN_STAMPS
-                                            ? (struct stamp){e->time, e->node}
-                                            : (struct stamp){message->time, message->node},
-                               .frame = record->at,
-                               .payload = {record->at.segment, at},
-                               .weight = (uint32_t)pactfs__entry__get_packed_size(e),
-                               .moved = (flags & FRAME_MOVED) != 0,
-                               .shares = e->shares != 0,
-                               .replaces = first && (flags & FRAME_ADOPTED),
-                               .follows = !first && (flags & FRAME_ADOPTED)};
+        entry = (struct entry){
+            .action = (enum write_action)e->action,
+            .key = key,
+            .value = {e->value.data, e->value.len},
+            .first_page = e->first_page,
+            .length = e->length,
+            .sums = e->sums,
+            .stamp = flags & FRAME_OWN_STAMPS ? (struct stamp){e->time, e->node}
+                                              : (struct stamp){message->time, message->node},
+            .frame = record->at,
+            .payload = {record->at.segment, at},
+            .weight = (uint32_t)pactfs__entry__get_packed_size(e),
+            .moved = (flags & FRAME_MOVED) != 0,
+            .shares = e->shares != 0,
+            .replaces = first && (flags & FRAME_ADOPTED),
+            .follows = (!first && (flags & FRAME_ADOPTED)) || (flags & FRAME_CONTINUES)};
         last = &entry.key;
         each(ctx, &entry);
         payload += entry_payload(&entry);

@@ -32,6 +32,9 @@ enum frame_flags {
     FRAME_NOTE = 4,     /* the node's own note */
     FRAME_REBASE = 8,   /* no entries: the store is what it was elsewhere at the record's stamp */
     FRAME_STAMPED = 16, /* with MOVED: the record has a stamp, as all others do */
+    /* With MOVED: later versions of an object that is adopted in parts. Release 0.4 ignores the
+     * flag, and so may forget old versions; a checkpoint keeps it from replaying such records. */
+    FRAME_CONTINUES = 32,
 };
 /* Records with one of these are made here and are no part of the volume's order: their entries have
  * stamps of their own, and the record's says which was the last committed when it was written. A

@@ -131,6 +131,14 @@ struct store_contents {
 enum err store_contents(struct store *store, const struct object_key *key,
                         struct store_contents *out);
 
+/* What becomes of an object whose versions in snapshots are more than one record takes. These
+ * numbers are on the wire. */
+enum export_overflow {
+    OVERFLOW_REFUSES = 0,   /* LIMIT */
+    OVERFLOW_CONTINUES = 1, /* it comes in parts, oldest versions first */
+    OVERFLOW_OMITS = 2,     /* only the version at `at` comes: see left_out */
+};
+
 /* Reads whole objects, as they were at `at`, into one encoded record (of entries with their own
  * stamps, as adopt takes them) and its payload. Stops before the object with which most_bytes is
  * passed, but takes at least one; objects that are not present become DELETE entries. */
@@ -141,12 +149,15 @@ struct store_export {
     struct stamp gone_by; /* what was deleted behind `at`, up to this stamp, is not present */
     uint32_t most_bytes;
     bool bare; /* of files only which pages hold data, and not the bytes (elsewhere.h) */
+    enum export_overflow overflow;
+    struct stamp
+        after; /* `reached` of the last part of the first key; or ZERO. Becomes ZERO if that version is gone, and the object begins again */
     void (*done)(struct store_export *export); /* once, on the loop, unless it finished at once */
     /* out */
-    enum err err;          /* OK; CORRUPT, IO: what was read is of no use */
-    uint32_t taken;        /* how many of the keys */
-    struct stamp left_out; /* more than one message takes: what snapshots up to this one have of an
-                              object; or ZERO */
+    enum err err;          /* OK; CORRUPT, IO: what was read is of no use; LIMIT */
+    uint32_t taken;        /* how many of the keys are complete */
+    struct stamp reached;  /* if none is: the last version of this part; else ZERO */
+    struct stamp left_out; /* OVERFLOW_OMITS: snapshots up to this one lack the object; or ZERO */
     struct bytes head, payload; /* until store_export_free */
     void *impl;
 };
@@ -161,6 +172,10 @@ void store_export_free(struct store_export *export);
  * DECODE, CORRUPT as above; NOSPC, LIMIT, FAILED as store_commit. store_last_stamp does not
  * change. */
 enum err store_adopt(struct store *store, const struct store_shipped *shipped);
+/* Likewise for a later part of an object, which may have lost pages (salvage.h). Between its parts
+ * the object has an old version. STALE: its newest version here is not `after`. */
+enum err store_adopt_part(struct store *store, const struct store_shipped *shipped,
+                          struct stamp after);
 /* Is an older version of the object kept (a snapshot reads it)? Adopting would drop it. */
 bool store_keeps_older(struct store *store, const struct object_key *key);
 /* Deletes objects that the snapshot does not have. */

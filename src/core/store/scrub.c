@@ -245,30 +245,26 @@ static void report_index(struct scrubbing *s, const char *what)
         s->scrub->problem(s->scrub, path, 0, what);
 }
 
-/* Of what only snapshots have. */
-static bool past_lies_in_damage(struct store *store, const struct object_key *key,
-                                struct stamp newest)
+static bool lies_in_damage(const struct store *store, const struct version *version)
+{
+    return damage_refers(&store->damage, version);
+}
+
+/* Does it hold for `newest`, or for a version that only snapshots have? */
+static bool any_version(struct store *store, const struct object_key *key,
+                        const struct version *newest,
+                        bool (*holds)(const struct store *store, const struct version *version))
 {
     struct version version;
-    struct stamp at = newest;
-    bool any = false;
+    struct stamp at = newest->stamp;
+    bool any = holds(store, newest);
+    if (!store->old_versions || !object_kind_is_tree(key->kind))
+        return any;
     while (!any && snapshots_before(store, &at) && lookup(store, key, at, &version) == OK) {
-        any = damage_refers(&store->damage, &version);
+        any = holds(store, &version);
         at = version.stamp;
     }
     return any;
-}
-
-/* Whoever has the object gives all that snapshots have of it, too, but for what does not fit
- * (export.c). Then a bad place in an old version is left: it costs one file of a snapshot, and to
- * mend it all of those before. */
-static bool lies_in_damage(struct store *store, const struct object_key *key,
-                           const struct version *newest)
-{
-    if (damage_refers(&store->damage, newest))
-        return true;
-    return store->damage.count && store->old_versions && object_kind_is_tree(key->kind) &&
-           past_lies_in_damage(store, key, newest->stamp) && snapshots_fit(store, key);
 }
 
 static void check_object(struct scrubbing *s, const struct object_key *key)
@@ -276,14 +272,15 @@ static void check_object(struct scrubbing *s, const struct object_key *key)
     struct version version;
     char name[64], what[160];
     enum err err = lookup(s->store, key, STAMP_MAX, &version);
-    bool lost = !err && version_has_lost_pages(s->store, &version);
+    bool lost =
+        !err && version.block && any_version(s->store, key, &version, version_has_lost_pages);
     if (lost) {
         snprintf(what, sizeof what, "%s was already unreadable when this replica copied it",
                  object_key_print(key, name, sizeof name));
         report_index(s, what);
     }
     if (!err && s->scrub->damaged && object_kind_is_shared(key->kind) &&
-        (lies_in_damage(s->store, key, &version) || lost))
+        (lost || (s->store->damage.count && any_version(s->store, key, &version, lies_in_damage))))
         s->scrub->damaged(s->scrub, key);
     if (err == ERR_NOENT || (!err && places_known(s->store, &version)))
         return;

@@ -194,6 +194,24 @@ struct stamp store_snapshots_lack(const struct store *store)
     return some ? all->lost : STAMP_ZERO;
 }
 
+static uint32_t count_up_to(const struct snapshots *all, struct stamp stamp)
+{
+    uint32_t i = place_of(all, stamp);
+    return i + (i < all->count && stamp_compare(all->list[i].at, stamp) == 0);
+}
+
+uint32_t store_snapshots_incomplete(const struct store *store)
+{
+    return count_up_to(&store->snapshots, store->snapshots.lost);
+}
+
+bool store_snapshots_seek(struct store *store, struct stamp lacked)
+{
+    bool has_more = count_up_to(&store->snapshots, lacked) < store_snapshots_incomplete(store);
+    store->snapshots.anew |= has_more;
+    return has_more;
+}
+
 bool store_snapshots_anew(const struct store *store)
 {
     return store->snapshots.anew;
@@ -255,6 +273,11 @@ static bool is_noted(struct store *store)
     if (!says_so(all))
         note_lost(store);
     return !all->notes && says_so(all);
+}
+
+void snapshots_want_checkpoint(struct store *store)
+{
+    store->snapshots.noted = STAMP_MAX; /* not known */
 }
 
 bool store_snapshots_copied(struct store *store, struct stamp left_out, struct stamp lacked)

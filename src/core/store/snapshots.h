@@ -27,7 +27,7 @@ struct snapshots {
     } * list; /* in the order of time */
     uint32_t count, room;
     struct stamp lost;        /* of those up to here versions are missing on this replica */
-    bool settled;             /* who had them could not give them: they do not fit a message */
+    bool settled;             /* a donor of 0.4 or earlier had them, and could not give them */
     uint64_t bytes, counting; /* that only they hold: as of the last sweep, and of that under way */
     bool anew;                /* something that others have is missing: to be copied again */
     bool recalled;            /* the list is that of the whole log, of which a part is read yet */
@@ -59,9 +59,8 @@ bool snapshots_need(const struct store *store, uint8_t kind, struct stamp stamp,
 bool snapshots_before(const struct store *store, struct stamp *at);
 /* Is `at` the moment of one that is whole here? */
 bool snapshots_have(const struct store *store, struct stamp at);
-/* export.c: does all that they have of the object come along when another replica gives it? Those
- * that are not whole here do not count. */
-bool snapshots_fit(struct store *store, const struct object_key *key);
+/* store_snapshots_copied is to wait for a checkpoint that begins after now. */
+void snapshots_want_checkpoint(struct store *store);
 /* Versions up to `stamp` may be missing from now on. */
 void snapshots_lose(struct store *store, struct stamp stamp);
 /* A hash of what they have of the object beside its version `newest`, the same on all replicas. 0:
@@ -82,6 +81,11 @@ uint64_t store_history(struct store *store, const struct object_key *key);
 bool store_has_snapshots(const struct store *store);
 /* Those up to this one are not whole here; ZERO: all are. */
 struct stamp store_snapshots_lack(const struct store *store);
+/* How many those are: the oldest. */
+uint32_t store_snapshots_incomplete(const struct store *store);
+/* Another replica lacks only those up to `lacked`. True: it has one that is not whole here, and
+ * store_snapshots_anew says so from now on. */
+bool store_snapshots_seek(struct store *store, struct stamp lacked);
 /* Something of them was lost here, and others may have it: an index was made anew, for instance. */
 bool store_snapshots_anew(const struct store *store);
 /* Between store_load and store_start; blocks. The owner knows that the snapshots were whole. So a

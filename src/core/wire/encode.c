@@ -14,7 +14,7 @@ struct packing {
     Pactfs__Wire__Op op;
     Pactfs__Wire__Result result;
     Pactfs__Wire__Space space;
-    Pactfs__Wire__Stamp stamps[3];
+    Pactfs__Wire__Stamp stamps[5];
     Pactfs__Wire__Key keys[2];
     Pactfs__Wire__View view;
 #if WIRE_VERSION > WIRE_CURRENT
@@ -95,6 +95,9 @@ static void pack_common(const struct wire_head *message, struct packing *p)
     head->stamp = pack_stamp(message->stamp, &p->stamps[0]);
     head->before = pack_stamp(message->before, &p->stamps[1]);
     head->last = pack_stamp(message->last, &p->stamps[2]);
+    head->after = pack_stamp(message->after, &p->stamps[3]);
+    head->reached = pack_stamp(message->reached, &p->stamps[4]);
+    head->overflow = message->overflow;
     head->from = pack_key(&message->from, &p->keys[0]);
     head->to = pack_key(&message->to, &p->keys[1]);
     head->view = pack_view(&message->view, &p->view);

@@ -58,6 +58,7 @@ enum wire_scope {
     X(PLANNED_MOVES, 4, PEER, "cannot tell whether a move would break its mounts")     \
     X(REUSABLE_INVITATIONS, 4, CELL, "takes every invitation for a single-use one")    \
     X(GRANTS, 4, CELL, "cannot enforce grants")                                        \
+    X(LONG_HISTORIES, 5, PEER, "cannot copy all snapshots of a volume")                \
     X(VERSIONS, 5, PEER, "does not count the changes of an inode")                     \
     X(HOLDINGS, 5, REPLICAS, "cannot tell which files an absent client may have open") \
     X(GRACE, 5, REPLICAS, "gives a silent client no grace period")                     \

@@ -343,6 +343,7 @@ struct message_range {
 
 struct message_leaves {
     struct stamp at, last;
+    struct stamp left_out;  /* of the present: as in a SNAPSHOT */
     struct object_key from; /* echoed */
     struct object_key next; /* where to go on */
     bool end;
@@ -359,14 +360,17 @@ struct message_names {
 
 struct message_fetch {
     struct stamp at;
-    bool bare; /* without file data */
+    bool bare;          /* without file data */
+    uint32_t overflow;  /* as in store_export, */
+    struct stamp after; /* likewise */
     const struct message_name *names;
     uint32_t name_count;
 };
 
 struct message_objects {
     struct stamp at, last, left_out;
-    uint32_t taken; /* the first so many of those asked for */
+    struct stamp after, reached; /* of a part of one object: see store_export */
+    uint32_t taken;              /* the first so many of those asked for */
     const struct message_name *names;
     uint32_t name_count;
     struct bytes head; /* and the payload, as store_export made them */

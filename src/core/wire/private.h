@@ -40,10 +40,10 @@ struct wire_head {
     uint8_t volume[16];
     enum err err;
     uint64_t number, session, serial, life;
-    uint32_t slot, count;
+    uint32_t slot, count, overflow;
     bool whole, end, durable, parted, caches, forgot;
     struct view view;
-    struct stamp stamp, before, last;
+    struct stamp stamp, before, last, after, reached;
     struct object_key from, to;
     union {
         struct fs_result result;

@@ -10,6 +10,7 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/fs/check.h"
+#include "core/store/replicate.h"
 
 struct looking {
     struct run *run;
@@ -41,10 +42,9 @@ static void on_problem(void *ctx, const char *sentence)
     run_broken(l->run, "structure", "%s%s", l->where, sentence);
 }
 
-static void on_object(void *ctx, const struct object_key *key, const struct object_version *version)
+static void mix_object(struct looking *l, const struct object_key *key,
+                       const struct object_version *version)
 {
-    struct looking *l = ctx;
-    fs_check_object(&l->check, key, version);
     uint64_t what[] = {key->kind, key->ino, key->sub, version->stamp.time, version->stamp.node};
     mix(l, what, sizeof what);
     if (!object_kind_is_block(key->kind)) {
@@ -54,6 +54,13 @@ static void on_object(void *ctx, const struct object_key *key, const struct obje
     mix(l, &version->pages, sizeof version->pages);
     l->blocks = grow(l->blocks, l->count, &l->room, sizeof *l->blocks);
     l->blocks[l->count++] = *key;
+}
+
+static void on_object(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    struct looking *l = ctx;
+    fs_check_object(&l->check, key, version);
+    mix_object(l, key, version);
 }
 
 struct reading {
@@ -66,34 +73,65 @@ static void read_over(struct store_read *read)
     ((struct reading *)(void *)read)->over = true;
 }
 
-enum err look_read_block(struct run *run, struct store *store, const struct object_key *block,
-                         uint8_t *into)
+static enum err read_block(struct run *run, struct store *store, const struct object_key *block,
+                           struct stamp at, uint8_t *into)
 {
     struct store_range range = {.block = *block, .length = BLOCK_SIZE, .into = into};
-    struct reading reading = {
-        .read = {.at = STAMP_MAX, .ranges = &range, .count = 1, .done = read_over}};
+    struct reading reading = {.read = {.at = at, .ranges = &range, .count = 1, .done = read_over}};
     if (store_read(store, &reading.read))
         reading.over = true;
     return look_wait(run, &reading.over) ? reading.read.err : ERR_TIMEOUT;
+}
+
+enum err look_read_block(struct run *run, struct store *store, const struct object_key *block,
+                         uint8_t *into)
+{
+    return read_block(run, store, block, STAMP_MAX, into);
+}
+
+static enum err mix_blocks(struct looking *l, struct store *store, struct stamp at)
+{
+    uint8_t *into = allocated(malloc(BLOCK_SIZE));
+    enum err err = OK;
+    for (uint32_t i = 0; i < l->count && !err; i++) {
+        err = read_block(l->run, store, &l->blocks[i], at, into);
+        if (err != ERR_TIMEOUT)
+            mix(l, into, BLOCK_SIZE);
+    }
+    free(into);
+    return err;
 }
 
 enum err look_at(struct run *run, struct store *store, const char *where, struct look *out)
 {
     struct looking l = {.run = run, .where = where};
     struct fs_volume volume = {.salt = store_identity(store)->salt};
-    uint8_t *into = allocated(malloc(BLOCK_SIZE));
     fs_check_begin(&l.check, &volume, on_problem, &l);
     enum err err = store_each(store, on_object, &l);
-    for (uint32_t i = 0; i < l.count && !err; i++) {
-        err = look_read_block(run, store, &l.blocks[i], into);
-        if (err != ERR_TIMEOUT)
-            mix(&l, into, BLOCK_SIZE);
-    }
+    err = err ? err : mix_blocks(&l, store, STAMP_MAX);
     fs_check_end(&l.check);
     out->digest = l.digest;
     out->orphans = l.check.orphans;
     free(l.blocks);
-    free(into);
+    return err;
+}
+
+static bool on_old_object(void *ctx, const struct object_key *key,
+                          const struct object_version *version)
+{
+    if (object_kind_is_tree(key->kind))
+        mix_object(ctx, key, version);
+    return true;
+}
+
+enum err look_at_snapshot(struct run *run, struct store *store, struct stamp at, uint64_t *digest)
+{
+    struct looking l = {.run = run};
+    struct store_walk walk = {.at = at, .most = UINT32_MAX};
+    enum err err = store_walk(store, &walk, on_old_object, &l);
+    err = err ? err : mix_blocks(&l, store, at);
+    *digest = l.digest;
+    free(l.blocks);
     return err;
 }
 

@@ -17,6 +17,9 @@ struct look {
  * before it. TIMEOUT, or what the store answers when not everything can be read. */
 enum err look_at(struct run *run, struct store *store, const char *where, struct look *out);
 
+/* A hash of the keys, values and bytes of the tree in the snapshot `at`. Errors as for look_at. */
+enum err look_at_snapshot(struct run *run, struct store *store, struct stamp at, uint64_t *digest);
+
 /* Its newest BLOCK_SIZE bytes. TIMEOUT, or what the store answers. */
 enum err look_read_block(struct run *run, struct store *store, const struct object_key *block,
                          uint8_t *into);

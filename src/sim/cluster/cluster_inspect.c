@@ -3,8 +3,8 @@
  * cluster_inspect.c: what is looked at when all is at rest.
  *
  *   always     agents know nothing that is not so. A last change can be made; then every replica
- *              has the same objects, byte for byte, and invariants of stores, replica managers and
- *              agents hold
+ *              has the same objects, byte for byte, also in each snapshot, and invariants of stores,
+ *              replica managers and agents hold
  *              (With the options latency-ms and mean-latency-ms: operations took no longer.)
  *   structure  the tree of files is one; what has no name goes once no agent holds it
  *   scrub      every checksum is right, also after bits have flipped: then the replicas have mended
@@ -15,8 +15,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/base/assert.h"
 #include "core/chunk/blocks.h"
 #include "core/replica/reconcile/trace.h"
+#include "core/store/snapshots.h"
 #include "sim/acts/look.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_kernel.h"
@@ -228,6 +230,51 @@ static bool look(struct cluster_node *node, struct look *out)
     return !err;
 }
 
+static bool compare_snapshot(struct cluster *cluster, struct stamp at)
+{
+    struct run *run = cluster_run(cluster);
+    uint64_t first = 0;
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        uint64_t digest;
+        if (cluster->nodes[i].witness)
+            continue;
+        enum err err = look_at_snapshot(run, cluster->nodes[i].store, at, &digest);
+        if (err == ERR_SNAPSHOT_GONE && cluster->ever_rotted)
+            continue; /* its index was rebuilt, and it says what it lacks */
+        if (err || (first && digest != first)) {
+            run_broken(run, "convergence", "node %u: the snapshot of %llu: %s", i,
+                       (unsigned long long)at.time,
+                       err ? err_name(err) : "it is not what others have");
+            return false;
+        }
+        first = digest;
+    }
+    return true;
+}
+
+static bool find_snapshot(void *ctx, const struct object_key *key,
+                          const struct object_version *version)
+{
+    *(struct snapshot *)ctx = (struct snapshot){key->sub, version->stamp};
+    return false;
+}
+
+/* The lists are known to be the same. */
+static bool compare_snapshots(struct cluster *cluster)
+{
+    struct cluster_node *node = cluster->nodes;
+    while (node->witness)
+        node++;
+    for (uint64_t from = 0;;) {
+        struct snapshot one = {.at = STAMP_ZERO};
+        INVARIANT(store_scan(node->store, OBJECT_ORPHAN, OBJECT_SNAPSHOTS, from, UINT64_MAX,
+                             STAMP_MAX, find_snapshot, &one) == OK);
+        if (!one.at.time || !compare_snapshot(cluster, one.at))
+            return !one.at.time;
+        from = one.sub + 1;
+    }
+}
+
 /* Object for object the same on all, by what they hold and by the digest that replicas compare. */
 static bool compare(struct cluster *cluster, uint64_t *digest)
 {
@@ -260,7 +307,7 @@ static bool compare(struct cluster *cluster, uint64_t *digest)
             return false;
         }
     }
-    return !cluster_is_lazy(cluster) || cluster_lazy_compare(cluster);
+    return cluster_is_lazy(cluster) ? cluster_lazy_compare(cluster) : compare_snapshots(cluster);
 }
 
 /* --- closing and opening --- */

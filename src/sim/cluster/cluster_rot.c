@@ -207,6 +207,10 @@ static enum err alter(struct store *store, const struct object_key *key)
         .keys = key, .count = 1, .at = pin.at, .most_bytes = UINT32_MAX, .done = never};
     INVARIANT(store_export(store, &export));
     store_unpin(store, &pin);
+    if (export.err == ERR_LIMIT) { /* a long history */
+        store_export_free(&export);
+        return store_adopt_absent(store, key, 1);
+    }
     uint8_t *found = last_of(export.head, (struct bytes){value, len});
     INVARIANT(export.err == OK && found != NULL);
     found[len - 1] ^= 1;
@@ -236,7 +240,7 @@ static bool compare_all(struct cluster *cluster)
     return ends;
 }
 
-/* Who has got back an object of the list copies what only that snapshot has. */
+/* Who has got back an object of the list, or one with a long history, copies what only snapshots have. */
 static bool snapshots_whole(struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->node_count; i++)
@@ -257,7 +261,9 @@ bool cluster_differ(struct cluster *cluster)
         return true; /* nobody could say who is right */
     enum err err = store_walk(node->store, &walk, choose, &choosing);
     rm_status(node->manager, &before);
-    if (object_is_snapshot(&choosing.key) && cluster->contract.least >= copies)
+    bool of_snapshots =
+        object_is_snapshot(&choosing.key) || store_history(node->store, &choosing.key);
+    if (of_snapshots && cluster->contract.least >= copies)
         return true; /* who has lost one copies it again, and there would be too few meanwhile */
     if (!err)
         err = choosing.small && run_below(run, 2)
@@ -273,8 +279,7 @@ bool cluster_differ(struct cluster *cluster)
         return true; /* it has become the one that is believed */
     rm_status(node->manager, &after);
     sim_advance(run->sim, ROUND_NS); /* what was fetched becomes durable by itself (log.c, L4) */
-    for (uint32_t round = 0;
-         object_is_snapshot(&choosing.key) && !snapshots_whole(cluster) && round < ROUNDS_MOST;
+    for (uint32_t round = 0; of_snapshots && !snapshots_whole(cluster) && round < ROUNDS_MOST;
          round++)
         sim_advance(run->sim, ROUND_NS);
     if (after.replaced == before.replaced)

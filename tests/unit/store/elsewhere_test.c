@@ -154,8 +154,12 @@ static void fill_block(struct game *g, struct object_key block)
 {
     struct store *from = g->pair.from.store;
     enum err err;
-    struct giving giving = {
-        .export = {.keys = &block, .count = 1, .at = STAMP_MAX, .most_bytes = 1, .done = given}};
+    struct giving giving = {.export = {.keys = &block,
+                                       .count = 1,
+                                       .at = STAMP_MAX,
+                                       .most_bytes = 1,
+                                       .overflow = OVERFLOW_OMITS,
+                                       .done = given}};
     if (!store_export(from, &giving.export))
         assert_true(sim_run_until(g->pair.from.sim, is_over, &giving.sync, LONG_NS));
     assert_int_equal(giving.export.err, OK);

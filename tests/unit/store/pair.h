@@ -18,8 +18,8 @@ enum act { ACT_ADOPT, ACT_ABSENT, ACT_END };
 struct pair {
     struct world from, to;
     void (*acted)(struct pair *p, enum act act, const struct object_key *keys, uint32_t count);
-    bool hold;             /* records are kept, not shipped */
-    struct stamp left_out; /* by a repair: what snapshots up to this one have of some objects */
+    bool hold;      /* records are kept, not shipped */
+    uint32_t parts; /* that repairs have adopted behind the first of an object */
     /* the last record */
     struct stamp before, stamp;
     uint8_t *head, *payload; /* PAIR_RECORD bytes each */

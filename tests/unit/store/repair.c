@@ -83,21 +83,25 @@ static bool is_over(void *ctx)
 static bool fetch(struct pair *p, struct stamp at, const struct object_key *keys, uint32_t count)
 {
     bool alive = true;
+    struct stamp after = STAMP_ZERO;
     while (count && alive && wait_for_room(&p->to)) {
         struct fetching f = {.export = {.keys = keys,
                                         .count = count,
                                         .at = at,
                                         .most_bytes = (uint32_t)(world_random(&p->from) % 150000),
+                                        .overflow = OVERFLOW_CONTINUES,
+                                        .after = after,
                                         .done = fetched}};
         f.over = store_export(p->from.store, &f.export);
         if (!f.over && !sim_run_until(p->from.sim, is_over, &f, WAIT_NS))
             fail_msg("an export was never answered");
         assert_int_equal(f.export.err, OK);
-        assert_true(f.export.taken > 0 && f.export.taken <= count);
-        if (stamp_compare(f.export.left_out, p->left_out) > 0)
-            p->left_out = f.export.left_out;
+        assert_true((f.export.taken > 0) == !f.export.reached.time && f.export.taken <= count);
         struct store_shipped shipped = {f.export.head, f.export.payload, NULL};
-        enum err err = store_adopt(p->to.store, &shipped);
+        enum err err = f.export.after.time ? store_adopt_part(p->to.store, &shipped, after)
+                                           : store_adopt(p->to.store, &shipped);
+        p->parts += f.export.after.time != 0;
+        after = f.export.reached;
         alive = acted(p, ACT_ADOPT, keys, f.export.taken, err);
         keys += f.export.taken;
         count -= f.export.taken;
@@ -166,7 +170,7 @@ bool pair_repair(struct pair *p, uint32_t leaf_size)
     store_unpin(p->from.store, &pin);
     if (!alive || !wait_for_room(&p->to))
         return false;
-    while (!store_snapshots_copied(p->to.store, p->left_out, STAMP_ZERO))
+    while (!store_snapshots_copied(p->to.store, STAMP_ZERO, STAMP_ZERO))
         if (sim_crashed(p->to.env) || !sim_step(p->to.sim))
             return false;
     enum err err = store_adopt_end(p->to.store, at);

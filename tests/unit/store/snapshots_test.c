@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "../mutants.h"
+#include "core/store/salvage.h"
 #include "core/store/snapshots.h"
 #include "pair.h"
 
@@ -105,7 +106,8 @@ static void verify(struct world *w, const struct world *model)
         struct stamp at = {taken[i].at.time, 0};
         if (!is_there(i))
             continue;
-        if (stamp_compare(taken[i].at, store_snapshots_lack(w->store)) <= 0) {
+        bool is_present = stamp_compare(taken[i].at, store_last_stamp(w->store)) == 0;
+        if (!is_present && stamp_compare(taken[i].at, store_snapshots_lack(w->store)) <= 0) {
             assert_false(store_readable(w->store, taken[i].at));
             continue;
         }
@@ -488,7 +490,7 @@ static void a_replica_copies_them(void **state)
             p.hold = false;
             looked = 0;
             both(&p);
-            assert_true(looked > count()); /* what there was room for is there */
+            assert_int_equal(looked, 2 * count());
             pair_commits(&p, 20);
             both(&p);
             for (uint32_t i = 0; i < taken_count; i++)
@@ -558,27 +560,31 @@ static void given(struct store_export *export)
     ((struct giving *)(void *)export)->sync.lsn = UINT64_MAX;
 }
 
-/* Damaged objects come anew, with all that snapshots have of them. */
+static void give(struct pair *p, struct giving *giving)
+{
+    giving->export.count = 1;
+    giving->export.at = store_last_stamp(p->from.store);
+    giving->export.done = given;
+    if (!store_export(p->from.store, &giving->export))
+        assert_true(sim_run_until(p->from.sim, is_cleaned, &giving->sync, 60 * S));
+}
+
+/* Damaged objects come anew, with all that snapshots have of them; or are patched in parts. */
 static void mend(struct pair *p, const struct object_key *keys, uint32_t count)
 {
-    struct giving giving = {.export = {.keys = keys,
-                                       .count = count,
-                                       .at = store_last_stamp(p->from.store),
-                                       .most_bytes = UINT32_MAX / 2,
-                                       .done = given}};
-    if (!store_export(p->from.store, &giving.export))
-        assert_true(sim_run_until(p->from.sim, is_cleaned, &giving.sync, 60 * S));
-    assert_int_equal(giving.export.err, OK);
-    const struct store_shipped shipped = {giving.export.head, giving.export.payload, NULL};
-    enum err err = OK;
-    do {
+    struct stamp after = STAMP_ZERO;
+    for (uint32_t i = 0; i < count; i += !after.time) {
+        struct giving giving = {
+            .export = {.keys = keys + i, .overflow = OVERFLOW_CONTINUES, .after = after}};
+        give(p, &giving);
+        assert_int_equal(giving.export.err, OK);
+        const struct store_shipped shipped = {giving.export.head, giving.export.payload, NULL};
+        bool patches = after.time || giving.export.reached.time;
         wait_for_room(&p->to);
-        while (!store_snapshots_lost(p->to.store, giving.export.left_out))
-            assert_true(sim_step(p->to.sim));
-        err = store_adopt(p->to.store, &shipped);
-    } while (err == ERR_AGAIN && sim_step(p->to.sim));
-    assert_true(err == OK || err == ERR_LIMIT);
-    store_export_free(&giving.export);
+        assert_int_equal((patches ? store_patch : store_adopt)(p->to.store, &shipped), OK);
+        after = giving.export.reached;
+        store_export_free(&giving.export);
+    }
     assert_int_equal(store_adopt_end(p->to.store, store_last_stamp(p->to.store)), OK);
 }
 
@@ -602,7 +608,6 @@ static void away(struct pair *p)
 
 static void repair(struct pair *p)
 {
-    p->left_out = STAMP_ZERO;
     assert_true(pair_repair(p, 1 + (uint32_t)(world_random(&p->from) % 8)));
 }
 
@@ -757,24 +762,102 @@ static void a_scrub_finds_what_only_a_snapshot_has(void **state)
     pair_free(&p);
 }
 
-/* Of three such versions a message takes two. What only the second snapshot has is damaged: were
- * the object fetched, the first would not be whole any more. */
-static void a_scrub_gives_up_no_snapshot_for_another(void **state)
+/* --- more versions than one record takes --- */
+
+static const char letters[] = "cdaefg";
+
+/* A snapshot has each letter, and the volume has lost the block. */
+static void long_history(struct pair *p, uint64_t seed)
+{
+    struct write deletion = {.action = WRITE_DELETE, .key = rotten};
+    taken_count = 0;
+    pair_new(p, seed);
+    for (const char *letter = letters; *letter; letter++) {
+        write_letters(p, *letter, 20);
+        take(&p->from);
+        pair_ship(p);
+    }
+    commit(&p->from, &deletion, 1,
+           hlc_next(&p->from.clock, p->from.env->ops->wall_ns(p->from.env)));
+    pair_ship(p);
+}
+
+struct reading {
+    struct store_read read; /* first */
+    struct store_sync sync;
+};
+
+static void was_read(struct store_read *read)
+{
+    cleaned(&((struct reading *)(void *)read)->sync, read->err);
+}
+
+static void has_letters(struct world *w)
+{
+    static uint8_t bytes[20 * PAGE_BYTES], wanted[sizeof bytes];
+    struct store_range range = {.block = rotten, .length = sizeof bytes, .into = bytes};
+    for (uint32_t i = 0; i < sizeof letters; i++) {
+        struct reading reading = {.read = {.at = letters[i] ? taken[i].at : STAMP_MAX,
+                                           .ranges = &range,
+                                           .count = 1,
+                                           .done = was_read}};
+        if (!store_read(w->store, &reading.read))
+            assert_true(sim_run_until(w->sim, is_cleaned, &reading.sync, 60 * S));
+        assert_int_equal(reading.read.err, OK);
+        memset(wanted, letters[i], sizeof wanted);
+        assert_true(memcmp(bytes, wanted, sizeof bytes) == 0);
+    }
+    store_check(w->store);
+}
+
+static void a_long_history_is_copied_in_parts(void **state)
 {
     struct pair p;
     (void)state;
-    taken_count = 0;
-    pair_new(&p, 53);
-    for (const char *letter = "ca"; *letter; letter++) {
-        write_letters(&p, *letter, 20);
-        take(&p.from);
-        pair_ship(&p);
-    }
-    write_letters(&p, 'b', 20);
+    long_history(&p, 54);
+    pair_lose_to(&p);
+    repair(&p);
+    has_letters(&p.to);
+    assert_true(p.parts >= 5);
+    clean(&p.to);
+    start_again(&p.to, false);
+    pair_open_to(&p);
+    has_letters(&p.to);
+    pair_free(&p);
+}
+
+static void a_long_history_is_shortened_only_on_request(void **state)
+{
+    struct pair p;
+    struct giving refused = {.export.keys = &rotten};
+    struct giving shortened = {.export = {.keys = &rotten, .overflow = OVERFLOW_OMITS}};
+    (void)state;
+    long_history(&p, 55);
+    give(&p, &refused);
+    assert_int_equal(refused.export.err, ERR_LIMIT);
+    give(&p, &shortened);
+    assert_int_equal(shortened.export.taken, 1);
+    assert_int_equal(stamp_compare(shortened.export.left_out, taken[taken_count - 1].at), 0);
+    store_export_free(&refused.export);
+    store_export_free(&shortened.export);
+    pair_free(&p);
+}
+
+static void a_scrub_gives_up_no_snapshot_for_another(void **state)
+{
+    struct pair p;
+    struct store_sync sync = {.done = cleaned};
+    (void)state;
+    long_history(&p, 53);
     assert_true(world_sync(&p.to));
     sim_disk_list(p.to.disk, rot, &p.to);
     struct scrubbing s = scrub(&p.to);
-    assert_true(s.scrub.problems > 0 && s.damaged == 0);
+    assert_int_equal(s.damaged, 1);
+    mend(&p, &s.key, 1);
+    store_discard_damaged(p.to.store, &sync);
+    assert_true(sim_run_until(p.to.sim, is_cleaned, &sync, 60 * S));
+    assert_int_equal(scrub(&p.to).scrub.problems, 0);
+    has_letters(&p.to);
     pair_free(&p);
 }
 
@@ -796,6 +879,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_scrub_finds_what_only_a_snapshot_has),
         cmocka_unit_test(a_scrub_gives_up_no_snapshot_for_another),
         cmocka_unit_test(a_replica_copies_them),
+        cmocka_unit_test(a_long_history_is_copied_in_parts),
+        cmocka_unit_test(a_long_history_is_shortened_only_on_request),
     };
     if (!mutant_options(argc, argv))
         return 2;

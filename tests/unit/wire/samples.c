@@ -89,6 +89,9 @@ static const struct wire_head whole = {
     .view = VIEW,
     .stamp = {1234567, 1},
     .before = {1234566, 0},
+    .after = {1234560, 2},
+    .reached = {1234561, 3},
+    .overflow = 1,
     .last = {UINT64_MAX, UINT32_MAX},
     .from = {OBJECT_BLOCK, 5, 3},
     .to = {UINT8_MAX, UINT64_MAX, UINT64_MAX},
@@ -358,9 +361,10 @@ static bool same_head(const struct wire_head *a, const struct wire_head *b)
            a->count == b->count && a->whole == b->whole && a->parted == b->parted &&
            a->end == b->end && a->err == b->err && view_equal(&a->view, &b->view) &&
            same_stamp(a->stamp, b->stamp) && same_stamp(a->before, b->before) &&
-           same_stamp(a->last, b->last) && object_key_equal(&a->from, &b->from) &&
-           object_key_equal(&a->to, &b->to) && a->caches == b->caches &&
-           same_lease(&a->lease, &b->lease) &&
+           same_stamp(a->after, b->after) && same_stamp(a->reached, b->reached) &&
+           a->overflow == b->overflow && same_stamp(a->last, b->last) &&
+           object_key_equal(&a->from, &b->from) && object_key_equal(&a->to, &b->to) &&
+           a->caches == b->caches && same_lease(&a->lease, &b->lease) &&
            (a->kind != MESSAGE_REQUEST || same_op(&a->op, &b->op)) &&
            same_behind(&a->behind, &b->behind) && same_visit(&a->visit, &b->visit) &&
            (a->kind != MESSAGE_REPLY || same_result(&a->result, &b->result)) &&

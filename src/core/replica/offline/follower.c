@@ -531,7 +531,8 @@ struct follower *follower_new(const struct follower_options *options)
                                                     .group = &f->group,
                                                     .env = f->env,
                                                     .store = f->store,
-                                                    .timing = &f->timing});
+                                                    .timing = &f->timing,
+                                                    .hoards = !options->becomes_replica});
     f->kept = keep(f, options->part);
     f->tick.fire = tick;
     f->env->ops->timer_start(f->env, &f->tick, 0);

@@ -48,6 +48,7 @@ struct follower_options {
     struct store *store;              /* the caller's; all of these outlive it */
     const struct follower_part *part; /* of a store that was made `partial`; NULL: everything */
     struct timing timing;
+    bool becomes_replica; /* so it needs every snapshot */
     /* AC4: the bytes that this request has sent; none: it is not under way any more. NULL: nobody
      * knows */
     struct bytes (*sent)(void *ctx, uint64_t session, uint32_t slot, uint64_t serial);

@@ -167,10 +167,7 @@ static enum err walk(struct rejoin *r)
 static enum err adopt(struct rejoin *r)
 {
     const struct store_shipped shipped = {.head = r->export.head, .payload = r->export.payload};
-    enum err err = r->export.err == OK ? OK : ERR_CORRUPT;
-    if (err == OK && r->export.left_out.time && /* by people's snapshots */
-        !store_snapshots_lost(r->options.store, r->export.left_out))
-        err = ERR_AGAIN;
+    enum err err = r->export.err == OK ? OK : ERR_CORRUPT; /* RJ4, also for a long history */
     err = err ? err : store_adopt(r->options.store, &shipped);
     if (err == OK) {
         r->next += r->export.taken;

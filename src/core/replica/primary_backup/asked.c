@@ -202,6 +202,12 @@ static bool replays_log(const struct group *group, uint32_t node)
     return !follows_along(seen(group), node);
 }
 
+/* During a move to another cell, any of them may be its destination. */
+static bool is_hoard(const struct group *group, uint32_t node)
+{
+    return follows_along(seen(group), node) && !group->exports;
+}
+
 static void gave(struct group *group, uint32_t node, uint64_t bytes, uint32_t objects)
 {
     struct peer *peer = peer_find(of(group), node);
@@ -241,6 +247,7 @@ const struct repair_ops primary_repair = {
     .sent_all = sent_all,
     .gives_log = gives_log,
     .replays_log = replays_log,
+    .is_hoard = is_hoard,
     .gave = gave,
     .adopted = adopted,
     .set_whole = now_whole,

@@ -9,6 +9,7 @@
  *       in their order, with the answers between them, so it is mostly so, also under load.
  *   O2  What differs is put in doubt, no more (doubt.c).
  *   O3  One leaf at a time, with a rest behind each: clients do not notice.
+ *   O4  Afterwards the backup copies the snapshots that are whole only at the primary.
  */
 #include "core/replica/repair/private.h"
 
@@ -50,6 +51,7 @@ void compare_give_leaf(struct repair *r, uint32_t from, const struct message *m)
     answer.leaves.next = leaf.last;
     answer.leaves.items = &leaf;
     answer.leaves.count = 1;
+    answer.leaves.left_out = store_snapshots_lack(r->store);
     send_message(r->group, from, &answer);
     pace_end(r, 0);
 }
@@ -75,6 +77,8 @@ static void end(struct repair *r, enum err err)
     r->env->ops->timer_stop(r->env, &c->timer);
     c->active = false;
     c->done = NULL;
+    if (err == OK && store_snapshots_seek(r->store, c->lacked)) /* O4 */
+        tell(r->group, "the primary has snapshots that are incomplete here: they will be copied");
     if (done)
         done(r, err);
 }
@@ -132,6 +136,7 @@ void compare_leaf(struct repair *r, uint32_t from, const struct message *m)
     if (!expects(r, from, false, &m->leaves.from) || m->leaves.count != 1 ||
         !as_of_same_record(r, m))
         return;
+    c->lacked = wire_has(m->version, WIRE_FEATURE_LONG_HISTORIES) ? m->leaves.left_out : STAMP_MAX;
     const struct message_leaf *leaf = &m->leaves.items[0];
     struct store_digest digest = {.walk = {.from = c->from, .at = STAMP_MAX, .most = UINT32_MAX},
                                   .contents = !MUTANT(compare_by_stamps),
@@ -173,6 +178,11 @@ void compare_names(struct repair *r, uint32_t from, const struct message *m)
         return; /* the tick asks again, when there is */
     if (store_walk(r->store, &walk, doubt_one, r) != OK) {
         end(r, ERR_CORRUPT);
+        return;
+    }
+    if (walk.more && object_key_compare(&walk.next, &m->names.to) <= 0) {
+        c->from = walk.next; /* this side has many more: the rest of the leaf follows */
+        go_on(r);
         return;
     }
     step_over(r, m->names.to, object_key_compare(&m->names.to, &last_key) >= 0);

@@ -9,6 +9,8 @@
  *   P2  At the end it is, object for object, the snapshot; then, and only then, whole again, with
  *       the snapshot's stamp as its last.
  *   P3  Work is in proportion to what differs, but for one look at each index.
+ *   P4  A replica ends with every snapshot that its donor has. A donor of 0.4 leaves out a part of
+ *       a long history; unless that was missing here before, the copy waits for another donor.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -88,6 +90,7 @@ void copy_snapshot(struct repair *r, uint32_t from, const struct message *m)
     copy->leaf_from = (struct object_key){0};
     copy->objects = copy->bytes = 0;
     copy->left_out = copy->lacked = m->snapshot.left_out;
+    copy->refused = false;
     copy->began = now_ns(r);
     tell(r->group, "state transfer: comparing this replica with a snapshot of node %u", from);
     pump(r);
@@ -241,6 +244,8 @@ static void ask_fetch(struct repair *r, struct fetch_slot *fetch)
     m.fetch.names = fetch->names;
     m.fetch.name_count = fetch->count;
     m.fetch.bare = fetch->bare;
+    m.fetch.overflow = OVERFLOW_CONTINUES;
+    m.fetch.after = fetch->after;
     fetch->asked = now_ns(r);
     ask_donor(r, &m);
 }
@@ -249,6 +254,7 @@ static void fill_fetch(struct repair *r, struct fetch_slot *fetch)
 {
     struct copy *copy = &r->copy;
     fetch->count = 0;
+    fetch->after = STAMP_ZERO;
     fetch->bare = !store_wants_bytes(r->store, &copy->wanted[copy->wanted_next].key);
     while (fetch->count < FETCH_NAMES && copy->wanted_next < copy->wanted_count &&
            fetch->bare == !store_wants_bytes(r->store, &copy->wanted[copy->wanted_next].key)) {
@@ -391,15 +397,42 @@ static void ask_less(struct repair *r, struct fetch_slot *fetch, uint32_t came)
  * started anew, and the donor has been slow. */
 static bool is_answer(const struct fetch_slot *fetch, const struct message *m)
 {
-    if (m->err != OK || m->objects.taken == 0 || m->objects.taken > fetch->count ||
-        m->objects.name_count != m->objects.taken)
+    if (m->err != OK || !objects_fit(&m->objects, fetch->count, fetch->after))
         return false;
-    for (uint32_t i = 0; i < m->objects.taken && !MUTANT(fetch_by_serial); i++)
+    for (uint32_t i = 0; i < m->objects.name_count && !MUTANT(fetch_by_serial); i++)
         if (!object_key_equal(&m->objects.names[i].key, &fetch->names[i].key)) {
             MARK(fetch_of_earlier_life);
             return false;
         }
     return true;
+}
+
+/* P4 */
+static bool drops_snapshots(struct repair *r, const struct message *m)
+{
+    struct copy *copy = &r->copy;
+    if (r->hoards || !stamp_less(copy->lacked, m->objects.left_out) ||
+        !stamp_less(store_snapshots_lack(r->store), m->objects.left_out))
+        return false;
+    if (!copy->refused)
+        tell(r->group,
+             "state transfer waits: node %u has an earlier version of PactFS, which cannot send "
+             "all snapshots. Upgrade it, or delete the oldest snapshots",
+             copy->donor);
+    copy->refused = true;
+    return true;
+}
+
+static enum err adopt(struct repair *r, struct fetch_slot *fetch, const struct message *m)
+{
+    struct store_shipped shipped = {.head = m->objects.head, .payload = m->payload};
+    enum err err = m->objects.after.time ? store_adopt_part(r->store, &shipped, m->objects.after)
+                                         : store_adopt_lost(r->store, &shipped);
+    if (err == OK)
+        fetch->after = m->objects.reached;
+    else if (err == ERR_STALE)
+        fetch->after = STAMP_ZERO;
+    return err;
 }
 
 void copy_objects(struct repair *r, uint32_t from, const struct message *m)
@@ -411,10 +444,9 @@ void copy_objects(struct repair *r, uint32_t from, const struct message *m)
     for (uint32_t i = 0; i < FETCHES; i++)
         if (copy->fetches[i].busy && copy->fetches[i].serial == m->serial)
             fetch = &copy->fetches[i];
-    if (!fetch || !is_answer(fetch, m))
+    if (!fetch || !is_answer(fetch, m) || drops_snapshots(r, m))
         return; /* it is asked again */
-    struct store_shipped shipped = {.head = m->objects.head, .payload = m->payload};
-    enum err err = store_adopt_lost(r->store, &shipped);
+    enum err err = adopt(r, fetch, m);
     if (err == ERR_FAILED || err == ERR_IO)
         r->group->ops->broke(r->group, err);
     if (err == ERR_LIMIT && fetch->count > 1) {
@@ -445,7 +477,8 @@ void copy_objects(struct repair *r, uint32_t from, const struct message *m)
 /* While answers are arriving, the missing one is likely to be behind them. */
 static bool is_overdue(const struct repair *r, uint64_t asked)
 {
-    return now_ns(r) - (asked > r->copy.progressed ? asked : r->copy.progressed) > r->timing.retry;
+    uint64_t timeout = r->copy.refused ? 2 * r->timing.failover : r->timing.retry;
+    return now_ns(r) - (asked > r->copy.progressed ? asked : r->copy.progressed) > timeout;
 }
 
 /* What was asked and not answered is asked again. */

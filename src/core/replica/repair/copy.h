@@ -27,6 +27,7 @@ struct donor {
     uint64_t contents_from;  /* and what had been compared or copied then */
     uint64_t given_bytes;
     uint32_t node;
+    bool refused; /* it cannot take an object, and the log has said so */
     struct donor *next;
 };
 
@@ -37,7 +38,8 @@ struct fetch_slot {
     uint64_t serial, asked;
     struct message_name *names;
     uint32_t count, room;
-    bool bare; /* of files whose bytes are not wanted here (store/elsewhere.h) */
+    struct stamp after; /* the first name has come up to this version; or ZERO */
+    bool bare;          /* of files whose bytes are not wanted here (store/elsewhere.h) */
 };
 
 struct copy {
@@ -61,6 +63,7 @@ struct copy {
     uint64_t serial, objects, bytes, began;
     struct stamp left_out; /* of snapshots up to this one something did not come, */
     struct stamp lacked;   /* and up to this one the donor does not have all */
+    bool refused;          /* P4 holds it up, and the log has said so */
     uint64_t declined;     /* when a donor last had nothing to give */
     struct store_sync sync;
     uint64_t unsynced; /* bytes that came since the last sync began */
@@ -85,6 +88,8 @@ struct mending {
     bool adopted;                  /* some came */
     uint64_t serial, asked, since; /* asked: or when data last moved for that */
     struct transfer transfer;
+    struct stamp after;  /* the first key is repaired up to this version, or ZERO, */
+    uint32_t after_from; /* by this node */
     uint32_t donor_turn, tries;
     void (*done)(void *ctx, enum err err);
     void *ctx;

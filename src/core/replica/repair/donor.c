@@ -21,7 +21,6 @@
 
 #include "core/registry/records.h"
 #include "core/replica/repair/private.h"
-#include "core/wire/features.h"
 
 #define LEAF_OBJECTS  32u         /* few, so that little is named that does not differ */
 #define LEAVES        256u        /* in one message, at most */
@@ -46,6 +45,8 @@ struct giving {
     bool bare;          /* the bytes of files are not wanted */
     bool takes_lost;    /* the node can store lost pages, and has not been offered them yet */
     struct stamp asked; /* the stamp that was asked for; ZERO: as it is now */
+    enum export_overflow overflow;
+    struct stamp after;
 };
 
 /* --- the snapshot of one that joins --- */
@@ -302,6 +303,16 @@ static bool gives_the_rest(struct repair *r, const struct giving *giving)
     return true;
 }
 
+static void refuse(struct repair *r, struct donor *donor)
+{
+    if (!donor->refused)
+        tell(r->group,
+             "state transfer waits: node %u has an earlier version of PactFS, which cannot receive "
+             "all snapshots. Upgrade it, or delete the oldest snapshots",
+             donor->node);
+    donor->refused = true;
+}
+
 static void answer_fetch(struct store_export *export)
 {
     struct giving *giving = (struct giving *)(void *)export;
@@ -319,7 +330,9 @@ static void answer_fetch(struct store_export *export)
         m.objects.taken = export->taken;
         m.objects.head = export->head;
         m.objects.names = giving->names;
-        m.objects.name_count = export->taken;
+        m.objects.name_count = export->taken ? export->taken : 1;
+        m.objects.after = export->after;
+        m.objects.reached = export->reached;
         m.objects.left_out = export->left_out;
         uint64_t bytes = export->head.len + export->payload.len;
         r->ops->gave(r->group, giving->node, bytes, export->taken);
@@ -334,6 +347,8 @@ static void answer_fetch(struct store_export *export)
     wire_send(r->group->net, giving->node, &m, &payload, payload.len ? 1 : 0, &r->group->arena);
     if (export->err == ERR_CORRUPT && snapshot)
         heal(r, giving);
+    else if (export->err == ERR_LIMIT && donor)
+        refuse(r, donor);
     giving_free(giving);
     pace_end(r, m.objects.head.len + payload.len + (uint64_t)m.objects.taken * OBJECT_BYTES);
     pace_rest(r, rested);
@@ -381,6 +396,8 @@ static void give(struct giving *giving)
                                            .gone_by = replays ? r->group->committed : STAMP_ZERO,
                                            .most_bytes = EXPORT_BYTES,
                                            .bare = giving->bare,
+                                           .overflow = giving->overflow,
+                                           .after = giving->after,
                                            .done = given};
     pace_begin(r);
     bool at_once = store_export(r->store, &giving->export);
@@ -423,6 +440,18 @@ static bool allowed(struct repair *r)
     return r->allowed > 0;
 }
 
+/* Release 0.4 names none. Its replicas are refused, but a client's hoard needs no snapshots; nor
+ * does a client that fills in the present contents of a file. */
+static enum export_overflow overflow_for(const struct repair *r, uint32_t from,
+                                         const struct message *m)
+{
+    if (m->fetch.overflow == OVERFLOW_CONTINUES || m->fetch.overflow == OVERFLOW_OMITS)
+        return (enum export_overflow)m->fetch.overflow;
+    bool fills = from > RECORD_NODE_LAST && stamp_equal(m->fetch.at, STAMP_ZERO);
+    return fills || (r->ops->is_hoard && r->ops->is_hoard(r->group, from)) ? OVERFLOW_OMITS
+                                                                           : OVERFLOW_REFUSES;
+}
+
 void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
 {
     bool now = stamp_equal(m->fetch.at, STAMP_ZERO);
@@ -441,6 +470,8 @@ void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
     giving->serial = m->serial;
     giving->bare = m->fetch.bare;
     giving->asked = m->fetch.at;
+    giving->overflow = overflow_for(r, from, m);
+    giving->after = m->fetch.after;
     giving->keys = calloc(m->fetch.name_count, sizeof *giving->keys);
     giving->names = calloc(m->fetch.name_count, sizeof *giving->names);
     INVARIANT(giving->keys != NULL && giving->names != NULL);

@@ -13,6 +13,10 @@
  *
  * Objects that are whole but not what the others have are fetched in the same way: doubt.c says
  * from whom, and what may be taken.
+ *
+ * An object's versions in snapshots may be more than one record takes. A damaged one is then patched
+ * part by part (store/patch.c). One that differs gets its newest version at once, and the others by
+ * a state transfer.
  */
 #include <stdlib.h>
 
@@ -57,6 +61,8 @@ static uint32_t next_donor(struct repair *r)
 {
     if (r->mending.from)
         return view_has(&r->group->view, r->mending.from) ? r->mending.from : 0;
+    if (r->mending.after.time)
+        return r->mending.after_from;
     if (follows(r) && r->mending.tries <= 1)
         return r->group->view.primary;
     for (uint32_t i = 0; i < r->group->view.count; i++) {
@@ -76,6 +82,7 @@ static void put_behind(struct repair *r)
         mending->keys[i - 1] = mending->keys[i];
     mending->keys[mending->count - 1] = first;
     mending->batch = 1;
+    mending->after = STAMP_ZERO;
 }
 
 static void ask(struct repair *r)
@@ -97,6 +104,8 @@ static void ask(struct repair *r)
     for (uint32_t i = 0; i < m.fetch.name_count; i++)
         names[i].key = mending->keys[i];
     m.fetch.names = names;
+    m.fetch.overflow = mending->from ? OVERFLOW_OMITS : OVERFLOW_CONTINUES;
+    m.fetch.after = mending->after;
     send_message(r->group, donor, &m);
     mending->transfer = transfer_begin(r->group->net, donor);
 }
@@ -158,6 +167,44 @@ static void leave_to_others(struct repair *r)
     r->group->ops->resign(r->group);
 }
 
+/* Has it only some versions of a damaged object? Then it must not replace that. */
+static bool is_patch(const struct repair *r, const struct message_objects *objects)
+{
+    return !r->mending.from &&
+           (objects->after.time || is_unfinished(objects) || objects->left_out.time);
+}
+
+static bool may_take(struct repair *r, const struct message *m)
+{
+    const struct message_objects *objects = &m->objects;
+    if (is_patch(r, objects) ? objects->name_count != 1 : is_unfinished(objects))
+        return false;
+    if (r->mending.from && objects->left_out.time &&
+        !wire_has(m->version, WIRE_FEATURE_LONG_HISTORIES))
+        return false; /* no state transfer would bring the rest */
+    for (uint32_t i = 0; i < objects->name_count; i++)
+        if (!object_key_equal(&objects->names[i].key, &r->mending.keys[i]) ||
+            (i < objects->taken && !acceptable(r, &objects->names[i], objects->last)))
+            return false;
+    return true;
+}
+
+static enum err take(struct repair *r, const struct message *m)
+{
+    struct store_shipped shipped = {.head = m->objects.head, .payload = m->payload};
+    if (is_patch(r, &m->objects))
+        return store_patch(r->store, &shipped);
+    enum err err = (r->mending.from ? store_adopt : store_adopt_merged)(r->store, &shipped);
+    if (err != OK)
+        return err;
+    r->mending.adopted = true;
+    if (m->objects.left_out.time)
+        r->lacks_snapshots |= store_snapshots_seek(r->store, STAMP_ZERO);
+    for (uint32_t i = 0; i < m->objects.taken; i++)
+        r->lacks_snapshots |= store_snapshots_mended(r->store, &m->objects.names[i].key);
+    return OK;
+}
+
 void mend_objects(struct repair *r, uint32_t from, const struct message *m)
 {
     struct mending *mending = &r->mending;
@@ -168,35 +215,36 @@ void mend_objects(struct repair *r, uint32_t from, const struct message *m)
         ask(r);
         return;
     }
-    if (m->objects.taken == 0 || m->objects.taken != m->objects.name_count ||
-        m->objects.taken > mending->count)
+    if (!objects_fit(&m->objects, mending->count, mending->after))
         return;
-    for (uint32_t i = 0; i < m->objects.taken; i++)
-        if (!object_key_equal(&m->objects.names[i].key, &mending->keys[i]) ||
-            !acceptable(r, &m->objects.names[i], m->objects.last)) {
-            MARK(mend_other_version);
-            put_behind(r);
-            return;
-        }
-    if (!store_snapshots_lost(r->store, lost_with(r, m)))
+    if (!may_take(r, m)) {
+        MARK(mend_other_version);
+        put_behind(r);
+        return;
+    }
+    bool patches = is_patch(r, &m->objects);
+    if (!patches && !store_snapshots_lost(r->store, lost_with(r, m)))
         return; /* it is asked for again */
-    struct store_shipped shipped = {.head = m->objects.head, .payload = m->payload};
-    enum err err = (mending->from ? store_adopt : store_adopt_merged)(r->store, &shipped);
+    enum err err = take(r, m);
     if (err == ERR_CORRUPT) { /* both lack the same page */
         put_behind(r);
         ask(r);
         return;
     }
     if (err != OK) {
-        mended(r, err);
+        if (!patches || err != ERR_AGAIN)
+            mended(r, err);
         return;
     }
-    bool lacks = false;
-    for (uint32_t i = 0; i < m->objects.taken; i++)
-        lacks |= store_snapshots_mended(r->store, &m->objects.names[i].key);
+    mending->after = m->objects.reached;
+    mending->after_from = from;
+    if (is_unfinished(&m->objects)) {
+        mending->tries--; /* all parts are one attempt */
+        ask(r);
+        return;
+    }
     r->mended += mending->from ? 0 : m->objects.taken;
     r->mended_from = from;
-    mending->adopted = true;
     mending->batch = mending->batch < MEND_BATCH / 2 ? mending->batch * 2 : MEND_BATCH;
     mending->count -= m->objects.taken;
     mending->tries = 0;
@@ -207,7 +255,6 @@ void mend_objects(struct repair *r, uint32_t from, const struct message *m)
         mended(r, OK);
     else
         ask(r);
-    r->lacks_snapshots |= lacks;
     leave_to_others(r);
 }
 
@@ -216,8 +263,10 @@ void mend_tick(struct repair *r)
     leave_to_others(r);
     if (r->mending.active && transfer_progressed(&r->mending.transfer, r->group->net))
         r->mending.asked = now_ns(r);
-    if (r->mending.active && now_ns(r) - r->mending.asked > r->timing.retry)
+    if (r->mending.active && now_ns(r) - r->mending.asked > r->timing.retry) {
+        r->mending.after = STAMP_ZERO; /* another member may answer */
         ask(r);
+    }
 }
 
 void mend_begin(struct repair *r, const struct mend_job *job)
@@ -236,6 +285,7 @@ void mend_begin(struct repair *r, const struct mend_job *job)
     mending->count = job->count;
     mending->batch = MEND_BATCH;
     mending->tries = 0;
+    mending->after = STAMP_ZERO;
     mending->since = now_ns(r);
     mending->done = job->done;
     mending->ctx = job->ctx;

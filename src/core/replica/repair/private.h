@@ -13,6 +13,7 @@
 #include "core/replica/repair/scrub.h"
 #include "core/store/salvage.h"
 #include "core/store/snapshots.h"
+#include "core/wire/features.h"
 
 struct giving;
 
@@ -25,6 +26,7 @@ struct repair {
     const struct clients *clients;
     uint64_t bytes_per_s, filled; /* that may be given; 0: no bound */
     int64_t allowed;              /* now */
+    bool hoards;
     struct donor *donors;
     struct giving *giving; /* see donor.c */
     struct {
@@ -67,6 +69,25 @@ static inline bool loses_history(struct store *store, const struct message_name 
 {
     uint64_t here = store_history(store, &name->key);
     return here && here != name->hash;
+}
+
+/* Is it a part of one object, and not its last? */
+static inline bool is_unfinished(const struct message_objects *objects)
+{
+    return objects->reached.time != 0;
+}
+
+/* Are its counts those of an answer to so many names, and does it go on where that was asked for, or
+ * begin again? */
+static inline bool objects_fit(const struct message_objects *objects, uint32_t count,
+                               struct stamp after)
+{
+    if (objects->after.time && (!stamp_equal(objects->after, after) || objects->name_count != 1))
+        return false;
+    if (is_unfinished(objects))
+        return objects->taken == 0 && objects->name_count == 1 &&
+               stamp_less(objects->after, objects->reached);
+    return objects->taken > 0 && objects->taken <= count && objects->name_count == objects->taken;
 }
 
 /* A member that follows the one that leads. */

@@ -19,6 +19,7 @@ struct repair *repair_new(const struct repair_options *options)
     r->timing = *options->timing;
     r->clients = options->clients;
     r->bytes_per_s = options->bytes_per_s;
+    r->hoards = options->hoards;
     return r;
 }
 

@@ -61,6 +61,7 @@ void doubt_stop(struct repair *r);
 /* --- compare.c --- */
 
 struct comparing {
+    struct stamp lacked; /* the primary cannot give the snapshots up to this one */
     bool active, naming, seen_end;
     struct object_key from, to; /* where the next leaf begins; naming: its last key */
     uint32_t most;              /* objects in the next leaf */
