@@ -9,6 +9,7 @@
 
 #include "admin/hint.h"
 #include "admin/wait.h"
+#include "core/base/grow.h"
 #include "core/contract/nearest.h"
 #include "core/registry/records.h"
 #include "node/mount/time_text.h"
@@ -80,19 +81,20 @@ static int by_time(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* In the order of time. */
-static enum err read_list(struct errand *errand, json_t *all[FS_SNAPSHOTS_MAX], unsigned *count)
+/* In the order of time. Sites that were partitioned may together exceed FS_SNAPSHOTS_MAX. */
+static enum err read_list(struct errand *errand, json_t ***all, uint32_t *count)
 {
     uint64_t behind = 0;
+    uint32_t room = 0;
     bool end = false;
     enum err err = OK;
-    for (*count = 0; !end && !err && *count < FS_SNAPSHOTS_MAX;) {
+    for (*count = 0; !end && !err;) {
         struct fs_op *op = snapshot_ask(errand, FS_READDIR, NULL);
         op->offset = behind;
         op->length = FS_SNAPSHOTS_MAX;
         err = errand_do(errand);
         const struct fs_result *result = errand_result(errand);
-        for (uint32_t i = 0; !err && i < result->entry_count && *count < FS_SNAPSHOTS_MAX; i++) {
+        for (uint32_t i = 0; !err && i < result->entry_count; i++) {
             const struct fs_entry *entry = &result->entries[i];
             char name[FS_NAME_MAX + 1] = "";
             memcpy(name, entry->name.data, entry->name.len);
@@ -100,24 +102,26 @@ static enum err read_list(struct errand *errand, json_t *all[FS_SNAPSHOTS_MAX], 
                                            .uid = entry->attr.uid,
                                            .scheduled =
                                                (entry->attr.flags & FS_ATTR_SCHEDULED) != 0};
-            all[(*count)++] = snapshot_json(name, &found);
+            *all = grow(*all, *count, &room, sizeof(json_t *));
+            (*all)[(*count)++] = snapshot_json(name, &found);
             behind = entry->cookie;
         }
         end = result->end || !result->entry_count;
     }
     if (*count)
-        qsort(all, *count, sizeof(json_t *), by_time);
+        qsort(*all, *count, sizeof(json_t *), by_time);
     return err;
 }
 
 enum err snapshot_list(struct errand *errand, json_t **out)
 {
-    json_t *all[FS_SNAPSHOTS_MAX];
-    unsigned count;
-    enum err err = read_list(errand, all, &count);
+    json_t **all = NULL;
+    uint32_t count;
+    enum err err = read_list(errand, &all, &count);
     *out = json_array();
     for (unsigned i = 0; i < count; i++)
         json_array_append_new(*out, all[i]);
+    free(all);
     return err;
 }
 

@@ -164,6 +164,17 @@ static void print_witnesses(const json_t *witnesses)
                (long long)json_integer_value(json_array_get(witnesses, i)));
 }
 
+static void print_incomplete(const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        printf("node %llu: the oldest snapshots are unreadable, %llu in all\n",
+               answer_number(json_array_get(rows, i), "node"),
+               answer_number(json_array_get(rows, i), "count"));
+    if (json_array_size(rows))
+        say_hint(
+            "a backup now copies those that its primary has. For the others, see: pactfs doctor\n");
+}
+
 static void complain_undone(const json_t *undone, const json_t *chunks)
 {
     fflush(stdout);
@@ -208,7 +219,8 @@ static int print_volume(struct report *report, json_t *answer)
     uint64_t problems = answer_number(answer, "problems") + answer_number(answer, "replaced");
     const json_t *repairs = json_object_get(answer, "repairs"),
                  *chunks = json_object_get(answer, "chunks");
-    bool damaged = answer_number(chunks, "damaged") > 0;
+    const json_t *incomplete = json_object_get(answer, "incomplete_snapshots");
+    bool damaged = answer_number(chunks, "damaged") > 0 || json_array_size(incomplete) > 0;
     /* Nodes of earlier releases say neither. */
     bool compared = !json_is_false(json_object_get(answer, "compared"));
     bool complete = !json_is_false(json_object_get(answer, "complete"));
@@ -226,7 +238,9 @@ static int print_volume(struct report *report, json_t *answer)
                           : "incomplete",
                print_bytes(answer_number(answer, "bytes"), bytes, sizeof bytes),
                answer_number(answer, "records"),
-               compared ? ", and all replicas are the same" : "; the replicas were not compared",
+               !compared                     ? "; the replicas were not compared"
+               : json_array_size(incomplete) ? ", and their live files are the same"
+                                             : ", and all replicas are the same",
                needless[0] ? ": " : "", needless);
     } else {
         for (size_t i = 0; i < json_array_size(repairs); i++)
@@ -234,8 +248,10 @@ static int print_volume(struct report *report, json_t *answer)
     }
     if (!report->json && chunks)
         print_chunks(chunks);
-    if (!report->json)
+    if (!report->json) {
+        print_incomplete(incomplete);
         print_witnesses(json_object_get(answer, "witnesses"));
+    }
     if (!complete)
         complain_undone(json_object_get(answer, "undone"), chunks);
     report->unrepaired = answer_number(answer, "left") || answer_number(chunks, "left") ||

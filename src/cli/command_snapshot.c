@@ -169,11 +169,33 @@ static uint64_t bytes_held(struct errand *errand)
     return errand_do(errand) == OK ? errand_result(errand)->attr.size : 0;
 }
 
-static void print_list(const char *volume, const json_t *list)
+static bool is_unreadable(struct errand *errand, const char *name)
+{
+    struct snapshot_found found;
+    if (snapshot_find(errand, name, &found) != OK)
+        return false;
+    struct fs_op *op = snapshot_ask(errand, FS_GETATTR, NULL);
+    op->ino = FS_ROOT_INO;
+    op->txn = FS_TXN_SNAPSHOT | found.state;
+    return errand_do(errand) == ERR_SNAPSHOT_GONE && snapshot_find(errand, name, &found) == OK;
+}
+
+/* Sets "unreadable" in those that the answering replica lacks, which are the oldest. */
+static size_t mark_unreadable(struct errand *errand, const json_t *list)
+{
+    size_t count = 0;
+    for (json_t *one;
+         (one = json_array_get(list, count)) && is_unreadable(errand, answer_text(one, "name"));
+         count++)
+        json_object_set_new(one, "unreadable", json_true());
+    return count;
+}
+
+static void print_list(const char *volume, const json_t *list, size_t unreadable)
 {
     const size_t count = json_array_size(list);
-    static const char *const heads[] = {"SNAPSHOT", "OF", "TAKEN BY"};
-    struct table table = {.columns = 3};
+    static const char *const heads[] = {"SNAPSHOT", "OF", "TAKEN BY", "STATE"};
+    struct table table = {.columns = unreadable ? 4 : 3};
     for (size_t i = 0; i < count; i++) {
         const json_t *one = json_array_get(list, i);
         table_cell(&table, "%s", json_get_string(one, "name"));
@@ -182,6 +204,8 @@ static void print_list(const char *volume, const json_t *list)
             table_cell(&table, "schedule");
         else
             table_cell(&table, "user %llu", answer_number(one, "uid"));
+        if (unreadable)
+            table_cell(&table, "%s", i < unreadable ? "UNREADABLE" : "readable");
     }
     if (count)
         table_print(&table, heads);
@@ -197,11 +221,14 @@ static int show(const struct arguments *arguments, struct errand *errand, const 
     char size[32];
     enum err err = snapshot_list(errand, &list);
     uint64_t held = err == OK && json_array_size(list) ? bytes_held(errand) : 0;
+    size_t unreadable = err == OK ? mark_unreadable(errand, list) : 0;
     struct store_error why;
     if (err == OK && errand_offers(errand, FEATURE_SNAPSHOTS, &why) != OK)
         puts(why.text);
     else if (err == OK && !option_given(arguments, "--json"))
-        print_list(words[0], list);
+        print_list(words[0], list, unreadable);
+    if (unreadable && !option_given(arguments, "--json"))
+        say_hint("another replica may have the unreadable ones; see: pactfs doctor\n");
     if (held && !option_given(arguments, "--json"))
         say_hint("the snapshots use about %s on each replica\n",
                  print_bytes(held, size, sizeof size));

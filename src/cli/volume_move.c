@@ -11,11 +11,13 @@
 
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/volume_state.h"
 #include "admin/wait.h"
 #include "backup/backup.h"
 #include "cli/volume.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
+#include "node/volume_health.h"
 
 #define REQUEST_MS   60000
 #define HAND_OVER_MS 30000u /* of attempts that fail for a passing reason */
@@ -270,6 +272,22 @@ static bool may_lose_versions(const struct arguments *arguments, const json_t *v
         "The new replica gets files and snapshots, but may lack old versions of files. Move?");
 }
 
+/* The new replica is a copy of the primary's, and the one that goes may be the last with them. */
+static bool keeps_snapshots(const struct cell_home *home, const json_t *volume)
+{
+    if (json_object_get(volume, "move"))
+        return true;
+    json_t *report = volume_ask(home, answer_text(volume, "uuid"));
+    struct snapshot_losses losses = volume_snapshot_losses(report);
+    bool keeps = losses.at_primary <= losses.least;
+    if (!keeps)
+        complain("the primary lacks snapshots that %s has, and so would the new replica. First "
+                 "run: pactfs volume move %s %s",
+                 losses.best, answer_text(volume, "name"), losses.best);
+    json_decref(report);
+    return keeps;
+}
+
 /* {"to", "from"?} by number; NULL after saying which node is unknown. */
 static json_t *named_nodes(const struct arguments *arguments, const struct cell_home *home)
 {
@@ -305,7 +323,8 @@ static int move_to_node(const struct arguments *arguments, const struct cell_hom
     int code = EXIT_FAILED;
     if (nodes && is_hand_over(volume, nodes))
         code = hand_over(arguments, home, json_object_get(nodes, "to"));
-    else if (nodes && (dry_run(arguments) || may_lose_versions(arguments, volume)))
+    else if (nodes && keeps_snapshots(home, volume) &&
+             (dry_run(arguments) || may_lose_versions(arguments, volume)))
         code = relocate(arguments, home, volume, json_incref(nodes));
     json_decref(nodes);
     return code;

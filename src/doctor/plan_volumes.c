@@ -172,6 +172,42 @@ static json_t *restore_files(const json_t *facts, const json_t *volume)
     return step_loses(step, "the files, snapshots and versions that you replace or delete");
 }
 
+static json_t *delete_snapshots(const json_t *facts, const json_t *volume, uint64_t count)
+{
+    json_t *step = step_new("delete-snapshots",
+                            "Delete the oldest snapshots of %s, %llu in all. If a node runs 0.4, "
+                            "upgrade it first, because it may still have them.",
+                            name_of(volume), (unsigned long long)count);
+    step_run_in_cell(step, facts, WORDS("snapshot", "list", name_of(volume)));
+    return step_loses(step, "those snapshots");
+}
+
+/* A backup copies them from the primary, and leaves the view meanwhile. */
+static json_t *repair_snapshots(const json_t *facts, const json_t *volume)
+{
+    struct snapshot_losses losses = volume_snapshot_losses(volume);
+    struct contract contract;
+    const char *name = name_of(volume);
+    if (losses.least == losses.most || !volume_contract(volume, &contract))
+        return delete_snapshots(facts, volume, losses.most);
+    if (contract_is_lazy(&contract))
+        return step_or(step_new("replace-replica",
+                                "Replace the replica of %s on %s, which lacks snapshots that %s "
+                                "has: pactfs volume set %s --on NODES",
+                                name, losses.worst, losses.best, name),
+                       delete_snapshots(facts, volume, losses.most));
+    if (losses.at_primary > losses.least)
+        return step_run_in_cell(
+            step_new("move-primary", "Let %s serve %s: it has snapshots that the primary lacks.",
+                     losses.best, name),
+            facts, WORDS("volume", "move", name, losses.best));
+    json_t *step = step_new("scrub", "Copy the snapshots of %s to %s.%s", name, losses.worst,
+                            volume_members(volume) > contract.least
+                                ? ""
+                                : " That waits until you add a replica, or lower min-replicas.");
+    return step_run_in_cell(step, facts, WORDS("scrub", name));
+}
+
 static json_t *without_replica(const json_t *facts, const json_t *volume)
 {
     const json_t *refusal = json_object_get(volume, "rescue");
@@ -375,6 +411,8 @@ json_t *plan_await_volumes(const json_t *facts)
             continue;
         if (volume_damage(volume) && json_get_true(volume, "serves"))
             return restore_files(facts, volume);
+        if (volume_snapshot_losses(volume).most && volume_whole(volume))
+            return repair_snapshots(facts, volume);
         if (count_of(volume, "liars") || answer_number(chunks, "unplaceable") ||
             json_object_get(chunks, "cold_obstacle") || answer_number(volume, "missing"))
             return step_run_in_cell(

@@ -97,6 +97,31 @@ uint64_t volume_damage(const json_t *report)
     return evidence ? sum : replica_damage(report);
 }
 
+struct snapshot_losses volume_snapshot_losses(const json_t *report)
+{
+    const json_t *evidence = json_object_get(report, "evidence"), *one;
+    struct snapshot_losses losses = {.best = NULL};
+    size_t i;
+    json_array_foreach(evidence, i, one)
+    {
+        uint64_t count = number(one, "incomplete_snapshots");
+        if (!json_object_get(one, "incomplete_snapshots") ||
+            strcmp(text(one, "state"), "complete") != 0)
+            continue;
+        if (!losses.best || count < losses.least) {
+            losses.least = count;
+            losses.best = text(one, "name");
+        }
+        if (!losses.worst || count > losses.most) {
+            losses.most = count;
+            losses.worst = text(one, "name");
+        }
+        if (number(one, "node") == number(json_object_get(report, "view"), "primary"))
+            losses.at_primary = count;
+    }
+    return losses;
+}
+
 bool chunks_lack(const json_t *report)
 {
     const json_t *chunks = json_object_get(report, "chunks");
@@ -281,6 +306,15 @@ static bool chunks_need_work(struct subject *s)
            decide(s, HEALTH_DEGRADED, "works; old chunks cannot be converted");
 }
 
+static bool lacks_snapshots(struct subject *s)
+{
+    struct snapshot_losses losses = volume_snapshot_losses(s->report);
+    return losses.most &&
+           decide(s, HEALTH_DEGRADED, "works; %llu %s UNREADABLE on %.40s: see pactfs doctor",
+                  (unsigned long long)losses.most,
+                  losses.most == 1 ? "snapshot is" : "snapshots are", losses.worst);
+}
+
 /* VH2 */
 static bool lacks_evidence(struct subject *s)
 {
@@ -314,7 +348,7 @@ struct volume_health volume_health(const json_t *report)
     static bool (*const rules[])(struct subject *) = {
         cannot_be_judged, calls_wait,      calls_fail,       lacks_space,
         lacks_replicas,   has_bad_replica, has_reached_size, is_changing,
-        chunks_need_work, lacks_evidence /* VH3 */};
+        chunks_need_work, lacks_snapshots, lacks_evidence /* VH3 */};
     struct subject s = {.report = report,
                         .chunks = json_object_get(report, "chunks"),
                         .name = text(report, "name")};

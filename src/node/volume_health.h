@@ -44,6 +44,13 @@ bool volume_whole(const json_t *report);
 /* Damaged places that are not repaired yet: in the reporting replica, and in all replicas. */
 uint64_t replica_damage(const json_t *report);
 uint64_t volume_damage(const json_t *report);
+/* How many snapshots, the oldest, the complete replicas cannot read. Nodes of 0.4 do not say. */
+struct snapshot_losses {
+    uint64_t least, most, at_primary;
+    const char *best,
+        *worst; /* the names of nodes with `least` and `most`, in the report; or NULL */
+};
+struct snapshot_losses volume_snapshot_losses(const json_t *report);
 /* Is a copy of a chunk missing or misplaced? */
 bool chunks_lack(const json_t *report);
 /* "12 s", "3 min", "2 h", rounded up. Returns buf. */

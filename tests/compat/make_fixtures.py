@@ -15,6 +15,7 @@ import tempfile
 import time
 
 import diverged
+import lost_snapshots
 import releases
 import safeguards
 import storage
@@ -170,6 +171,8 @@ def main():
         steps.append(lambda machines: pack(f'{fixtures}/storage.tar.xz', machines.top, storage.make(machines, release)))
     if release not in ('0.1', '0.2', '0.3') and not os.path.exists(f'{fixtures}/safeguards.tar.xz'):
         steps.append(lambda machines: pack(f'{fixtures}/safeguards.tar.xz', machines.top, safeguards.make(machines)))
+    if release == '0.4' and not os.path.exists(f'{fixtures}/lost-snapshots.tar.xz'):
+        steps.append(lambda machines: pack(f'{fixtures}/lost-snapshots.tar.xz', machines.top, lost_snapshots.make(machines)))
     if not steps:
         sys.exit(f'fixtures/{release} exists; remove it first if it really has to be made again')
     os.umask(0o022)

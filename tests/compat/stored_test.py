@@ -15,6 +15,7 @@ import sys
 import time
 import unittest
 
+import lost_snapshots
 import releases
 import safeguards
 import storage
@@ -288,6 +289,55 @@ class Release04(Release03):
         os.mkdir(f'{granted}/squashed/new')
         self.assertEqual((mount / 'squashed/new').stat().st_uid, 65534)
         self.restricted.umount(granted)
+
+
+class LostSnapshots(unittest.TestCase):
+    def run_on_a(self, *words, code=0):
+        return self.node.run(*words, '--home', self.node.home, code=code)
+
+    def unreadable(self, volume):
+        return [one['name'] for one in self.node.json('snapshot', 'list', volume)['snapshots'] if one.get('unreadable')]
+
+    def await_advice(self, code):
+        """Returns the first words of its command."""
+        def advised():
+            step = json.loads(self.node.run('doctor', '--json', self.node.home, code=None))['next']
+            return step and step['code'] == code and step['commands'][0]['argv'][1:5]
+        return mm.until(f'doctor advises {code}', advised)
+
+    def test_they_are_reported_and_repaired_where_a_replica_has_them(self):
+        machines = self.enterContext(mm.Machines())
+        self.node, _ = nodes = [machines.add(name) for name in 'ab']
+        mm.run('tar', '-x', '-f', f'{HERE}/fixtures/0.4/lost-snapshots.tar.xz', '-C', machines.top)
+        renew(machines.top)
+        for node in nodes:
+            node.up()
+        for volume in ('lost', 'repairable'):
+            mm.until('the loss is shown', lambda: '3 snapshots are UNREADABLE' in self.run_on_a('volume', 'show', volume, code=None))
+        self.give_up()
+        self.repair()
+
+    def give_up(self):
+        self.assertEqual(self.unreadable('lost'), lost_snapshots.LOST)
+        self.assertEqual(self.run_on_a('snapshot', 'list', 'lost').count('UNREADABLE'), 3)
+        self.assertEqual(self.run_on_a('scrub', 'lost', code=4).count('snapshots are unreadable, 3 in all'), 2)
+        self.await_advice('delete-snapshots')
+        for name in lost_snapshots.LOST:
+            self.run_on_a('snapshot', 'delete', 'lost', name)
+        wait_healthy(self.node, 'lost')
+
+    def repair(self):
+        self.run_on_a('volume', 'move', 'repairable', 'b')
+        self.assertEqual(self.unreadable('repairable'), lost_snapshots.LOST)
+        advice = self.await_advice('move-primary')
+        self.assertRaisesRegex(RuntimeError, 'lacks snapshots that a has', self.run_on_a, 'volume', 'move', 'repairable', 'b', '--from', 'a')
+        self.run_on_a(*advice)
+        self.run_on_a(*self.await_advice('scrub')[:2], code=4)
+        wait_healthy(self.node, 'repairable')
+        self.run_on_a('volume', 'move', 'repairable', 'b')
+        mount = self.node.mount('repairable', 'mount')
+        self.assertTrue({path.name: (path / 'file').read_bytes() for path in pathlib.Path(mount, '.snapshots').iterdir()} == lost_snapshots.SNAPSHOTS)
+        self.node.umount(mount)
 
 
 class Complete(unittest.TestCase):

@@ -12,6 +12,7 @@
 
 #include "core/contract/pages.h"
 #include "core/contract/traits.h"
+#include "core/store/snapshots.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/access/access.h"
@@ -552,6 +553,9 @@ static void add_live(json_t *json, const struct rm_status *status, struct store 
     if (has_reached_size(store))
         json_object_set_new(live, "size_reached", json_true());
     json_object_set_new(live, "unrepaired", json_number(s.unrepaired));
+    if (strcmp(status->part, "witness") != 0)
+        json_object_set_new(live, "incomplete_snapshots",
+                            json_number(store_snapshots_incomplete(store)));
     json_object_set_new(live, "locks", json_number(status->locks));
     json_object_set_new(live, "whole", json_boolean(status->whole));
     if (status->fenced)

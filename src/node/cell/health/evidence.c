@@ -38,9 +38,9 @@ json_t *evidence_request(void)
 
 void evidence_abridge(json_t *report)
 {
-    static const char *const used[] = {"uuid",        "here",        "whole",   "failed",
-                                       "unrepaired",  "last",        "trouble", "read_only",
-                                       "damaged_log", "scrub_failed"};
+    static const char *const used[] = {
+        "uuid",    "here",      "whole",       "failed",       "unrepaired",          "last",
+        "trouble", "read_only", "damaged_log", "scrub_failed", "incomplete_snapshots"};
     if (json_object_get(report, "serves"))
         return;
     json_t *kept = json_object();
@@ -81,7 +81,8 @@ static const char *replica_state(const json_t *report)
 /* `replica`: its row in the leading report. `report`: its own, or NULL. */
 static json_t *statement(const json_t *replica, bool answered, const json_t *report)
 {
-    static const char *const passed[] = {"last", "trouble", "damaged_log", "scrub_failed"};
+    static const char *const passed[] = {"last", "trouble", "damaged_log", "scrub_failed",
+                                         "incomplete_snapshots"};
     json_t *json =
         json_pack("{s:O*, s:O*, s:b, s:s, s:o}", "node", json_object_get(replica, "node"), "name",
                   json_object_get(replica, "name"), "member", !says(replica, "part", "away"),

@@ -6,7 +6,7 @@
  * A combined report has the member
  *
  *     "evidence": [{"node", "name", "member", "state", "unrepaired", "last"?, "trouble"?,
- *                   "damaged_log"?, "scrub_failed"?}, ...]
+ *                   "damaged_log"?, "scrub_failed"?, "incomplete_snapshots"?}, ...]
  *
  * where "state" is complete, incomplete, read-only, failed, closed or silent.
  *

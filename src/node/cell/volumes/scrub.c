@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "core/contract/traits.h"
+#include "core/store/snapshots.h"
 #include "core/wire/features.h"
 #include "io/json.h"
 #include "io/whole_file.h"
@@ -35,7 +36,9 @@ struct local_scrub {
     struct host *host;
     bool running;
     bool compares; /* it was to be compared with others when it ended */
-    uint64_t replaced_before;
+    uint64_t replaced_before, unsettled_before;
+    bool unsettled;                /* objects may differ, and the votes on them have run out */
+    uint32_t incomplete_snapshots; /* when it began */
     json_t *problems;
 };
 
@@ -109,6 +112,7 @@ static void scrubbed(struct rm_scrub *s)
     if (local->host->state == HOST_OPEN)
         rm_status(local->host->manager, &status);
     local->running = false;
+    local->unsettled = status.unsettled > local->unsettled_before;
     note_outcome(local);
     local->compares = contract_is_lazy(contract)
                           ? s->compare_err != ERR_NOTSUP
@@ -142,6 +146,9 @@ static json_t *undone(const struct local_scrub *local)
     const struct rm_scrub *scrub = &local->scrub;
     if (scrub->err != OK)
         return json_sprintf("its replica was not read to the end: %s", err_text(scrub->err));
+    if (local->unsettled)
+        return json_string("its replica may differ from the others, and no majority decided; its "
+                           "log names the objects");
     if (scrub->compared || !local->compares)
         return NULL;
     if (scrub->compare_err == ERR_BUSY && contract_is_lazy(&local->host->contract))
@@ -180,6 +187,7 @@ static json_t *state_of(const struct local_scrub *local)
         json_object_set_new(json, "rebuilt_from", json_number(scrub->from));
     if (!local->running)
         json_object_set_new(json, "undone", undone(local));
+    json_object_set_new(json, "incomplete_snapshots", json_number(local->incomplete_snapshots));
     json_object_set_new(json, "compared", json_boolean(scrub->compared));
     return json;
 }
@@ -221,6 +229,8 @@ void request_scrub_here(struct ask *ask)
         local->host = host;
         local->running = true;
         local->replaced_before = status.replaced;
+        local->unsettled_before = status.unsettled;
+        local->incomplete_snapshots = store_snapshots_incomplete(host->store);
         local->problems = json_array();
         host->scrub = local;
         rm_scrub(host->manager, &local->scrub);
@@ -385,6 +395,19 @@ static json_t *repairs(const struct scrubbing *scrubbing)
     return list;
 }
 
+static json_t *incomplete_snapshots(const struct scrubbing *scrubbing)
+{
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < scrubbing->count; i++) {
+        const struct part *part = &scrubbing->parts[i];
+        json_int_t count = json_get_integer(part->state, "incomplete_snapshots");
+        if (count)
+            json_array_append_new(
+                list, json_pack("{s:I, s:I}", "node", (json_int_t)part->node, "count", count));
+    }
+    return list;
+}
+
 /* Their nodes had nothing to verify. */
 static json_t *witnesses(const struct scrubbing *scrubbing)
 {
@@ -453,6 +476,7 @@ static void finish_well(struct scrubbing *scrubbing)
                   sum(scrubbing, "left"), "replaced", sum(scrubbing, "replaced"), "repairs",
                   repairs(scrubbing), "witnesses", witnesses(scrubbing), "complete",
                   compared || (done && needless), "undone", left_undone, "not_compared", needless);
+    json_object_set_new(answer, "incomplete_snapshots", incomplete_snapshots(scrubbing));
     chunks_scrub_finish(&scrubbing->chunks, answer);
     ask_finish(scrubbing->ask, answer);
 }
