@@ -37,6 +37,15 @@ class Verdicts(unittest.TestCase):
             self.first.unlink()
         self.assert_owed()
 
+    def test_a_snapshot_is_owed_until_an_accident_destroys_it(self):
+        self.name, self.data = self.oracle.new_snapshot(2)
+        self.first.write_bytes(self.data)
+        self.assert_owed()
+        self.assertRaisesRegex(Finding, 'wrong contents', self.oracle.judge_read, self.name, self.data[:BLOCK])
+        with self.oracle.destroying():
+            self.first.unlink()
+        self.oracle.judge_read(self.name, OSError())
+
     def test_different_bad_sectors_lose_nothing(self):
         self.damage(self.first, 0)
         self.damage(self.second, 2)

@@ -23,6 +23,7 @@ from chores import ALL_CHORES, CHORES
 from deployment import TROUBLE, mm
 from rounds import Round
 from shell import Failed
+from snapshots import FILE, Snapshots
 
 SKIPPED = 77
 SHOWN = 3  # findings of one kind in one round
@@ -97,11 +98,13 @@ class Campaign:
                     return
             seed += 1
 
-    def play(self, deployment, preset, turn, known):
+    def play(self, deployment, preset, turn, known, snapshots):
         name, target, seed = turn
         began, label = time.monotonic(), f'{name}:{target}'
         round_ = Round(deployment, faults.FAULTS[name](deployment, name, target, self.options), f'{seed} {preset} {label}')
         round_.run(self.chores[preset], known)
+        if not round_.findings:
+            snapshots.judge(round_)
         self.rounds += 1
         print(f'{preset:10} {label:18} {time.monotonic() - began:4.0f} s {sum(one.steps for one in round_.activities):5} steps  '
               f'{f"{len(round_.findings)} FINDINGS" if round_.findings else "clean"}{round_.remark}', flush=True)
@@ -128,9 +131,9 @@ class Campaign:
         with deployments.running(preset, self.options.recovery, disks, self.options.contract) as deployment:
             if preset not in self.chores:
                 self.chores[preset] = [name for name in features.usable(deployment) if name not in self.options.without]
-            known, clean = {'barriers'}, []
+            known, clean, snapshots = {'barriers', FILE}, [], Snapshots(deployment, self.chores[preset])
             for turn in turns:
-                round_ = self.play(deployment, preset, turn, known)
+                round_ = self.play(deployment, preset, turn, known, snapshots)
                 if round_.findings:
                     return
                 clean.append(round_)

@@ -77,8 +77,13 @@ class Administrator:
                     self.run(['truncate', '-s', '0', f'{where}/{name}'])
                 self.run(['rm', f'{where}/{name}'])
         world.unreadable.clear()
+        self.delete_snapshots(step)
         if drop_versions := re.search(r'pactfs (volume set .*)', step['text']):
             world.any_node().run(*drop_versions[1].split())
+
+    def delete_snapshots(self, _):
+        for name in self.world.read_snapshots():
+            self.world.any_node().run('snapshot', 'delete', self.world.volume, name, code=None)
 
     def copy_back(self):
         """The files that only the quarantine has."""
@@ -97,7 +102,7 @@ class Administrator:
             return
         if code not in self.steps[-1:] + ['wait']:
             self.steps.append(code)
-        if manual := {'repair-disk': self.repair_disk, 'restore-files': self.restore_files}.get(code):
+        if manual := {'repair-disk': self.repair_disk, 'restore-files': self.restore_files, 'delete-snapshots': self.delete_snapshots}.get(code):
             manual(step)
         if all(self.run(command['argv']) for command in step['commands']) and code == 'read-quarantine':
             self.copy_back()
@@ -106,7 +111,7 @@ class Administrator:
             self.acted = time.monotonic()
 
     def recover(self):
-        """Until doctor has nothing more to advise, and all files were read."""
+        """Until doctor has nothing more to advise, and all files and snapshots were read."""
         world, deadline = self.world, time.monotonic() + self.recovery_s
         self.acted = time.monotonic()
         while time.monotonic() < deadline:
@@ -116,6 +121,7 @@ class Administrator:
             else:
                 world.read_files()
                 if world.is_called_healthy() and not world.oracle.defects:
+                    world.read_snapshots()
                     return
             time.sleep(min(time.monotonic() - self.acted + 1, 3))  # lint: sleep-ok doctor is asked again
         findings = '; '.join(finding['text'] for finding in report['findings'])

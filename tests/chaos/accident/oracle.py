@@ -2,7 +2,7 @@
 """Judges a round of accidents. It knows no format of PactFS: it searches the raw bytes of the disks.
 
   1. A synced file stays readable, unless an accident destroyed the last copy of its name or of one of its blocks. What PactFS erased
-     is no excuse.
+     is no excuse. The same holds for each snapshot.
   2. No read returns other bytes than were written.
   3. A volume is not called healthy when it has lacked a replica, or had an unreadable file, for longer than GRACE_S.
 """
@@ -44,6 +44,7 @@ class Oracle:
         self.rng, self.read_disks = rng, read_disks
         self.pieces = {}  # tag -> a file's name, or the block that begins with the tag
         self.files = {}   # name -> contents
+        self.snapshots = {}  # name -> the contents of its one file
         self.destroyed = set()
         self.defects = {}  # description -> since when
 
@@ -58,6 +59,12 @@ class Oracle:
         self.files[name] = b''.join(self.new_piece(b'block', BLOCK) for _ in range(blocks))
         return name, self.files[name]
 
+    def new_snapshot(self, blocks):
+        """Returns its name, and the contents that no other state of the volume has."""
+        name, data = self.new_file(blocks)
+        self.snapshots[name] = self.files.pop(name)
+        return name, data
+
     def on_disks(self):
         return {tag[0] for raw in self.read_disks() for tag in TAG.finditer(raw) if raw.startswith(self.pieces.get(tag[0], b'?'), tag.start())}
 
@@ -67,15 +74,16 @@ class Oracle:
         before = self.on_disks()
         yield
         gone = before - self.on_disks()
-        self.destroyed |= {name for name, data in self.files.items() if gone.intersection([name.encode(), *TAG.findall(data)])}
+        self.destroyed |= {name for name, data in (self.files | self.snapshots).items()
+                           if gone.intersection([name.encode(), *TAG.findall(data)])}
 
     def judge_read(self, name, outcome):
         """`outcome` is the contents, or an exception."""
         if isinstance(outcome, bytes):
-            if outcome != self.files[name]:
-                raise Finding(f'wrong contents: {name} has {len(outcome)} other bytes than its {len(self.files[name])}')
+            if outcome != (data := (self.files | self.snapshots)[name]):
+                raise Finding(f'wrong contents: {name} has {len(outcome)} other bytes than its {len(data)}')
         elif name not in self.destroyed:
-            raise Finding(f'lost: no accident destroyed {name}: {outcome}')
+            raise Finding(f'lost: no accident destroyed {"the snapshot " * (name in self.snapshots)}{name}: {outcome}')
 
     def note_defects(self, defects, now):
         """These are all that the volume has now."""

@@ -21,6 +21,7 @@ CODE, FRAGMENTS = ('cold=rs(4+2)', 'cold-after=1s'), 6
 REPLICAS = 3  # with a witness
 LARGE = 400   # blocks of a file that gets a chunk
 READ_S = 60
+SNAPSHOTS, REWRITTEN = 26, 32  # and the blocks that each has alone: more than one message of a state transfer takes
 
 
 def say(text):
@@ -80,6 +81,7 @@ class World(site.Site):
         first.create(self.volume, *KINDS[self.kind], *keys, '--on', ','.join(node.name for node in self.nodes[-REPLICAS:]))
         first.run('volume', 'set', self.volume, '--on', 'any', *CODE if self.kind == 'coded' else ())
         self.uuid = first.json('volume', 'show', self.volume)['uuid']
+        self.take_snapshots()
         self.write_files(6)
         self.wait_coded()
         assert self.oracle.on_disks() == set(self.oracle.pieces), 'the oracle does not find the files on the disks'
@@ -177,6 +179,27 @@ class World(site.Site):
             for number in range(count):
                 name, data = self.oracle.new_file(LARGE if self.kind in CHUNKED and number % 3 == 0 else self.rng.randint(2, 8))
                 site.write(f'{folder}/{name}', data)
+
+    def take_snapshots(self):
+        """Before there are other files, so that no snapshot holds on to a destroyed one."""
+        with self.mounted() as folder:
+            for _ in range(SNAPSHOTS):
+                name, data = self.oracle.new_snapshot(REWRITTEN)
+                site.write(f'{folder}/rewritten', data)
+                os.mkdir(f'{folder}/.snapshots/{name}')
+            os.unlink(f'{folder}/rewritten')
+
+    def read_snapshots(self):
+        """Returns those that an accident destroyed."""
+        destroyed = []
+        with self.mounted() as folder:
+            for name in self.oracle.snapshots:
+                try:
+                    self.oracle.judge_read(name, site.read(f'{folder}/.snapshots/{name}/rewritten', READ_S))
+                except (OSError, subprocess.TimeoutExpired) as error:
+                    self.oracle.judge_read(name, error)
+                    destroyed.append(name)
+        return destroyed
 
     def read_files(self, where=None):
         self.unreadable.clear()
