@@ -44,7 +44,8 @@ bool is_mount_helper(const char *program)
 {
     const char *name = name_of(program);
     return strcmp(name, "mount.pactfs") == 0 || strcmp(name, "mount.fuse.pactfs") == 0 ||
-           strcmp(name, "umount.fuse.pactfs") == 0;
+           strcmp(name, "umount.fuse.pactfs") == 0 || strcmp(name, "mount.fuseblk.pactfs") == 0 ||
+           strcmp(name, "umount.fuseblk.pactfs") == 0;
 }
 
 /* --- a volume of a cell --- */
