@@ -138,6 +138,25 @@ static void a_sync_still_covers_the_answered_changes_of_other_files(void **state
     assert_false(programs[0].waits);
 }
 
+/* As when the change waits for a silent client's lease on the directory. */
+static void a_waiting_name_delays_only_the_sync_of_its_directory(void **state)
+{
+    (void)state;
+    assert_int_equal(client_call(B, (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO})->err,
+                     OK);
+    distant.stalled = FS_ROOT_INO;
+    start(&programs[0],
+          (struct fs_op){.code = FS_MKDIR, .ino = FS_ROOT_INO, .name = bytes_from("new")});
+    start(&programs[1], (struct fs_op){.ino = FS_ROOT_INO});
+    is_answered(write_op(other, 0, 10));
+    start(&programs[2], (struct fs_op){.ino = other});
+    distant_pass(FAILOVER / 20);
+    assert_true(programs[0].waits && programs[1].waits && !programs[2].waits);
+    distant.stalled = 0;
+    distant_pass(4 * FAILOVER);
+    assert_false(programs[0].waits || programs[1].waits);
+}
+
 static void pages_in_the_log_are_written_back(void **state)
 {
     (void)state;
@@ -174,6 +193,7 @@ int main(void)
         TEST(a_write_into_a_page_waits_alone),
         TEST(a_truncation_into_a_page_waits_alone),
         TEST(a_sync_still_covers_the_answered_changes_of_other_files),
+        TEST(a_waiting_name_delays_only_the_sync_of_its_directory),
         TEST(pages_in_the_log_are_written_back),
         TEST(another_writer_voids_what_is_known),
     };

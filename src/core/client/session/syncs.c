@@ -8,8 +8,8 @@
  *   W2  When what was answered, and not synced, may be lost, each open file's next sync says so.
  *   W3  A sync that has waited for options.patience_ns without progress ends with IO. The changes
  *       are still under way, and later syncs wait for them, too.
- *   W4  The exception to W1, with data = chunks: a file's sync does not wait for a change of
- *       another file's data that has not returned to its program. That may be waiting for a chunk.
+ *   W4  The exception to W1: a file's sync does not wait for a change of other files that has not
+ *       returned to its program. That may be waiting for a chunk, or for a silent client.
  */
 #include <string.h>
 
@@ -32,40 +32,30 @@ bool syncs_wait(struct remote *remote, const struct request *request)
     return waits && (request->durable || is_last_before_sync(remote, request));
 }
 
-/* The file whose old pages the change may need; 0: none. */
-static uint64_t merged_file(const struct fs_op *op)
+/* W4. `file` 0: the sync is of the whole volume. */
+static bool covers(const struct remote *remote, uint64_t file, const struct asked *change)
 {
-    bool resizes = op->code == FS_SETATTR && (op->set & FS_SET_SIZE);
-    if (op->code == FS_COPY)
-        return op->ino2;
-    return op->code == FS_WRITE || op->code == FS_FALLOCATE || resizes ? op->ino : 0;
+    const struct fs_op *op = &change->request->op;
+    return change->sequence || !file || op->txn || file == op->ino || file == op->ino2 ||
+           remote->options.lazy; /* an open file may have moved to another inode */
 }
 
-/* W4 */
-static bool covers(const struct remote *remote, const struct request *sync,
-                   const struct asked *change)
-{
-    uint64_t file = merged_file(&change->request->op);
-    return !remote->write_back.logged || change->sequence || !file || !sync->target.ino ||
-           file == sync->target.ino;
-}
-
-/* The order of the oldest change that the sync covers and that is not answered; UINT64_MAX: there
+/* The order of the oldest change that the file's sync covers and that is not answered; UINT64_MAX: there
  * is none. */
-static uint64_t oldest_change(const struct remote *remote, const struct request *sync)
+static uint64_t oldest_change(const struct remote *remote, uint64_t file)
 {
     uint64_t oldest = UINT64_MAX;
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         const struct slot *slot = &remote->slots[i];
         if (slot->asked.request && !slot->read && slot->asked.order < oldest &&
-            covers(remote, sync, &slot->asked))
+            covers(remote, file, &slot->asked))
             oldest = slot->asked.order;
     }
     for (uint32_t i = 0; i < remote->waiting_count; i++) {
         const struct asked *asked =
             &remote->waiting[(remote->waiting_first + i) % remote->waiting_room];
         if (asked->order < oldest && !answer_is_read(&asked->request->op) &&
-            covers(remote, sync, asked))
+            covers(remote, file, asked))
             oldest = asked->order;
     }
     return oldest;
@@ -127,7 +117,7 @@ bool syncs_begin(struct executor *executor, struct request *request)
     remote->write_back.synced_ns = remote_now(remote);
     remote->since_sync = 0;
     request->err = OK;
-    if (!remote->busy || oldest_change(remote, request) == UINT64_MAX)
+    if (!remote->busy || oldest_change(remote, request->target.ino) == UINT64_MAX)
         return end_sync(remote, request);
     remote->syncs =
         grow(remote->syncs, remote->sync_count, &remote->sync_room, sizeof *remote->syncs);
@@ -149,8 +139,10 @@ static struct request *take(struct remote *remote, uint32_t i)
 /* The place of the first that waits for no change; sync_count: none. Only W4 lets one overtake. */
 static uint32_t first_ready(const struct remote *remote)
 {
-    for (uint32_t i = 0; i < remote->sync_count && (i == 0 || remote->write_back.logged); i++)
-        if (remote->syncs[i].order < oldest_change(remote, remote->syncs[i].request))
+    /* Every sync covers the changes that one of an unknown file covers. */
+    const uint64_t barrier = remote->sync_count ? oldest_change(remote, UINT64_MAX) : 0;
+    for (uint32_t i = 0; i < remote->sync_count && remote->syncs[i].order < barrier; i++)
+        if (remote->syncs[i].order < oldest_change(remote, remote->syncs[i].request->target.ino))
             return i;
     return remote->sync_count;
 }
