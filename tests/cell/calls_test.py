@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""System calls that depend on who makes them: signals in an outage, containers, ID mappings, and fallocate."""
+"""System calls that depend on who makes them: signals in an outage, containers, ID mappings, set-ID bits, and shared mappings."""
 import ctypes
 import errno
+import mmap
 import os
 import platform
 import re
@@ -29,6 +30,26 @@ input('open\\n')
 signal.setitimer(signal.ITIMER_REAL, 0.1, 0.1)
 os.write(file, b'once')
 signal.setitimer(signal.ITIMER_REAL, 0)
+'''
+# Stores into the first byte until the second is set.
+STORER = '''
+import mmap, os, sys, time
+pages = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), 0)
+print(flush=True)
+stores = 0
+while not pages[1]:
+    stores += 1
+    pages[0] = (pages[0] + 1) % 256
+    time.sleep(1e-5)
+sys.exit(pages[0] != stores % 256)
+'''
+WAITER = '''
+import fcntl, os, sys
+path = sys.argv[1]
+file = os.open(path, os.O_RDWR)
+fcntl.lockf(file, fcntl.LOCK_SH)
+input('open\\n')
+exec(sys.argv[2])
 '''
 
 
@@ -85,6 +106,93 @@ class Calls(site.Case):
         self.assertEqual([site.read(f'{here}/{name}') for name in ('sent', 'queued')], [b'once'] * 2)
         for number in range(len(crowd)):
             self.assertIn(text_of(f'{here}/{number}'), ('once\n', '') if number % 30 else ('once\n',))
+
+    def test_killed_while_only_reads_are_answered(self):
+        others = [self.machine(name) for name in ('second', 'third')]
+        for other in others:
+            other.join(self.node)
+        self.node.wait_for_nodes(3)
+        self.node.create('v', '--contract', 'fast-read')
+        here = self.node.mount('v')
+        calls = ('os.write(file, b"killed"); os.fsync(file)', 'os.rename(path, path + "2"); os.fsync(file)', 'os.ftruncate(file, 9); os.fsync(file)')
+        for number in range(len(calls) + 1):
+            os.mkdir(f'{here}/{number}')
+            site.write(f'{here}/{number}/file', b'old')
+        killed = [self.ready(sys.executable, '-c', WAITER, f'{here}/{number}/file', call) for number, call in enumerate(calls)]
+        reader = self.ready('sh', '-c', f'echo; while cat {here}/{len(calls)}/file >/dev/null; do sleep 0.1; done')
+        others[0].down()
+        self.block(*killed)
+        self.assertEqual([program.poll() for program in killed], [None] * len(killed))
+        for program in killed:
+            program.kill()
+        self.wait_for('the killed programs end', lambda: all(program.poll() for program in killed))
+        self.assertIsNone(reader.poll())
+        reader.kill()
+        others[0].up()
+        site.write(f'{here}/0/file', b'next')
+        self.assertEqual(site.read(f'{here}/0/file'), b'next')
+
+    def test_write_beside_a_mapping(self):
+        for name, cache in (('back', 'write-back'), ('through', 'write-through+invalidate')):
+            path = self.volume(f'cache={cache}', name=name) + '/file'
+            site.write(path, bytes(4096))
+            storer = self.ready(sys.executable, '-c', STORER, path)
+            with open(path, 'r+b', 0) as file, mmap.mmap(file.fileno(), 0) as pages:
+                for count in range(3000 if name == 'back' else 300):
+                    os.pwrite(file.fileno(), b'%8d' % count, 100)
+                    self.assertEqual(os.pread(file.fileno(), 8, 100), b'%8d' % count)
+                pages[1] = 1
+            self.assertEqual(storer.wait(PATIENCE_S), 0)
+
+    def test_set_id_bits(self):
+        path = self.volume() + '/file'
+        site.write(path, b'text')
+        truncate, append, same_owner = 'truncate -s 1 "$0"', 'echo >>"$0"', 'chown : "$0"'
+        for command, owner, groups, before, after in (
+                (truncate, 0, '1000', 0o2666, 0o666), (truncate, 0, '8', 0o6666, 0o2666), (': >"$0"', 0, '1000', 0o2666, 0o666),
+                (append, 0, '1000', 0o2666, 0o666), (append, 0, '8', 0o2666, 0o2666), ('touch "$0"', 1000, '1000', 0o6666, 0o6666),
+                (same_owner, 1000, '8', 0o6755, 0o755), (same_owner, 1000, '8', 0o6644, 0o2644), (same_owner, 1000, '1000', 0o2644, 0o644),
+                (same_owner, 0, '8', 0o6755, 0o6755), ('chgrp 1000 "$0"', 1000, '1000', 0o2644, 0o644), ('chgrp 1000 "$0"', 1000, '8', 0o2644, 0o2644)):
+            with self.subTest(command=command, owner=owner, groups=groups, before=oct(before)):
+                os.chown(path, owner, 8)
+                os.chmod(path, before)
+                as_user('sh', '-c', command, path, groups=groups)
+                self.assertEqual(mode_of(path), after)
+
+    def test_a_session_sees_a_change_of_the_same_time_and_size(self):
+        def replace(text):
+            site.write(f'{other}/file', text)
+            os.utime(f'{other}/file', (1, 1))
+
+        for name, keys in (('v', ()), ('whole', ('access=whole-file',))):
+            here, other = self.volume('share=session', 'conflict=abort', *keys, name=name), self.node.mount(name)
+            replace(b'one')
+            with open(f'{here}/file', 'rb', 0) as file:
+                replace(b'two')
+                self.assertEqual((site.read(f'{here}/file'), file.read()), (b'two', b'one'))
+            with self.assertRaisesRegex(OSError, os.strerror(errno.ESTALE)), open(f'{here}/file', 'r+b', 0) as file:
+                file.write(b'T')
+                replace(b'six')
+            with open(f'{here}/file', 'r+b', 0) as file:
+                file.write(b'S')
+                os.chmod(f'{other}/file', 0o600)  # no conflict
+                os.fsync(file.fileno())
+                file.write(b'I')
+            self.assertEqual(site.read(f'{other}/file'), b'SIx')
+
+    def test_forced_umount_with_syncfs(self):
+        other, here, helper = self.volume(), self.path('synced'), self.path('umount.fuseblk.pactfs')
+        done = self.node.run('mount', 'v', here, '--syncfs', code=None)
+        if 'the option syncfs needs' in done.stderr:
+            self.skipTest(done.stderr)
+        site.write(f'{here}/file', b'old')
+        holder = self.ready(sys.executable, '-c', 'import mmap, os, sys; pages = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), 0); pages[:] = b"new"; input("\\n")',
+                            f'{here}/file')
+        os.symlink(os.path.abspath(PACTFS), helper)
+        run(helper, here, '-f')
+        holder.kill()
+        self.assertFalse(is_mounted(here))
+        self.assertEqual(site.read(f'{other}/file'), b'new')
 
     def mount_in_container(self, volume):
         """This process is outside the mount's PID namespace."""

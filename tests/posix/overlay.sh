@@ -47,6 +47,28 @@ mv dir/sub/new dir/
 ln dir/new linked
 chmod 750 dir
 
+# A link outlives the name that the file had first, as dpkg and git need it.
+if grep -qs proc_pid_stack /proc/self/stack; then
+    echo old | tee replaced >removed
+    exec 3<replaced 4<removed
+    ln replaced backup
+    ln removed object
+    echo new >next
+    mv next replaced
+    rm removed
+    for _ in 1 2 3; do
+        [ "$(cat backup replaced object | xargs)" = "old new old" ] || fail "a link is lost with the first name"
+        [ "$(cat "$1/upper/replaced")" = new ] || fail "the upper layer shows the replaced file"
+        if [ -e removed ] || [ -e "$1/upper/removed" ]; then fail "a removed name is back"; fi
+    done
+    mv backup replaced
+    [ "$(cat replaced)" = old ] || fail "the backup is not restored"
+    rm replaced object
+    exec 3<&- 4<&-
+else
+    echo "links are not tried: the stacks of threads cannot be read"
+fi
+
 uncover
 cover "$1"
 [ "$(find . | sort | tr '\n' ' ')" = ". ./dir ./dir/moved ./dir/new ./dir/sub ./linked " ] || fail "mounted again: $(find .)"

@@ -279,6 +279,7 @@ static void finish(struct call *call, const struct iovec parts[2], struct stamp 
     }
     call->mount->status.bytes_read += length;
     call->request.result.length = length;
+    order_filled(call, parts);
     fuse_reply_iov(call->req, parts, (parts[0].iov_len > 0) + (parts[1].iov_len > 0));
     call_end(call);
 }

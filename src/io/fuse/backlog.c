@@ -73,12 +73,12 @@ static void forget(struct mount *mount, struct parked *parked)
 }
 
 /* BL1. But an FSYNC can be the end of a write(2) that has happened. */
-static void cancel(struct mount *mount, struct parked *parked)
+static void cancel(struct mount *mount, struct parked *parked, bool stalled)
 {
     INVARIANT(parked->interrupted_ns != 0);
     const struct fuse_in_header *in = header_of(parked->buffer);
-    const int number =
-        in->opcode == FUSE_FSYNC ? interrupt_verdict(in->pid, parked->interrupted_ns) : EINTR;
+    const bool cancels = in->opcode != FUSE_FSYNC && (stalled || caller_is_told_to_end(in->pid));
+    const int number = cancels ? EINTR : interrupt_verdict(in->pid, parked->interrupted_ns);
     if (!number)
         return;
     struct fuse_out_header out = {.len = sizeof out, .error = -number, .unique = in->unique};
@@ -94,8 +94,7 @@ bool backlog_interrupt(struct mount *mount, uint64_t unique)
     if (!parked)
         return false;
     parked->interrupted_ns = uv_hrtime();
-    if (mount->options.stalled(mount->options.ctx))
-        cancel(mount, parked);
+    cancel(mount, parked, mount->options.stalled(mount->options.ctx));
     return true;
 }
 
@@ -117,7 +116,7 @@ static void dispatch(struct mount *mount, struct parked *parked)
 bool backlog_advance(struct mount *mount, bool stalled)
 {
     struct backlog *backlog = &mount->backlog;
-    if (mount->paused && stalled) {
+    if (mount->paused && (stalled || uv_hrtime() - backlog->paused_ns > INTERRUPT_OVERDUE_NS)) {
         INVARIANT(!backlog->open); /* BL3 */
         backlog->open = true;
         TAILQ_INIT(&backlog->requests);
@@ -130,10 +129,10 @@ bool backlog_advance(struct mount *mount, bool stalled)
         next = TAILQ_NEXT(parked, link);
         dispatch(mount, parked);
     }
-    for (struct parked *parked; (parked = next) && stalled;) {
+    for (struct parked *parked; (parked = next);) {
         next = TAILQ_NEXT(parked, link);
         if (parked->interrupted_ns)
-            cancel(mount, parked);
+            cancel(mount, parked, stalled);
     }
     backlog->open = !TAILQ_EMPTY(&backlog->requests) || (stalled && !agent_ready(mount->agent));
     agent_on_ready(mount->agent, backlog->open ? interrupts_wake : NULL, mount);

@@ -2,7 +2,7 @@
  *
  * backlog.h: requests that were read while the client had no room for them.
  *
- * A full client normally stops the reading of requests. In an outage that would also hold back
+ * A full client normally stops the reading of requests. In a long wait that would also hold back
  * interrupts, close(2) and df(1). So the mount then opens the backlog and reads on. The kernel
  * bounds it: one request for each waiting thread, and BACKGROUND others.
  */
@@ -18,6 +18,7 @@ struct mount;
 
 struct backlog {
     bool open;
+    uint64_t paused_ns;            /* when the reading of requests was paused last */
     TAILQ_HEAD(, parked) requests; /* oldest first; valid while it is open */
 };
 

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -217,13 +216,10 @@ static enum kernel_thread_state thread_state(struct kernel_cache *cache, uint32_
 
 static struct kernel_user user_of(struct kernel_call *call)
 {
-    struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, (int)call->who};
-    struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {0};
-    const bool known = call->who && syscall(SYS_capget, &header, sets) == 0;
     caller_identify(OWNER(call, struct call, kernel));
-    return (struct kernel_user){
-        .uid = call->request->op.cred.uid,
-        .unprivileged = known && !(sets[0].effective & (1u << CAP_FOWNER | 1u << CAP_CHOWN))};
+    return (struct kernel_user){.uid = call->request->op.cred.uid,
+                                .unprivileged =
+                                    caller_lacks(call->who, 1u << CAP_FOWNER | 1u << CAP_CHOWN)};
 }
 
 /* --- calls --- */

@@ -27,6 +27,8 @@ void caches_opened(struct mount *mount, uint64_t ino, struct fuse_file_info *fi)
 void caches_release(struct mount *mount, uint64_t ino, uint64_t file)
 {
     kernel_unwatch(&mount->cache, file);
+    if (!kernel_may_be_dirty(&mount->cache, ino))
+        twins_forget(&mount->order.twins, ino);
     if (file & OPENED_CACHED)
         kernel_release_cached(&mount->cache, ino);
 }

@@ -39,6 +39,7 @@ static void came_back(struct call *call)
     own_version_answered(call);
     if (!call->request.op.txn)
         ahead_note(call);
+    order_result(call);
 }
 
 void call_reply(struct call *call)
@@ -173,6 +174,8 @@ void call_run(struct call *call, void (*reply)(struct call *call))
     }
     caller_complete(call);
     restricted_name_caller(call);
+    if (call->mount->options.shared && order_delays(call))
+        return;
     if (!call->mount->options.shared || !kernel_delay(&call->kernel))
         call_submit(call);
 }
@@ -229,6 +232,7 @@ void call_end(struct call *call)
         kernel_end(&call->kernel, !call->answered);
     if (mount->options.replied)
         mount->options.replied(mount->options.ctx, call->unique);
+    order_end(call);
     request_end(&call->request);
     if (call->buffer)
         shared_unref(&call->buffer->shared);

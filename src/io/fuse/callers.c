@@ -4,10 +4,12 @@
  */
 #include "io/fuse/callers.h"
 
+#include <linux/capability.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "core/client/snapshots.h"
@@ -63,7 +65,42 @@ enum caller_fate caller_fate(uint32_t who)
     return killed ? CALLER_KILLED : CALLER_LIVES;
 }
 
+static uint64_t signal_set(const char *status, const char *label)
+{
+    const char *at = status ? strstr(status, label) : NULL;
+    return at ? strtoull(at + strlen(label), NULL, 16) : 0;
+}
+
+bool caller_is_told_to_end(uint32_t who)
+{
+    const uint64_t ending = (1u << SIGINT | 1u << SIGTERM | 1u << SIGHUP | 1u << SIGQUIT) >> 1;
+    char *status = read_thread(who, "status");
+    const uint64_t pending = signal_set(status, "\nSigPnd:") | signal_set(status, "\nShdPnd:");
+    const uint64_t blocked = signal_set(status, "\nSigBlk:");
+    free(status);
+    return (pending & ~blocked & ending) != 0;
+}
+
+enum caller_place caller_place(uint32_t who, const char *function)
+{
+    char *stack = read_thread(who, "stack");
+    enum caller_place place = CALLER_ELSEWHERE;
+    if (stack && !stack[0])
+        place = CALLER_RUNNING;
+    if (stack && strstr(stack, function))
+        place = CALLER_WITHIN;
+    free(stack);
+    return place;
+}
+
 /* --- user and group --- */
+
+bool caller_lacks(uint32_t who, uint32_t capabilities)
+{
+    struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, (int)who};
+    struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {0};
+    return who && syscall(SYS_capget, &header, sets) == 0 && !(sets[0].effective & capabilities);
+}
 
 /* The line has the real, effective, saved and file system IDs. */
 static uint32_t file_system_id(char *status, const char *label)

@@ -37,6 +37,15 @@ enum caller_fate { CALLER_HIDDEN, CALLER_LIVES, CALLER_KILLED };
 bool caller_is_hidden(uint32_t who);
 /* KILLED: a fatal signal is pending or delivered, so the program will never see a reply. */
 enum caller_fate caller_fate(uint32_t who);
+/* Is SIGINT, SIGTERM, SIGHUP or SIGQUIT pending, and not blocked? */
+bool caller_is_told_to_end(uint32_t who);
+/* Is it known to have none of these capabilities, which are bits 1 << CAP_*? */
+bool caller_lacks(uint32_t who, uint32_t capabilities);
+
+enum caller_place { CALLER_ELSEWHERE, CALLER_WITHIN, CALLER_RUNNING };
+/* Does it wait within a kernel function whose name contains `function`? RUNNING: it has not gone to
+ * sleep yet. Only the host's root can see that; others get ELSEWHERE. */
+enum caller_place caller_place(uint32_t who, const char *function);
 
 /* Replaces CALLER_NO_ID in the call's credentials by the caller's IDs, unless it is hidden. No ID
  * mapping applies, so a container's root is not the volume's. Takes some microseconds. */

@@ -115,6 +115,8 @@ static void handle_closed(uv_handle_t *handle)
     if (mount->current)
         shared_unref(&mount->current->shared);
     kernel_free(&mount->cache);
+    twins_free(&mount->order.twins);
+    hash_free(&mount->overlay.former);
     ahead_free(mount->ahead);
     renewals_free(mount->renewals);
     pool_free(mount->pool);

@@ -5,10 +5,12 @@
  * Invariants
  *   IN1  A program that sees EINTR has changed nothing: its call only reads, or was still in the
  *        backlog. Any other call may have reached a replica, so it waits, as on a hard NFS mount.
- *   IN2  A killed program waits for no unreachable volume. Its change happens once, or never.
+ *   IN2  A killed program waits for INTERRUPT_OVERDUE_NS at most, whatever its call waits for: an
+ *        unreachable volume, a commit, or another client. Its change happens once, or never.
  *   IN3  A hidden caller (callers.h) may have been killed. It waits for HIDDEN_NS, then gets EIO,
  *        which promises nothing and makes no runtime repeat the call.
  *   IN4  A call that was answered early goes on, and ends without a second reply.
+ *   IN5  While the volume answers other calls, only a signal that asks a program to end gives EINTR.
  */
 #include "io/fuse/interrupts.h"
 
@@ -18,6 +20,7 @@
 #include "io/fuse/private.h"
 
 #define EXAMINE_MS 200u
+#define SPARED_NS  UINT64_C(10000000000) /* then a call acts as in an outage */
 #define HIDDEN_NS  UINT64_C(30000000000)
 
 bool call_only_reads(const struct call *call)
@@ -42,6 +45,7 @@ static void answer_early(struct call *call, int number)
 {
     INVARIANT(!call->answered); /* IN4 */
     call->answered = true;
+    order_abandon(call);
     wire_answer_error(call, number);
 }
 
@@ -74,6 +78,31 @@ static void examine(struct call *call)
     }
 }
 
+/* A killed program closes one file after another. */
+static bool follows_abandoned(const struct call *call)
+{
+    const struct call *older = call->live_next;
+    while (older && !(older->answered && older->who == call->who))
+        older = older->live_next;
+    return older != NULL;
+}
+
+/* While the volume answers, though not this call. */
+static void examine_overdue(struct call *call)
+{
+    const uint64_t waited =
+        uv_hrtime() - (call->interrupted ? call->interrupted_ns : call->since_ns);
+    if (!call->mount->options.shared || (waited < INTERRUPT_OVERDUE_NS && !follows_abandoned(call)))
+        return;
+    const int number = interrupt_verdict(call->who, call->interrupted_ns);
+    if (number)
+        answer_early(call, number);
+    else if (call->in_outage != OUTAGE_WAITS && waited > SPARED_NS)
+        examine(call);
+    else if (call->interrupted && call_only_reads(call) && caller_is_told_to_end(call->who))
+        answer_early(call, EINTR); /* IN5 */
+}
+
 static void examine_all(uv_timer_t *timer)
 {
     struct mount *mount = timer->data;
@@ -84,6 +113,8 @@ static void examine_all(uv_timer_t *timer)
     for (struct call *call = mount->live; call; call = call->live_next) {
         if (stalled && is_watched(call))
             examine(call);
+        else if (is_watched(call))
+            examine_overdue(call);
         again |= is_watched(call);
     }
     if (again)

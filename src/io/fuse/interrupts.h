@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * interrupts.h: calls that are answered early, because the volume is unreachable.
+ * interrupts.h: calls that are answered early, because the volume is unreachable or lets them wait.
  *
  * Once the mount has read a request, Linux lets its program neither handle a signal nor die before
  * the reply. It sends one FUSE_INTERRUPT, which does not say what the signal was.
@@ -13,6 +13,9 @@
 
 struct call;
 struct mount;
+
+/* A wait is given this long to end by itself while the volume answers. */
+#define INTERRUPT_OVERDUE_NS UINT64_C(2000000000)
 
 /* FUSE_INTERRUPT has come for this request. */
 void interrupt_request(struct mount *mount, uint64_t unique);

@@ -81,6 +81,7 @@ void mount_resume_reading(void *ctx)
 static void pause_reading(struct mount *mount)
 {
     mount->paused = true;
+    mount->backlog.paused_ns = uv_hrtime();
     mount->status.pauses++;
     mount_stop_reading(mount);
     agent_on_ready(mount->agent, mount_resume_reading, mount);

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
-#include "core/fs/perm.h"
 #include "core/fs/quota.h"
 #include "io/fuse/private.h"
 
@@ -64,33 +63,6 @@ static void ask(struct allocation *allocation, const struct fs_op *op,
         done(question);
 }
 
-static void mode_changed(struct request *question)
-{
-    struct allocation *allocation = question->ctx;
-    if (!allocation->call->answered)
-        wire_attributes_changed(allocation->call->mount, allocation->call->node);
-    finish(allocation, OK);
-}
-
-/* The operation drops set-group-ID from a file that its group may execute. Linux does so for other
- * files too, unless the caller is in that group, which only this machine knows. */
-static void drop_set_id(struct allocation *allocation)
-{
-    struct call *call = allocation->call;
-    const struct fs_cred *cred = &call->request.op.cred;
-    const uint32_t mode = allocation->attr.mode;
-    const bool depends =
-        !call->answered && !cred->cap_fsetid && (mode & (S_ISGID | S_IXGRP)) == S_ISGID;
-    if (depends)
-        call_groups(call);
-    const struct fs_op op = {
-        .code = FS_SETATTR, .set = FS_SET_MODE, .attr.mode = mode & ~(uint32_t)(S_ISUID | S_ISGID)};
-    if (depends && !perm_in_group(cred, allocation->attr.gid))
-        ask(allocation, &op, mode_changed);
-    else
-        finish(allocation, OK);
-}
-
 static uint64_t free_bytes(const struct mount *mount)
 {
     struct env_space space = {0};
@@ -113,7 +85,7 @@ static void quota_told(struct request *question)
     else if (allocation->bytes > free_bytes(allocation->call->mount))
         finish(allocation, ERR_NOSPC);
     else
-        drop_set_id(allocation);
+        finish(allocation, OK);
 }
 
 static void ask_next_quota(struct allocation *allocation)
@@ -152,7 +124,7 @@ static void described(struct request *question)
     if (allocation->bytes)
         ask_next_quota(allocation);
     else
-        drop_set_id(allocation);
+        finish(allocation, OK);
 }
 
 void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t length,

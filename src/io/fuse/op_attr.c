@@ -67,13 +67,18 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
         return;
     struct call *call = call_new(req, FS_LOOKUP, parent);
     call_name(call, name);
-    call_run(call, looked_up);
+    overlay_look_up(call, looked_up);
+}
+
+static void forget(struct mount *mount, uint64_t ino, uint64_t count)
+{
+    overlay_forgotten(mount, ino, count);
+    agent_forget(mount->agent, ino, count);
 }
 
 void op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t count)
 {
-    struct mount *mount = fuse_req_userdata(req);
-    agent_forget(mount->agent, place_inode(ino), count);
+    forget(fuse_req_userdata(req), place_inode(ino), count);
     fuse_reply_none(req);
 }
 
@@ -81,7 +86,7 @@ void op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *forg
 {
     struct mount *mount = fuse_req_userdata(req);
     for (size_t i = 0; i < count; i++)
-        agent_forget(mount->agent, place_inode(forgets[i].ino), forgets[i].nlookup);
+        forget(mount, place_inode(forgets[i].ino), forgets[i].nlookup);
     fuse_reply_none(req);
 }
 

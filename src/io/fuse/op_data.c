@@ -20,6 +20,7 @@ void reply_data(struct call *call)
     uint64_t length = call->request.result.length;
     INVARIANT(length <= call->request.op.length);
     call->mount->status.bytes_read += length;
+    order_filled(call, (const struct iovec[2]){{call->request.into, length}});
     fuse_reply_buf(call->req, (const char *)call->request.into, length);
     change_accessed(call);
 }
@@ -35,12 +36,13 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct f
     if ((fi->flags & O_ACCMODE) != O_WRONLY)
         op->flags = accessed_flag(call, (uint32_t)fi->flags);
     const struct fuse_read_in *in = wire_arguments(call->mount);
-    if (!(in->read_flags & FUSE_READ_LOCKOWNER)) /* which every direct read has */
+    const bool fills = !(in->read_flags & FUSE_READ_LOCKOWNER); /* which every direct read has */
+    if (fills)
         kernel_fills_pages(&call->mount->cache, call->node);
     call->request.into = call->buffer->data + BUFFER_HEADER;
     session_through(call, fi);
     own_version_follow(call, fi);
-    if (!call->mount->ahead || !ahead_read(call))
+    if (!call->mount->ahead || (fills && !order_fills(call)) || !ahead_read(call))
         call_run(call, reply_data);
 }
 

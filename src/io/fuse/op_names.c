@@ -150,11 +150,17 @@ void op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char *name
     call_run(call, reply_entry);
 }
 
+static void reply_unlink(struct call *call)
+{
+    overlay_removed(call);
+    reply_status(call);
+}
+
 void op_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
     struct call *call = call_new(req, FS_UNLINK, parent);
     call_name(call, name);
-    call_run(call, reply_status);
+    call_run(call, reply_unlink);
 }
 
 static void reply_rmdir(struct call *call)
@@ -174,6 +180,7 @@ void op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 static void reply_rename(struct call *call)
 {
     place_renamed(call);
+    overlay_removed(call);
     reply_status(call);
 }
 

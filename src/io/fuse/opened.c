@@ -132,11 +132,11 @@ void opened_change(struct call *call, const struct fuse_file_info *fi,
     closing_written(call, fi);
     own_version_follow(call, fi);
     if (!durable || !call->mount->options.shared) {
-        call_run(call, reply);
+        set_id_run(call, reply);
         return;
     }
     call->file = fi->fh;
     call->flushed = reply;
     call->request.durable = true;
-    call_run(call, changed);
+    set_id_run(call, changed);
 }

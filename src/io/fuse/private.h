@@ -26,11 +26,14 @@
 #include "io/fuse/mount.h"
 #include "io/fuse/opened.h"
 #include "io/fuse/ops.h"
+#include "io/fuse/order.h"
+#include "io/fuse/overlay.h"
 #include "io/fuse/places.h"
 #include "io/fuse/point.h"
 #include "io/fuse/renew.h"
 #include "io/fuse/resume_records.h"
 #include "io/fuse/session.h"
+#include "io/fuse/set_id.h"
 #include "io/fuse/settled.h"
 #include "io/fuse/siblings.h"
 #include "io/fuse/unpublished.h"
@@ -88,6 +91,9 @@ struct call {
     uint64_t parent2;                   /* of a rename: see places.c */
     uint64_t victim;                    /* the directory that the kernel takes a name from */
     struct kernel_call kernel;          /* see caches.h */
+    struct ordered order;
+    struct set_id set_id;
+    void (*looked_up)(struct call *call); /* see overlay.c */
     /* see session.c */
     struct publishing publishing;
     void (*published)(struct call *call);
@@ -120,6 +126,8 @@ struct mount {
     uv_timer_t deadline;
     uv_timer_t interrupts; /* see interrupts.c */
     struct backlog backlog;
+    struct order order;
+    struct overlay overlay;
     struct call *live;
     uint64_t top;        /* the directory at the mount point: the root, unless mount_rebound */
     struct fs_attr root; /* shared: its attributes as last told; ino 0: not yet */

@@ -159,7 +159,8 @@ static void settled(struct call *call)
         op->set = FS_SET_SIZE | FS_SET_MTIME_NOW;
         caller_identify(call);
         op->cred.cap_fsetid = op->cred.uid == 0;
-        run_next(call, truncated);
+        request_end(&call->request);
+        set_id_run(call, truncated);
     } else {
         answer_open(call, opened);
     }

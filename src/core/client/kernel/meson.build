@@ -11,6 +11,7 @@ kernel_cache_sources = files(
   'rounds.c',
   'sticky.c',
   'threads.c',
+  'twins.c',
   'watches.c',
 )
 core_sources += kernel_cache_sources
