@@ -15,7 +15,7 @@ import unittest
 
 import harness
 from harness import PACTFS, PATIENCE_S, site
-from harness.processes import is_mounted, libc, run, text_of
+from harness.processes import is_mounted, libc, run, signal_all, text_of
 
 KERNEL = tuple(map(int, re.findall(r'\d+', platform.release())[:2]))
 OPEN_TREE, MOVE_MOUNT, MOUNT_SETATTR = 428, 429, 442
@@ -131,6 +131,35 @@ class Calls(site.Case):
         others[0].up()
         site.write(f'{here}/0/file', b'next')
         self.assertEqual(site.read(f'{here}/0/file'), b'next')
+
+    def test_killed_while_a_silent_client_is_waited_for(self):
+        here, silent = self.volume('grace=5m'), self.node.mount('v')
+        for name in ('held', 'free'):
+            os.mkdir(f'{here}/{name}')
+        calls = ('os.read(file, 1)', 'os.write(file, b"killed")', 'os.stat(path)', 'os.fchmod(file, 0o600)', 'os.rename(path, path + "2")',
+                 'fcntl.flock(file, fcntl.LOCK_EX)')
+        for number in range(len(calls)):
+            site.write(f'{here}/held/{number}', b'')
+        killed = [self.ready(sys.executable, '-c', WAITER, f'{here}/held/{number}', call) for number, call in enumerate(calls)]
+        writer = self.ready('sh', '-c', f'cd {silent}/held; exec 3>>5; flock 3; echo; while :; do for f in *; do echo >>$f; done; done')
+        self.wait_for('the other client writes', lambda: os.path.getsize(f'{silent}/held/0') > 200)
+        signal_all(self.node.mount_pids(silent), signal.SIGSTOP)
+        try:
+            for program in killed:
+                program.stdin.write(b'\n')
+            self.wait_for('the client is missed', lambda: 'SILENT' in self.node.run('status', code=None).stdout)
+            self.assertIsNone(killed[-1].poll())
+            for program in killed:
+                program.kill()
+
+            def have_ended():
+                site.file_command(['dd', f'of={here}/free/file', 'conv=fsync'], b'unrelated', PATIENCE_S)
+                return all(program.poll() is not None for program in killed)
+            self.wait_for('the killed programs end', have_ended)
+        finally:
+            writer.kill()
+            signal_all(self.node.mount_pids(silent), signal.SIGCONT)
+        site.file_command(['flock', f'{here}/held/5', 'true'], b'', PATIENCE_S)
 
     def test_write_beside_a_mapping(self):
         for name, cache in (('back', 'write-back'), ('through', 'write-through+invalidate')):

@@ -16,7 +16,7 @@
 #ifndef PACTFS_CLIENT_KERNEL_TWINS_H
 #define PACTFS_CLIENT_KERNEL_TWINS_H
 
-#include <sys/queue.h>
+#include <bsd/sys/queue.h>
 
 #include "core/base/hash_table.h"
 
