@@ -197,7 +197,7 @@ struct past {
 /* It has to fit the joiner's segments, too, which are as large as those here. */
 static uint64_t part_bytes(const struct store *store)
 {
-    uint64_t segment = store->limits.segment_bytes / 8 * 7;
+    uint64_t segment = (uint64_t)store->limits.segment_bytes / 8 * 7;
     uint64_t pending = store->limits.pending_bytes / PARTS_PENDING;
     uint64_t most = segment < pending ? segment : pending;
     return most < PART_MOST ? most : PART_MOST;

@@ -79,7 +79,7 @@ static enum err add_page(struct patch *p, const struct version *version, const s
     entry.sums = &given->sums[n];
     if (page->state == PAGE_DATA ? page->sum == *entry.sums && page->len == entry.length
                                  : stamp_compare(version->stamp, given->stamp) == 0) /* PA2 */
-        add(p, entry, payload + n * PAGE_BYTES);
+        add(p, entry, payload + (size_t)n * PAGE_BYTES);
     return OK;
 }
 

@@ -150,8 +150,9 @@ struct store_export {
     uint32_t most_bytes;
     bool bare; /* of files only which pages hold data, and not the bytes (elsewhere.h) */
     enum export_overflow overflow;
-    struct stamp
-        after; /* `reached` of the last part of the first key; or ZERO. Becomes ZERO if that version is gone, and the object begins again */
+    /* `reached` of the last part of the first key; or ZERO. Becomes ZERO if that version is gone,
+     * and the object begins again. */
+    struct stamp after;
     void (*done)(struct store_export *export); /* once, on the loop, unless it finished at once */
     /* out */
     enum err err;          /* OK; CORRUPT, IO: what was read is of no use; LIMIT */

@@ -47,7 +47,7 @@ enum err store_adopt_lost(struct store *store, const struct store_shipped *shipp
 /* Likewise, but for each lost page it keeps its own of the same version, which it reads at once.
  * CORRUPT: that is unreadable too, and nothing has changed. */
 enum err store_adopt_merged(struct store *store, const struct store_shipped *shipped);
-/* Repairs the versions that this export of one object has, or this part of it, and keeps all others.
+/* Repairs the versions in this export of one object, or in this part of it, and keeps all others.
  * It reads their pages at once. CORRUPT: both sides lack a page, and nothing has changed. */
 enum err store_patch(struct store *store, const struct store_shipped *shipped);
 

@@ -240,7 +240,7 @@ static bool compare_all(struct cluster *cluster)
     return ends;
 }
 
-/* Who has got back an object of the list, or one with a long history, copies what only snapshots have. */
+/* Who has got back an object of the list, or one with a long history, copies the old versions. */
 static bool snapshots_whole(struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->node_count; i++)

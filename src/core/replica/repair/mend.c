@@ -14,9 +14,9 @@
  * Objects that are whole but not what the others have are fetched in the same way: doubt.c says
  * from whom, and what may be taken.
  *
- * An object's versions in snapshots may be more than one record takes. A damaged one is then patched
- * part by part (store/patch.c). One that differs gets its newest version at once, and the others by
- * a state transfer.
+ * An object's versions in snapshots may be more than one record takes. A damaged one is then
+ * patched part by part (store/patch.c). One that differs gets its newest version at once, and the
+ * others by a state transfer.
  */
 #include <stdlib.h>
 

@@ -77,8 +77,8 @@ static inline bool is_unfinished(const struct message_objects *objects)
     return objects->reached.time != 0;
 }
 
-/* Are its counts those of an answer to so many names, and does it go on where that was asked for, or
- * begin again? */
+/* Are its counts those of an answer to so many names, and does it go on where that was asked for,
+ * or begin again? */
 static inline bool objects_fit(const struct message_objects *objects, uint32_t count,
                                struct stamp after)
 {
