@@ -146,7 +146,9 @@ class Maker:
         for machine in nodes:
             machine.down()
         self.expected['nodes'] = [machine.name for machine in nodes]
-        self.pack('cell', *(f'{machine.name}/home' for machine in (*nodes, laptop)))
+        homes = [f'{machine.name}/home' for machine in (*nodes, laptop)]
+        self.pack('cell', *homes[:2])  # a file of the repository has 256 KiB at most
+        self.pack('cell-rest', *homes[2:])
 
     def run(self):
         nodes, (laptop,) = self.machines.cell(3 if self.first_release else 4, 1)

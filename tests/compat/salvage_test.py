@@ -25,7 +25,8 @@ class Salvage(site.Case):
     def unpack(self, release, name):
         folder = self.path(f'{release}-{name}')
         os.mkdir(folder)
-        self.rescuer.execute(['tar', '-x', '-f', f'{FIXTURES}/{release}/{name}.tar.xz', '-C', folder])
+        for archive in (FIXTURES / release).glob(f'{name}*.tar.xz'):
+            self.rescuer.execute(['tar', '-x', '-f', str(archive), '-C', folder])
         return folder
 
     @contextlib.contextmanager

@@ -58,7 +58,8 @@ class Stored:
             self.expected = json.load(file)
 
     def unpack(self, name):
-        mm.run('tar', '-x', '--xattrs', '-f', f'{HERE}/fixtures/{self.release}/{name}.tar.xz', '-C', self.top)
+        for archive in pathlib.Path(HERE, 'fixtures', self.release).glob(f'{name}*.tar.xz'):
+            mm.run('tar', '-x', '--xattrs', '-f', str(archive), '-C', self.top)
 
     def formats(self):
         """The format versions of all stores that were unpacked: the first field of the file `format`."""
