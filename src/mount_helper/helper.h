@@ -7,7 +7,7 @@
  *     mount.fuse.pactfs    the same, when the type is as the kernel shows it: to mount anew
  *     umount.fuse.pactfs   unmounts, and returns when all is written back and the process has ended
  *
- * With the option syncfs the kernel shows the type fuseblk.pactfs, so the last two have such names too.
+ * With the option syncfs the type is fuseblk.pactfs, so the last two have such names too.
  */
 #ifndef PACTFS_CLI_BOOT_HELPER_H
 #define PACTFS_CLI_BOOT_HELPER_H

@@ -2,7 +2,8 @@
  *
  * version.c: which pieces make up a version of a file.
  *
- * The inode's version (core/fs/version.h) is the key of a file of one piece, which so needs no further round trip.
+ * The inode's version (core/fs/version.h) is the key of a file of one piece, which so needs no
+ * further round trip.
  *
  * The pieces of a larger file have the commit timestamps of their blocks as keys (FS_SEEK_BLOCKS).
  * They stay valid when the file is renamed or changed elsewhere, and snapshots share them.

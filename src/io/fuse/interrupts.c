@@ -10,7 +10,7 @@
  *   IN3  A hidden caller (callers.h) may have been killed. It waits for HIDDEN_NS, then gets EIO,
  *        which promises nothing and makes no runtime repeat the call.
  *   IN4  A call that was answered early goes on, and ends without a second reply.
- *   IN5  While the volume answers other calls, only a signal that asks a program to end gives EINTR.
+ *   IN5  While the volume answers other calls, only a signal to terminate gives EINTR.
  */
 #include "io/fuse/interrupts.h"
 

@@ -4,7 +4,7 @@
  *
  * Invariants
  *   OL1  Only a revalidation by overlayfs gets a former file, and without a timeout. The kernel
- *        merely compares such an answer with an entry that it has, so no path leads to a wrong file.
+ *        merely compares that answer with an entry that it has, so no path leads to a wrong file.
  *   OL2  If the name has a new file, the request does not say which of the two is meant. The thread
  *        gets the new one first. The kernel rejects a mismatch with a FORGET, and repeats the
  *        system call once; that repetition gets the former file.

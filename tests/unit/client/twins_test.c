@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * twins_test.c: a mapping and direct writes change one file, and the mapping's pages miss any number
+ * twins_test.c: a mapping and direct writes change one file, and the mapped pages miss any number
  * of the writes. No byte of either is lost.
  */
 #include <setjmp.h>

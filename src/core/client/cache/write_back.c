@@ -19,8 +19,8 @@
  *       whatever arrives before that costs the replicas a write of its own.
  *   D7  Where others see changes at the next lock only (options.sync), it goes out later, and a
  *       write that begins where the one that is held last ends becomes a part of that: both are
- *       made as one, at the time of the second. Not if the file's version is ahead of that time: the
- *       primary would count one change where the cache has counted two.
+ *       made as one, at the time of the second. Not if the file's version is ahead of that time:
+ *       the primary would count one change where the cache has counted two.
  *   D8  Where the machine has a copy of the volume, that makes what was answered when the primary
  *       is gone, or could not make it (apart_owed.c). So what is made here has numbers that nobody
  *       else ever gives; and what is appended waits: nobody could tell how much of it is there

@@ -40,8 +40,8 @@ static bool covers(const struct remote *remote, uint64_t file, const struct aske
            remote->options.lazy; /* an open file may have moved to another inode */
 }
 
-/* The order of the oldest change that the file's sync covers and that is not answered; UINT64_MAX: there
- * is none. */
+/* The order of the oldest change that the file's sync covers and that is not answered;
+ * UINT64_MAX: there is none. */
 static uint64_t oldest_change(const struct remote *remote, uint64_t file)
 {
     uint64_t oldest = UINT64_MAX;

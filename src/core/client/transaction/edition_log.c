@@ -23,7 +23,7 @@ enum {
 };
 
 /* The value of a mark, whose operation has the flags above, the attributes and the file's place.
- * Release 0.4 reads no longer value, so the three data versions lie in parameters that it ignores. */
+ * Release 0.4 reads no longer value, so the data versions lie in parameters that it ignores. */
 struct mark {
     struct saved_attr base, committed;
     struct fs_handle handle; /* of the changes that follow */
