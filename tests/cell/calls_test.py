@@ -40,7 +40,7 @@ stores = 0
 while not pages[1]:
     stores += 1
     pages[0] = (pages[0] + 1) % 256
-    time.sleep(1e-5)
+    time.sleep(1e-5)  # lint: sleep-ok it paces the stores, and waits for nothing
 sys.exit(pages[0] != stores % 256)
 '''
 WAITER = '''
