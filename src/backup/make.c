@@ -548,7 +548,8 @@ static int preview(const struct making *m)
 
 static int back_up(struct making *m)
 {
-    char *settings = settings_collect(&m->place, &m->source, &m->omitted);
+    bool too_many = false;
+    char *settings = settings_collect(&m->place, &m->source, &m->omitted, &too_many);
     m->begin.settings = bytes_from(settings);
     int code = open_target(m);
     if (code == EXIT_DONE)
@@ -559,7 +560,7 @@ static int back_up(struct making *m)
     m->begin.settings = (struct bytes){NULL, 0};
     text_free(&m->omitted);
     free(settings);
-    return code;
+    return code == EXIT_DONE && too_many ? EXIT_FAILED : code;
 }
 
 static bool lacks_grant(const struct place *place)

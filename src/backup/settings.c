@@ -88,7 +88,7 @@ static void add_quotas(json_t *quotas, struct bytes part, char next[64])
     text_free(&copy);
 }
 
-static json_t *collect_quotas(struct source *source, struct text *omitted)
+static json_t *collect_quotas(struct source *source, struct text *omitted, bool *too_many)
 {
     char name[64] = QUOTA_ATTRIBUTE_ALL "0";
     struct store_error why;
@@ -106,6 +106,7 @@ static json_t *collect_quotas(struct source *source, struct text *omitted)
         source_done(ask);
         err = json_array_size(quotas) > QUOTAS_MAX ? ERR_LIMIT : err;
     }
+    *too_many = err == ERR_LIMIT;
     if (err == OK || err == ERR_NOTSUP)
         return quotas;
     text_add(omitted, " It lacks the quotas: %s.",
@@ -117,11 +118,13 @@ static json_t *collect_quotas(struct source *source, struct text *omitted)
     return NULL;
 }
 
-char *settings_collect(const struct place *place, struct source *source, struct text *omitted)
+char *settings_collect(const struct place *place, struct source *source, struct text *omitted,
+                       bool *too_many)
 {
     struct store_error why = {""};
     INVARIANT(!source->held);
-    json_t *quotas = collect_quotas(source, omitted), *labels = collect_labels(place, omitted);
+    json_t *quotas = collect_quotas(source, omitted, too_many),
+           *labels = collect_labels(place, omitted);
     json_t *contract = contract_of_place(place, &why);
     if (!contract)
         text_add(omitted, " It lacks the contract: %s", why.text);

@@ -18,8 +18,10 @@
 struct source;
 
 /* Equal settings give equal text, which the caller frees. Adds a sentence to `omitted` for each
- * member that is absent. The source is open, and not held. */
-char *settings_collect(const struct place *place, struct source *source, struct text *omitted);
+ * member that is absent. The source is open, and not held.
+ * `too_many`: the quotas are missing because they do not fit a backup. */
+char *settings_collect(const struct place *place, struct source *source, struct text *omitted,
+                       bool *too_many);
 
 /* These apply a backup's settings to the volume `place`. Each returns an exit code, after saying
  * what it could not apply. */
