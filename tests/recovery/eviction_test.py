@@ -78,7 +78,7 @@ class Eviction(site.Case):
         self.laptop.run('unsent', 'recover', kept['id'], self.path('saved'))
         self.assertEqual(site.read(self.path('saved', 'files', 'file')), b'mine')
         os.mkdir(f'{self.far}/result')
-        self.laptop.kill_mount(self.far)
+        self.laptop.umount(self.far)
 
 
 if __name__ == '__main__':

@@ -81,7 +81,7 @@ static void resumed(void *ctx, uint32_t changes)
 static bool stays_fenced(void *ctx, struct program_id program)
 {
     const struct mounting *mounting = ctx;
-    const bool runs = killpg((pid_t)program.group, 0) == 0 || errno != ESRCH;
+    const bool runs = !program.group || killpg((pid_t)program.group, 0) == 0 || errno != ESRCH;
     return runs && unsent_file_has_kept(&mounting->journal);
 }
 

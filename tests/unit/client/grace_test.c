@@ -163,6 +163,25 @@ static void the_period_ends_also_for_a_client_that_is_only_deaf(void **state)
     assert_int_equal(within(4 * FAILOVER, &writer), OK);
 }
 
+static struct net_flow some_data_has_moved(struct net *net, uint32_t peer)
+{
+    (void)net, (void)peer;
+    return (struct net_flow){.received = 1000};
+}
+
+static void the_period_begins_with_the_silence_and_not_with_the_conflict(void **state)
+{
+    static struct net_ops ops;
+    const struct files f = leave_unsent(0);
+    const struct asked writer = beside(1, appending(f.two, "x"));
+    (void)state;
+    ops = *w.m.net.ops;
+    ops.flow = some_data_has_moved;
+    w.m.net.ops = &ops;
+    pass(GRACE_DEFAULT_NS);
+    assert_int_equal(within(2 * FAILOVER, &writer), OK);
+}
+
 static void a_later_primary_does_not_wait_again(void **state)
 {
     const struct files f = leave_unsent(0);
@@ -224,6 +243,8 @@ static void nothing_is_made_behind_a_refused_change(void **state)
     assert_int_equal(other(named(FS_LOOKUP, f.dir, "waiting")).err, ERR_NOENT);
     assert_int_equal(w.kept, 2);
     assert_int_equal(w.reason, ERR_ABORTED);
+    w.program = bob;
+    assert_int_equal(sync_file(0), ERR_IO); /* the whole mount */
 }
 
 static void only_the_affected_program_is_fenced(void **state)
@@ -244,7 +265,7 @@ static void only_the_affected_program_is_fenced(void **state)
     w.kept = 0; /* recovered */
     append(f.one, "d");
     expect_text(f.dir, "one", "abccd");
-    assert_int_equal(sync_file(0), ERR_IO);
+    assert_int_equal(sync_file(0), OK);
 }
 
 static void a_lost_lock_costs_another_user_nothing(void **state)
@@ -320,6 +341,7 @@ int main(int argc, char **argv)
         TEST(only_conflicting_calls_wait_after_a_failover, in_grace),
         TEST(a_lease_with_unsent_changes_is_not_released, in_grace),
         TEST(the_period_ends_also_for_a_client_that_is_only_deaf, in_grace),
+        TEST(the_period_begins_with_the_silence_and_not_with_the_conflict, in_grace),
         TEST(a_later_primary_does_not_wait_again, in_grace),
         TEST(a_machine_that_has_rebooted_does_not_wait_for_itself, in_grace),
         TEST(only_a_silent_client_is_evicted, in_grace),

@@ -40,9 +40,15 @@ static int set_up_with(void **state, void (*make_manager)(struct manager *m))
     return 0;
 }
 
+/* A grace period would keep a client's session whether or not its data moves. */
+static void without_grace(struct manager *m)
+{
+    manager_new_with(m, &(struct contract){.grace = {.is_set = true}});
+}
+
 static int set_up(void **state)
 {
-    return set_up_with(state, manager_new);
+    return set_up_with(state, without_grace);
 }
 
 static int set_up_voting(void **state)
@@ -238,6 +244,7 @@ static void vote_on_an_object_waits_for_an_answer_in_transit(void **state)
     struct manager *m = *state;
     struct message_name root = {.key = {OBJECT_INODE, FS_ROOT_INO, 0}};
     add_backup(m);
+    m->takes[BACKUP] = true; /* the record of the absent client's holdings */
     manager_give(
         m, BACKUP,
         &(struct message){.kind = MESSAGE_KEYS, .range.names = &root, .range.name_count = 1});

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * idle_leases.h: a client turns exclusive leases that it has stopped using into shared ones. It keeps
- * its cache, and its failure then delays nobody (replica/clients/grace_period.c).
+ * idle_leases.h: a client turns exclusive leases that it has stopped using into shared ones. It
+ * keeps its cache, and its failure then delays nobody (replica/clients/grace_period.c).
  *
  * No list of inodes is sent. Both sides note for each lease the order of the last request that used
  * it, and a renewal releases all leases up to an order.

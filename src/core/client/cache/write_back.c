@@ -614,6 +614,8 @@ static void owed_done(struct request *request)
 enum err write_back_error(struct remote *remote, const struct request *sync)
 {
     struct write_errors *errors = remote->write_back.errors;
+    if (errors && errors->unreported_fenced && !sync->target.ino && fencing_is_settled(remote))
+        errors->unreported_fenced = 0;
     enum err err = errors ? write_errors_report(errors, &sync->target) : OK;
     if (err != OK) /* a sync that is executed again must fail again */
         remote->journal.reporting = sync->token;

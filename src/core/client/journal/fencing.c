@@ -45,7 +45,7 @@ void fencing_add(struct remote *remote, struct program_id program)
         return;
     INVARIANT(fenced->count < FENCED_MAX);
     fenced->programs[fenced->count++] = program;
-    recording_save_fenced(remote); /* PF2 */
+    recording_save_fenced(remote); /* FG2 */
 }
 
 /* A refused change stays in the journal while the home has no space to keep it. */
@@ -57,7 +57,7 @@ static bool is_still_refusing(const struct remote *remote)
     return replay_is_pending(remote);
 }
 
-/* PF3 */
+/* FG3 */
 static void lift_fences(struct remote *remote)
 {
     struct fenced_programs *fenced = &remote->journal.fencing.fenced;
@@ -69,6 +69,12 @@ static void lift_fences(struct remote *remote)
             fenced->programs[i] = fenced->programs[--fenced->count];
     if (fenced->count < before)
         recording_save_fenced(remote);
+}
+
+bool fencing_is_settled(const struct remote *remote)
+{
+    return remote->options.stays_fenced && !is_still_refusing(remote) &&
+           !remote->options.stays_fenced(remote->options.ctx, (struct program_id){0});
 }
 
 bool fencing_bars(struct remote *remote, struct program_id program)
@@ -96,7 +102,7 @@ void fencing_tick(struct remote *remote, uint64_t now)
         hash_free(&fencing->lockers);
 }
 
-/* --- locks: PF4 --- */
+/* --- locks: FG4 --- */
 
 struct locker {
     uint64_t ino;

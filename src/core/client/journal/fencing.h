@@ -7,10 +7,10 @@
  * process group, as far as one user runs it.
  *
  * Invariants
- *   PF1  A program is fenced before the journal has the refusal of its change.
- *   PF2  Every change and sync of a fenced program fails, also after a restart of this process.
- *   PF3  A fence lasts until the program ends, or the kept changes are recovered or discarded.
- *   PF4  A lock may protect any change of the user who took it. Root may act for every user, and
+ *   FG1  A program is fenced before the journal has the refusal of its change.
+ *   FG2  Every change and sync of a fenced program fails, also after a restart of this process.
+ *   FG3  A fence lasts until the program ends, or the kept changes are recovered or discarded.
+ *   FG4  A lock may protect any change of the user who took it. Root may act for every user, and
  *        stands for one that is unknown.
  */
 #ifndef PACTFS_CLIENT_JOURNAL_FENCING_H
@@ -20,7 +20,7 @@
 #include "core/replica/request.h"
 
 #define FENCED_MAX 1024u /* with so many, every program counts as fenced */
-#define ANY_USER   0u    /* PF4 */
+#define ANY_USER   0u    /* FG4 */
 
 struct remote;
 
@@ -42,15 +42,17 @@ void fencing_free(struct fencing *fencing);
 
 void fencing_add(struct remote *remote, struct program_id program);
 bool fencing_has(const struct remote *remote, struct program_id program);
-/* As fencing_has, after PF3. */
+/* As fencing_has, after FG3. */
 bool fencing_bars(struct remote *remote, struct program_id program);
 /* Likewise, if the request is a change. */
 bool fencing_refuses(struct remote *remote, const struct request *request);
+/* Have all refused changes been recovered or discarded? Needs a journal. */
+bool fencing_is_settled(const struct remote *remote);
 void fencing_tick(struct remote *remote, uint64_t now);
 
 /* Before any request is executed. */
 void fencing_note_lock(struct remote *remote, const struct request *request);
-/* PF4: might a lock on this file have protected a change of the program that is not yet made? */
+/* FG4: might a lock on this file have protected a change of the program that is not yet made? */
 bool fencing_lock_covers(const struct remote *remote, uint64_t ino, struct program_id program);
 
 #endif

@@ -7,7 +7,7 @@
  *   JP1  Every change keeps its slot and serial, so one that was made gets its first reply.
  *   JP2  Any other that was answered here is made only if its files are as they were then.
  *   JP3  No change is made that a revoked lock may have protected. A lock can protect other files
- *        than its own (PF4 of fencing.h), except those whose own locks have survived.
+ *        than its own (FG4 of fencing.h), except those whose own locks have survived.
  *   JP4  Otherwise nobody else gets such a lock before those changes have ended: no delegation is
  *        returned, and no new primary's claim answered.
  *   JP5  The journal has these rules before it has the new generation.
@@ -187,7 +187,7 @@ static void refuse_the_rest(struct remote *remote, const struct unsent_entry *re
     }
     if (!restart_has_caller(remote, refused->kept.change.sequence))
         return;
-    fencing_add(remote, refused->result.owed.program); /* PF1 */
+    fencing_add(remote, refused->result.owed.program); /* FG1 */
     slots_each_unanswered(remote, fence_if_unknown, remote);
 }
 

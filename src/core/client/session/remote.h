@@ -75,8 +75,8 @@ struct remote_options {
     uint64_t only_session; /* not 0: it cannot resume another, because a key names the session */
     /* With a journal: the session had been suspended, with so many changes unsent. May be NULL. */
     void (*resumed)(void *ctx, uint32_t changes);
-    /* Does the program still run, and are refused changes still kept? See journal/fencing.h. NULL: a
-     * fence is never lifted. */
+    /* Are refused changes still kept, and may the program still run? An unknown one may. See
+     * journal/fencing.h. NULL: a fence is never lifted. */
     bool (*stays_fenced)(void *ctx, struct program_id program);
     /* A change that was answered could not be made, or was lost with the session: the next sync
      * says so, too. May be NULL. */

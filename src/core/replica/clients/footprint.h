@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT
  *
  * footprint.h: the inodes on which a session may hold exclusive leases or locks. Leases and locks
- * themselves are only in the primary's memory, but the footprint is recorded in the volume. So a new
- * primary knows which calls must wait for a client that has not returned, and serves all others.
+ * themselves are only in the primary's memory, but the footprint is recorded in the volume. So a
+ * new primary knows which calls must wait for a client that has not returned, and serves all
+ * others.
  *
  * Invariants
  *   FP1  A client learns of an exclusive lease or a lock only when a footprint with that inode is

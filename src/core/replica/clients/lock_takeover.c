@@ -4,7 +4,7 @@
  */
 #include "core/replica/clients/private.h"
 
-/* LT1. A new primary has already waited for a session that it has suspended. */
+/* TV1. A new primary has already waited for a session that it has suspended. */
 static bool may_lose(const struct clients *c, const struct session *session)
 {
     const bool silent =
@@ -23,14 +23,14 @@ void lock_takeover(struct clients *c, struct session *holder, const struct taken
     if (!suspension_is_possible(c, holder)) {
         tell(c->group, "a client that holds locks is silent: its session ends");
         session_end(c, holder->id);
-    } else if (suspension_take_lock(c, holder, lock)) { /* LT2 */
+    } else if (suspension_take_lock(c, holder, lock)) { /* TV2 */
         lock_drop_waits(c->locks.table, holder->id);
         if (lock->every_owner)
             delegated_revoke(c, holder->id, lock->ino);
         else
             lock_drop_owner(c->locks.table, holder->id, lock->ino, lock->owner);
     }
-    c->locks.taken = store_last_stamp(c->store); /* LT3 */
+    c->locks.taken = store_last_stamp(c->store); /* TV3 */
 }
 
 static bool may_hold(const struct session *session, const struct taken_lock *file)
@@ -66,7 +66,7 @@ void lock_takeover_tick(struct clients *c)
     {
         if (!session_is_silent(c, session))
             continue;
-        lock_drop_waits(c->locks.table, session->id); /* LT4 */
+        lock_drop_waits(c->locks.table, session->id); /* TV4 */
         if (may_lose(c, session) && lock_waited_for(c->locks.table, session->id, &lock)) {
             lock_takeover(c, session, &(struct taken_lock){.ino = lock.ino, .owner = lock.owner});
             return; /* one a tick: it is a commit */

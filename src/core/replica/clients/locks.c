@@ -5,8 +5,8 @@
  * Who holds what is in the primary's memory alone, so a lock costs one question and no disk. A new
  * primary learns it from those who hold: what is kept in the volume is only which sessions may have
  * locks, and for those with a grace period on which files (footprint.h). (The other way, a record
- * for every change of a lock, needs no questions and gives locks at once after a failover, but every
- * fcntl(2) would cost what an fsync does; a database asks for four locks to read one row.)
+ * for every change of a lock, needs no questions and gives locks at once after a failover, but
+ * every fcntl(2) would cost what an fsync does; a database asks for four locks to read one row.)
  *
  * Definitions
  *   marked     of a session: the volume says that it may hold locks
@@ -369,7 +369,7 @@ struct stamp locks_execute(struct call *call, struct stamp need)
         *err = ERR_AGAIN;
         return need;
     }
-    if (stamp_less(need, c->locks.taken)) /* LT3 */
+    if (stamp_less(need, c->locks.taken)) /* TV3 */
         need = c->locks.taken;
     if (op->flags & FS_LOCK_TEST) {
         *err = test(c, call);

@@ -21,7 +21,7 @@ struct locks {
     struct lock_table *table;      /* NULL: not the primary */
     bool claiming;                 /* not all have said what they hold */
     uint64_t serves_since, looked; /* the lease was held at each look since; the last look */
-    struct stamp taken;            /* LT3 of lock_takeover.h */
+    struct stamp taken;            /* TV3 of lock_takeover.h */
     struct last_grant grants[LOCKS_GRANTS];
     struct delegated delegated;
 };

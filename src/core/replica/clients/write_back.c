@@ -16,9 +16,9 @@
  *       whatever else it asks for is done behind those that it had answered by then. One that its
  *       agent does not wait for any more is not made: those before it may never come.
  *   J3  A session that is ahead, and has not given back a lease when its promise and its grace
- *       period (grace_period.c) have ended, is ended by a record before that is done to which it was
- *       in the way: no primary makes a change of it any more. If its client has a journal, it is
- *       suspended instead: suspension.c.
+ *       period (grace_period.c) have ended, is ended by a record before that is done to which it
+ *       was in the way: no primary makes a change of it any more. If its client has a journal, it
+ *       is suspended instead: suspension.c.
  *   J4  A new primary lets others use an inode only when each session that may have changed it has
  *       come back, and all that it had answered has been made, or it has been ended.
  *   J5  That a session is ahead is committed before the session knows it.
@@ -294,12 +294,17 @@ static void note_link(struct clients *c, struct session *session)
     if (session->asker)
         return; /* the connection is a replica's, on which data always moves */
     struct net_flow flow = net_flow_of(c->group->net, session->from);
-    if (w->owes && w->moved != flow.arrived + flow.received)
-        w->progressed = now_ns(c);
+    const uint64_t now = now_ns(c), moved = flow.arrived + flow.received;
+    /* At the first look, the data may have moved before a long silence began. */
+    const bool old =
+        now - w->link_looked > c->timing.suspect && session->absence.ns > c->timing.suspect;
     /* One large write can take longer than the timeout, and no whole message arrives meanwhile. */
-    if (w->moved < flow.arrived + flow.received)
-        session->heard = now_ns(c);
-    w->moved = flow.arrived + flow.received;
+    if (w->moved < moved && !old) {
+        session->heard = now;
+        w->progressed = w->owes ? now : w->progressed;
+    }
+    w->moved = moved;
+    w->link_looked = now;
 }
 
 /* The delay is the cell's, not the session's. */

@@ -39,9 +39,10 @@ struct write_back {
     struct ino_range loan; /* J9: the numbers that it may give to inodes, in all its life */
     uint64_t failed;       /* J7: of a change that could not be made */
     enum err failed_err;
-    bool owes;           /* it has said that some of its changes are not answered yet */
-    uint64_t progressed; /* J8: when it last made progress; 0: never */
-    uint64_t moved;      /* bytes of data from and to it, as last seen */
+    bool owes;            /* it has said that some of its changes are not answered yet */
+    uint64_t progressed;  /* J8: when it last made progress; 0: never */
+    uint64_t moved;       /* bytes of data from and to it, as last seen */
+    uint64_t link_looked; /* and when */
 };
 
 /* What the session's object says; into 1 or WRITE_BACK_MARK bytes. */
