@@ -31,9 +31,10 @@ test-all: ## every test, also under the sanitizers
 	@scripts/deps build test all
 	@scripts/test
 
-chaos: all ## real cells of every preset under faults, then accidents; CHAOS=--help lists the options
+chaos: all ## real cells of every preset under faults, then client outages and accidents; CHAOS=--help lists the options
 	@scripts/deps build test all
 	@tests/chaos/chaos.py --pactfs $(PACTFS) $(CHAOS)
+	@$(if $(CHAOS),,tests/chaos/outages.py --pactfs $(PACTFS))
 	@$(if $(CHAOS),,tests/chaos/accidents.py --pactfs $(PACTFS) $(ACCIDENTS))
 
 accidents: all ## 100 rounds of accidents, recovered by pactfs doctor; ACCIDENTS=--help lists the options

@@ -4,7 +4,8 @@
  *
  * The file that CLOCK_STEP_FILE names holds a number of seconds, as an int64_t. It is added to the
  * two clocks from which the core takes its timestamps and timeouts. CLOCK_MONOTONIC, and with it
- * the event loop and the transport, keeps real time.
+ * the event loop and the transport, keeps real time. With -DWALL_ONLY it steps the
+ * wall clock alone, as an administrator does (outages.py).
  */
 #include <fcntl.h>
 #include <stdint.h>
@@ -13,6 +14,10 @@
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+
+#ifndef WALL_ONLY
+#define WALL_ONLY 0
+#endif
 
 static const volatile int64_t *seconds;
 
@@ -30,7 +35,8 @@ __attribute__((constructor)) static void map_seconds(void)
 int clock_gettime(clockid_t clock_id, struct timespec *tp)
 {
     int failed = (int)syscall(SYS_clock_gettime, clock_id, tp);
-    if (!failed && seconds && (clock_id == CLOCK_REALTIME || clock_id == CLOCK_BOOTTIME))
+    if (!failed && seconds &&
+        (clock_id == CLOCK_REALTIME || (!WALL_ONLY && clock_id == CLOCK_BOOTTIME)))
         tp->tv_sec += *seconds;
     return failed;
 }

@@ -178,6 +178,11 @@ class Cell(Deployment):
         rows = sorted(shown['replicas'], key=lambda row: (row['node'] != primary, row['node']))
         return [next(node for node in self.nodes if node.name == row['name']) for row in rows if not row.get('witness')]
 
+    def awaits(self, machine):
+        """Whether that machine is a silent client in its grace period."""
+        asked = next(node for node in self.nodes if node is not machine)
+        return f'pactfs volume evict {self.volume} {machine.name}' in self.command(asked, 'volume', 'show', self.volume)
+
     def view(self):
         return self.show()['view']['number']
 

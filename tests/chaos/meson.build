@@ -9,6 +9,8 @@ if is_variable('pactfs')
   test('chaos_short', python, suite: ['chaos', 'heavy'], depends: pactfs, timeout: 400,
     args: [files('chaos.py'), '--pactfs', pactfs.full_path(), '--seed', '3', '--no-table', '--presets', 'strong,mirror',
       '--faults', 'none,kill:primary,partition:primary', '--without', 'emigrate', '--hold', '2', '--patience', '60', '--recovery', '120'])
+  test('chaos_outages', python, suite: ['chaos', 'heavy'], depends: pactfs, timeout: 400,
+    args: [files('outages.py'), '--pactfs', pactfs.full_path(), '--seed', '1', '5+kill+clock', '10+grace=5'])
   # A sample of `make reconcile`.
   test('chaos_reconcile', python, suite: ['chaos', 'heavy'], depends: pactfs, timeout: 400,
     args: [files('reconcile.py'), '--pactfs', pactfs.full_path(), '--seed', '1', '--schemes', 'offline', '--count', '60', '--absence', 'long'])

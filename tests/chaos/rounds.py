@@ -145,6 +145,10 @@ class Round:
 
     # --- the fault ---
 
+    def may_wait(self, appender):
+        """The appenders share a file, of which a silent client may have unsent changes."""
+        return self.fault.target == 'client' and appender.user not in self.struck and self.deployment.awaits(self.fault.victim)
+
     def hold(self):
         """The fault lasts until those who were promised progress have made some."""
         fault, promise, began = self.fault, self.deployment.promise, time.monotonic()
@@ -157,7 +161,7 @@ class Round:
             shell.within(shell.DEADLINE_S / 2, lambda: all(self.done(one) or one.steps >= fault.large_files for one in large))
         # Two more steps: the first may have been under way.
         wanted = {appender: appender.steps + 2 for appender in promised}
-        if shell.within(fault.options.patience, lambda: all(one.steps >= steps for one, steps in wanted.items())):
+        if shell.within(fault.options.patience, lambda: all(one.steps >= steps or self.may_wait(one) for one, steps in wanted.items())):
             if wanted:
                 self.deployment.failovers.succeeded(fault.target)
         elif self.deployment.failovers.may_wait(fault.target, cause := self.deployment.cause(fault.victim)):
