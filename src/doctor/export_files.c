@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * export_files.c: see export_files.h. The formats are those of exports(5), ganesha-config(8) and smb.conf(5).
+ * export_files.c: see export_files.h. The formats are those of exports(5), ganesha-config(8)
+ * and smb.conf(5).
  */
 #include "doctor/export_files.h"
 
@@ -121,7 +122,7 @@ static json_t *section_of(json_t *sections, const char *name)
 
 /* --- nfs-ganesha --- */
 
-/* Cuts the text at the next brace or semicolon, which it returns, and blanks comments; 0: the end. */
+/* Cuts at the next brace or semicolon, and returns it; 0: the end. Comments become blanks. */
 static char cut_statement(char **rest)
 {
     char quote = 0;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
- * saved_names.c: see saved_names.h. A name is a chain of records in LEDGER_NAMES. Their kind is larger
- * than the length with which the table's other records begin. Release 0.4 never walks this table,
- * so it can still take over the mount.
+ * saved_names.c: see saved_names.h. A name is a chain of records in LEDGER_NAMES.
+ * Their kind is larger than the length with which the table's other records begin. Release 0.4
+ * never walks this table, so it can still take over the mount.
  */
 #include "io/fuse/saved_names.h"
 

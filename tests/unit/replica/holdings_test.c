@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * holdings_test.c: which unlinked files an absent client keeps. AGENT is that client, and OTHER stays.
+ * holdings_test.c: which unlinked files an absent client, AGENT, keeps. OTHER stays.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,14 +4,14 @@
  * it has created, or that a reply has named. These inodes are its holdings.
  *
  * Invariants
- *   HO1  An inode is in a session's holdings before a reply names it. They never shrink.
- *   HO2  They are recorded only when they are complete, the client is absent, and it has no call
+ *   HG1  An inode is in a session's holdings before a reply names it. They never shrink.
+ *   HG2  They are recorded only when they are complete, the client is absent, and it has no call
  *        under way. So a client that is present costs no write.
- *   HO3  When the client is back, the record is withdrawn, and new calls are answered after that
+ *   HG3  When the client is back, the record is withdrawn, and new calls are answered after that
  *        is committed. Only a primary that cannot commit answers reads sooner.
- *   HO4  Without a record, a new primary assumes that the client holds every inode from before
+ *   HG4  Without a record, a new primary assumes that the client holds every inode from before
  *        the reign, until the client has reported its references.
- *   HO5  A client that also reads from backups or a hoard reports regularly. It holds every inode
+ *   HG5  A client that also reads from backups or a hoard reports regularly. It holds every inode
  *        during the first part of an absence, because it can still open them.
  */
 #include "core/contract/grace.h"
@@ -44,7 +44,7 @@ static bool is_long_absent(const struct clients *c, const struct session *sessio
 bool holdings_apply(const struct clients *c, const struct session *session)
 {
     return !MUTANT(absent_client_holds_all) &&
-           (reads_elsewhere(c) ? is_long_absent(c, session) : is_absent(c, session)); /* HO5 */
+           (reads_elsewhere(c) ? is_long_absent(c, session) : is_absent(c, session)); /* HG5 */
 }
 
 bool holdings_include(const struct clients *c, const struct session *session, uint64_t ino)
@@ -54,7 +54,7 @@ bool holdings_include(const struct clients *c, const struct session *session, ui
         return false; /* such a session lasts for days */
     return range_set_has(&holdings->inodes, ino) ||
            (holdings->state == HOLDINGS_PARTIAL &&
-            !range_set_has(&c->orphans.created, ino)); /* HO4 */
+            !range_set_has(&c->orphans.created, ino)); /* HG4 */
 }
 
 /* --- the record --- */
@@ -67,7 +67,7 @@ static bool has_calls(const struct session *session)
     return false;
 }
 
-/* HO2. An older primary would not withdraw it. True: a commit was tried. */
+/* HG2. An older primary would not withdraw it. True: a commit was tried. */
 static bool record(struct clients *c, struct session *session)
 {
     struct holdings *holdings = &session->holdings;
@@ -83,7 +83,7 @@ static bool record(struct clients *c, struct session *session)
     return true;
 }
 
-/* HO3. A deletion would stop a hoard: suspension.c, SN6. */
+/* HG3. A deletion would stop a hoard: suspension.c, SN6. */
 static void withdraw(struct clients *c, struct session *session)
 {
     struct write write = {.action = WRITE_PUT, .key = session_key(session->id, HOLDINGS_MARK)};
@@ -117,7 +117,7 @@ void holdings_heard(struct session *session)
         session->holdings.state = HOLDINGS_OUTDATED;
 }
 
-/* --- HO1 --- */
+/* --- HG1 --- */
 
 static struct session *session_of(const struct call *call)
 {
@@ -147,7 +147,7 @@ void holdings_note_call(struct call *call)
     if (session->holdings.state == HOLDINGS_OUTDATED && clients_may_record(c))
         withdraw(c, session);
     if (stamp_less(c->group->committed, session->holdings.withdrawn))
-        call->recorded = session->holdings.withdrawn; /* HO3 */
+        call->recorded = session->holdings.withdrawn; /* HG3 */
 }
 
 static void note_objects(struct session *session, const struct ws_found *objects, uint32_t count)
@@ -172,7 +172,7 @@ void holdings_note_reply(const struct call *call, const struct message *reply)
         note_objects(session, lease->prefetch->objects, lease->prefetch->object_count);
 }
 
-/* --- reports: HO4, HO5 --- */
+/* --- reports: HG4, HG5 --- */
 
 /* Not while the client may still open a file under a lease of an earlier primary. */
 static void ask(struct clients *c, struct session *session, uint64_t now)

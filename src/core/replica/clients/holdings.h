@@ -26,7 +26,7 @@ struct holdings {
     enum holdings_state state;
     struct range_set inodes;
     uint64_t ask_at;        /* when the client is asked for its references */
-    struct stamp withdrawn; /* HO3 */
+    struct stamp withdrawn; /* HG3 */
 };
 
 /* The session is new. */

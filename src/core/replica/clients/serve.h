@@ -80,7 +80,7 @@ struct orphans {
     uint64_t since, round, from; /* from: where the next look begins */
     uint64_t *inos;
     uint32_t count, next;
-    struct range_set created; /* inodes that were made in this reign: holdings.c, HO4 */
+    struct range_set created; /* inodes that were made in this reign: holdings.c, HG4 */
 };
 
 struct counting {
