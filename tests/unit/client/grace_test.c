@@ -140,6 +140,44 @@ static void only_conflicting_calls_wait_after_a_failover(void **state)
     only_conflicting_calls_wait(true);
 }
 
+static void reading_does_not_keep_a_lease_exclusive(void **state)
+{
+    const uint64_t file = make(FS_MKNOD, FS_ROOT_INO, "file");
+    (void)state;
+    for (uint32_t i = 0; i < 20; i++) {
+        assert_int_equal(other(appending(file, "x")).err, OK);
+        assert_int_equal(call(named(FS_LOOKUP, FS_ROOT_INO, "file")), OK);
+        pass(FAILOVER / 8);
+    }
+    set_outage(true);
+    assert_int_equal(other(named(FS_LOOKUP, FS_ROOT_INO, "file")).err, OK);
+}
+
+/* Work in two directories looks like a walk over their parent. */
+static void work_beside_a_directory(uint64_t parent, uint32_t rounds)
+{
+    static const char *const names[] = {"one", "two", "beside"};
+    uint64_t dirs[3];
+    for (size_t i = 0; i < 3; i++)
+        dirs[i] = other(named(FS_MKDIR, parent, names[i])).reply.result.attr.ino;
+    for (uint32_t i = 0; i < rounds; i++) {
+        make(FS_MKNOD, dirs[i % 2], "job");
+        pass(FAILOVER / 8);
+        assert_int_equal(other(named(FS_UNLINK, dirs[i % 2], "job")).err, OK);
+    }
+    set_outage(true);
+    assert_int_equal(other(named(FS_MKNOD, dirs[2], "file")).err, OK);
+    set_outage(false);
+}
+
+static void prefetching_leaves_unrelated_directories_alone(void **state)
+{
+    (void)state;
+    work_beside_a_directory(FS_ROOT_INO, 6);
+    work_beside_a_directory(other(named(FS_MKDIR, FS_ROOT_INO, "parent")).reply.result.attr.ino,
+                            30);
+}
+
 static void a_lease_with_unsent_changes_is_not_released(void **state)
 {
     const uint64_t file = make(FS_MKNOD, FS_ROOT_INO, "file");
@@ -339,6 +377,8 @@ int main(int argc, char **argv)
         TEST(one_client_wins_a_name_through_an_outage_of_a_minute, in_grace),
         TEST(only_conflicting_calls_wait_at_one_primary, in_grace),
         TEST(only_conflicting_calls_wait_after_a_failover, in_grace),
+        TEST(reading_does_not_keep_a_lease_exclusive, in_grace),
+        TEST(prefetching_leaves_unrelated_directories_alone, in_grace),
         TEST(a_lease_with_unsent_changes_is_not_released, in_grace),
         TEST(the_period_ends_also_for_a_client_that_is_only_deaf, in_grace),
         TEST(the_period_begins_with_the_silence_and_not_with_the_conflict, in_grace),

@@ -237,7 +237,7 @@ static void what_is_used_stays(void **state)
     (void)state;
     for (uint64_t ino = 1; ino <= 3; ino++)
         grant_new(&grants, grants_need(&grants, ino), &session);
-    grant_used(grant_find(grants_find(&grants, 1), &session), 0);
+    grant_used(grant_find(grants_find(&grants, 1), &session));
     assert_int_equal(session.held_grants.oldest->inode->ino, 2);
     assert_int_equal(session.held_grants.newest->inode->ino, 1);
     grants_check(&grants);

@@ -161,6 +161,7 @@ struct writing {
     uint64_t last;
     struct session *lost; /* J3 of write_back.c: is to be ended */
     bool asks, waits;     /* asks: others give back what they have; else it is only looked at */
+    bool writes;          /* the objects at hand; else it reads them */
 };
 
 static void want(struct call *call, struct granted *inode)
@@ -238,8 +239,8 @@ static bool write_of(void *ctx, const struct ws_found *object)
     bool waits = false;
     for (struct grant *grant = inode ? inode->first : NULL; grant; grant = grant->next) {
         if (is_own(w->call, grant)) {
-            if (grant->exclusive && grant->order < w->call->order) /* J10 of write_back.c */
-                grant->order = w->call->order;
+            if (w->writes) /* J10 of write_back.c */
+                grant_written(grant, w->call->order);
             /* It cannot return the lease before this change is made. */
             if (w->call->sequence && w->call->stateless.irregular && !grant->number)
                 ask_back(c, grant);
@@ -302,8 +303,10 @@ static void look_at_others(struct writing *w, bool writes)
         }
         w->lost = NULL;
         w->last = 0;
+        w->writes = w->asks;
         if (writes)
             ws_each_object(ws, true, write_of, w);
+        w->writes = false;
         if (c->leases.grants.exclusive && w->asks && !MUTANT(exclusive_lease_read))
             ws_each_object(ws, false, read_of, w);
     } while (w->lost);
@@ -328,7 +331,6 @@ struct grant *client_leases_grant(const struct call *call, struct session *sessi
         ask_back(c, inode->first);
     struct grant *grant = grant_new(&c->leases.grants, inode, session);
     grant->since = now_ns(c);
-    grant->order = call->order;
     c->leases.made++;
     return grant;
 }

@@ -174,8 +174,9 @@ struct grant *extras_add_inode(struct extras *extras, uint64_t ino, bool exclusi
         footprint_add_lease(call, grant);
         grant->prefetched = true;
     }
-    if (grant->exclusive) {
-        grant->order = grant->order > call->order ? grant->order : call->order;
+    if (exclusive)
+        grant_written(grant, call->order);
+    if (exclusive || grant_confirm(grant, call->order)) {
         extras->exclusive = extend(call, extras->exclusive, extras->exclusive_count, sizeof ino);
         extras->exclusive[extras->exclusive_count++] = ino;
         rest_on(call, store_last_stamp(c->store)); /* J5 */

@@ -93,12 +93,25 @@ struct grant *grant_new(struct grants *grants, struct granted *inode, struct ses
     return grant;
 }
 
-void grant_used(struct grant *grant, uint64_t order)
+void grant_written(struct grant *grant, uint64_t order)
+{
+    grant->written = grant->written > order ? grant->written : order;
+    grant->order = grant->order > order ? grant->order : order;
+}
+
+bool grant_confirm(struct grant *grant, uint64_t order)
+{
+    const uint64_t released = grant->session->released;
+    if (!grant->exclusive || (released && grant->written <= released))
+        return false;
+    grant->order = grant->order > order ? grant->order : order;
+    return true;
+}
+
+void grant_used(struct grant *grant)
 {
     struct grant_list *held = &grant->session->held_grants;
     grant->prefetched = false;
-    if (grant->order < order)
-        grant->order = order;
     if (grant->number || held->newest == grant)
         return;
     list_remove(held, grant);
@@ -144,19 +157,28 @@ void grants_each_exclusive(struct session *session, void (*each)(void *ctx, stru
     INVARIANT(left == 0);
 }
 
+struct release {
+    struct grants *grants;
+    uint32_t unused;
+};
+
 static void share_if_released(void *ctx, struct grant *grant)
 {
+    struct release *release = ctx;
     if (grant->order > grant->session->released)
         return;
-    share(ctx, grant);
+    share(release->grants, grant);
+    release->unused += grant->prefetched;
     grant->released = true;
     grant->prefetched = false;
 }
 
-void grants_release(struct grants *grants, struct session *session, uint64_t order)
+uint32_t grants_release(struct grants *grants, struct session *session, uint64_t order)
 {
+    struct release release = {.grants = grants};
     session->released = order;
-    grants_each_exclusive(session, share_if_released, grants);
+    grants_each_exclusive(session, share_if_released, &release);
+    return release.unused;
 }
 
 void grant_drop(struct grants *grants, struct grant *grant)

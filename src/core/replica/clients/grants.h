@@ -32,13 +32,14 @@ struct grant {
     struct grant *older, *newer; /* of the session */
     struct granted *inode;
     struct session *session;
-    bool exclusive;  /* write_back.c */
-    bool released;   /* it was exclusive until it fell idle */
-    bool sliced;     /* time_slices.c: it was recalled when it was given */
-    bool prefetched; /* prefetch.c: no request has used it yet */
-    uint64_t number; /* of the recall that asked it back; 0: none has */
-    uint64_t since;  /* when it was given, or asked back */
-    uint64_t order;  /* of the last request that has used it: message_behind */
+    bool exclusive;   /* write_back.c */
+    bool released;    /* it was exclusive until it fell idle */
+    bool sliced;      /* time_slices.c: it was recalled when it was given */
+    bool prefetched;  /* prefetch.c: no request has used it yet */
+    uint64_t number;  /* of the recall that asked it back; 0: none has */
+    uint64_t since;   /* when it was given, or asked back */
+    uint64_t order;   /* of the last request that has used it: message_behind */
+    uint64_t written; /* likewise, for a change */
     /* prefetch.c */
     uint32_t supplied_in, listed_in; /* the last scan that sent the inode, and all its names */
     struct tree_position name;       /* by which the session has found it */
@@ -72,7 +73,12 @@ void grants_leave(struct grants *grants, struct granted *inode);
 struct grant *grant_find(const struct granted *inode, const struct session *session);
 struct grant *grant_new(struct grants *grants, struct granted *inode, struct session *session);
 /* The session has asked about the inode again. */
-void grant_used(struct grant *grant, uint64_t order);
+void grant_used(struct grant *grant);
+/* The request with this order changes the inode, or gets the lease for a change. */
+void grant_written(struct grant *grant, uint64_t order);
+/* May the reply to a read say that the lease is exclusive? Then it stays so until that order is
+ * released. Reads alone thus keep it only for a moment. */
+bool grant_confirm(struct grant *grant, uint64_t order);
 /* The session is asked to give it back. */
 void grant_recall(struct grants *grants, struct grant *grant, uint64_t number);
 void grant_exclude(struct grants *grants, struct grant *grant); /* it is the only one */
@@ -81,8 +87,9 @@ void grants_drop_all(struct grants *grants, struct session *session);
 /* `each` may make the grant shared. */
 void grants_each_exclusive(struct session *session, void (*each)(void *ctx, struct grant *grant),
                            void *ctx);
-/* The session's exclusive leases that no request after this order has used become shared. */
-void grants_release(struct grants *grants, struct session *session, uint64_t order);
+/* The session's exclusive leases that no request after this order has used become shared.
+ * Returns how many of them were prefetched in vain. */
+uint32_t grants_release(struct grants *grants, struct session *session, uint64_t order);
 
 void grants_check(const struct grants *grants); /* asserts the law; slow; for tests */
 

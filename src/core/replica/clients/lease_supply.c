@@ -62,7 +62,7 @@ static bool lease(const struct supply *s, uint64_t ino, bool must)
     struct granted *inode = grants_need(&c->leases.grants, ino);
     struct grant *grant = grant_find(inode, session);
     if (grant) {
-        grant_used(grant, s->call->order);
+        grant_used(grant);
         return grant->number == 0 || (must && grant->sliced); /* time_slices.c, SL2 */
     }
     count_leases(c, session);
@@ -212,6 +212,8 @@ static bool is_exclusive(const struct supply *s)
         const struct grant *grant = only_lease(s, s->objects[i].key.ino);
         all = grant && grant->exclusive;
     }
+    for (uint32_t i = 0; i < s->object_count && all; i++)
+        all = grant_confirm(only_lease(s, s->objects[i].key.ino), s->call->order);
     return all;
 }
 

@@ -18,8 +18,13 @@
  *        leases is recalled, and when it finds nothing.
  *   PF5  A lookup that enters a large directory gets no prefetch. A scan misses there again, and
  *        random access does not.
+ *   PF6  Others wait for the exclusive leases of a silent client, and unrelated programs can look
+ *        like one scan. So a scan of changes does not span the volume's root, nor, for a while, a
+ *        directory in which many of its leases went unused.
  */
 #include "core/replica/clients/prefetch.h"
+
+#include <string.h>
 
 #include "core/fs/dir.h"
 #include "core/replica/clients/extras.h"
@@ -27,6 +32,7 @@
 
 #define WINDOW_MAX 512u
 #define GAIN       8u
+#define BARRED_FOR 300u         /* times timing.failover */
 #define VISITS     4u           /* names that are examined for each place in the window */
 #define IN_VAIN    64u          /* of them, without a find, pause a scan */
 #define LARGE_DIR  128u         /* entries */
@@ -34,12 +40,13 @@
 #define QUEUED_MAX (256u << 10) /* bytes on their way to the client */
 
 /* Evidence */
-#define OF_LISTING    16u
-#define OF_LOOKUP     2u
-#define READS_LEAST   24u
-#define CHANGES_LEAST 3u
-#define AFTER_ASCENT  16u /* at most, when a scan has left its subtree */
-#define EVIDENCE_MAX  (WINDOW_MAX / GAIN)
+#define OF_LISTING      16u
+#define OF_LOOKUP       2u
+#define READS_LEAST     24u
+#define CHANGES_LEAST   3u
+#define HITS_PER_UNUSED 8u
+#define AFTER_ASCENT    16u /* at most, when a scan has left its subtree */
+#define EVIDENCE_MAX    (WINDOW_MAX / GAIN)
 
 /* --- recognising a scan --- */
 
@@ -142,6 +149,29 @@ static void add_evidence(struct scan *scan, uint32_t more)
     scan->evidence = scan->evidence + more < EVIDENCE_MAX ? scan->evidence + more : EVIDENCE_MAX;
 }
 
+/* PF6 */
+static bool is_barred(const struct prefetching *prefetching, uint64_t dir, uint64_t now)
+{
+    for (uint32_t i = 0; i < BARRED_ROOTS; i++)
+        if (prefetching->barred[i].dir == dir && now < prefetching->barred[i].until_ns)
+            return true;
+    return dir == FS_ROOT_INO;
+}
+
+void prefetch_unused(const struct clients *c, struct session *session, uint32_t count)
+{
+    struct prefetching *p = &session->prefetching;
+    const bool runs = p->changes.root && now_ns(c) - p->changes.active_ns <= c->timing.failover / 2;
+    if (runs && p->changes.recursive && count > p->hits / HITS_PER_UNUSED) {
+        memmove(p->barred + 1, p->barred, sizeof p->barred - sizeof *p->barred);
+        p->barred[0].dir = p->changes.root;
+        p->barred[0].until_ns = now_ns(c) + BARRED_FOR * c->timing.failover;
+        p->changes.root = 0;
+    }
+    if (count)
+        p->hits = 0;
+}
+
 /* PF1. False: the miss begins a scan, or has left its subtree, as the last step of `rm -r` does. */
 static bool follow(struct call *call, struct session *session, struct scan *scan,
                    struct tree_position miss)
@@ -150,6 +180,8 @@ static bool follow(struct call *call, struct session *session, struct scan *scan
     if (before && miss.dir != scan->last.dir) {
         scan->root = common_ancestor(call, before, miss.dir);
         scan->recursive = true;
+        if (call->change && is_barred(&session->prefetching, scan->root, now))
+            scan->root = 0;
     }
     if (!scan->root)
         *scan = (struct scan){
@@ -180,11 +212,12 @@ static bool classify(void *ctx, const struct ws_found *object)
 }
 
 /* PF2. True: the program has waited for this change, for lack of a lease. */
-static bool observe_change(struct call *call, const struct session *session, struct scan *scan)
+static bool observe_change(struct call *call, struct session *session, struct scan *scan)
 {
     struct writes writes = {.call = call, .session = session};
     ws_each_object(&call->request.ws, true, classify, &writes);
     if (writes.hit) {
+        session->prefetching.hits++;
         add_evidence(scan, 1);
         scan->active_ns = now_ns(call->clients);
     }
@@ -326,7 +359,8 @@ static void walk_directory(struct walk *walk, struct tree_position from, uint64_
             break;
         for (uint32_t k = 0; k < bucket.count && goes_on(walk); k++, walk->visits--) {
             const struct dir_entry *entry = &bucket.entries[k];
-            visit(walk, entry->ino, (struct tree_position){from.dir, buckets.found[i].key.sub});
+            if (!walk->exclusive || entry->type != FS_DIR || walk->scan->recursive)
+                visit(walk, entry->ino, (struct tree_position){from.dir, buckets.found[i].key.sub});
             if (entry->type == FS_DIR && entry->ino != except && walk->scan->recursive)
                 walk->pending[walk->pending_count++] = entry->ino;
         }

@@ -12,6 +12,8 @@ struct call;
 struct clients;
 
 /* Consecutive cache misses of a session. */
+#define BARRED_ROOTS 4u
+
 struct scan {
     uint32_t number;   /* grows with each scan of the session */
     uint32_t evidence; /* that it will go on */
@@ -24,6 +26,10 @@ struct scan {
 
 /* All zero at first. */
 struct prefetching {
+    uint32_t hits; /* PF6: changes under prefetched leases, since some were last released unused */
+    struct {
+        uint64_t dir, until_ns;
+    } barred[BARRED_ROOTS]; /* newest first */
     struct scan reads, changes;
     uint32_t scans;
 };
@@ -35,5 +41,7 @@ void prefetch_note_names(const struct call *call, const struct session *session)
 void prefetch_supply(struct call *call, struct session *session, struct scan *scan);
 /* This prefetched lease is about to be recalled. */
 void prefetch_back_off(const struct clients *c, const struct grant *grant);
+/* The client has released so many exclusive leases without using them. */
+void prefetch_unused(const struct clients *c, struct session *session, uint32_t count);
 
 #endif

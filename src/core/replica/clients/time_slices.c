@@ -142,7 +142,7 @@ static bool grant_slice(struct call *call, struct session *session, uint64_t ino
         return false;
     if (extras_read_names(call, (struct tree_position){ino, 0}, NAMES_MAX, &names))
         (void)extras_add_names(&extras, &names); /* without them the slice passes unused */
-    grant_used(grant, call->order);
+    grant_used(grant);
     grant->sliced = true;
     extras_attach(&extras)->recall = client_leases_ask_in_reply(call->clients, grant);
     INVARIANT(grant->exclusive && grant->number && extras.exclusive_count == 1); /* SL1 */

@@ -216,7 +216,7 @@ void write_back_heard(struct clients *c, struct session *session, const struct m
     else
         w->hoards |= m->request.op.life != 0;
     if (behind->released && behind->released >= session->released) /* J10 */
-        grants_release(&c->leases.grants, session, behind->released);
+        prefetch_unused(c, session, grants_release(&c->leases.grants, session, behind->released));
     bool skips = w->turn < behind->first;
     if (skips)
         w->turn = behind->first;
