@@ -139,7 +139,6 @@ static bool take_contract(const struct arguments *arguments, struct contract *co
     o->contract = o->contract_count ? contract : NULL;
     if (o->contract && contract_option(arguments, contract) != EXIT_DONE)
         return false;
-    contract->page_cache = false; /* the simulator has no kernel */
     return true;
 }
 

@@ -150,6 +150,7 @@ ONLY.update({name: 'nobody' for name in UNREACHED})
 # Marks that few seeds reach, and the scenarios of which more seeds are run when they have not been; for others, of all.
 LIKELY = {
     'election_again': ('quorum-everything3', 'quorum-everything5'),
+    'session_fenced': ('primary-fenced',),
     'primary_left': ('quorum-places',),
     'answered_change_failed': ('primary-fenced', 'primary-write-back'),
     'quota_reached': ('primary-limits',),

@@ -261,6 +261,7 @@ void deed_free(struct deed *deed)
 void acts_begin(struct acts *acts, struct run *run, uint64_t pad)
 {
     acts->run = run;
+    acts->root = FS_ROOT_INO;
     acts->pad = pad;
     acts->rules = scenario_option_number(run->scenario, "rules", 0) > 0;
     acts->files = allocated(calloc(run->scenario->keys + 1, sizeof *acts->files));
@@ -300,7 +301,7 @@ bool acts_make_files(struct acts *acts, enum err (*carry_out)(void *ctx, struct 
         request.op = (struct fs_op){
             .code = set ? FS_MKDIR : FS_MKNOD,
             .cred.checked = true,
-            .ino = FS_ROOT_INO,
+            .ino = acts->root,
             .new_ino = acts->new_ino(acts->ctx),
             .name = bytes_from(name),
             .mode = acts->rules ? 0777u

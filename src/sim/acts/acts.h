@@ -32,6 +32,7 @@ struct payload;
 /* What all deeds of a system share. */
 struct acts {
     struct run *run;
+    uint64_t root;           /* the directory in which the workload runs */
     uint64_t pad;            /* bytes that values are made longer by, at most */
     struct acts_file *files; /* one a key */
     uint64_t (*new_ino)(void *ctx);

@@ -61,7 +61,9 @@ uint32_t acts_length(const struct acts *acts, uint64_t number)
 /* The inode with this number: one that nobody ever made when it is not known. */
 static uint64_t acts_ino(const struct acts *acts, uint64_t number)
 {
-    if (!acts->renumbers || number == FS_ROOT_INO)
+    if (number == FS_ROOT_INO)
+        return acts->root;
+    if (!acts->renumbers)
         return number;
     bool known = number < acts->ino_room && acts->inos[number];
     return known ? acts->inos[number] : INO_NOBODY + number;
@@ -70,7 +72,9 @@ static uint64_t acts_ino(const struct acts *acts, uint64_t number)
 uint64_t acts_number(struct acts *acts, const struct fs_attr *attr)
 {
     uint32_t number = attr->uid;
-    if (!acts->renumbers || attr->ino == FS_ROOT_INO)
+    if (attr->ino == acts->root)
+        return FS_ROOT_INO;
+    if (!acts->renumbers)
         return attr->ino;
     while (acts->ino_room <= number) {
         uint32_t room = acts->ino_room;

@@ -6,7 +6,7 @@
  *
  * Definitions
  *   node     one replica manager, with a disk of its own; numbers from 1, so that 0 is none
- *   agent    the remote part that some of the run's clients share; numbers behind the nodes'
+ *   agent    the machine that some of the run's clients share; numbers behind the nodes'
  *   whole    a node that is a member of the view, has lost nothing since it became one, and has no
  *            damage that a scrub has yet to mend
  *   turn     a time during which one node is away, see cluster_turns.c
@@ -30,16 +30,16 @@
 #include "sim/acts/share.h"
 #include "sim/cluster/cluster_chunks.h"
 #include "sim/cluster/cluster_hoard.h"
-#include "sim/cluster/cluster_kept.h"
+#include "sim/cluster/cluster_mounts.h"
 #include "sim/cluster/cluster_rot.h"
 #include "sim/cluster/cluster_turns.h"
+#include "sim/mount/journal.h"
+#include "sim/mount/mount.h"
 #include "sim/registry/registry.h"
 #include "sim/run/system.h"
 
-#define CLUSTER_FIRST  1u /* number of the first node */
-#define CLUSTER_PATH   "/volume"
-#define CLUSTER_HELD   32u /* references that one agent's kernel holds, at most */
-#define CLUSTER_TOKENS 64u
+#define CLUSTER_FIRST 1u /* number of the first node */
+#define CLUSTER_PATH  "/volume"
 
 struct cluster;
 
@@ -73,7 +73,7 @@ struct cluster_node {
     uint64_t restarted;   /* when its latest process began; 0: it is the first */
 };
 
-/* An agent's process: never dies. */
+/* A client machine. While its process is dead, the stack is closed. */
 struct cluster_agent {
     struct cluster *cluster;
     uint32_t number; /* in the network */
@@ -83,14 +83,9 @@ struct cluster_agent {
     struct cluster_hoard hoard;
     struct share *share; /* or NULL */
     struct arena arena;
-    uint64_t held_inos[CLUSTER_HELD];
-    uint32_t held_at;
-    struct cluster_kept kept[CLUSTER_KEPT];
-    struct cluster_names names;
-    uint32_t kept_at, changes; /* changes: that its clients have under way */
-    uint64_t tokens[CLUSTER_TOKENS];
-    uint32_t token_count;
-    struct env_timer lets_go;
+    struct sim_mount *mount; /* or NULL: see agents_mount */
+    struct sim_journal journal;
+    struct cluster_absence absence;
     struct cluster_client *waiting; /* for room */
     bool room_asked;
     uint32_t losses; /* of changes that it had answered; the next fsync would report them */
@@ -103,6 +98,7 @@ struct cluster_client {
     struct cluster_agent *agent;
     struct cluster_client *next; /* of those that wait for room */
     struct isolated isolated;    /* a transaction of several acts */
+    uint32_t program;            /* its process group, which ends at an I/O error */
     uint32_t attempts;           /* how often it was aborted */
     bool busy, durable;          /* its transaction is under way; answered when it is durable */
     bool begun;                  /* the agent has the request */
@@ -133,11 +129,12 @@ struct cluster {
     struct contract contract;
     struct volume_options options; /* as production derives them from it */
     struct sim_registry *registry;
-    uint32_t node_count, agent_count;
+    uint32_t node_count, agent_count, restricted;
     struct cluster_node nodes[SCENARIO_NODES_MAX];
     struct cluster_agent agents[SCENARIO_CLIENTS_MAX];
     struct cluster_client clients[SCENARIO_CLIENTS_MAX];
     uint32_t assigned[GROUP_MAX];
+    uint32_t programs;                 /* so far */
     uint32_t outages;                  /* of the registry, that have not ended */
     bool ever_erred, ever_rotted;      /* a disk error was asked for; a bit was flipped */
     bool founded, found_again, fences; /* fences: who is away may lose what it has answered */
@@ -151,6 +148,7 @@ struct cluster {
     struct cluster_turns turns;
     struct cluster_places places;
     struct cluster_away away;
+    struct cluster_mounts mounts;
     struct cluster_locks *locks;   /* see cluster_locks.c; NULL: none */
     struct cluster_past *past;     /* see cluster_past.h, likewise */
     struct cluster_chunks *chunks; /* see cluster_chunks.h, likewise */
@@ -215,18 +213,34 @@ void cluster_registry_cuts(struct cluster *cluster);
 /* Steps the world until wanted(cluster), at most for `ns`. */
 bool cluster_wait(struct cluster *cluster, bool (*wanted)(struct cluster *cluster), uint64_t ns);
 
-/* --- cluster_client.c --- */
+/* --- cluster_agent.c --- */
 
+/* False: the clients run transactions, and so use libpactfs without a kernel. */
+bool agents_mount(const struct scenario *scenario);
 void agent_begin(struct cluster *cluster, uint32_t index);
 void agent_end(struct cluster_agent *agent);
+/* It gets a new kernel; its process starts; that dies. */
+void agent_boot(struct cluster_agent *agent);
+void agent_start(struct cluster_agent *agent);
+void agent_kill(struct cluster_agent *agent);
+struct executor *agent_executor(struct cluster_agent *agent);
+/* Runs a request of the system's own to its end, past the kernel: of this agent, or the first. */
+enum err agent_do(struct cluster_agent *agent, struct request *request);
+enum err cluster_do(void *cluster, struct request *request);
+
+/* --- cluster_client.c --- */
+
 void cluster_submit(struct system *system, uint32_t client, uint32_t txn, bool durable);
 void client_end(struct cluster_client *client, enum outcome outcome);
 /* An error that something explains. */
 bool client_expects(const struct cluster_client *client, enum err err);
 /* Ends every transaction that is under way. */
 void cluster_give_up(struct system *system);
-/* Runs a request of the system's own, through the first agent, to its end. */
-enum err cluster_do(void *cluster, struct request *request);
+/* The agent's clients: those that wait for room begin; their calls end without an answer; their
+ * unsynced changes are in doubt. */
+void programs_admit(void *ctx);
+void programs_abandon(struct cluster_agent *agent);
+void programs_lose(struct cluster_agent *agent);
 
 /* --- cluster_transaction.c: transactions of several acts --- */
 

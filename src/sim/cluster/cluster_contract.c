@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "core/contract/pages.h"
 #include "sim/scenario/contract.h"
 
 #define MS UINT64_C(1000000)
@@ -124,8 +125,10 @@ struct contract cluster_contract(const struct scenario *s, uint32_t nodes)
         .replicas = nodes,
         .least = (uint32_t)option(s, "least", contract_default_least(nodes)),
         .failover_ns = option(s, "failover-ms", 2000) * MS,
+        .grace = {scenario_option(s, "grace-ms", NULL) != NULL, option(s, "grace-ms", 0) * MS},
         .witnesses = (uint32_t)option(s, "witnesses", 0),
     };
     follow_scheme(&contract, s);
+    contract.page_cache = !contract_pages_obstacle(&contract);
     return contract;
 }

@@ -3,9 +3,9 @@
  * cluster_hoard.c: see cluster_hoard.h.
  */
 #include <stdio.h>
-#include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/offline/hoard_read.h"
 #include "sim/cluster/cluster.h"
 
 #define CLIENTS (RECORD_NODE_LAST + 1)
@@ -70,8 +70,7 @@ static void turned(void *ctx, enum apart_state state)
 {
     static const char *const names[] = {"connected", "disconnected", "reintegrating", "joining"};
     struct cluster_agent *agent = ctx;
-    memset(agent->kept, 0, sizeof agent->kept);
-    memset(&agent->names, 0, sizeof agent->names);
+    sim_mount_recall_all(agent->mount);
     say(agent, names[state]);
 }
 
@@ -88,6 +87,20 @@ static void tick(struct env_timer *timer)
     stack_tick(&agent->stack);
     agent->env->ops->timer_start(agent->env, timer, TICK_NS);
 }
+
+static bool execute(struct executor *executor, struct request *request)
+{
+    return hoard_execute(OWNER(executor, struct cluster_agent, hoard.executor)->stack.offline,
+                         request);
+}
+
+static bool sync_inner(struct executor *executor, struct request *request)
+{
+    return executor->inner->ops->sync(executor->inner, request);
+}
+
+static const struct executor_ops hoard_ops = {
+    .execute = execute, .sync = sync_inner, .has_room = inner_has_room, .on_room = inner_on_room};
 
 void hoard_begin(struct cluster_agent *agent)
 {
@@ -110,6 +123,8 @@ void hoard_begin(struct cluster_agent *agent)
                                                               .turned = turned,
                                                               .failed = failed,
                                                               .say = say});
+    agent->hoard.executor =
+        (struct executor){.ops = &hoard_ops, .inner = apart_executor(agent->stack.offline)};
     agent->hoard.tick.fire = tick;
     tick(&agent->hoard.tick);
 }

@@ -7,7 +7,7 @@
 #ifndef PACTFS_SIM_CLUSTER_HOARD_H
 #define PACTFS_SIM_CLUSTER_HOARD_H
 
-#include "core/env/env.h"
+#include "core/client/executor.h"
 #include "core/env/net.h"
 
 struct cluster;
@@ -18,6 +18,7 @@ struct cluster_hoard {
     struct sim_disk *disk; /* NULL: the agent has none */
     struct store *store;
     struct env_timer tick;
+    struct executor executor;
 };
 
 /* A primary knows a hoard from a replica by its number, which no node can have. */

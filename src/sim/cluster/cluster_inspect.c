@@ -21,7 +21,6 @@
 #include "core/store/snapshots.h"
 #include "sim/acts/look.h"
 #include "sim/cluster/cluster.h"
-#include "sim/cluster/cluster_kernel.h"
 #include "sim/cluster/cluster_lazy.h"
 
 #define MS       UINT64_C(1000000)
@@ -117,13 +116,16 @@ static uint64_t traced(struct store *store, uint64_t ino, uint64_t part)
     return there ? trace.ino : 0;
 }
 
-/* But the common ancestors of conflicts, which nobody resolves here. */
+/* But the common ancestors of conflicts, which nobody resolves here, and what a dead machine may
+ * have open. */
 static bool no_orphans_at(struct cluster_node *node)
 {
     struct store *store = node->store;
     for (uint64_t from = 0, ino = 0;; from = ino + 1, ino = 0) {
         if (store_scan(store, OBJECT_ORPHAN, 0, from, UINT64_MAX, STAMP_MAX, find_one, &ino) != OK)
             return false;
+        if (ino && absence_holds(node->cluster, ino))
+            continue;
         if (!ino || traced(store, traced(store, ino, TRACE_KEPT_FOR), TRACE_CONTEST) != ino)
             return !ino;
     }
@@ -141,7 +143,6 @@ static bool no_orphans(struct cluster *cluster)
 
 static bool let_go(struct cluster *cluster)
 {
-    cluster_let_go(cluster);
     if (cluster_wait(cluster, no_orphans, cluster_run(cluster)->scenario->heal_ns))
         return true;
     run_broken(cluster_run(cluster), "structure", "inodes without a name are never reclaimed");
@@ -346,6 +347,11 @@ void cluster_inspect(struct system *system)
     uint64_t digest = 0;
     check_latency(system->run);
     compare_agents(cluster);
+    for (uint32_t i = 0; i < cluster->agent_count; i++)
+        if (cluster->agents[i].mount)
+            sim_mount_close_files(cluster->agents[i].mount);
+    receipts_inspect(cluster);
+    granted_inspect(cluster);
     if (!last_change(cluster) || ((inspect & INSPECT_STRUCTURE) && !let_go(cluster)) ||
         (cluster->ever_rotted && !cluster_heal(cluster)) || !cluster_chunks_inspect(cluster) ||
         !rest(cluster) || !compare(cluster, &digest))

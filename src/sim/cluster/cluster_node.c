@@ -64,6 +64,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
                    err_name(err)); /* N1 of core/env/net.h */
     else if (!cluster_chunks_deliver(node, from, &message) && node->manager) {
         cluster_trace(node->cluster, node->number, from, &message);
+        granted_attach(node->cluster, from, &message);
         rm_deliver(node->manager, from, &message);
     }
 }

@@ -174,6 +174,8 @@ static const char *agents_unrest(const struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->agent_count; i++) {
         struct remote_status agent;
+        if (!cluster->agents[i].stack.remote)
+            return "an agent is down";
         remote_status(cluster->agents[i].stack.remote, &agent);
         if (agent.in_flight)
             return "an agent has not written back";

@@ -8,8 +8,10 @@
  * Options  read            primary, or one: then reads may be answered by any one copy; with copies
  *                          active: one, or latest
  *          least           with fewer members in the view, writes wait
- *          failover-ms     of the contract
+ *          failover-ms, grace-ms   of the contract
  *          agents          so many, which the clients share; 0: one each
+ *          restricted      so many of them are granted only the directory of the workload
+ *          no-journal      1: they have none, like libpactfs, so a silent one loses its session
  *          slots           requests that an agent has under way at once; 0: as many as by default
  *          patience-ms     after which an agent gives a request up; 0: as the contract has it
  *          distance-ms     the round trip between agents and nodes, 1000 at most
@@ -100,7 +102,8 @@ static const char *const option_keys[] = {
     "leases",         "rules",           "detour",       "latency-ms",      "mean-latency-ms",
     "cells",          "moves-ms",        "step-faults",  "appenders",       "sharing",
     "chunks",         "chunks-after-ms", "chunks-least", "chunk-faults-ms", "cold-data",
-    "cold-s3",        "data-nodes",      "racks",        "distance-ms",
+    "cold-s3",        "data-nodes",      "racks",        "distance-ms",     "restricted",
+    "grace-ms",       "no-journal",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -154,7 +157,8 @@ static const char *refuses(const struct scenario *s)
         return "least lies between 1 and the number of nodes";
     if (s->workload == WORKLOAD_TREE && option(s, "patience-ms", 0))
         return "of what was given up in a tree nobody knows the numbers: patience-ms = 0";
-    return cluster_chunks_refuses(s);
+    const char *why = absence_refuses(s);
+    return why ? why : cluster_chunks_refuses(s);
 }
 
 static void knobs(struct scenario *s, struct chance *chance)
@@ -193,9 +197,7 @@ static void set_contract(struct cluster *cluster, const struct scenario *s)
     cluster->patience_ns = option(s, "patience-ms", 0) * MS;
     cluster->sole = option(s, "sole", 0) > 0;
     cluster->fsyncs = cluster->options.client.behind && scenario_has_contract(s);
-    cluster->fences = contract_has_tokens(&cluster->contract) ||
-                      (cluster->options.client.behind && option(s, "away-ms", 0)) ||
-                      (cluster->fsyncs && s->fault_count);
+    cluster->fences = absence_fences(cluster);
     if (cluster->options.close_to_open || cluster->options.seals || cluster_hoards(cluster))
         cluster->agent_count = s->clients; /* see sim/acts/share.h and cluster_hoard.h */
 }
@@ -276,7 +278,7 @@ static bool begin(struct cluster *cluster)
     bool good = cluster_wait(cluster, is_founded, run->scenario->heal_ns);
     for (uint32_t i = 0; i < cluster->agent_count; i++)
         agent_begin(cluster, i);
-    good = good && acts_make_files(&cluster->acts, make_file, cluster) &&
+    good = good && granted_begin(cluster) && acts_make_files(&cluster->acts, make_file, cluster) &&
            cluster_wait(cluster, is_at_rest, run->scenario->heal_ns);
     const char *why = cluster_unrest(cluster);
     if (!good)
@@ -308,10 +310,12 @@ static void cluster_free(struct system *system)
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_free(&cluster->nodes[i]);
     for (uint32_t i = 0; i < cluster->agent_count; i++)
-        if (cluster->agents[i].stack.remote)
+        if (cluster->agents[i].env)
             agent_end(&cluster->agents[i]);
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++)
         deed_free(&cluster->clients[i].deed);
+    text_free(&cluster->mounts.scopes);
+    hash_free(&cluster->mounts.receipts);
     acts_end(&cluster->acts);
     cluster_chunks_free(cluster);
     if (!cluster->place.registry)
@@ -332,6 +336,7 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
     cluster->node_count = place->nodes;
     uint64_t agents = option(s, "agents", 0);
     cluster->agent_count = agents && agents < s->clients ? (uint32_t)agents : s->clients;
+    cluster->restricted = (uint32_t)option(s, "restricted", 0);
     cluster->inos = FS_ROOT_INO;
     cluster->inside = option(s, "registry-inside", 0) > 0;
     cluster->messages = option(s, "messages", 0);
@@ -354,6 +359,7 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
     }
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++) {
         cluster->clients[i].cluster = cluster;
+        cluster->clients[i].program = ++cluster->programs;
         cluster->clients[i].deed.acts = &cluster->acts;
         cluster->clients[i].agent = &cluster->agents[i % cluster->agent_count];
     }
@@ -438,6 +444,10 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
                   uint32_t strength)
 {
     struct cluster *cluster = cluster_of(system);
+    if (fault_hits_client(kind)) {
+        absence_fault(cluster->clients[number].agent, kind, begins, strength);
+        return;
+    }
     struct cluster_node *node = &cluster->nodes[number];
     switch (kind) {
     case FAULT_POWER_CUT:
@@ -533,7 +543,8 @@ const struct system_ops system_primary = {
               BIT(DISK_FULL) | BIT(DISK_ERROR) | BIT(DISK_LOST) | BIT(ROT) | BIT(CLOCK_JUMP) |
               BIT(CLOCK_DRIFT) | BIT(PARTITION) | BIT(CUT) | BIT(CLOG) | BIT(SILENT) | BIT(LOSSY) |
               BIT(SLOW_LINKS) | BIT(REGISTRY_OUTAGE) | BIT(REGISTRY_CUT) | BIT(HAND_OVER) |
-              BIT(RESTART) | BIT(SLOW_CPU) | BIT(LOW_BANDWIDTH) | BIT(CLOCK_YEAR),
+              BIT(RESTART) | BIT(SLOW_CPU) | BIT(LOW_BANDWIDTH) | BIT(CLOCK_YEAR) |
+              BIT(CLIENT_OUTAGE) | BIT(CLIENT_KILL) | BIT(CLIENT_DEATH) | BIT(CLIENT_CLOCK),
     .locks = true,
     .net_first = CLUSTER_FIRST,
     .fault = fault,

@@ -93,6 +93,13 @@ uint32_t run_below(struct run *run, uint32_t n)
     return chance_below(run->chance, n);
 }
 
+struct chance run_stream(const struct run *run, uint32_t number)
+{
+    struct chance chance;
+    chance_seed(&chance, run_seed(run->seed, PURPOSE_STREAMS + (uint64_t)number));
+    return chance;
+}
+
 /* --- phases --- */
 
 static bool is_over(const struct running *r)
@@ -231,6 +238,7 @@ static struct running *running_new(const struct scenario *scenario, uint64_t see
     r->disk = sim_disk_new();
     r->run = (struct run){
         .scenario = scenario,
+        .seed = seed,
         .sim = sim_new(seed, r->disk),
         .history = history_new(),
         .chance = chance,

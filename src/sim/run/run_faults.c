@@ -32,7 +32,12 @@ static bool is_network(enum fault_kind kind)
 static bool needs_process(enum fault_kind kind)
 {
     return kind != FAULT_DISK_FULL && kind != FAULT_ROT && kind != FAULT_DISK_LOST &&
-           kind != FAULT_REGISTRY_OUTAGE && kind != FAULT_REGISTRY_CUT;
+           kind != FAULT_REGISTRY_OUTAGE && kind != FAULT_REGISTRY_CUT && !fault_hits_client(kind);
+}
+
+static const char *victim_word(enum fault_kind kind)
+{
+    return fault_hits_client(kind) ? "client" : "node";
 }
 
 static bool is_death(enum fault_kind kind)
@@ -106,7 +111,7 @@ static void node_fault_begin(struct running *r, const struct run_active *fault, 
 
 static void node_fault_end(struct running *r, const struct run_active *fault)
 {
-    struct env *env = env_of(r, fault->node);
+    struct env *env = needs_process(fault->kind) ? env_of(r, fault->node) : NULL;
     switch (fault->kind) {
     case FAULT_PAUSE:
         if (env)
@@ -151,7 +156,8 @@ static void end_active(struct run_active *fault)
 {
     struct running *r = fault->r;
     r->on[fault->kind] &= ~BIT(fault->node);
-    run_say(&r->run, "fault", "%s of node %u ends", fault_word(fault->kind), fault->node);
+    run_say(&r->run, "fault", "%s of %s %u ends", fault_word(fault->kind), victim_word(fault->kind),
+            fault->node);
     if (is_network(fault->kind))
         network_fault_end(r, fault);
     else
@@ -192,10 +198,13 @@ static bool begin(struct run_line *line, const struct draws *draws)
         if (!network_fault_begin(r, &fault, draws->where))
             return false;
     } else {
-        fault.node = (uint32_t)(draws->where % r->run.scenario->nodes);
+        const struct scenario *s = r->run.scenario;
+        fault.node =
+            (uint32_t)(draws->where % (fault_hits_client(fault.kind) ? s->clients : s->nodes));
         if (!may_begin(r, fault.kind, fault.node))
             return false;
-        run_say(&r->run, "fault", "%s of node %u begins", fault_word(fault.kind), fault.node);
+        run_say(&r->run, "fault", "%s of %s %u begins", fault_word(fault.kind),
+                victim_word(fault.kind), fault.node);
         node_fault_begin(r, &fault, draws->strength, draws->lasts);
     }
     if (line->fault->lasts.most_ns)

@@ -74,6 +74,7 @@ enum run_purpose {
     PURPOSE_WORKLOAD = 1,
     PURPOSE_SYSTEM,
     PURPOSE_CLIENTS = 100, /* and the client's number */
+    PURPOSE_STREAMS = 200, /* and a number in the network */
     PURPOSE_FAULTS = 1000, /* and 100 times the kind, and how many lines of the kind came before */
 };
 

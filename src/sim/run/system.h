@@ -8,7 +8,7 @@
  *       system is told to give up (give_up), from the loop or from submit itself.
  *   Y2  A node is up or down. fault() is called only for faults that the system says it takes, with
  *       begin and end in turn for each node and kind.
- *   Y3  A system draws no chance but from its envs and run_random.
+ *   Y3  A system draws no chance but from its envs, run_random and run_stream.
  *   Y4  In the network node n has the number first + n, client c the number first + nodes + c,
  *       where first is net_first of its table; faults of the network use these.
  */
@@ -22,6 +22,7 @@
 /* What the system sees of the run. */
 struct run {
     const struct scenario *scenario;
+    uint64_t seed;
     struct sim *sim;
     struct history *history;
     struct chance *chance; /* of the system's own; see run_random */
@@ -58,7 +59,7 @@ struct system_ops {
     uint64_t faults;
     bool locks;         /* it takes the workload `locks` */
     uint32_t net_first; /* Y4 */
-    /* A fault of a node (0 .. nodes - 1) begins or ends; strength: 32 bits of chance. Those of the
+    /* A fault of a node or client begins or ends; strength: 32 bits of chance. Those of the
      * network are carried out by run.c alone. Node faults PAUSE, SLOW, DISK_STALL, DISK_FULL,
      * CLOCK_* are carried out by run.c on node_env / node_disk, when they are not NULL. */
     void (*fault)(struct system *system, enum fault_kind kind, uint32_t node, bool begins,
@@ -98,6 +99,8 @@ __attribute__((format(printf, 3, 4))) void run_say(struct run *run, const char *
 void run_crashed(struct run *run, const char *text);
 uint64_t run_random(struct run *run);
 uint32_t run_below(struct run *run, uint32_t n);
+/* Random numbers for the component with this number in the network, which disturb no others. */
+struct chance run_stream(const struct run *run, uint32_t number);
 
 /* systems.c */
 extern const struct system_ops *const systems[]; /* ended by NULL */

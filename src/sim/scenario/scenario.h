@@ -72,7 +72,11 @@
     X(RESTART, "restart", true, "a node ends in order; it starts again afterwards")            \
     X(CLOCK_YEAR, "clock-year", false, "a node's wall clock jumps by a year, mostly ahead")    \
     X(SLOW_CPU, "slow-cpu", true, "each event takes a node's processor 0.1 to 2 ms")           \
-    X(LOW_BANDWIDTH, "low-bandwidth", true, "the links of one node carry 1 to 20 Mbit/s")
+    X(LOW_BANDWIDTH, "low-bandwidth", true, "the links of one node carry 1 to 20 Mbit/s")      \
+    X(CLIENT_OUTAGE, "client-outage", true, "a client's machine has no network")               \
+    X(CLIENT_KILL, "client-kill", true, "a mount's process is killed; it starts again")        \
+    X(CLIENT_DEATH, "client-death", true, "a mount ends for good; a new one takes its place")  \
+    X(CLIENT_CLOCK, "client-clock", false, "a client's wall clock steps by up to 20 seconds")
 
 enum fault_kind {
 #define X(code, word, lasts, text) FAULT_##code,
@@ -80,6 +84,11 @@ enum fault_kind {
 #undef X
         FAULT_KIND_COUNT
 };
+
+static inline bool fault_hits_client(enum fault_kind kind)
+{
+    return kind >= FAULT_CLIENT_OUTAGE && kind <= FAULT_CLIENT_CLOCK;
+}
 
 struct scenario_range {
     uint64_t least_ns, most_ns;

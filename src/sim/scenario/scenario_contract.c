@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/contract/pages.h"
 #include "core/contract/traits.h"
 #include "sim/scenario/contract.h"
 
@@ -24,6 +25,7 @@ static const struct setting {
     {"witnesses", "witness", NULL, NULL, ""},
     {"least", "least", NULL, NULL, ""},
     {"failover-ms", "failover", NULL, NULL, "ms"},
+    {"grace-ms", "grace", NULL, NULL, "ms"},
     {"read", "read", NULL, NULL, ""},
     {"order", "order", NULL, NULL, ""},
     {"sync", "sync", NULL, NULL, ""},
@@ -120,7 +122,7 @@ enum err scenario_contract(const struct scenario *scenario, struct contract *out
     for (size_t i = 0; i < SETTINGS; i++)
         if (option_as_setting(scenario, &settings[i], buffers[i]))
             words[count++] = buffers[i];
-    enum err err = contract_compose_for(PRESET_STRONG, text, words, out, fault);
+    enum err err = contract_compose_new(PRESET_STRONG, text, words, out, fault);
     text_free(&lines);
     return err;
 }
@@ -157,7 +159,9 @@ const char *scenario_system_for(const struct scenario *scenario, const struct co
 void scenario_take_contract(struct scenario *scenario, const struct contract *contract)
 {
     char text[CONTRACT_PRINT_MAX], key[SETTING_MAX];
-    contract_print(contract, text, sizeof text);
+    const size_t used = contract_print(contract, text, sizeof text);
+    if (!contract->page_cache && !contract_pages_obstacle(contract)) /* a new volume has it on */
+        snprintf(text + used, sizeof text - used, "page-cache = off\n");
     for (char *end = strchr(text, '\n'); end; end = strchr(end, '\n'))
         *end = end[1] ? ',' : '\0';
     set(scenario, "contract", text);
