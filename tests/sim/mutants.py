@@ -23,7 +23,7 @@ from catcher import Sim, Trouble, catchers_of
 
 SOAK_LIMIT = 10000
 FIRST_BATCH = 8  # seeds; each next batch is twice as long
-NEARBY, NEARBY_S = 1000, 15  # seeds of the scenario that caught it last; after so long no more batches of them
+NEARBY = 500  # seeds of the scenario that caught it last; no time limit, so that a busy machine finds the same
 # Of the store of a replica: power cuts under it alone.
 REPLICA = (
     'note_not_logged',
@@ -433,12 +433,9 @@ def batches(limit):
         first, count = last + 1, count * 2
 
 
-def first_failure(catcher, mutant, limit, seconds=None):
+def first_failure(catcher, mutant, limit):
     """None, or the first. A run that only took too long is no proof: the next seeds are tried."""
-    start = time.monotonic()
     for first, last in batches(limit):
-        if seconds and time.monotonic() - start > seconds:
-            break
         while first <= last:
             failure = catcher.run(first, last, mutant)
             if not failure:
@@ -473,7 +470,7 @@ def where_it_was(catchers, mutant, known):
     same = next((one for one in (c.at(scenario) for c in catchers if c.name == name) if one), None)
     failure = same.run(seed, seed, mutant) if same else None
     if (not failure or failure.promise == 'hang') and isinstance(same, Sim):
-        failure = first_failure(same, mutant, NEARBY, NEARBY_S)
+        failure = first_failure(same, mutant, NEARBY)
     return (same, failure) if failure and failure.promise != 'hang' else None
 
 
@@ -483,7 +480,7 @@ def hunt(catchers, mutant, known):
     there = where_it_was(catchers, mutant, known) if known else None
     if there:
         return found(mutant, *there, [], start)
-    for catcher in [c for c in catchers if ONLY.get(mutant, c.name) == c.name]:
+    for catcher in [c for c in catchers if ONLY.get(mutant, c.name) == c.name] or catchers:
         failure = first_failure(catcher, mutant, catcher.limit)
         if failure:
             return found(mutant, catcher, failure, tried, start)
