@@ -42,6 +42,14 @@ if is_variable('snapshots_instrumented')
 endif
 test('mutants_primary', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
   args: [files('mutants.py'), '--limit', '30', '--clean', '0', caught, by_hand, primary])
+# Scripted tests catch these too. Here the programs of simulated mounts have to notice them.
+mounts = []
+foreach name : ['clocks', 'deaths', 'long-outages', 'outages']
+  mounts += files('../../scenarios/mount-' + name + '.scn')
+endforeach
+test('mutants_mounts', python, suite: 'sim', timeout: 600,
+  args: [files('mutants.py'), 'no_grace_period', 'replay_after_refusal', 'version_is_time', 'absent_client_holds_all',
+    '--clean', '0', '--known', files('caught_mounts.txt'), '--primary', pactfs_instrumented, '--scenarios', mounts])
 if is_variable('apart_instrumented')
   test('mutants_apart', python, suite: 'sim', timeout: 300,
     args: [files('mutants.py'), '--clean', '0', caught, '--apart', apart_instrumented])
