@@ -122,6 +122,23 @@ static int recover_file(const struct set *set, const struct set_inode *inode, in
             : "mount the volume for the rest of it");
 }
 
+/* Of the files that had one name in turn, the last is the one that a program saved: it comes first,
+ * and so gets the name. */
+static bool recover_files(const struct set *set, int files)
+{
+    const struct set_inode *all = set->inodes.entries;
+    bool good = true;
+    for (uint32_t i = set->count; i-- > 0;) {
+        const struct set_inode *inode = set_inode_of(set, &set->changes[i]);
+        if (inode->has_data && inode->named_by == &set->changes[i])
+            good = recover_file(set, inode, files) == EXIT_DONE && good;
+    }
+    for (uint32_t i = 0; i < set->inodes.count; i++)
+        if (all[i].has_data && !all[i].named_by)
+            good = recover_file(set, &all[i], files) == EXIT_DONE && good;
+    return good;
+}
+
 /* --- the list --- */
 
 static void put_number(json_t *line, const char *key, uint64_t number)
@@ -200,13 +217,11 @@ static bool write_list(const struct set *set, int top)
 
 static int fill(const struct set *set, int top, const char *dir)
 {
-    const struct set_inode *all = set->inodes.entries;
     int code = EXIT_DONE, files = -1;
     if (mkdirat(top, "files", 0700) == 0)
         files = openat(top, "files", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    for (uint32_t i = 0; i < set->inodes.count && files >= 0; i++)
-        if (all[i].has_data && recover_file(set, &all[i], files) != EXIT_DONE)
-            code = EXIT_FAILED;
+    if (files >= 0 && !recover_files(set, files))
+        code = EXIT_FAILED;
     if (files < 0 || !write_list(set, top))
         code = complain("cannot write into %s: %s", dir, open_error(errno));
     if (files >= 0)

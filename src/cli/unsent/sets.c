@@ -76,6 +76,7 @@ static void note_change(struct set *set, const struct set_change *change)
     if ((second || subject != op->ino) && is_plain_name(name)) {
         inode->parent = second ? op->ino2 : op->ino;
         inode->name = name;
+        inode->named_by = change;
     }
     if (inode->changes++ == 0)
         inode->cause = unsent_err_unpack(&change->kept.reason);
@@ -84,6 +85,14 @@ static void note_change(struct set *set, const struct set_change *change)
                        (op->set & FS_SET_SIZE) ||
                        (op->code == FS_MKNOD && (op->mode & FS_TYPE) == FS_REG);
     inode->bytes += op->code == FS_WRITE ? op->value.len : 0;
+}
+
+const struct set_inode *set_inode_of(const struct set *set, const struct set_change *change)
+{
+    const uint64_t subject = set_subject(change);
+    const struct set_inode *inode = hash_find(&set->inodes, by_ino, &subject);
+    INVARIANT(inode != NULL);
+    return inode;
 }
 
 static void search(struct set *set)

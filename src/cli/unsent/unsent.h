@@ -27,8 +27,9 @@ struct set_inode {
     uint64_t ino;
     uint64_t parent; /* with `name`: as the last change has it; 0: none names it */
     struct bytes name;
-    const char *now; /* its path in the mount; or NULL */
-    bool gone;       /* the mount has been searched in vain */
+    const struct set_change *named_by; /* that change; or NULL */
+    const char *now;                   /* its path in the mount; or NULL */
+    bool gone;                         /* the mount has been searched in vain */
     bool created, has_data;
     uint64_t changes, bytes;
     enum err cause;
@@ -47,6 +48,7 @@ struct set {
 struct set *set_read(const char *home, const struct unsent_name *name, int fd);
 void set_free(struct set *set);
 uint64_t set_subject(const struct set_change *change); /* the inode that it is about */
+const struct set_inode *set_inode_of(const struct set *set, const struct set_change *change);
 /* Relative, and without "..". What has no known name is called "inode-N". */
 void set_path(const struct set *set, uint64_t ino, char path[HOME_PATH_MAX]);
 /* Creates `dir`. An exit code; EXIT_DONE: all of the set is durable there. */
