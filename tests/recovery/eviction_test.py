@@ -8,7 +8,7 @@ import subprocess
 
 import harness
 from harness import site
-from harness.processes import PATIENCE_S, signal_all, until
+from harness.processes import PATIENCE_S, node_pid, signal_all, until
 
 
 class Eviction(site.Case):
@@ -64,6 +64,10 @@ class Eviction(site.Case):
             os.fsync(file.fileno())
             self.kill(*self.nodes)
             file.write(b'mine')
+        for version in (b'first', b'second', b'last'):
+            with open(f'{self.far}/draft', 'wb') as draft:
+                draft.write(version)
+            os.rename(f'{self.far}/draft', f'{self.far}/letter')
         self.signal_laptop(signal.SIGSTOP)
         try:
             self.up(*self.nodes)
@@ -77,8 +81,22 @@ class Eviction(site.Case):
         kept, = self.laptop.json('unsent')['unsent']
         self.laptop.run('unsent', 'recover', kept['id'], self.path('saved'))
         self.assertEqual(site.read(self.path('saved', 'files', 'file')), b'mine')
+        self.assertEqual(site.read(self.path('saved', 'files', 'letter')), b'last')
         os.mkdir(f'{self.far}/result')
         self.laptop.umount(self.far)
+
+    def test_umount_at_the_start_of_an_outage_says_where_the_changes_are(self):
+        self.begin(2, 'replicas=2', 'failover=6s')
+        nodes = [node_pid(node.home) for node in self.nodes]
+        try:
+            with open(f'{self.far}/file', 'wb', buffering=0) as file:
+                os.fsync(file.fileno())
+                signal_all(nodes, signal.SIGSTOP)
+                file.write(b'mine')
+            self.assertIn('the next mount sends them', self.laptop.run('umount', self.far, code=1).stderr)
+        finally:
+            signal_all(nodes, signal.SIGCONT)
+        self.assertEqual(site.read(f'{self.laptop.mount("v")}/file'), b'mine')
 
 
 if __name__ == '__main__':

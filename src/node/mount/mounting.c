@@ -224,11 +224,22 @@ static void unmounted(void *ctx, const struct mount_closed *how)
         mounting_stop(mounting);
 }
 
+/* The cell fell silent during the last write-back. The journal outlives this process. */
+static void report_unsent(struct mounting *mounting)
+{
+    const uint32_t unsent = unsent_file_changes(&mounting->journal);
+    if (unsent)
+        mounting_answer(mounting, json_pack("{s:b, s:b, s:I}", "ok", 1, "lost", mounting->lost,
+                                            "unsent", (json_int_t)unsent));
+}
+
 static void too_late(uv_timer_t *timer)
 {
     struct mounting *mounting = timer->data;
     journal_error("shutdown did not finish in time; exiting anyway");
     entry_remove(&mounting->entry);
+    if (!mounting->mount && !mounting->ended)
+        report_unsent(mounting);
     _exit(1);
 }
 
