@@ -399,8 +399,8 @@ static json_t *await_client(const json_t *facts, const json_t *volume, const jso
     json_t *evict =
         step_new("evict-client", "Stop waiting for %s, if it is switched off.", machine);
     step_run_in_cell(evict, facts, WORDS("volume", "evict", name_of(volume), machine));
-    return step_or(wait,
-                   step_loses(evict, "the locks and unsent changes of %s that conflict", machine));
+    return step_or(
+        wait, step_loses(evict, "conflicting locks of %s; refused changes stay there", machine));
 }
 
 json_t *plan_await_volumes(const json_t *facts)

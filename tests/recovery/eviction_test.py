@@ -7,8 +7,8 @@ import signal
 import subprocess
 
 import harness
-from harness import site
-from harness.processes import PATIENCE_S, node_pid, signal_all, until
+from harness import site, supervisor
+from harness.processes import PATIENCE_S, node_pid, signal_all, until, wait_gone
 
 
 class Eviction(site.Case):
@@ -21,6 +21,14 @@ class Eviction(site.Case):
 
     def signal_laptop(self, number):
         signal_all(self.laptop.mount_pids(self.far), number)
+
+    def failing_umount(self):
+        pids = self.laptop.mount_pids(self.far)
+        for pid in pids:
+            supervisor.expect_exit(pid)
+        message = self.laptop.run('umount', self.far, code=1).stderr
+        self.assertTrue(all(map(wait_gone, pids)))
+        return message
 
     def await_silence(self, node):
         until('status names the client', lambda: 'client laptop is SILENT' in node.run('status', code=None).stdout)
@@ -57,17 +65,21 @@ class Eviction(site.Case):
                 self.assertRaises(BlockingIOError, fcntl.flock, other, fcntl.LOCK_EX | fcntl.LOCK_NB)
         self.assertEqual((holder.returncode, site.read(f'{near}/wanted'), site.read(f'{near}/other')), (0, b'', b'b\n'))
 
-    def test_a_program_that_lost_a_change_is_fenced_until_the_recovery(self):
-        self.begin(2, 'replicas=2', 'failover=6s')
+    def save(self, version):
+        with open(f'{self.far}/draft', 'wb') as draft:
+            draft.write(version)
+        os.rename(f'{self.far}/draft', f'{self.far}/letter')
+
+    def lose_changes(self):
         node = self.nodes[0]
+        for _ in range(3):  # so that the mount has the leases to save by itself
+            self.save(b'old')
         with open(f'{self.far}/file', 'wb', buffering=0) as file:
             os.fsync(file.fileno())
             self.kill(*self.nodes)
             file.write(b'mine')
         for version in (b'first', b'second', b'last'):
-            with open(f'{self.far}/draft', 'wb') as draft:
-                draft.write(version)
-            os.rename(f'{self.far}/draft', f'{self.far}/letter')
+            self.save(version)
         self.signal_laptop(signal.SIGSTOP)
         try:
             self.up(*self.nodes)
@@ -77,6 +89,28 @@ class Eviction(site.Case):
         finally:
             self.signal_laptop(signal.SIGCONT)
         self.assertRaises(OSError, os.mkdir, f'{self.far}/result')
+
+    def test_a_full_home_still_lists_the_refused_changes(self):
+        self.begin(2, 'replicas=2', 'failover=6s')
+        self.laptop.umount(self.far)
+        folder = f'{self.laptop.home}/unsent'
+        subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=12m,mode=700', 'small', folder], check=True)
+        self.addCleanup(subprocess.run, ['umount', '-l', folder], check=False)
+        self.far = self.laptop.mount('v')
+        site.write(f'{folder}/filler', bytes(10 << 20))
+        self.lose_changes()
+        held, = self.laptop.json('unsent')['unsent']
+        self.assertEqual(held['state'], 'held')
+        self.failing_umount()
+        os.unlink(f'{folder}/filler')
+        self.laptop.mount('v')
+        kept, = self.laptop.json('unsent')['unsent']
+        self.laptop.run('unsent', 'recover', kept['id'], self.path('saved'))
+        self.assertEqual(site.read(self.path('saved', 'files', 'letter')), b'last')
+
+    def test_a_program_that_lost_a_change_is_fenced_until_the_recovery(self):
+        self.begin(2, 'replicas=2', 'failover=6s')
+        self.lose_changes()
         self.laptop.execute(['setsid', '-w', 'dd', 'if=/dev/null', f'of={self.far}/unrelated', 'conv=fsync'])
         kept, = self.laptop.json('unsent')['unsent']
         self.laptop.run('unsent', 'recover', kept['id'], self.path('saved'))
@@ -93,7 +127,7 @@ class Eviction(site.Case):
                 os.fsync(file.fileno())
                 signal_all(nodes, signal.SIGSTOP)
                 file.write(b'mine')
-            self.assertIn('the next mount sends them', self.laptop.run('umount', self.far, code=1).stderr)
+            self.assertIn('the next mount sends them', self.failing_umount())
         finally:
             signal_all(nodes, signal.SIGCONT)
         self.assertEqual(site.read(f'{self.laptop.mount("v")}/file'), b'mine')

@@ -31,8 +31,12 @@ static void print_set(const json_t *set, size_t most)
         say_hint("  For the other %zu files: pactfs unsent\n", json_array_size(files) - most);
     if (strcmp(answer_text(set, "state"), "pending") == 0)
         say_hint("  Their mount is gone. To send them: pactfs mount %s DIR\n", volume);
-    say_hint("  To recover them into a new directory: pactfs unsent recover %s unsent-%s\n", id,
-             id);
+    if (strcmp(answer_text(set, "state"), "held") == 0)
+        printf("  The home was full, so their mount still holds them. Free some space, and mount "
+               "again.\n");
+    else
+        say_hint("  To recover them into a new directory: pactfs unsent recover %s unsent-%s\n", id,
+                 id);
 }
 
 void unsent_print(const json_t *sets, size_t most)

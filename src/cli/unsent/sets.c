@@ -40,6 +40,14 @@ static void add_entry(void *ctx, const struct kept_change *kept, struct bytes da
         add(ctx, &change);
 }
 
+/* A running mount still sends its other changes, or hands them to its hoard. */
+static void add_refused_entry(void *ctx, const struct kept_change *kept, struct bytes data)
+{
+    const enum err reason = unsent_err_unpack(&kept->reason);
+    if (reason != OK && reason != ERR_MOVED)
+        add_entry(ctx, kept, data);
+}
+
 /* Numbers begin anew after a reboot; times do not go back within a mount. */
 static int by_time(const void *a, const void *b)
 {
@@ -134,6 +142,14 @@ void set_path(const struct set *set, uint64_t ino, char path[HOME_PATH_MAX])
                                 (int)names[depth - 1].len, (const char *)names[depth - 1].data);
 }
 
+static enum set_state state_of(const struct unsent_name *name, int fd)
+{
+    struct flock whole = {.l_type = F_WRLCK};
+    if (!name->is_journal)
+        return SET_KEPT;
+    return fcntl(fd, F_OFD_GETLK, &whole) == 0 && whole.l_type != F_UNLCK ? SET_HELD : SET_PENDING;
+}
+
 struct set *set_read(const char *home, const struct unsent_name *name, int fd)
 {
     size_t len = 0;
@@ -143,8 +159,9 @@ struct set *set_read(const char *home, const struct unsent_name *name, int fd)
         return NULL;
     struct set *set = zalloc(sizeof *set);
     set->bytes = bytes;
+    set->state = state_of(name, fd);
     if (name->is_journal)
-        unsent_each(rest, add_entry, set);
+        unsent_each(rest, set->state == SET_HELD ? add_refused_entry : add_entry, set);
     else
         for (struct set_change change; kept_change_next(&rest, &change.kept, &change.op);)
             add(set, &change);
@@ -210,28 +227,25 @@ static json_t *files_of(const struct set *set)
     return files;
 }
 
-static bool is_locked(int fd)
-{
-    struct flock whole = {.l_type = F_WRLCK};
-    return fcntl(fd, F_OFD_GETLK, &whole) == 0 && whole.l_type != F_UNLCK;
-}
-
 static void list_one(const char *home, int folder, const char *file, json_t *sets)
 {
+    static const char *const states[] = {
+        [SET_KEPT] = "kept", [SET_PENDING] = "pending", [SET_HELD] = "held"};
     struct unsent_name name;
     if (!unsent_name_parse(file, &name))
         return;
     int fd = openat(folder, file, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0)
         return;
-    struct set *set = name.is_journal && is_locked(fd) ? NULL : set_read(home, &name, fd);
-    const struct volume_id volume = set ? unsent_file_volume(fd, &name) : (struct volume_id){0};
+    struct set *set = set_read(home, &name, fd);
+    const struct volume_id volume =
+        set && set->count ? unsent_file_volume(fd, &name) : (struct volume_id){0};
     close(fd);
     if (set && set->count)
-        json_array_append_new(sets, json_pack("{s:s, s:s, s:s, s:s, s:s, s:o}", "id", name.id,
-                                              "volume", name.volume, "uuid", volume.uuid, "name",
-                                              file, "state", name.is_journal ? "pending" : "kept",
-                                              "files", files_of(set)));
+        json_array_append_new(sets,
+                              json_pack("{s:s, s:s, s:s, s:s, s:s, s:o}", "id", name.id, "volume",
+                                        name.volume, "uuid", volume.uuid, "name", file, "state",
+                                        states[set->state], "files", files_of(set)));
     set_free(set);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * unsent.h: pactfs unsent: changes that a mount has answered, and that the volume lacks. A *set* is
- * a file of kept changes, or the journal of a mount that is gone (node/mount/unsent_file.h).
+ * a file of kept changes, or the journal of a mount (node/mount/unsent_file.h).
  */
 #ifndef PACTFS_CLI_UNSENT_UNSENT_H
 #define PACTFS_CLI_UNSENT_UNSENT_H
@@ -35,7 +35,14 @@ struct set_inode {
     enum err cause;
 };
 
+enum set_state {
+    SET_KEPT,
+    SET_PENDING, /* in the journal of a mount that is gone */
+    SET_HELD,    /* refused, and in the journal of a running mount: the home was full */
+};
+
 struct set {
+    enum set_state state;
     uint8_t *bytes;
     struct set_change *changes; /* in order */
     uint32_t count, room;
