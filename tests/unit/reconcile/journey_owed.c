@@ -201,14 +201,21 @@ static void lose_messages(struct journey *j, bool lose)
     sim_net_all(j->sim, &link);
 }
 
+/* P9 of apart.h: lost messages can leave the hoard behind. Programs then wait for the cell. */
+static bool can_go_alone(const struct machine *m)
+{
+    struct apart_status status;
+    apart_status(m->apart, &status);
+    return status.ready;
+}
+
 /* Some of what was answered gets to the primary, and some before it does not; then the machine is
  * cut off, or the disks are full. */
-void saved_files_are_whole(void **state)
+static void save_under_faults(uint64_t seed)
 {
-    struct journey *j = journey_behind(39);
+    struct journey *j = journey_behind(seed);
     struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
     uint32_t seen = 0, number = 0;
-    (void)state;
     for (uint32_t round = 0; round < ROUNDS; round++) {
         bool cuts = round % 2;
         for (uint32_t i = 0; i < 8; i++) {
@@ -219,7 +226,8 @@ void saved_files_are_whole(void **state)
         sim_advance(j->sim, chance_below(&j->chance, 5) * MS);
         machine_cut(m, cuts);
         lose_messages(j, false);
-        save(m, ++number, NULL);
+        if (!cuts || can_go_alone(m))
+            save(m, ++number, NULL);
         machine_cut(m, false);
         for (uint32_t i = 0; i < 20; i++) {
             seen = look(other, seen);
@@ -232,4 +240,11 @@ void saved_files_are_whole(void **state)
     journey_wait(j, all_together, "it is there");
     assert_int_equal(look(other, seen), number);
     journey_over(j);
+}
+
+void saved_files_are_whole(void **state)
+{
+    (void)state;
+    save_under_faults(39);
+    save_under_faults(363); /* a rename is written through behind a write that fails */
 }

@@ -26,7 +26,7 @@
  *       transactions: what has been answered is in their snapshots, and what they validate against.
  *       Only that of an open file does not wait for a silent session.
  *   J7  Where the machine has a copy of the volume, that makes what could not be made here, and all
- *       that was answered behind it. So nothing behind it is made here.
+ *       that was answered behind it. So no change behind it is made here, answered or not.
  *   J8  J3 and J4 end no session that is heard and has made progress within 2 F. It does when a
  *       change that it has answered is made, or waits for the replicas or for chunk servers, and,
  *       while it owes changes, when data moves on its connection. That ends: it is promised nothing
@@ -241,10 +241,19 @@ bool write_back_waits(const struct call *call)
            !MUTANT(changes_out_of_turn);
 }
 
+/* J7: its client sent it before it knew of the failure. */
+static bool follows_failure(const struct write_back *w, const struct call *call)
+{
+    const uint64_t after = call->sequence ? call->sequence - 1 : call->after;
+    return call->first && call->first <= w->failed && w->failed <= after &&
+           !MUTANT(owed_after_failed);
+}
+
 enum err write_back_refuses(const struct call *call)
 {
-    const struct session *session =
-        call->sequence ? lessee_find(call->clients, call->session) : NULL;
+    const bool ordered =
+        call->sequence || (call->after && call->change && call->request.op.code != FS_LOCK);
+    const struct session *session = ordered ? lessee_find(call->clients, call->session) : NULL;
     const struct write_back *w = session ? &session->write_back : NULL;
     if (call->revoked)
         return ERR_MOVED;
@@ -252,10 +261,9 @@ enum err write_back_refuses(const struct call *call)
         return ERR_LOCK_LOST;
     if (!w || !w->able)
         return OK;
-    if (call->sequence < w->turn && !MUTANT(owed_after_gap))
+    if (call->sequence && call->sequence < w->turn && !MUTANT(owed_after_gap))
         return ERR_ABORTED;
-    bool behind = call->first <= w->failed && w->failed < call->sequence;
-    return behind && !MUTANT(owed_after_failed) ? w->failed_err : OK;
+    return follows_failure(w, call) ? w->failed_err : OK;
 }
 
 void write_back_failed(struct session *session, const struct call *call, enum err err)
