@@ -111,7 +111,7 @@ static void say_loss(struct speaker *s, const struct contract *c, const struct q
     if (c->cache == CACHE_WRITE_BACK)
         say(s,
             "If a client with write-back fails together with the primary, the others wait for it "
-            "for another %s.",
+            "for another %s; calls that need its files also wait for its grace period.",
             rounded(contract_session_timing(c).failover / 4, failover));
     say_disks(s, n);
     explain_care(s, c);

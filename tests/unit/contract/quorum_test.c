@@ -255,7 +255,7 @@ static void explains(void **state)
          "any 1 may be lost"},
         {"preset = mirror", {"pactfs txn", "for 250ms at most", "not only fsync"}, "write-back"},
         {"preset = mirror\ncache = write-back",
-         {"When fsync returns", "longer than 1s", "for another 500ms"},
+         {"When fsync returns", "longer than 1m", "for another 500ms"},
          "not only fsync"},
         {"preset = mirror\nserver = stateless", {"cache nothing"}, "under leases"},
         {"preset = mirror\nleast = 2",
