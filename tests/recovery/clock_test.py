@@ -52,7 +52,8 @@ class Clock(site.Case):
 
     def test_whole_cell_ahead(self):
         node, = self.cell(1)
-        node.run('volume', 'create', 'v', *ONE_NODE, 'versions=write(7d)', 'snapshots=monthly*1')
+        # The node will refuse the laptop, and the next snapshot would wait out its grace period.
+        node.run('volume', 'create', 'v', *ONE_NODE, 'versions=write(7d)', 'snapshots=monthly*1', 'grace=0s')
         node.run('volume', 'create', 'deleted', *ONE_NODE)
         node.run('volume', 'delete', 'deleted', '--yes')
         laptop = self.machine('laptop').join(node, role='client')

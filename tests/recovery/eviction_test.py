@@ -72,6 +72,7 @@ class Eviction(site.Case):
 
     def lose_changes(self):
         node = self.nodes[0]
+        node.run('snapshot', 'create', 'v', 'before')
         for _ in range(3):  # so that the mount has the leases to save by itself
             self.save(b'old')
         with open(f'{self.far}/file', 'wb', buffering=0) as file:
@@ -84,6 +85,7 @@ class Eviction(site.Case):
         try:
             self.up(*self.nodes)
             self.await_silence(node)
+            self.assertIn('before', node.run('snapshot', 'list', 'v').stdout)
             node.run('volume', 'evict', 'v', 'laptop')
             site.write(f'{node.mount("v")}/file', b'yours')
         finally:

@@ -39,6 +39,7 @@
  */
 #include <string.h>
 
+#include "core/fs/snapshots.h"
 #include "core/replica/clients/private.h"
 #include "core/txn/repeatable.h"
 #include "core/wire/scopes.h"
@@ -349,12 +350,21 @@ bool client_leases_recall(struct clients *c, uint64_t ino)
     return waits;
 }
 
+/* No unsent change can alter a snapshot, or the list of them. */
+static bool reads_snapshot(const struct call *call)
+{
+    const struct request *request = &call->request;
+    if (request->op.ino == FS_SNAPSHOTS_INO && !call->change)
+        return !call->caches; /* the answer would lease the live root */
+    return (request->op.txn & FS_TXN_SNAPSHOT) && stamp_less(STAMP_ZERO, request->at);
+}
+
 bool client_leases_delay_read(struct call *call)
 {
     struct clients *c = call->clients;
     struct writing w = {.call = call, .asks = true};
     client_leases_unwant(call);
-    if (c->leases.grants.exclusive || c->missing_count)
+    if ((c->leases.grants.exclusive || c->missing_count) && !reads_snapshot(call))
         look_at_others(&w, false);
     return w.waits;
 }
