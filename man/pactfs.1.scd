@@ -662,7 +662,7 @@ See _docs/guides/cold.md_.
 
 ## quarantine
 
-Read or delete data that a node has set aside. A node keeps superseded or unknown data until it has run for another week, because that may be the newest or only replica.
+Read or delete data that a node has set aside. A node keeps superseded or unknown data until it has run for another week. A replica that may have the only copy of acknowledged changes is held until you acknowledge or delete it.
 See _docs/guides/disaster-recovery.md_.
 
 *pactfs quarantine list*
@@ -670,6 +670,9 @@ See _docs/guides/disaster-recovery.md_.
 
 *pactfs quarantine mount* _ID_ _DIR_
 	Mount a quarantined replica read-only. It works like pactfs salvage.
+
+*pactfs quarantine acknowledge* _ID_...
+	Let a held replica expire. pactfs doctor stops warning, and the node deletes the replica when it has run for another week.
 
 *pactfs quarantine delete* _ID_...
 	Delete quarantined data permanently.
@@ -1561,7 +1564,7 @@ These lines of earlier versions keep their meaning, and take the options of the 
 *pactfs mount* *--all* [_DIR_]++
 *pactfs nodes* [_HOST_[:_PORT_]]++
 *pactfs nodes* *label* _NODE_ [_LABEL_=_VALUE_|_LABEL_-]...++
-*pactfs quarantine* [*list*|*mount* _ID_ _DIR_|*purge* _ID_...]++
+*pactfs quarantine* [*list*|*mount* _ID_ _DIR_|*purge* _ID_...|*acknowledge* _ID_...]++
 *pactfs quota* _DIR_|_VOLUME_++
 *pactfs quota* *show*|*set*|*remove* _DIR_|_VOLUME_ [_SIZE_]++
 *pactfs records* *put*|*get*|*delete*|*scan*|*load* _FILE_ [_KEY_ [_VALUE_]|_TABLE_]++

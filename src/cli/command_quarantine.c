@@ -45,8 +45,11 @@ static void add_row(struct table *table, const json_t *entry)
                answer_text(entry, answer_text(entry, "volume")[0] ? "volume" : "uuid"));
     table_cell(table, "%s", print_bytes(answer_number(entry, "bytes"), bytes, sizeof bytes));
     table_cell(table, "%s", since);
-    table_cell(table, "%llu h",
-               json_get_true(entry, "released") ? 0 : answer_number(entry, "left_s") / 3600);
+    if (json_get_true(entry, "held"))
+        table_cell(table, "held");
+    else
+        table_cell(table, "%llu h",
+                   json_get_true(entry, "released") ? 0 : answer_number(entry, "left_s") / 3600);
     table_cell(table, "%s", answer_text(entry, "reason"));
 }
 
@@ -125,6 +128,27 @@ static int purge(const struct quarantine *q)
     return code;
 }
 
+static int acknowledge(const struct quarantine *q)
+{
+    const struct arguments *arguments = q->arguments;
+    struct store_error error = {""};
+    for (unsigned i = 1; i < arguments->word_count; i++)
+        if (!find_entry(q, arguments->words[i]))
+            return EXIT_FAILED;
+    for (unsigned i = 1; i < arguments->word_count; i++) {
+        const char *id = arguments->words[i];
+        const json_t *entry = find_entry(q, id);
+        enum err err = quarantine_acknowledge(answer_text(entry, "root"), id, &error);
+        if (err != OK)
+            return complain_error(&error, err);
+        if (!option_given(arguments, "--json"))
+            printf("%s expires when this node has run for another %llu h\n", id,
+                   answer_number(entry, "left_s") / 3600);
+    }
+    return option_given(arguments, "--json") ? print_answer(json_pack("{s:b}", "ok", 1))
+                                             : EXIT_DONE;
+}
+
 /* A chunk server knows a volume only by its UUID. */
 static void add_names(json_t *entries, const char *home)
 {
@@ -169,10 +193,11 @@ static int run(const struct arguments *arguments, int (*verb)(const struct quara
 
 int command_quarantine(const struct arguments *arguments)
 {
-    static const char *const verbs[] = {"list", "mount", "purge", NULL};
+    static const char *const verbs[] = {"list", "mount", "purge", "acknowledge", NULL};
     const char *verb = arguments->word_count ? arguments->words[0] : "list";
     bool lists = strcmp(verb, "list") == 0, mounts = strcmp(verb, "mount") == 0;
-    if (!lists && !mounts && strcmp(verb, "purge") != 0)
+    bool purges = strcmp(verb, "purge") == 0;
+    if (!lists && !mounts && !purges && strcmp(verb, "acknowledge") != 0)
         return complain_unknown("'pactfs quarantine ", verb, verbs,
                                 "see: pactfs quarantine --help");
     if (lists    ? arguments->word_count > 1
@@ -181,7 +206,9 @@ int command_quarantine(const struct arguments *arguments)
         complain("wrong number of arguments for '%s'; see: pactfs quarantine --help", verb);
         return EXIT_USAGE;
     }
-    if (dry_run(arguments) && (lists || mounts))
-        return dry_run_unsupported(lists ? "quarantine list" : "quarantine mount");
-    return run(arguments, lists ? list : mounts ? mount_entry : purge);
+    if (dry_run(arguments) && !purges)
+        return dry_run_unsupported(lists    ? "quarantine list"
+                                   : mounts ? "quarantine mount"
+                                            : "quarantine acknowledge");
+    return run(arguments, lists ? list : mounts ? mount_entry : purges ? purge : acknowledge);
 }

@@ -108,6 +108,10 @@ static void check_status(struct findings *f, const json_t *node)
     if (answer_number(quarantine, "entries"))
         find(f, NOTICE, "quarantine", "%s are in quarantine",
              print_bytes(answer_number(quarantine, "bytes"), words, sizeof words));
+    EACH (entry, quarantine, "held")
+        if (!running_home(f->facts, node)) /* else check_home finds it */
+            find(f, WARNING, "replica-in-quarantine", "a replica of %s is in quarantine: %s",
+                 answer_text(entry, "volume"), answer_text(entry, "reason"));
     check_expiry(f, answer_number(json_object_get(status, "certificate"), "not_after"));
     EACH (clone, status, "clones")
         find(f, NOTICE, "clone", "it has refused a clone of %s at %s", name_of(clone),
@@ -186,7 +190,7 @@ static void check_home(struct findings *f, const json_t *home)
         find(f, WARNING, "address-unknown", "it does not know the address of %s",
              name_of(unknown_address(f->facts, home)));
     EACH (entry, home, "quarantine")
-        if (text_is(entry, "kind", "replica"))
+        if (text_is(entry, "kind", "replica") && !json_get_true(entry, "acknowledged"))
             find(f, WARNING, "replica-in-quarantine", "a replica of %s is in quarantine: %s",
                  answer_text(entry, "volume"), answer_text(entry, "reason"));
 }

@@ -431,7 +431,7 @@ json_t *plan_await_volumes(const json_t *facts)
     return NULL;
 }
 
-static json_t *read_quarantine(const json_t *home, const json_t *entry)
+static json_t *read_quarantine(const char *machine, const char *home, const json_t *entry)
 {
     const char *id = answer_text(entry, "id");
     json_t *read = step_new("read-quarantine",
@@ -439,9 +439,8 @@ static json_t *read_quarantine(const json_t *home, const json_t *entry)
                             "back any files that the volume lacks.",
                             answer_text(entry, "volume"));
     json_t *purge = step_new("purge-quarantine", "Delete it, once none of it is needed.");
-    step_run(read, name_of(home), WORDS("quarantine", "mount", id, "DIR", "--home", path_of(home)));
-    step_run(purge, name_of(home),
-             WORDS("quarantine", "purge", id, "--yes", "--home", path_of(home)));
+    step_run(read, machine, WORDS("quarantine", "mount", id, "DIR", "--home", home));
+    step_run(purge, machine, WORDS("quarantine", "purge", id, "--yes", "--home", home));
     return step_or(read, step_loses(purge, "the changes that only this replica has"));
 }
 
@@ -449,8 +448,13 @@ json_t *plan_read_set_aside(const json_t *facts)
 {
     EACH (home, facts, "homes")
         EACH (entry, home, "quarantine")
-            if (text_is(entry, "kind", "replica") && !is_unused(facts, home))
-                return read_quarantine(home, entry);
+            if (text_is(entry, "kind", "replica") && !json_get_true(entry, "acknowledged") &&
+                !is_unused(facts, home))
+                return read_quarantine(name_of(home), path_of(home), entry);
+    EACH (node, facts, "nodes")
+        EACH (entry, json_object_get(status_of(node), "quarantine"), "held")
+            if (!running_home(facts, node))
+                return read_quarantine(name_of(node), answer_text(status_of(node), "home"), entry);
     EACH (home, facts, "homes")
         EACH (replica, home, "replicas")
             if (is_unused(facts, home) && has_diverged(facts, home, replica))

@@ -18,6 +18,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/hex.h"
+#include "core/cell/expiry.h"
 #include "io/json.h"
 #include "io/whole_file.h"
 #include "node/journal.h"
@@ -99,10 +100,10 @@ static json_t *describe(const struct quarantine_item *item)
     INVARIANT(item->kind <= QUARANTINE_REGISTRY && item->reason);
     if (item->uuid)
         hex_print(item->uuid, 16, uuid);
-    return json_pack("{s:s, s:s, s:o, s:o, s:I, s:o, s:b}", "kind", kind_names[item->kind], "uuid",
-                     uuid, "volume", text_of(item->volume), "reason", text_of(item->reason),
+    return json_pack("{s:s, s:s, s:o, s:o, s:I, s:o, s:b, s:b}", "kind", kind_names[item->kind],
+                     "uuid", uuid, "volume", text_of(item->volume), "reason", text_of(item->reason),
                      "since", (json_int_t)time(NULL), "left_s", json_number(QUARANTINE_S),
-                     "released", 0);
+                     "released", 0, "held", item->kind == QUARANTINE_REPLICA && !item->redundant);
 }
 
 enum err quarantine_begin(const char *root, const struct quarantine_item *item,
@@ -169,16 +170,25 @@ static json_t *load(const char *path)
     return json;
 }
 
+static bool is_kind(const json_t *description, enum quarantine_kind kind)
+{
+    const char *name = json_get_string(description, "kind");
+    return name && strcmp(name, kind_names[kind]) == 0;
+}
+
 /* NULL: it is unreadable. */
 static json_t *load_description(const char *root, const char *id)
 {
     char path[QUARANTINE_PATH_MAX];
     json_t *json = load(place(path, root, id, "/entry.json"));
-    if (json && json_unpack_ex(json, NULL, JSON_VALIDATE_ONLY, "{s:s, s:s, s:s, s:s, s:I, s:I}",
-                               "kind", "uuid", "volume", "reason", "since", "left_s") == 0)
-        return json;
-    json_decref(json);
-    return NULL;
+    if (!json || json_unpack_ex(json, NULL, JSON_VALIDATE_ONLY, "{s:s, s:s, s:s, s:s, s:I, s:I}",
+                                "kind", "uuid", "volume", "reason", "since", "left_s") != 0) {
+        json_decref(json);
+        return NULL;
+    }
+    if (!json_object_get(json, "held")) /* release 0.4 wrote it */
+        json_object_set_new(json, "held", json_boolean(is_kind(json, QUARANTINE_REPLICA)));
+    return json;
 }
 
 json_t *quarantine_roots(const char *home)
@@ -211,7 +221,8 @@ static json_t *row_of(const char *root, const char *id)
     char data[QUARANTINE_PATH_MAX];
     json_t *row = load_description(root, id);
     if (!row) { /* QU3 */
-        row = describe(&(struct quarantine_item){.reason = "its description is unreadable"});
+        row = describe(&(struct quarantine_item){.reason = "its description is unreadable",
+                                                 .redundant = true});
         json_object_set_new(row, "kind", json_string("unknown"));
     }
     json_object_set_new(row, "id", json_string(id));
@@ -270,8 +281,7 @@ enum err quarantine_purge(const char *root, const char *id, enum erase_cause cau
     if (!is_id(id))
         return err_say(error, ERR_NOENT, "'%.80s' is not in quarantine.", id);
     json_t *description = load_description(root, id);
-    const char *kind = json_get_string(description, "kind");
-    bool releases = kind && strcmp(kind, kind_names[QUARANTINE_OBJECTS]) == 0 &&
+    bool releases = is_kind(description, QUARANTINE_OBJECTS) &&
                     (cause == ERASE_REQUESTED || cause == ERASE_EXPIRED);
     if (releases)
         json_object_set_new(description, "released", json_true());
@@ -281,33 +291,65 @@ enum err quarantine_purge(const char *root, const char *id, enum erase_cause cau
     return err;
 }
 
+enum err quarantine_acknowledge(const char *root, const char *id, struct store_error *error)
+{
+    char path[QUARANTINE_PATH_MAX];
+    if (!is_id(id))
+        return err_say(error, ERR_NOENT, "'%.80s' is not in quarantine.", id);
+    json_t *description = load_description(root, id);
+    if (!description)
+        return err_say(error, ERR_DECODE,
+                       "the description of %s is unreadable, so it stays until it is deleted.", id);
+    json_object_set_new(description, "held", json_false());
+    json_object_set_new(description, "acknowledged", json_true());
+    enum err err = save(root, id, description, error);
+    json_decref(description);
+    /* A running node looks again when this time changes. */
+    (void)utimensat(AT_FDCWD, place(path, root, "", ""), NULL, 0);
+    return err;
+}
+
+static struct expiry expiry_of(const json_t *description, const char *held)
+{
+    json_int_t left = json_get_integer(description, "left_s");
+    return (struct expiry){
+        .left_s = left > 0 ? (uint64_t)left : 0,
+        .held = json_get_true(description, "held"),
+        .has_chunks =
+            is_kind(description, QUARANTINE_CHUNKS) || is_kind(description, QUARANTINE_OBJECTS),
+        .volume_held = !held || (held[0] && strstr(held, json_get_string(description, "uuid")))};
+}
+
 /* QU2 */
-static void age_entry(const char *root, const char *id, uint64_t seconds)
+static void age_entry(const char *root, const char *id, uint64_t seconds, const char *held)
 {
     struct store_error error = {""};
+    enum err err = OK;
     json_t *description = load_description(root, id);
     if (description && !json_get_true(description, "released")) {
-        json_int_t left = json_get_integer(description, "left_s");
-        left = left > (json_int_t)seconds ? left - (json_int_t)seconds : 0;
-        json_object_set_new(description, "left_s", json_integer(left));
-        if (left == 0)
+        struct expiry entry = expiry_of(description, held);
+        uint64_t left = expiry_after(entry, seconds);
+        json_object_set_new(description, "left_s", json_number(left));
+        if (left == 0) {
             journal("quarantine: %s has expired, and is deleted", id);
-        if ((left ? save(root, id, description, &error)
-                  : quarantine_purge(root, id, ERASE_EXPIRED, &error)) != OK)
-            journal_error("quarantine: %s", error.text);
+            err = quarantine_purge(root, id, ERASE_EXPIRED, &error);
+        } else if (left != entry.left_s) { /* else it might undo an acknowledgement */
+            err = save(root, id, description, &error);
+        }
     }
+    if (err != OK)
+        journal_error("quarantine: %s", error.text);
     json_decref(description);
 }
 
-void quarantine_age(const char *root, uint64_t seconds)
+void quarantine_age(const char *root, uint64_t seconds, const char *held)
 {
     char path[QUARANTINE_PATH_MAX];
-    INVARIANT(seconds <= INT64_MAX);
     DIR *dir = opendir(place(path, root, "", ""));
     for (const struct dirent *name; dir && (name = readdir(dir));) {
         const char *dot = strchr(name->d_name, '.');
         if (is_id(name->d_name))
-            age_entry(root, name->d_name, seconds);
+            age_entry(root, name->d_name, seconds, held);
         else if (dot && strcmp(dot, PURGING) == 0)
             quarantine_erase(place(path, root, name->d_name, ""), ERASE_EXPIRED);
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * quarantine.h: the one module by which a node deletes stored data. Data that may be the newest or
- * the only copy is kept for a week, on the file system where it was:
+ * the only copy is kept on the file system where it was, for a week or more (core/cell/expiry.h):
  *
  *     ROOT/quarantine/ID/entry.json   its description; ROOT is the home or a data disk
  *     ROOT/quarantine/ID/data/        the data, laid out as before
@@ -48,6 +48,7 @@ struct quarantine_item {
     const uint8_t *uuid; /* of the volume; or NULL */
     const char *volume;  /* its name; or NULL */
     const char *reason;  /* for people: "the registry does not know this volume" */
+    bool redundant;      /* of a replica: the others have all that it acknowledged */
 };
 
 struct quarantine_entry {
@@ -69,15 +70,18 @@ enum err quarantine_put(const char *root, const struct quarantine_item *item, co
 /* The home, and the data disks that it lists: [PATH]. The caller's. */
 json_t *quarantine_roots(const char *home);
 /* The entries of one root, oldest first; the caller's. Changes nothing.
- * [{id, kind, uuid, volume, reason, since (Unix time, for display), left_s, released, bytes, root,
- * path (of data/)}] */
+ * [{id, kind, uuid, volume, reason, since (Unix time, for display), left_s, released, held,
+ * acknowledged?, bytes, root, path (of data/)}] */
 json_t *quarantine_list(const char *root);
 
 /* Deletes an entry; NOENT, BUSY. One of objects only becomes `released`: the owner of the
  * buckets then deletes the objects, and calls this with ERASE_REDUNDANT. */
 enum err quarantine_purge(const char *root, const char *id, enum erase_cause cause,
                           struct store_error *error);
-/* The node has run for another `seconds`. Purges the entries whose time is over. */
-void quarantine_age(const char *root, uint64_t seconds);
+/* The entry is held no longer, so its time begins to run. NOENT; DECODE: see QU3. */
+enum err quarantine_acknowledge(const char *root, const char *id, struct store_error *error);
+/* The node has run for another `seconds`. Purges the entries whose time is over. `held` contains
+ * the UUID of each volume of which some node holds a replica; NULL: those are not known. */
+void quarantine_age(const char *root, uint64_t seconds, const char *held);
 
 #endif

@@ -153,6 +153,12 @@ class OldImage(Case):
         self.assertEqual(self.kept_files(new, 'forked'), {'new'})
         until('status shows it', lambda: 'n2 has data in quarantine' in old.run('status', code=None).stdout)
 
+        def is_warned():
+            return 'replica-in-quarantine' in [finding['code'] for finding in old.json('doctor', old.home, code=None)['findings']]
+        until('the other node warns', is_warned)
+        new.run('quarantine', 'acknowledge', *quarantined(new, 'forked'))
+        until('the warning ends', lambda: not is_warned())
+
     def roll_back_all_but_one(self, count, *contract):
         *old, new = nodes = self.cell(count)
         old[0].create('v', '--contract', *contract)

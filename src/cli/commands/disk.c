@@ -47,6 +47,13 @@ static const struct verb quarantine_verbs[] = {
      .text = "It works like pactfs salvage.",
      .examples = "pactfs quarantine mount 5f0c91ab /mnt/old",
      .as = "quarantine mount $*"},
+    {.name = "acknowledge",
+     .words = "ID...",
+     .summary = "let a held replica expire",
+     .text = "pactfs doctor stops warning, and the node deletes the replica when it has run for "
+             "another week.",
+     .examples = "pactfs quarantine acknowledge 5f0c91ab",
+     .as = "quarantine acknowledge $*"},
     {.name = "delete purge",
      .words = "ID...",
      .summary = "delete quarantined data permanently",
@@ -59,8 +66,9 @@ static const struct verb quarantine_verbs[] = {
 const struct noun quarantine_noun = {
     .name = "quarantine quarantines",
     .summary = "read or delete data that a node has set aside",
-    .text = "A node keeps superseded or unknown data until it has run for another week, because "
-            "that may be the newest or only replica.",
+    .text = "A node keeps superseded or unknown data until it has run for another week. A "
+            "replica that may have the only copy of acknowledged changes is held until you "
+            "acknowledge or delete it.",
     .guide = "guides/disaster-recovery.md",
     .verbs = quarantine_verbs,
 };

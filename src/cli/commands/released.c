@@ -178,10 +178,10 @@ const struct released released_commands[] = {
      .name_words = 1,
      .name_exists = host_exists},
     {.form = {.name = "quarantine",
-              .words = "[list|mount ID DIR|purge ID...]",
+              .words = "[list|mount ID DIR|purge ID...|acknowledge ID...]",
               .run = command_quarantine},
      .noun = "quarantine",
-     .verbs = "list mount purge",
+     .verbs = "list mount purge acknowledge",
      .most_words = MANY},
     {.form = {.name = "quota",
               .words = "DIR|VOLUME\n"

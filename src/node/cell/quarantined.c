@@ -6,8 +6,10 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
+#include "core/base/text.h"
 #include "io/json.h"
 #include "io/uv/thread_pool.h"
 #include "node/cell/cell_private.h"
@@ -15,20 +17,20 @@
 #include "node/cell/registry/mirror.h"
 #include "node/quarantine.h"
 
-#define AGE_TICKS 600u /* a tick takes at least a second, whatever any clock says */
+#define AGE_TICKS  600u /* a tick takes at least a second, whatever any clock says */
+#define HELD_SHOWN 16u
 
 struct quarantined {
     struct cell *cell;
     struct mirror nodes;
     struct thread_pool *worker; /* its own, because a data disk may hang */
     bool looks, publishes;
-    struct tally {
-        bool known;
-        uint64_t entries, bytes;
-    } shown;
+    json_t *shown; /* the rows of quarantine_list; NULL: not known yet */
     /* the job's */
     struct env_job job;
-    struct tally counted;
+    json_t *listed;             /* NULL: as shown */
+    struct text held;           /* the values of all nodes' keys, */
+    bool knows_held;            /* if the registry has told them */
     uint64_t ticks, changes[2]; /* of the folders, at the last two looks */
 };
 
@@ -45,30 +47,29 @@ static uint64_t changes_in(const json_t *roots)
     return hash;
 }
 
-static struct tally count(const json_t *roots)
+static json_t *list_all(const json_t *roots)
 {
-    struct tally tally = {.known = true};
+    json_t *all = json_array();
     for (size_t i = 0; i < json_array_size(roots); i++) {
         json_t *rows = quarantine_list(json_string_value(json_array_get(roots, i)));
-        tally.entries += json_array_size(rows);
-        for (size_t k = 0; k < json_array_size(rows); k++)
-            tally.bytes += (uint64_t)json_get_integer(json_array_get(rows, k), "bytes");
+        json_array_extend(all, rows);
         json_decref(rows);
     }
-    return tally;
+    return all;
 }
 
-/* Counting visits every file, so it follows a change: twice, as a new entry is empty at first. */
+/* Listing visits every file, so it follows a change: twice, as a new entry is empty at first. */
 static void look(struct env_job *job)
 {
     struct quarantined *q = OWNER(job, struct quarantined, job);
     json_t *roots = quarantine_roots(q->cell->home.path);
     bool ages = ++q->ticks % AGE_TICKS == 0;
     for (size_t i = 0; ages && i < json_array_size(roots); i++)
-        quarantine_age(json_string_value(json_array_get(roots, i)), AGE_TICKS);
+        quarantine_age(json_string_value(json_array_get(roots, i)), AGE_TICKS,
+                       q->knows_held ? text_string(&q->held) : NULL);
     uint64_t changes = changes_in(roots);
     if (ages || changes != q->changes[0] || changes != q->changes[1])
-        q->counted = count(roots);
+        q->listed = list_all(roots);
     q->changes[q->ticks % 2] = changes;
     json_decref(roots);
 }
@@ -76,24 +77,54 @@ static void look(struct env_job *job)
 static void looked(struct env_job *job)
 {
     struct quarantined *q = OWNER(job, struct quarantined, job);
-    q->shown = q->counted;
+    if (q->listed) {
+        json_decref(q->shown);
+        q->shown = q->listed;
+        q->listed = NULL;
+    }
     q->looks = false;
 }
 
-static bool is_listed(const struct quarantined *q, uint32_t node)
+static const struct mirror_entry *entry_of(const struct quarantined *q, uint32_t node)
 {
     char key[REGISTRY_KEY_MAX + 1];
-    return mirror_get(&q->nodes, record_key_number(key, "quarantine", node))->revision != 0;
+    return mirror_get(&q->nodes, record_key_number(key, "quarantine", node));
+}
+
+/* Of this node's key; empty: it shall have none. */
+static struct text own_value(const struct quarantined *q)
+{
+    struct text value = {0};
+    if (json_array_size(q->shown))
+        text_add(&value, "1");
+    for (size_t i = 0; i < json_array_size(q->shown); i++) {
+        const json_t *row = json_array_get(q->shown, i);
+        const char *uuid = json_get_string(row, "uuid");
+        if (json_get_true(row, "held") && !strstr(text_string(&value), uuid))
+            text_add(&value, " %.32s", uuid);
+    }
+    return value;
+}
+
+static bool is_published(const struct quarantined *q)
+{
+    struct text value = own_value(q);
+    bool same =
+        strcmp((const char *)entry_of(q, q->cell->file.node)->value.data, text_string(&value)) == 0;
+    text_free(&value);
+    return same;
 }
 
 static enum err publish(struct edit *edit)
 {
     char key[REGISTRY_KEY_MAX + 1];
+    struct text value = own_value(edit->cell->quarantined);
     record_key_number(key, "quarantine", edit->cell->file.node);
-    if (edit->cell->quarantined->shown.entries)
-        edit_put_text(edit, key, "1");
+    if (value.len)
+        edit_put_text(edit, key, text_string(&value));
     else
         edit_delete(edit, key);
+    text_free(&value);
     return OK;
 }
 
@@ -104,14 +135,24 @@ static void published(struct edit *edit, enum err err)
     free(edit);
 }
 
+static void begin_looking(struct quarantined *q)
+{
+    const struct cell *cell = q->cell;
+    text_free(&q->held);
+    q->held = own_value(q);
+    for (const struct cell_node *n = cell->nodes; n < cell->nodes + cell->node_count; n++)
+        text_add(&q->held, " %s", (const char *)entry_of(q, n->record.number)->value.data);
+    q->knows_held = q->nodes.filled;
+    q->looks = true;
+    thread_pool_submit(q->worker, &q->job);
+}
+
 void quarantined_tick(struct cell *cell)
 {
     struct quarantined *q = cell->quarantined;
     if (!q->looks)
-        thread_pool_submit(q->worker, &q->job);
-    q->looks = true;
-    if (q->publishes || !q->nodes.current || !q->shown.known ||
-        is_listed(q, cell->file.node) == (q->shown.entries > 0))
+        begin_looking(q);
+    if (q->publishes || !q->nodes.current || !q->shown || is_published(q))
         return;
     q->publishes = true;
     edit_begin(edit_new(sizeof(struct edit), cell, publish, published));
@@ -120,12 +161,19 @@ void quarantined_tick(struct cell *cell)
 json_t *quarantined_report(const struct cell *cell)
 {
     const struct quarantined *q = cell->quarantined;
-    json_t *elsewhere = json_array();
+    json_t *elsewhere = json_array(), *held = json_array();
+    uint64_t bytes = 0;
     for (const struct cell_node *n = cell->nodes; n < cell->nodes + cell->node_count; n++)
-        if (n->record.number != cell->file.node && is_listed(q, n->record.number))
+        if (n->record.number != cell->file.node && entry_of(q, n->record.number)->revision)
             json_array_append_new(elsewhere, json_string(n->record.name));
-    return json_pack("{s:o, s:o, s:o}", "entries", json_number(q->shown.entries), "bytes",
-                     json_number(q->shown.bytes), "elsewhere", elsewhere);
+    for (size_t i = 0; i < json_array_size(q->shown); i++) {
+        json_t *row = json_array_get(q->shown, i);
+        bytes += (uint64_t)json_get_integer(row, "bytes");
+        if (json_get_true(row, "held") && json_array_size(held) < HELD_SHOWN)
+            json_array_append(held, row);
+    }
+    return json_pack("{s:o, s:o, s:o, s:o}", "entries", json_number(json_array_size(q->shown)),
+                     "bytes", json_number(bytes), "elsewhere", elsewhere, "held", held);
 }
 
 void quarantined_begin(struct cell *cell)

@@ -2,6 +2,7 @@
  *
  * quarantined.h: a running node ages its quarantine (node/quarantine.h), and reports it. While it
  * has entries, the registry has the key quarantine/NODE, so that every node's status shows that.
+ * Its value is "1", and the UUIDs of the volumes of which the node holds a replica.
  */
 #ifndef PACTFS_NODE_CELL_QUARANTINED_H
 #define PACTFS_NODE_CELL_QUARANTINED_H
@@ -14,7 +15,8 @@ void quarantined_begin(struct cell *cell);
 void quarantined_tick(struct cell *cell); /* once a second */
 void quarantined_end(struct cell *cell);
 
-/* {entries, bytes, elsewhere: [the names of other nodes that have entries]}; the caller's. */
+/* {entries, bytes, elsewhere: [the names of other nodes that have entries], held: [the oldest of
+ * its held entries]}; the caller's. */
 json_t *quarantined_report(const struct cell *cell);
 
 #endif

@@ -39,7 +39,8 @@ static int tear_down(void **state)
 
 static void put(struct scene *t, enum quarantine_kind kind)
 {
-    const struct quarantine_item item = {.kind = kind, .reason = "a test"};
+    const struct quarantine_item item = {
+        .kind = kind, .uuid = (const uint8_t[16]){0xab}, .reason = "a test"};
     char path[300];
     snprintf(path, sizeof path, "%s/file", t->root);
     assert_int_equal(whole_file_write(path, bytes_from("data"), 0600, NULL), OK);
@@ -61,14 +62,14 @@ static bool is_kept(const struct scene *t)
 static void no_date_expires_it(void **state)
 {
     struct scene *t = *state;
-    put(t, QUARANTINE_REPLICA);
+    put(t, QUARANTINE_REGISTRY);
     json_t *description = json_load_file(t->description, 0, NULL);
     json_object_set_new(description, "since", json_integer(1));
     assert_int_equal(json_dump_file(description, t->description, 0), 0);
     json_decref(description);
-    quarantine_age(t->root, QUARANTINE_S - 1);
+    quarantine_age(t->root, QUARANTINE_S - 1, "");
     assert_true(is_kept(t));
-    quarantine_age(t->root, 1);
+    quarantine_age(t->root, 1, "");
     assert_false(is_kept(t));
 }
 
@@ -77,10 +78,40 @@ static void damaged_entry_stays_until_purged(void **state)
     struct scene *t = *state;
     put(t, QUARANTINE_CHUNKS);
     assert_int_equal(whole_file_write(t->description, bytes_from("{}"), 0600, NULL), OK);
-    quarantine_age(t->root, 2 * QUARANTINE_S);
+    quarantine_age(t->root, 2 * QUARANTINE_S, "");
     assert_int_equal(quarantine_purge(t->root, "..", ERASE_REQUESTED, NULL), ERR_NOENT);
     assert_true(is_kept(t));
     assert_int_equal(quarantine_purge(t->root, t->entry.id, ERASE_REQUESTED, NULL), OK);
+    assert_false(is_kept(t));
+}
+
+/* EX1. Release 0.4 wrote no "held". */
+static void replica_is_held_until_acknowledged(void **state)
+{
+    struct scene *t = *state;
+    put(t, QUARANTINE_REPLICA);
+    quarantine_age(t->root, 2 * QUARANTINE_S, "");
+    json_t *description = json_load_file(t->description, 0, NULL);
+    assert_int_equal(json_object_del(description, "held"), 0);
+    assert_int_equal(json_dump_file(description, t->description, 0), 0);
+    json_decref(description);
+    quarantine_age(t->root, 2 * QUARANTINE_S, "");
+    assert_int_equal(quarantine_acknowledge(t->root, t->entry.id, NULL), OK);
+    quarantine_age(t->root, QUARANTINE_S - 1, "");
+    assert_true(is_kept(t));
+    quarantine_age(t->root, 1, "");
+    assert_false(is_kept(t));
+}
+
+/* EX2 */
+static void chunks_stay_while_a_replica_of_their_volume_is_held(void **state)
+{
+    struct scene *t = *state;
+    put(t, QUARANTINE_CHUNKS);
+    quarantine_age(t->root, QUARANTINE_S, NULL);
+    quarantine_age(t->root, QUARANTINE_S, "1 ab000000000000000000000000000000");
+    assert_true(is_kept(t));
+    quarantine_age(t->root, QUARANTINE_S, "1 cd000000000000000000000000000000");
     assert_false(is_kept(t));
 }
 
@@ -89,6 +120,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(no_date_expires_it, set_up, tear_down),
         cmocka_unit_test_setup_teardown(damaged_entry_stays_until_purged, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(replica_is_held_until_acknowledged, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(chunks_stay_while_a_replica_of_their_volume_is_held, set_up,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -91,7 +91,7 @@ static void file_clone(struct env_job *job)
     struct guard *guard = OWNER(job, struct guard, job);
     const struct quarantine_item item = {QUARANTINE_REPLICA, guard->record.identity.uuid,
                                          guard->record.name,
-                                         "it may have changes that the other replicas lack"};
+                                         "it may have changes that the other replicas lack", false};
     if (guard->err == OK)
         guard->err =
             quarantine_put(guard->host->cell->home.path, &item, guard->clone, "", &guard->error);

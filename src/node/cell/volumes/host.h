@@ -95,6 +95,7 @@ struct host {
     char name[RECORD_NAME_MAX];
     struct version_policy policy; /* versions = write, close */
     bool damaged, put_aside;
+    bool is_redundant; /* what is put aside */
     enum host_recovery recovery;
     bool may_skip_damage; /* by --rebuild-index, until it has been opened */
     bool spared; /* replicas that vote have said that they have enough votes without this one */

@@ -59,7 +59,7 @@ static enum err put_aside(struct host *host, const char *path)
     char record[PLACE_MAX], kept[QUARANTINE_PATH_MAX + 8];
     struct quarantine_entry entry;
     const struct quarantine_item item = {QUARANTINE_REPLICA, host->identity.uuid, host->name,
-                                         "it is damaged, and was replaced"};
+                                         "it is damaged, and was replaced", host->is_redundant};
     if (access(path, F_OK) != 0)
         return OK;
     enum err err = quarantine_begin(host->cell->home.path, &item, &entry, &host->error);
@@ -216,7 +216,8 @@ bool host_dispose(struct host *host, enum replica_fate fate)
     const struct quarantine_item item = {
         QUARANTINE_REPLICA, record->identity.uuid, record->name,
         fate == REPLICA_UNKNOWN ? "the registry does not know this volume"
-                                : "it was replaced, and may have changes that the others lack"};
+                                : "it was replaced, and may have changes that the others lack",
+        false};
     struct store_error error;
     INVARIANT(host->state == HOST_CLOSED && fate != REPLICA_STAYS);
     if (fate == REPLICA_PURGED)

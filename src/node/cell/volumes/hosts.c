@@ -516,6 +516,7 @@ static void open_store(struct host *host)
         (!view_has(&host->volume->view, cell->file.node) ||
          (contract_is_lazy(&host->volume->contract) && host->volume->view.count > 1) ||
          (contract_traits(&host->volume->contract)->quorum && host->spared));
+    host->is_redundant = !contract_is_lazy(&host->volume->contract);
     host->spared = false;
     env_uv_cache(cell->env, (size_t)(cache < CACHE_LEAST ? CACHE_LEAST : cache));
     host->job = (struct env_job){.run = host_open_job, .done = store_opened};
