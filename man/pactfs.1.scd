@@ -122,6 +122,8 @@ See _docs/guides/nodes.md_.
 *pactfs node delete* _NODE_
 	Remove a node from the cell. The cell moves its replicas and chunks to other nodes, and then revokes its certificates. A dead node is removed even if no other can take its place yet. To put another machine in its place, see pactfs node replace.
 
+	*--cancel*
+		keep a node whose removal has begun
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -1360,6 +1362,8 @@ See _docs/guides/kubernetes.md_.
 *pactfs leave* [_NODE_]
 	Remove this machine's node from the cell. The cell moves its replicas and chunks to other nodes, and then revokes its certificates. With NODE, this is the same as pactfs node delete.
 
+	*--cancel*
+		keep a node whose removal has begun
 	*--dry-run*
 		show what would happen, and change nothing
 

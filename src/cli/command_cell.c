@@ -766,6 +766,22 @@ static int try_leaving(const struct arguments *arguments, const struct cell_home
         answer_number(answer, "replicas"));
 }
 
+static int cancel_leaving(const struct arguments *arguments, const struct cell_home *home,
+                          uint32_t number)
+{
+    json_t *request =
+        json_pack("{s:s, s:I}", "request", "leave-cancel", "node", (json_int_t)number);
+    json_t *answer = cell_ask(home, dry_run_request(arguments, request), CELL_WORK_MS);
+    if (dry_run(arguments))
+        return dry_run_report(arguments, answer, "keep node %u in the cell", number);
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    printf("node %u stays in the cell; replicas that have moved away do not move back at once\n",
+           number);
+    json_decref(answer);
+    return EXIT_DONE;
+}
+
 static int leave(const struct arguments *arguments, const struct cell_home *home)
 {
     const char *word = arguments->words[0];
@@ -782,6 +798,8 @@ static int leave(const struct arguments *arguments, const struct cell_home *home
     }
     if (!number)
         return EXIT_FAILED;
+    if (option_given(arguments, "--cancel"))
+        return cancel_leaving(arguments, home, number);
     if (dry_run(arguments))
         return try_leaving(arguments, home, number);
     if (number == home->file.node)

@@ -255,6 +255,9 @@ static int hand_over(const struct arguments *arguments, const struct cell_home *
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     printf("the primary of '%s' is on %s now\n", name, arguments->words[2]);
+    if (json_is_false(json_object_get(answer, "recorded")))
+        complain("the registry has not recorded this choice, so balancing may move the primary "
+                 "again. Repeat the command when the registry answers.");
     json_decref(answer);
     return EXIT_DONE;
 }

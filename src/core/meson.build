@@ -1,6 +1,6 @@
 # PURE: sees only the C library, protobuf-c, xxHash, ISA-L and liblua. tests/pure checks its undefined symbols.
 core_sources = []
-foreach room : ['base', 'membership', 'multicast', 'agreement', 'contract', 'lock', 'merge', 'import', 'fs', 'txn', 'store', 'chunk', 'rule', 'replica', 'client', 'registry', 'discovery', 'labels', 'jobs', 'ring', 'migration', 'wire', 'backup', 'metrics']
+foreach room : ['base', 'membership', 'multicast', 'agreement', 'contract', 'lock', 'merge', 'import', 'fs', 'txn', 'store', 'chunk', 'rule', 'replica', 'client', 'registry', 'discovery', 'labels', 'jobs', 'ring', 'migration', 'wire', 'backup', 'metrics', 'cell']
   subdir(room)
 endforeach
 core_lib = static_library('pactfs_core', core_sources,

@@ -18,7 +18,6 @@
 #include "core/registry/records.h"
 
 #define CELL_FILE_NAME  "cell.json"
-#define CELL_NODES_MAX  256u /* nodes of a cell that this version can name */
 #define CELL_URLS_MAX   16u
 #define CELL_URL_MAX    300u
 #define CELL_FIRST_KEYS 3u /* so many nodes hold the authority's key; at first 1 to 3 */

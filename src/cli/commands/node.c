@@ -53,7 +53,7 @@ static const struct verb verbs[] = {
      .text = "The cell moves its replicas and chunks to other nodes, and then revokes its "
              "certificates. A dead node is removed even if no other can take its place yet. To put "
              "another machine in its place, see pactfs node replace.",
-     .flags = FLAGS(DRY_RUN),
+     .flags = FLAGS(FLAG("--cancel", NULL, "keep a node whose removal has begun"), DRY_RUN),
      .examples = "pactfs node delete gamma --dry-run\n"
                  "pactfs node delete gamma",
      .run = command_leave},

@@ -3,6 +3,7 @@
  * votes.c: who has how many votes: `votes = alpha:2 beta:1`, `witness = gamma`.
  */
 #include "core/contract/votes.h"
+#include "core/contract/node_name.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -12,8 +13,7 @@ static char small(char letter)
     return letter >= 'A' && letter <= 'Z' ? (char)(letter - 'A' + 'a') : letter;
 }
 
-/* Contracts have small letters only; names of nodes may have others. */
-static bool same_name(const char *a, const char *b)
+bool contract_same_node(const char *a, const char *b)
 {
     while (*a && small(*a) == small(*b)) {
         a++;
@@ -27,7 +27,7 @@ static bool same_name(const char *a, const char *b)
 static const struct contract_vote *named(const struct contract *c, const char *node)
 {
     for (uint32_t i = 0; i < c->vote_count; i++)
-        if (same_name(c->votes[i].node, node))
+        if (contract_same_node(c->votes[i].node, node))
             return &c->votes[i];
     return NULL;
 }
@@ -40,7 +40,7 @@ uint32_t contract_votes_of(const struct contract *c, const char *node)
 
 bool contract_mentions(const struct contract *c, const char *node)
 {
-    return named(c, node) || (c->witness[0] && same_name(c->witness, node));
+    return named(c, node) || (c->witness[0] && contract_same_node(c->witness, node));
 }
 
 uint32_t contract_votes(const struct contract *c)

@@ -156,7 +156,7 @@ uint32_t placement_spare(const struct placement *p)
     const struct placement_node *best = NULL;
     for (uint32_t i = 0; i < p->node_count; i++) {
         const struct placement_node *node = &p->nodes[i];
-        if (node->alive && !node->leaving && node->available >= p->room &&
+        if (node->alive && !node->leaving && !node->full && node->available >= p->room &&
             !has_replica(p, node->number) && better_spare(p, node, best))
             best = node;
     }

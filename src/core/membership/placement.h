@@ -29,6 +29,7 @@ struct placement_node {
     bool alive, leaving;
     uint64_t available; /* bytes of its disk */
     uint32_t replicas;  /* that it has, of all volumes */
+    bool full;          /* it has as many as a node may have */
     bool named;         /* by the volume's contract */
     bool witness;       /* its replica of the volume has no data */
     uint64_t rack;      /* 0: it is its own failure domain */

@@ -30,6 +30,7 @@ struct control_peer {
     bool busy;    /* a request is under way: its owner holds the pointer */
     bool closing; /* uv_close was called */
     bool closed;  /* and has finished */
+    uint32_t uid;
     size_t used;
     char line[CONTROL_LINE_MAX + 1];
 };
@@ -229,7 +230,7 @@ int control_detach(struct control_peer *peer)
 }
 
 /* Only the node's own user and root may give orders. */
-static bool trusted(const struct control_peer *peer)
+static bool trusted(struct control_peer *peer)
 {
     int fd;
     struct ucred who;
@@ -237,7 +238,13 @@ static bool trusted(const struct control_peer *peer)
     if (uv_fileno((const uv_handle_t *)&peer->pipe, &fd) != 0 ||
         getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &len) != 0)
         return false;
+    peer->uid = who.uid;
     return who.uid == geteuid() || who.uid == 0;
+}
+
+uint32_t control_uid(const struct control_peer *peer)
+{
+    return peer->uid;
 }
 
 /* The peer that has been idle for longest, other than `but`; NULL when all are busy. */

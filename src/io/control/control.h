@@ -53,6 +53,8 @@ void control_stop_listening(struct control *control);
  * on the loop; control is freed then. */
 void control_close(struct control *control, uint64_t grace_ms, void (*done)(void *ctx), void *ctx);
 
+/* The user at the other end. */
+uint32_t control_uid(const struct control_peer *peer);
 /* Sends a line (without its end) to the peer; does nothing when it has gone. Copied. */
 void control_send(struct control_peer *peer, const char *line);
 /* The last line of the answer; the peer's next request is read after it. The pointer is invalid

@@ -155,6 +155,11 @@ void etcd_ask_txn(struct text *out, const char *prefix, const struct registry_ch
         text_add(out, "%s", i ? "," : "");
         add_write(out, prefix, &change->writes[i], lease);
     }
+    if (!change->write_count) { /* without a read, etcd would compare with one member's state */
+        text_add(out, "{\"request_range\":{\"count_only\":true,");
+        add_key(out, "key", prefix, ETCD_BASE_KEY);
+        text_add(out, "}}");
+    }
     text_add(out, "]}");
 }
 

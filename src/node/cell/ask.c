@@ -15,6 +15,7 @@
 #include "node/cell/access/access.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/commands.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/requests.h"
 #include "node/cell/ring/ring.h"
@@ -65,6 +66,8 @@ static void release(struct env_timer *timer)
 void ask_finish(struct ask *ask, json_t *answer)
 {
     INVARIANT(!ask->finished);
+    if (ask->caller[0] && !ask->dry_run)
+        ask_log(ask, answer);
     ask->finished = true;
     if (ask->dry_run)
         json_object_set_new(answer, "dry_run", json_true());
@@ -114,6 +117,11 @@ void ask_fail_registry(struct ask *ask, enum err code)
                  "volumes keep working. See: pactfs doctor");
     else if (code == ERR_CONFLICT)
         ask_fail(ask, code, "The change kept colliding with concurrent changes; try again.");
+    else if (code == ERR_STALE)
+        ask_fail(ask, ERR_NO_VOLUME,
+                 "The volume '%s' was renamed or replaced meanwhile, so nothing was changed. See: "
+                 "pactfs volume list",
+                 json_get_string(ask->json, "volume"));
     else
         ask_fail(ask, code, "The change was not made: %s.", err_text(code));
 }
@@ -129,11 +137,31 @@ const char *ask_text(struct ask *ask, const char *name, size_t most)
     return NULL;
 }
 
+struct cell_volume *volume_to_mount(const struct cell *cell, const char *text)
+{
+    const struct catalog *catalog = cell->catalog;
+    struct cell_volume *volume = volume_named(cell, text);
+    for (struct cell_volume *v = catalog->volumes; v && !volume && !catalog->known; v = v->next)
+        if (!v->revision && !v->gone && v->sound && !v->record.deleted &&
+            strcmp(v->record.name, text) == 0)
+            volume = v;
+    return volume;
+}
+
+bool volume_shown(const struct cell_volume *volume, enum gate_role role)
+{
+    if (role == GATE_RESTRICTED)
+        return false;
+    return role != GATE_GUEST || (volume->sound && !volume->gone && !volume->record.deleted &&
+                                  volume->contract.guests == GUESTS_READ);
+}
+
 static const char *nearest_volume(const struct ask *ask, const char *name)
 {
     const char *names[NEAREST_NAMES + 1];
     unsigned count = 0;
-    for (const struct cell_volume *v = ask->cell->volumes; v && count < NEAREST_NAMES; v = v->next)
+    for (const struct cell_volume *v = ask->cell->catalog->volumes; v && count < NEAREST_NAMES;
+         v = v->next)
         if (v->revision && !v->record.deleted && access_shows(ask, v))
             names[count++] = v->record.name;
     names[count] = NULL;
@@ -150,7 +178,7 @@ struct cell_volume *ask_volume(struct ask *ask)
     if (!name || (volume && access_shows(ask, volume)))
         return volume;
     const char *near = nearest_volume(ask, name);
-    if (!cell->volumes_known || (access_asker(ask) && !access_known(cell)))
+    if (!cell->catalog->known || (access_asker(ask) && !access_known(cell)))
         ask_fail(ask, ERR_REGISTRY,
                  "This node has not reached the registry yet, and does not know a volume '%s'.",
                  name);
@@ -170,7 +198,7 @@ struct cell_volume *ask_deleted_volume(struct ask *ask)
 {
     struct cell_volume *volume = ask_volume(ask);
     const char *name = volume ? json_get_string(ask->json, "volume") : NULL;
-    for (struct cell_volume *v = name ? ask->cell->volumes : NULL; v; v = v->next)
+    for (struct cell_volume *v = name ? ask->cell->catalog->volumes : NULL; v; v = v->next)
         if (v->revision && strcmp(v->record.name, name) == 0 &&
             v->record.deleted > volume->record.deleted)
             volume = v;

@@ -11,12 +11,14 @@
 
 #include <jansson.h>
 
-#include "core/registry/registry.h"
+#include "core/cell/barrier.h"
 #include "node/cell/gate.h"
 
+#define ASK_CALLER_MAX 160u
+
 struct cell;
-struct cell_volume;
 struct cell_node;
+struct cell_volume;
 struct control_peer;
 
 struct ask {
@@ -31,13 +33,8 @@ struct ask {
     uint64_t serial;
     struct env_timer timer; /* while the node does not know enough to answer yet */
     uint64_t began_ns;
-    struct {               /* the last name of a volume that was read: requests.c, RQ3 */
-        unsigned taken;    /* parameters that have been looked at */
-        uint64_t revision; /* of the key; 0: there is none */
-        uint64_t read_at;  /* the registry's revision; 0: no read has succeeded */
-        struct registry_read read;
-        char key[REGISTRY_KEY_MAX + 1];
-    } name;
+    struct barrier barrier;      /* requests.c, RQ3 */
+    char caller[ASK_CALLER_MAX]; /* of a command, whose outcome is logged; otherwise "" */
     struct ask *next, **link;
 };
 

@@ -28,6 +28,7 @@
 #include "node/cell/machines/hello.h"
 #include "node/cell/machines/revoked.h"
 #include "node/cell/maintenance.h"
+#include "node/cell/plane_host.h"
 #include "node/cell/registry/local_copy.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/volumes/loop.h"
@@ -51,11 +52,8 @@ int64_t cell_wall(const struct cell *cell)
 
 void cell_watch(struct cell *cell, struct registry_watch watch)
 {
-    INVARIANT(cell->watch_count < CELL_WATCHES);
-    struct registry_watch *kept = &cell->watches[cell->watch_count++];
-    *kept = watch;
-    kept->ctx = cell;
-    cell->registry->ops->watch(cell->registry, kept);
+    watch.ctx = cell;
+    catalog_listen(cell->catalog, watch);
 }
 
 /* --- cell.json, and the log --- */
@@ -129,8 +127,7 @@ void stop_further(struct cell *cell)
 {
     maintenance_end(cell);
     local_copy_end(cell);
-    for (uint32_t i = 0; i < cell->watch_count; i++)
-        cell->registry->ops->unwatch(cell->registry, &cell->watches[i]);
+    plane_end(&cell->plane);
     registry_close(cell, registry_ended, cell);
 }
 
@@ -147,7 +144,7 @@ void cell_stop(struct cell *cell)
 {
     if (cell->stopping)
         return;
-    cell->stopping = true;
+    cell->stopping = cell->plane.stopping = true;
     journal("stopping");
     alarm(CELL_STOP_MS / 1000 + 5); /* should the loop itself be stuck */
     INVARIANT(uv_timer_start(&cell->deadline, too_late, CELL_STOP_MS, 0) == 0);
@@ -268,6 +265,7 @@ static void serve(struct cell *cell)
     cell->started_ns = cell_now(cell);
     cell->started = cell_wall(cell) / 1000000000;
     save_state(cell, (long)getpid());
+    plane_host_open(cell);
     cell->clones = clones_new(cell);
     cell->hellos = hellos_new(cell);
     nodes_begin(cell);
@@ -275,7 +273,7 @@ static void serve(struct cell *cell)
     local_copy_begin(cell);
     cell_clock_begin(cell);
     hosts_load(cell);
-    volumes_begin(cell);
+    plane_host_begin(cell);
     maintenance_begin(cell);
     journal("node %u (%s) of cell %s listens at %s", cell->file.node, cell->file.self,
             cell->file.name, transport_address(cell->transport));
@@ -302,6 +300,7 @@ int cell_run(const struct cell_options *options)
     struct store_error error = {""};
     struct cell *cell = zalloc(sizeof *cell);
     cell->options = *options;
+    cell->catalog = &cell->plane.catalog;
     cell->home.fd = cell->home.lock_fd = -1;
     arena_init(&cell->in);
     arena_init(&cell->out);

@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 
+#include "core/cell/presence.h"
 #include "io/json.h"
 #include "io/registry/switch.h"
 #include "io/uv/env_uv.h"
@@ -22,7 +23,6 @@
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/host.h"
-#include "node/cell/volumes/places.h"
 #include "node/metrics/machine.h"
 #include "node/metrics/volume.h"
 #include "node/volume_health.h"
@@ -101,13 +101,13 @@ static void add_node(const struct cell *cell, struct figures *figures)
                                         {"name", cell->file.self},
                                         {"version", PACTFS_VERSION},
                                         {NULL, NULL}};
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        running += node_alive(cell, cell->nodes[i].record.number);
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++)
+        running += node_alive(cell, cell->catalog->nodes[i].record.number);
     figures_add(figures, &node_info, info, 1);
     figures_add(figures, &node_started, NULL, (double)cell->started);
     figures_add(figures, &node_expires, NULL, (double)cell->not_after);
     figures_add(figures, &node_refuses, NULL, cell->home_disk.read_only);
-    figures_add(figures, &cell_nodes, NULL, cell->node_count);
+    figures_add(figures, &cell_nodes, NULL, cell->catalog->node_count);
     figures_add(figures, &cell_running, NULL, running);
     figures_of_process(figures, NULL);
     add_network(cell, figures);
@@ -135,10 +135,10 @@ static void add_registry(const struct cell *cell, struct figures *figures)
     struct more_labels reads = more_labels(NULL, "request", "read"),
                        changes = more_labels(NULL, "request", "change");
     uint32_t members = 0, running = 0;
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        bool member = cell->nodes[i].record.registry;
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        bool member = cell->catalog->nodes[i].record.registry;
         members += member;
-        running += member && node_alive(cell, cell->nodes[i].record.number);
+        running += member && node_alive(cell, cell->catalog->nodes[i].record.number);
     }
     figures_add(figures, &registry_reachable, NULL, registry_trouble(cell)[0] == '\0');
     figures_add(figures, &registry_members, NULL, members);
@@ -286,7 +286,7 @@ static void add_volume(struct cell *cell, struct figures *figures, const struct 
 {
     const struct figure_label labels[] = {{"volume", volume->record.name}, {NULL, NULL}};
     struct places_view view;
-    places_look(cell, volume, &view);
+    places_look(&cell->plane, volume, &view);
     figures_add(figures, &replica_running, labels, view.known);
     if (!view.known)
         return;
@@ -310,7 +310,7 @@ static const struct figure health_state = {"pactfs_volume_health", FIGURE_GAUGE,
 static void collect_health(struct ask *ask, evidence_done *done)
 {
     json_t *rows = json_array();
-    for (const struct cell_volume *v = ask->cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = ask->cell->catalog->volumes; v; v = v->next) {
         char uuid[33];
         record_uuid_print(v->record.identity.uuid, uuid);
         if (v->host && v->text && !v->record.deleted)
@@ -339,7 +339,7 @@ static void add_all(struct cell *cell, struct figures *figures)
     add_node(cell, figures);
     disks_figures(cell, figures);
     add_registry(cell, figures);
-    for (const struct cell_volume *volume = cell->volumes; volume; volume = volume->next)
+    for (const struct cell_volume *volume = cell->catalog->volumes; volume; volume = volume->next)
         if (volume->host && volume->text && !volume->record.deleted)
             add_volume(cell, figures, volume);
 }
@@ -376,7 +376,7 @@ void request_metrics(struct ask *ask)
 static const struct cell_volume *volume_behind(const struct cell *cell, const uint8_t uuid[16])
 {
     const struct cell_volume *next = NULL;
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next)
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
         if (v->host && v->text && !v->record.deleted &&
             memcmp(v->record.identity.uuid, uuid, 16) > 0 &&
             (!next || memcmp(v->record.identity.uuid, next->record.identity.uuid, 16) < 0))

@@ -27,8 +27,8 @@ void cell_send(struct cell *cell, uint32_t to, const struct message *message)
 void cell_greet(struct cell *cell)
 {
     uint32_t since = wire_since(message_kind_feature(MESSAGE_GREETING));
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        struct cell_node *node = &cell->nodes[i];
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        struct cell_node *node = &cell->catalog->nodes[i];
         if (node->greeted || !versions_may(&cell->versions, node->record.number, since))
             continue;
         node->greeted = true;
@@ -121,7 +121,7 @@ void inbox_deliver(void *ctx, uint32_t from, struct bytes bytes)
     struct gate_peer peer = peer_of(cell, from, identity);
     if (peer.role == GATE_RESTRICTED && message.kind != MESSAGE_CALL) {
         const struct cell_volume *volume = volume_of(cell, message.volume);
-        if (!access_known(cell) || (!volume && !cell->volumes_known) ||
+        if (!access_known(cell) || (!volume && !cell->catalog->known) ||
             migration_left_for(cell, message.volume))
             return; /* it asks again, here or elsewhere */
         peer.scopes = access_scopes(cell, identity, volume);

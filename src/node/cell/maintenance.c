@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/edit.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/returning.h"
 #include "node/cell/health/home_disk.h"
-#include "node/cell/labels/labels.h"
 #include "node/cell/labels/ldap.h"
 #include "node/cell/machines/announce.h"
 #include "node/cell/machines/certificates.h"
@@ -24,15 +24,12 @@
 #include "node/cell/migration/migration.h"
 #include "node/cell/overview/overview.h"
 #include "node/cell/quarantined.h"
-#include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/registry/writeback.h"
 #include "node/cell/ring/ring.h"
 #include "node/cell/s3/s3.h"
 #include "node/cell/volumes/loop.h"
-#include "node/cell/volumes/places.h"
 
-#define TICK_NS        (1000 * CELL_MS)
 #define ANNOUNCE_NS    (60000 * CELL_MS) /* the figures of the disk */
 #define RENEWAL_TICKS  600u
 #define STARTING_TICKS 60u
@@ -44,24 +41,6 @@ struct maintenance {
     uint64_t announced_ns, ticks;
     bool refreshing;
 };
-
-uint32_t nodes_for_placement(const struct cell *cell, const struct contract *contract,
-                             struct placement_node nodes[CELL_NODES_MAX])
-{
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        const struct cell_node *node = &cell->nodes[i];
-        nodes[i] = (struct placement_node){
-            .number = node->record.number,
-            .alive =
-                node_alive(cell, node->record.number) && places_speaks(contract, &node->record),
-            .leaving = node->record.leaving,
-            .available = node->total ? node->available : node->record.disk_available,
-            .replicas = replicas_of(cell, node->record.number),
-            .named = contract_mentions(contract, node->record.name),
-            .rack = places_rack(cell, contract, node->record.number)};
-    }
-    return cell->node_count;
-}
 
 /* --- this node's record --- */
 
@@ -100,7 +79,7 @@ void maintenance_refresh(struct cell *cell)
     const struct cell_node *self = cell_node(cell, cell->file.node);
     if (!self || !self->revision || current(cell, self) || cell->maintenance->refreshing)
         return;
-    struct edit *edit = edit_new(sizeof *edit, cell, refresh_make, refreshed);
+    struct edit *edit = edit_new(sizeof *edit, &cell->plane, refresh_make, refreshed);
     cell->maintenance->refreshing = true;
     edit_begin(edit);
 }
@@ -113,7 +92,7 @@ static void announce(struct cell *cell)
     const struct cell_node *self = cell_node(cell, cell->file.node);
     uint64_t now = cell_now(cell);
     bool old = now - maintenance->announced_ns > ANNOUNCE_NS;
-    if (self && cell->alive_known && (self->alive_revision == 0 || old)) {
+    if (self && cell->catalog->known && (self->alive_revision == 0 || old)) {
         maintenance->announced_ns = now;
         nodes_announce(cell);
     }
@@ -133,7 +112,7 @@ static void tick(struct env_timer *timer)
     lost_tick(cell->lost);
     announce_tick(cell->announce);
     ldap_sync_tick(cell->ldap);
-    assignment_tick(cell);
+    plane_tick(&cell->plane);
     migration_tick(cell);
     cell_s3_tick(cell);
     host_loops_tick(cell);
@@ -144,10 +123,8 @@ static void tick(struct env_timer *timer)
     disks_tick(cell);
     cell_return_tick(cell, cell->maintenance->ticks);
     overview_tick(cell->overview);
-    if (leads_cell(cell)) {
-        leader_tick(cell);
-        place_tick(cell);
-    }
+    if (leads_cell(cell))
+        certificates_tidy(cell);
     renewal_list(cell);
     departed_tick(cell, cell->maintenance->ticks);
     authority_key_tick(cell, cell->maintenance->ticks);
@@ -155,7 +132,7 @@ static void tick(struct env_timer *timer)
     /* The first attempts may find no registry yet. */
     if (ticks % (ticks < STARTING_TICKS ? RETRY_TICKS : RENEWAL_TICKS) == 0)
         renewal_tick(cell);
-    cell->env->ops->timer_start(cell->env, timer, TICK_NS);
+    cell->env->ops->timer_start(cell->env, timer, PLANE_TICK_NS);
 }
 
 void maintenance_begin(struct cell *cell)
@@ -166,7 +143,6 @@ void maintenance_begin(struct cell *cell)
     cell->lost = lost_new(cell);
     cell->announce = announce_new(cell);
     cell->ldap = ldap_sync_new(cell);
-    labels_begin(cell);
     access_begin(cell);
     writeback_begin(cell);
     quarantined_begin(cell);
@@ -174,7 +150,7 @@ void maintenance_begin(struct cell *cell)
     migration_begin(cell);
     cell_s3_buckets(cell);
     cell->maintenance->timer.fire = tick;
-    cell->env->ops->timer_start(cell->env, &cell->maintenance->timer, TICK_NS / 10);
+    cell->env->ops->timer_start(cell->env, &cell->maintenance->timer, PLANE_TICK_NS / 10);
 }
 
 void maintenance_end(struct cell *cell)
@@ -183,10 +159,7 @@ void maintenance_end(struct cell *cell)
     cell_clock_end(cell);
     announce_end(cell->announce);
     ldap_sync_end(cell->ldap);
-    labels_end(cell);
-    access_end(cell);
     writeback_end(cell);
-    quarantined_end(cell);
     cell_ring_end(cell);
     migration_end(cell);
     cell_s3_end(cell);

@@ -10,11 +10,10 @@
 #include <sys/stat.h>
 
 #include "core/base/text.h"
+#include "core/cell/edit.h"
 #include "io/json.h"
 #include "io/uv/thread_pool.h"
 #include "node/cell/cell_private.h"
-#include "node/cell/registry/edit.h"
-#include "node/cell/registry/mirror.h"
 #include "node/quarantine.h"
 
 #define AGE_TICKS  600u /* a tick takes at least a second, whatever any clock says */
@@ -22,7 +21,6 @@
 
 struct quarantined {
     struct cell *cell;
-    struct mirror nodes;
     struct thread_pool *worker; /* its own, because a data disk may hang */
     bool looks, publishes;
     json_t *shown; /* the rows of quarantine_list; NULL: not known yet */
@@ -85,10 +83,10 @@ static void looked(struct env_job *job)
     q->looks = false;
 }
 
-static const struct mirror_entry *entry_of(const struct quarantined *q, uint32_t node)
+static const struct key_entry *entry_of(const struct quarantined *q, uint32_t node)
 {
     char key[REGISTRY_KEY_MAX + 1];
-    return mirror_get(&q->nodes, record_key_number(key, "quarantine", node));
+    return catalog_key(q->cell->catalog, record_key_number(key, "quarantine", node));
 }
 
 /* Of this node's key; empty: it shall have none. */
@@ -140,9 +138,10 @@ static void begin_looking(struct quarantined *q)
     const struct cell *cell = q->cell;
     text_free(&q->held);
     q->held = own_value(q);
-    for (const struct cell_node *n = cell->nodes; n < cell->nodes + cell->node_count; n++)
+    for (const struct cell_node *n = cell->catalog->nodes;
+         n < cell->catalog->nodes + cell->catalog->node_count; n++)
         text_add(&q->held, " %s", (const char *)entry_of(q, n->record.number)->value.data);
-    q->knows_held = q->nodes.filled;
+    q->knows_held = cell->catalog->filled;
     q->looks = true;
     thread_pool_submit(q->worker, &q->job);
 }
@@ -152,10 +151,10 @@ void quarantined_tick(struct cell *cell)
     struct quarantined *q = cell->quarantined;
     if (!q->looks)
         begin_looking(q);
-    if (q->publishes || !q->nodes.current || !q->shown || is_published(q))
+    if (q->publishes || !cell->catalog->known || !q->shown || is_published(q))
         return;
     q->publishes = true;
-    edit_begin(edit_new(sizeof(struct edit), cell, publish, published));
+    edit_begin(edit_new(sizeof(struct edit), &cell->plane, publish, published));
 }
 
 json_t *quarantined_report(const struct cell *cell)
@@ -163,7 +162,8 @@ json_t *quarantined_report(const struct cell *cell)
     const struct quarantined *q = cell->quarantined;
     json_t *elsewhere = json_array(), *held = json_array();
     uint64_t bytes = 0;
-    for (const struct cell_node *n = cell->nodes; n < cell->nodes + cell->node_count; n++)
+    for (const struct cell_node *n = cell->catalog->nodes;
+         n < cell->catalog->nodes + cell->catalog->node_count; n++)
         if (n->record.number != cell->file.node && entry_of(q, n->record.number)->revision)
             json_array_append_new(elsewhere, json_string(n->record.name));
     for (size_t i = 0; i < json_array_size(q->shown); i++) {
@@ -182,10 +182,4 @@ void quarantined_begin(struct cell *cell)
     q->cell = cell;
     q->worker = thread_pool_new(&cell->loop, 1);
     q->job = (struct env_job){.run = look, .done = looked};
-    mirror_begin(&q->nodes, cell->registry, "quarantine/");
-}
-
-void quarantined_end(struct cell *cell)
-{
-    mirror_end(&cell->quarantined->nodes, cell->registry);
 }

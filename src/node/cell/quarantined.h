@@ -13,7 +13,6 @@ struct cell;
 
 void quarantined_begin(struct cell *cell);
 void quarantined_tick(struct cell *cell); /* once a second */
-void quarantined_end(struct cell *cell);
 
 /* {entries, bytes, elsewhere: [the names of other nodes that have entries], held: [the oldest of
  * its held entries]}; the caller's. */

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/cell/presence.h"
 #include "core/contract/pages.h"
 #include "core/contract/traits.h"
 #include "core/store/snapshots.h"
@@ -39,7 +40,6 @@
 #include "node/cell/requests.h"
 #include "node/cell/volumes/eviction.h"
 #include "node/cell/volumes/host.h"
-#include "node/cell/volumes/places.h"
 #include "node/cell/volumes/relocate.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
@@ -114,8 +114,8 @@ static json_t *release_json(const struct cell *cell, const struct cell_node *nod
 json_t *report_nodes(struct cell *cell)
 {
     json_t *nodes = json_array();
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        const struct cell_node *node = &cell->nodes[i];
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        const struct cell_node *node = &cell->catalog->nodes[i];
         json_array_append_new(
             nodes,
             json_pack("{s:o, s:s, s:s, s:b, s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "number",
@@ -140,9 +140,10 @@ json_t *report_nodes(struct cell *cell)
 static json_t *selected_nodes(const struct ask *ask, const char *selector)
 {
     json_t *nodes = report_nodes(ask->cell);
-    for (uint32_t i = ask->cell->node_count; i-- > 0;) {
-        uint32_t number = ask->cell->nodes[i].record.number;
-        const char *labels = ask->role < GATE_CLIENT ? "" : labels_of_node(ask->cell, number);
+    for (uint32_t i = ask->cell->catalog->node_count; i-- > 0;) {
+        uint32_t number = ask->cell->catalog->nodes[i].record.number;
+        const char *labels =
+            ask->role < GATE_CLIENT ? "" : catalog_node_labels(ask->cell->catalog, number);
         if (selector_matches(selector, labels))
             json_object_set_new(json_array_get(nodes, i), "labels", labels_json(labels));
         else
@@ -193,8 +194,7 @@ void request_nodes(struct ask *ask)
     finish_selected(ask,
                     json_pack("{s:b, s:o, s:o, s:b, s:o}", "ok", 1, "self",
                               json_number(cell->file.node), "nodes", selected_nodes(ask, selector),
-                              "current",
-                              cell->nodes_known && cell->alive_known && !registry_trouble(cell)[0],
+                              "current", cell->catalog->known && !registry_trouble(cell)[0],
                               "registry", registry),
                     selector);
 }
@@ -235,10 +235,31 @@ static bool is_lazy(const struct cell_volume *volume)
     return volume->sound && contract_is_lazy(&volume->contract);
 }
 
+/* Bit i stands for the view's member i. */
+static json_t *members_in(const struct places_view *view, uint32_t bits)
+{
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < view->volume->view.count; i++)
+        if (bits >> i & 1)
+            json_array_append_new(list, json_integer((json_int_t)view->volume->view.members[i]));
+    return list;
+}
+
+/* NULL: the replicas do not vote. */
+static json_t *places_json(const struct places_view *view)
+{
+    if (!places_vote(view->volume))
+        return NULL;
+    return json_pack("{s:I, s:I, s:I, s:I, s:I, s:o, s:o}", "all", (json_int_t)view->votes, "there",
+                     (json_int_t)view->votes_there, "read", (json_int_t)view->read, "write",
+                     (json_int_t)view->write, "copies", (json_int_t)view->copies_there, "away",
+                     members_in(view, view->away), "witnesses", members_in(view, view->witnesses));
+}
+
 /* Where each replica answers alone: who is away, and what the one here has alone. */
 static void add_alone(json_t *line, const struct places_view *view)
 {
-    json_object_set_new(line, "away", places_away(view));
+    json_object_set_new(line, "away", members_in(view, view->away));
     if (!view->known)
         return;
     json_object_set_new(line, "unsent", json_number(view->status.unsent));
@@ -269,10 +290,11 @@ static json_t *volume_line(struct cell *cell, const struct places_view *view)
                   json_number(volume->record.made_by));
     uint32_t replicas = volume->sound ? volume->contract.replicas : 0;
     json_t *votes = places_json(view);
-    json_object_set_new(line, "missing", json_number(copies_missing(cell, &volume->on, replicas)));
+    json_object_set_new(line, "missing",
+                        json_number(places_missing(cell->catalog, &volume->on, replicas)));
     if (volume->on.count)
         json_object_set_new(line, "on", places(cell, &volume->on));
-    place_report(cell, volume, line);
+    labels_report_placement(cell, volume, line);
     relocate_report(cell, view, line);
     migration_report(cell, volume, line);
     if (votes)
@@ -307,11 +329,11 @@ static struct listed *listed_after(const struct ask *ask, const char *after, con
 {
     const struct cell *cell = ask->cell;
     size_t room = 0;
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next)
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
         room++;
     struct listed *list = allocated(calloc(room + 1, sizeof *list));
     *count = 0;
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next) {
         struct listed *one = &list[*count];
         char uuid[33];
         record_uuid_print(v->record.identity.uuid, uuid);
@@ -336,14 +358,14 @@ void request_volume_list(struct ask *ask)
     json_t *volumes = json_array();
     for (; i < count && (!after || bytes < PART_MOST); i++) {
         struct places_view view;
-        places_look(cell, list[i].volume, &view);
+        places_look(&cell->plane, list[i].volume, &view);
         json_t *line = volume_line(cell, &view);
         json_object_set_new(line, "labels", labels_json(labels_of_volume(cell, list[i].volume)));
         bytes += after ? json_dumpb(line, NULL, 0, JSON_COMPACT) : 0;
         json_array_append_new(volumes, line);
     }
     json_t *answer =
-        json_pack("{s:b, s:o, s:b}", "ok", 1, "volumes", volumes, "current", cell->volumes_known);
+        json_pack("{s:b, s:o, s:b}", "ok", 1, "volumes", volumes, "current", cell->catalog->known);
     if (ask->role >= GATE_CLIENT && !(after && after[0]))
         ldap_report_moved(cell, selector, answer);
     if (i < count)
@@ -356,7 +378,7 @@ void request_volume_list(struct ask *ask)
 void request_names(struct ask *ask)
 {
     json_t *volumes = json_object();
-    for (const struct cell_volume *v = ask->cell->volumes; v; v = v->next)
+    for (const struct cell_volume *v = ask->cell->catalog->volumes; v; v = v->next)
         if (v->text && v->sound && !v->gone && !v->record.deleted && !view_is_away(&v->view) &&
             v->contract.mount != MOUNT_EXPLICIT && access_shows(ask, v))
             json_object_set_new(volumes, v->record.name,
@@ -431,18 +453,18 @@ void request_resolve(struct ask *ask)
         return;
     }
     struct places_view view;
-    places_look(cell, volume, &view);
+    places_look(&cell->plane, volume, &view);
     json_t *answer = volume_line(cell, &view), *nodes = json_array();
     simplify(answer, volume);
     access_report(ask, volume, answer);
     if (volume->sound && volume->contract.apart && ask->role >= GATE_CLIENT)
         add_identity(answer, volume);
     add_hoard_obstacle(answer, volume);
-    for (uint32_t i = 0; i < cell->node_count; i++)
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++)
         json_array_append_new(nodes, json_pack("{s:o, s:s, s:s}", "number",
-                                               json_number(cell->nodes[i].record.number), "name",
-                                               cell->nodes[i].record.name, "address",
-                                               cell->nodes[i].record.address));
+                                               json_number(cell->catalog->nodes[i].record.number),
+                                               "name", cell->catalog->nodes[i].record.name,
+                                               "address", cell->catalog->nodes[i].record.address));
     json_object_set_new(answer, "nodes", nodes);
     json_object_set_new(answer, "ok", json_true());
     ask_finish(ask, answer);
@@ -573,9 +595,9 @@ static void add_live(json_t *json, const struct rm_status *status, struct store 
 static uint32_t spares_of(const struct cell *cell, const struct cell_volume *volume)
 {
     uint32_t count = 0;
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        uint32_t node = cell->nodes[i].record.number;
-        if (node_alive(cell, node) && !cell->nodes[i].record.leaving &&
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        uint32_t node = cell->catalog->nodes[i].record.number;
+        if (node_alive(cell, node) && !cell->catalog->nodes[i].record.leaving &&
             !node_read_only(cell, node) && !volume_names(volume, node) &&
             placement_allows(&volume->on, node))
             count++;
@@ -587,9 +609,9 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
 {
     struct places_view view;
     struct rm_place at[GROUP_MAX];
-    places_look(cell, volume, &view);
+    places_look(&cell->plane, volume, &view);
     json_t *replicas = json_array(), *json = volume_line(cell, &view);
-    uint32_t count = places_of(cell, volume, at);
+    uint32_t count = places_of(&cell->plane, volume, at);
     for (uint32_t i = 0; i < count; i++)
         json_array_append_new(replicas, replica_json(cell, &view, &at[i]));
     json_object_set_new(json, "ok", json_true());
@@ -687,12 +709,12 @@ json_t *report_registry(const struct cell *cell)
 {
     static const char *const kinds[] = {"embedded", "etcd", "external"};
     json_t *members = json_array(), *away = json_array();
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        uint32_t node = cell->nodes[i].record.number;
-        if (!cell->nodes[i].record.registry)
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        uint32_t node = cell->catalog->nodes[i].record.number;
+        if (!cell->catalog->nodes[i].record.registry)
             continue;
         json_array_append_new(members, json_number(node));
-        if (cell->alive_known && !node_alive(cell, node))
+        if (cell->catalog->known && !node_alive(cell, node))
             json_array_append_new(away, json_number(node));
     }
     const char *trouble = lost_trouble(cell->lost);
@@ -757,7 +779,7 @@ static bool is_led_here(const struct cell_volume *volume)
 static json_t *volumes_here(struct cell *cell, bool led)
 {
     json_t *volumes = json_array();
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next)
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
         if (v->host && v->text && !v->record.deleted &&
             (!led || is_led_here(v) || host_trouble(v)[0]))
             json_array_append_new(volumes, report_volume(cell, v));
@@ -792,8 +814,7 @@ void request_status(struct ask *ask)
     json_object_update(json, rest);
     json_decref(rest);
     json_object_set_new(json, "read_only", json_boolean(cell->home_disk.read_only));
-    const struct cell_node *self = cell_node(cell, cell->file.node);
-    if (cell->nodes_known && !(self && self->seen)) /* nodes.c, N3 */
+    if (cell->catalog->known && !catalog_is_own(cell->catalog)) /* catalog.h, CT3 */
         json_object_set_new(json, "unregistered", json_true());
     json_object_set_new(json, "clones", clones_report(cell));
     json_object_set_new(json, "saved_registry", local_copy_report(cell));

@@ -5,8 +5,9 @@
  *
  *   RQ1  A handler runs only for a valid request of a caller that has the declared role.
  *   RQ2  A request sees the edits that this node has finished, unless the watch stalls.
- *   RQ3  A volume's name is read from the registry before the node says that there is no such
- *        volume, and before an AFTER_NAMES request, which is refused if the name stays stale.
+ *   RQ3  A command, a "resolve" of a name, and a request about an unknown volume first wait for all
+ *        earlier commands (core/cell/barrier.h). They are refused if the catalog stays stale.
+ *   RQ4  Each command is logged with its caller and its outcome.
  */
 #include "node/cell/requests.h"
 
@@ -20,6 +21,7 @@
 #include "node/cell/chunks/drain.h"
 #include "node/cell/chunks/hold.h"
 #include "node/cell/chunks/scrub.h"
+#include "node/cell/commands.h"
 #include "node/cell/corrupt.h"
 #include "node/cell/groups.h"
 #include "node/cell/labels/labels.h"
@@ -27,8 +29,8 @@
 #include "node/cell/machines/clones.h"
 #include "node/cell/machines/hello.h"
 #include "node/cell/machines/invitations.h"
+#include "node/cell/machines/leave.h"
 #include "node/cell/migration/migration.h"
-#include "node/cell/registry/local_copy.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/ring/ring.h"
 #include "node/cell/s3/s3.h"
@@ -37,10 +39,10 @@
 #include "node/cell/volumes/guard.h"
 #include "node/cell/volumes/log_repair.h"
 #include "node/cell/volumes/relocate.h"
-#include "node/cell/volumes/rename.h"
 #include "node/logging.h"
 
 #define PATIENCE_NS (1200 * CELL_MS) /* an answer is due within 2 s */
+#define COMMAND_NS  (3000 * CELL_MS) /* for a lagging watch, or for another etcd member */
 #define SAVED_NS    (300 * CELL_MS)
 #define AGAIN_NS    (20 * CELL_MS)
 #define LATE_MAX_MS 60000
@@ -101,7 +103,8 @@ struct row {
     enum {
         AT_ONCE,
         AFTER_REGISTRY, /* waits briefly for the cell's records, and for RQ2 */
-        AFTER_NAMES,    /* likewise, and it changes a volume: RQ3 */
+        COMMAND,        /* likewise, and it changes the cell: RQ3, RQ4 */
+        URGENT_COMMAND, /* one that works without the registry: RQ4 */
     } when;
     void (*run)(struct ask *ask);
 };
@@ -119,25 +122,27 @@ static const struct row rows[] = {
     {{"invite", SINCE_0_1, REQUEST_REPEATABLE,
       {MAY(TEXT, "role"), MAY(TEXT, "name"), MAY(NUMBER, "minutes"), MAY(NUMBER, "uid"),
        MAY(FLAG, "volume"), MAY(FLAG, "reusable")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_invite},
+     GATE_ADMINISTRATOR, COMMAND, request_invite},
     {{"invite-restricted", SINCE_0_4, REQUEST_REPEATABLE,
       {NEEDS(TEXT, "role"), MAY(TEXT, "name"), MAY(NUMBER, "minutes"), MAY(NUMBER, "uid"),
        MAY(LIST, "labels"), MAY(FLAG, "reusable")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_invite},
+     GATE_ADMINISTRATOR, COMMAND, request_invite},
     {{"invitation-list", SINCE_0_4, REQUEST_REPEATABLE, NO_PARAMETERS},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_invitation_list},
     {{"invitation-delete", SINCE_0_4, REQUEST_REPEATABLE | REQUEST_DRY_RUN, {NEEDS(TEXT, "id")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_invitation_delete},
+     GATE_ADMINISTRATOR, COMMAND, request_invitation_delete},
     {{"certificates", SINCE_0_1, REQUEST_REPEATABLE, {MAY(FLAG, "authority")}},
      GATE_ADMINISTRATOR, AT_ONCE, request_certificates},
     {{"revoke", SINCE_0_1, REQUEST_REPEATABLE | REQUEST_DRY_RUN, {NEEDS(TEXT, "serial")}},
-     GATE_ADMINISTRATOR, AT_ONCE, request_revoke},
+     GATE_ADMINISTRATOR, URGENT_COMMAND, request_revoke},
     {{"guests", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_guests},
     {{"guests-here", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
      GATE_NODE, AT_ONCE, request_guests_here},
     {{"leave", SINCE_0_1, REQUEST_REPEATABLE | REQUEST_DRY_RUN, {NEEDS(NODE, "node")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_leave},
+     GATE_ADMINISTRATOR, COMMAND, request_leave},
+    {{"leave-cancel", SINCE_0_5, REQUEST_DRY_RUN, {NEEDS(NODE, "node")}},
+     GATE_ADMINISTRATOR, COMMAND, request_leave_cancel},
     {{"clock", SINCE_0_4, REQUEST_REPEATABLE, NO_PARAMETERS}, GATE_NODE, AT_ONCE, request_clock},
     {{"locate", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(TEXT, "cell")}},
      GATE_CLIENT, AT_ONCE, request_locate},
@@ -159,21 +164,21 @@ static const struct row rows[] = {
     {{"grant-create", SINCE_0_4, REQUEST_REPEATABLE,
       {NEEDS(TEXT, "volume"), MAY(TEXT, "directory"), MAY(TEXT, "machine"), MAY(TEXT, "where"),
        MAY(FLAG, "read_only"), MAY(FLAG, "root_squash")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_grant_create},
+     GATE_ADMINISTRATOR, COMMAND, request_grant_create},
     {{"grant-list", SINCE_0_4, REQUEST_REPEATABLE, {MAY(TEXT, "after")}},
      GATE_RESTRICTED, AFTER_REGISTRY, request_grant_list},
     {{"grant-set", SINCE_0_4, REQUEST_REPEATABLE,
       {NEEDS(TEXT, "grant"), MAY(FLAG, "read_only"), MAY(FLAG, "root_squash")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_grant_set},
+     GATE_ADMINISTRATOR, COMMAND, request_grant_set},
     {{"grant-delete", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "grant")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_grant_delete},
+     GATE_ADMINISTRATOR, COMMAND, request_grant_delete},
     {{"machine-list", SINCE_0_4, REQUEST_REPEATABLE, {MAY(TEXT, "where"), MAY(TEXT, "machine")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_machine_list},
     {{"machine-label", SINCE_0_4, REQUEST_REPEATABLE,
       {NEEDS(TEXT, "machine"), NEEDS(LIST, "changes")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_machine_label},
+     GATE_ADMINISTRATOR, COMMAND, request_machine_label},
     {{"machine-delete", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "machine")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_machine_delete},
+     GATE_ADMINISTRATOR, COMMAND, request_machine_delete},
     {{"access-await", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(NUMBER, "revision")}},
      GATE_NODE, AT_ONCE, request_access_await},
 
@@ -219,50 +224,50 @@ static const struct row rows[] = {
      GATE_GUEST, AFTER_REGISTRY, request_labels},
     {{"label", SINCE_0_3, REQUEST_REPEATABLE,
       {MAY(TEXT, "volume"), MAY(NODE, "node"), NEEDS(LIST, "changes")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_label},
+     GATE_ADMINISTRATOR, COMMAND, request_label},
 
     /* Volumes: see volumes/. "replicas" and "on" list node numbers, or one label selector. */
     {{"volume-create", SINCE_0_1, REQUEST_ONCE,
       {NEEDS(TEXT, "name"), NEEDS(TEXT, "contract"), MAY(LIST, "replicas"), MAY(TEXT, "owner")}},
-     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_create},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_create},
     {{"volume-set", SINCE_0_1, REQUEST_DRY_RUN,
       {NEEDS(TEXT, "volume"), NEEDS(TEXT, "contract"), MAY(TEXT, "was"), MAY(LIST, "on")}},
-     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_set},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_set},
     {{"volume-rename", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), NEEDS(TEXT, "name")}},
-     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_rename},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_rename},
     {{"volume-delete", SINCE_0_1, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), MAY(FLAG, "force")}},
-     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_delete},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_delete},
     {{"volume-purge", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
-     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_purge},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_purge},
     {{"volume-restore", SINCE_0_1, REQUEST_ONCE, {NEEDS(TEXT, "volume"), MAY(TEXT, "name")}},
-     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_restore},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_restore},
     {{"volume-evict", SINCE_0_5, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), NEEDS(TEXT, "client")}},
-     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_evict},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_evict},
     {{"volume-move", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), NEEDS(NODE, "to")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_move},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_move},
     {{"hand-over", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), NEEDS(NODE, "to")}},
      GATE_NODE, AT_ONCE, request_hand_over},
     {{"move-blockers", SINCE_0_4, REQUEST_REPEATABLE, NO_PARAMETERS},
      GATE_NODE, AT_ONCE, request_move_blockers},
     {{"volume-relocate", SINCE_0_3, REQUEST_DRY_RUN,
       {NEEDS(TEXT, "volume"), MAY(NODE, "to"), MAY(NODE, "from"), MAY(FLAG, "cancel")}},
-     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_relocate},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_relocate},
     {{"volume-rescue", SINCE_0_1, REQUEST_ONCE,
       {NEEDS(TEXT, "volume"), MAY(NODE, "node"), MAY(NUMBER, "view"), MAY(FLAG, "force")}},
-     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_rescue},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_rescue},
     {{"replica-unfence", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
      GATE_NODE, AT_ONCE, request_replica_unfence},
     {{"volume-release", SINCE_0_3, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
-     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_release},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_release},
     {{"volume-replace", SINCE_0_3, REQUEST_ONCE,
       {NEEDS(TEXT, "volume"), MAY(LIST, "on"), MAY(TEXT, "charter"), MAY(TEXT, "amendment")}},
-     GATE_ADMINISTRATOR, AFTER_NAMES, request_volume_replace},
+     GATE_ADMINISTRATOR, COMMAND, request_volume_replace},
     {{"replica-key", SINCE_0_2, REQUEST_REPEATABLE, {MAY(TEXT, "volume")}},
      GATE_NODE, AT_ONCE, request_replica_key},
 
     /* Maintenance. The node that is asked coordinates the replicas' nodes. */
     {{"scrub", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), MAY(NODE, "node")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_scrub},
+     GATE_ADMINISTRATOR, COMMAND, request_scrub},
     {{"log-records", SINCE_0_4, REQUEST_REPEATABLE,
       {NEEDS(TEXT, "volume"), NEEDS(TEXT, "after"), NEEDS(TEXT, "until"), MAY(FLAG, "inclusive"),
        MAY(NUMBER, "offset")}},
@@ -273,7 +278,7 @@ static const struct row rows[] = {
       {NEEDS(TEXT, "volume"), MAY(UNUSED, "patient")}},
      GATE_NODE, AT_ONCE, request_scrub_state},
     {{"clean", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_clean},
+     GATE_ADMINISTRATOR, COMMAND, request_clean},
     {{"clean-here", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), MAY(FLAG, "begin")}},
      GATE_NODE, AT_ONCE, request_clean_here},
     {{"agree", SINCE_0_2, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
@@ -293,7 +298,7 @@ static const struct row rows[] = {
     {{"chunks-scrub", SINCE_0_3, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), MAY(NUMBER, "id")}},
      GATE_NODE, AT_ONCE, request_chunks_scrub},
     {{"disk-add", SINCE_0_3, REQUEST_LOCAL, {NEEDS(TEXT, "path")}},
-     GATE_NODE, AT_ONCE, request_disk_add},
+     GATE_NODE, URGENT_COMMAND, request_disk_add},
     {{"disk-remove", SINCE_0_3, REQUEST_REPEATABLE | REQUEST_LOCAL | REQUEST_DRY_RUN,
       {NEEDS(TEXT, "path"), MAY(FLAG, "again")}},
      GATE_NODE, AFTER_REGISTRY, request_disk_remove},
@@ -310,26 +315,26 @@ static const struct row rows[] = {
     {{"s3-add", SINCE_0_3, REQUEST_ONCE,
       {NEEDS(TEXT, "name"), MAY(TEXT, "endpoint"), MAY(TEXT, "bucket"), MAY(TEXT, "prefix"),
        MAY(TEXT, "region"), MAY(TEXT, "key_id"), MAY(TEXT, "secret"), MAY(UNUSED, "force")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_add},
+     GATE_ADMINISTRATOR, COMMAND, request_s3_add},
     {{"s3-set", SINCE_0_3, REQUEST_REPEATABLE | REQUEST_DRY_RUN,
       {NEEDS(TEXT, "name"), MAY(TEXT, "endpoint"), MAY(TEXT, "bucket"), MAY(TEXT, "prefix"),
        MAY(TEXT, "region"), MAY(TEXT, "key_id"), MAY(TEXT, "secret"), MAY(FLAG, "force")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_set},
+     GATE_ADMINISTRATOR, COMMAND, request_s3_set},
     {{"s3-create", SINCE_0_4, REQUEST_ONCE,
       {NEEDS(TEXT, "name"), MAY(TEXT, "endpoint"), MAY(TEXT, "bucket"), MAY(TEXT, "prefix"),
        MAY(TEXT, "region"), MAY(TEXT, "key_id"), MAY(TEXT, "secret"), MAY(TEXT, "keys_file"),
        NEEDS(FLAG, "encrypt"), MAY(TEXT, "encryption_key")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_add},
+     GATE_ADMINISTRATOR, COMMAND, request_s3_add},
     {{"s3-change", SINCE_0_4, REQUEST_REPEATABLE | REQUEST_DRY_RUN,
       {NEEDS(TEXT, "name"), MAY(TEXT, "endpoint"), MAY(TEXT, "bucket"), MAY(TEXT, "prefix"),
        MAY(TEXT, "region"), MAY(TEXT, "key_id"), MAY(TEXT, "secret"), MAY(TEXT, "keys_file"),
        MAY(FLAG, "encrypt"), MAY(TEXT, "encryption_key"), MAY(FLAG, "force")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_set},
+     GATE_ADMINISTRATOR, COMMAND, request_s3_set},
     {{"s3-key", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(TEXT, "name")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_key},
     {{"s3-remove", SINCE_0_3, REQUEST_ONCE | REQUEST_DRY_RUN,
       {NEEDS(TEXT, "name"), MAY(FLAG, "force")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_remove},
+     GATE_ADMINISTRATOR, COMMAND, request_s3_remove},
 
     /* The ring of cells: see ring/ring.h. */
     {{"ring-show", SINCE_0_3, REQUEST_REPEATABLE, NO_PARAMETERS},
@@ -337,9 +342,9 @@ static const struct row rows[] = {
     {{"ring-invite", SINCE_0_3, REQUEST_REPEATABLE, NO_PARAMETERS},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_ring_invite},
     {{"ring-join", SINCE_0_3, REQUEST_ONCE, {NEEDS(TEXT, "code")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_ring_join},
+     GATE_ADMINISTRATOR, COMMAND, request_ring_join},
     {{"ring-leave", SINCE_0_3, REQUEST_DRY_RUN, NO_PARAMETERS},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_ring_leave},
+     GATE_ADMINISTRATOR, COMMAND, request_ring_leave},
     {{"ring-admit", SINCE_0_3, REQUEST_ONCE, {MAY(TEXT, "ticket")}},
      GATE_STRANGER, AFTER_REGISTRY, request_ring_admit},
     {{"ring-call", SINCE_0_3, REQUEST_ONCE, {MAY(TEXT, "token"), MAY(TEXT, "body")}},
@@ -347,7 +352,7 @@ static const struct row rows[] = {
 
     /* A volume moves to another cell: see migration/migration.h. */
     {{"migration-offer", SINCE_0_3, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_migration_offer},
+     GATE_ADMINISTRATOR, COMMAND, request_migration_offer},
     {{"migration-poll", SINCE_0_3, REQUEST_REPEATABLE,
       {NEEDS(TEXT, "volume"), MAY(OBJECT, "target"), MAY(FLAG, "force"), MAY(UNUSED, "replicas"),
        MAY(UNUSED, "ok")}},
@@ -363,11 +368,11 @@ static const struct row rows[] = {
     {{"migration-begin", SINCE_0_3, REQUEST_ONCE,
       {NEEDS(TEXT, "volume"), MAY(OBJECT, "target"), MAY(LIST, "replicas"),
        MAY(NUMBER, "revision"), MAY(FLAG, "prove"), MAY(UNUSED, "ok")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_migration_begin},
+     GATE_ADMINISTRATOR, COMMAND, request_migration_begin},
     {{"migration-state", SINCE_0_3, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
      GATE_CLIENT, AFTER_REGISTRY, request_migration_state},
     {{"migration-cancel", SINCE_0_3, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), MAY(FLAG, "force")}},
-     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_migration_cancel},
+     GATE_ADMINISTRATOR, COMMAND, request_migration_cancel},
     {{"volume-admit", SINCE_0_3, REQUEST_ONCE,
       {MAY(TEXT, "secret"), MAY(OBJECT, "offer"), MAY(FLAG, "check"), MAY(NUMBER, "ticket"),
        MAY(OBJECT, "credentials"), MAY(LIST, "replicas"), MAY(UNUSED, "ok")}},
@@ -389,7 +394,7 @@ static const struct row rows[] = {
       {MAY(TEXT, "level"), MAY(TEXT, "slow")}},
      GATE_NODE, AT_ONCE, request_log},
     {{"stop", SINCE_0_1, REQUEST_REPEATABLE | REQUEST_LOCAL, {MAY(UNUSED, "force")}},
-     GATE_NODE, AT_ONCE, request_stop},
+     GATE_NODE, URGENT_COMMAND, request_stop},
 };
 /* clang-format on */
 
@@ -401,12 +406,8 @@ const struct request_spec *request_declaration(const json_t *request)
 /* Has the registry told what there is, this node's own figures included? */
 static bool knows(const struct cell *cell)
 {
-    bool own = false;
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        own = own || (cell->nodes[i].record.number == cell->file.node &&
-                      cell->nodes[i].alive_revision != 0);
-    return own && cell->nodes_known && cell->alive_known && cell->volumes_known &&
-           cell->views_known;
+    const struct cell_node *self = cell_node(cell, cell->file.node);
+    return cell->catalog->known && self && self->alive_revision != 0;
 }
 
 static void dispatch(struct ask *ask);
@@ -414,60 +415,6 @@ static void dispatch(struct ask *ask);
 static void run_again(struct env_timer *timer)
 {
     dispatch(OWNER(timer, struct ask, timer));
-}
-
-/* The next name of a volume in the question that has to be read from the registry, or NULL. */
-static const char *next_name(struct ask *ask, const struct row *row)
-{
-    static const char *const parameters[] = {"volume", "name"};
-    while (ask->name.taken < (row->when == AFTER_NAMES ? 2u : 1u)) {
-        const char *name = json_get_string(ask->json, parameters[ask->name.taken++]);
-        if (!name || !record_name_sound(name))
-            continue;
-        const struct cell_volume *volume = volume_named(ask->cell, name);
-        if (row->when == AFTER_NAMES || !volume ||
-            (volume->record.deleted && strcmp(volume->record.name, name) == 0))
-            return name;
-    }
-    return NULL;
-}
-
-static void name_read(struct registry_read *read)
-{
-    struct ask *ask = read->ctx;
-    INVARIANT(ask->name.taken > 0 && read->count <= 1);
-    ask->name.revision = read->err == OK && read->count ? read->items[0].revision : 0;
-    ask->name.read_at = read->err == OK ? read->revision : 0;
-    ask->began_ns = cell_now(ask->cell);
-    dispatch(ask);
-}
-
-/* RQ3: the watch lags behind a change on another node, but a read is linearisable. False: no read
- * is needed. */
-static bool read_name(struct ask *ask, const struct row *row)
-{
-    struct cell *cell = ask->cell;
-    const char *name = knows(cell) && !registry_trouble(cell)[0] ? next_name(ask, row) : NULL;
-    if (!name)
-        return false;
-    uint8_t uuid[16];
-    const char *kind = record_uuid(name, uuid) ? "volume" : "name";
-    ask->name.read = (struct registry_read){
-        .key = record_key_text(ask->name.key, kind, name), .done = name_read, .ctx = ask};
-    cell->registry->ops->read(cell->registry, &ask->name.read);
-    return true;
-}
-
-/* Has the watch yet to report what the last read_name found? */
-static bool name_lags(const struct ask *ask)
-{
-    const struct mirror *mirror = local_copy_current(ask->cell);
-    if (!mirror || !ask->name.read_at)
-        return false;
-    uint64_t watched = mirror_get(mirror, ask->name.key)->revision;
-    if (ask->name.revision)
-        return mirror->revision < ask->name.revision;
-    return watched && watched <= ask->name.read_at;
 }
 
 /* A mount takes the first answer. One from saved records just lets current nodes go first. */
@@ -479,14 +426,40 @@ static uint64_t patience_of(const struct ask *ask)
     return saved ? SAVED_NS : PATIENCE_NS;
 }
 
-static bool awaits_watch(const struct ask *ask, const struct row *row)
+/* RQ2 */
+static bool awaits_watch(const struct ask *ask)
 {
     const struct cell *cell = ask->cell;
-    uint64_t waited = cell_now(cell) - ask->began_ns;
-    if (name_lags(ask))
-        return waited < (row->when == AFTER_NAMES ? CELL_REGISTRY_MS * CELL_MS : PATIENCE_NS);
-    bool lags = !knows(cell) || (local_copy_lags(cell) && !registry_trouble(cell)[0]); /* RQ2 */
-    return lags && waited < patience_of(ask);
+    bool lags = !knows(cell) || (catalog_lags(cell->catalog) && !registry_trouble(cell)[0]);
+    return lags && cell_now(cell) - ask->began_ns < patience_of(ask);
+}
+
+/* RQ3. Without the registry, a request goes on with what is known. */
+static bool needs_barrier(const struct ask *ask, const struct row *row)
+{
+    const char *name = json_get_string(ask->json, "volume");
+    const struct cell_volume *volume = name ? volume_named(ask->cell, name) : NULL;
+    bool by_name = volume && strcmp(volume->record.name, name) == 0;
+    if (!knows(ask->cell))
+        return false;
+    if (row->when == COMMAND)
+        return name || !registry_trouble(ask->cell)[0];
+    return name && !registry_trouble(ask->cell)[0] &&
+           (!volume || (by_name && (volume->record.deleted || row->run == request_resolve)));
+}
+
+static void barrier_passed(struct barrier *barrier, enum err err)
+{
+    struct ask *ask = OWNER(barrier, struct ask, barrier);
+    const struct row *row = schema_find(SCHEMA_OF(rows), ask->json);
+    if (ask->cell->stopping)
+        ask_fail(ask, ERR_BUSY, "PactFS is stopping.");
+    else if (err == ERR_CONFLICT)
+        ask_fail(ask, ERR_REGISTRY,
+                 "This node lags behind the registry, so nothing was changed. Try again, or use "
+                 "another node.");
+    else
+        row->run(ask);
 }
 
 static void dispatch(struct ask *ask)
@@ -494,16 +467,20 @@ static void dispatch(struct ask *ask)
     struct cell *cell = ask->cell;
     const struct row *row = schema_find(SCHEMA_OF(rows), ask->json);
     INVARIANT(row && gate_call(ask->role, row->least)); /* RQ1 */
+    bool waits = row->when == AFTER_REGISTRY || row->when == COMMAND;
     if (cell->stopping && row->run != request_stop) {
         ask_fail(ask, ERR_BUSY, "PactFS is stopping.");
-    } else if (row->when != AT_ONCE && awaits_watch(ask, row)) {
+    } else if (waits && awaits_watch(ask)) {
         ask->timer.fire = run_again;
         cell->env->ops->timer_start(cell->env, &ask->timer, AGAIN_NS);
-    } else if (row->when == AFTER_NAMES && name_lags(ask)) { /* RQ3 */
-        ask_fail(ask, ERR_REGISTRY,
-                 "This node lags behind the registry, so nothing was changed. Try again, or use "
-                 "another node.");
-    } else if (row->when == AT_ONCE || !read_name(ask, row)) {
+    } else if (waits && needs_barrier(ask, row)) {
+        bool is_patient = row->when == COMMAND && !registry_trouble(cell)[0];
+        ask->barrier = (struct barrier){.plane = &cell->plane,
+                                        .name = json_get_string(ask->json, "volume"),
+                                        .timeout_ns = is_patient ? COMMAND_NS : PATIENCE_NS,
+                                        .done = barrier_passed};
+        barrier_begin(&ask->barrier);
+    } else {
         row->run(ask);
     }
 }
@@ -548,5 +525,7 @@ void request_run(struct ask *ask)
     ask->request = row->spec.name;
     ask->dry_run = schema_is_dry_run(ask->json);
     journal_debug("asked: %s", ask->request);
+    if (row->when == COMMAND || row->when == URGENT_COMMAND)
+        ask_identify(ask); /* RQ4 */
     dispatch(ask);
 }

@@ -35,12 +35,17 @@ void request_history(struct ask *ask);
 void request_history_here(struct ask *ask);
 void request_figures(struct ask *ask);
 
-/* volume_requests.c */
+/* creation.c */
 void request_volume_create(struct ask *ask);
+
+/* volume_requests.c */
+void request_volume_rename(struct ask *ask);
 void request_volume_set(struct ask *ask);
 void request_volume_delete(struct ask *ask);
 void request_volume_purge(struct ask *ask);
 void request_volume_restore(struct ask *ask);
+
+/* hand_over.c */
 void request_volume_move(struct ask *ask);
 void request_hand_over(struct ask *ask);
 
@@ -64,9 +69,6 @@ void request_certificates(struct ask *ask);
 /* guests.c */
 void request_guests(struct ask *ask);
 void request_guests_here(struct ask *ask);
-
-/* leader.c */
-void request_leave(struct ask *ask);
 
 /* lost.c */
 void request_find(struct ask *ask);

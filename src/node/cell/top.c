@@ -38,7 +38,7 @@ void request_top(struct ask *ask)
         return;
     }
     json_t *volumes = json_array();
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next)
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
         if ((!named || v == named) && leads(cell, v))
             json_array_append_new(volumes, volume_top(cell, v));
     ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "volumes", volumes));

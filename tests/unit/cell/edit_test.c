@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * edit_test.c: ED1 and ED2 of node/cell/registry/edit.c, with a simulated registry that misses its
+ * edit_test.c: ED1 and ED2 of core/cell/edit.c, with a simulated registry that misses its
  * deadline.
  */
 #include <setjmp.h>
@@ -13,13 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/cell/cell_private.h"
-#include "node/cell/registry/edit.h"
-#include "node/cell/registry/local_copy.h"
+#include "core/cell/edit.h"
 #include "sim/registry/registry.h"
 
 #define KEY         "volumes/home"
-#define NO_HOME     "/nonexistent"
 #define DEADLINE_NS (1000 * CELL_MS)
 #define ENDED_NS    (2 * (CELL_REGISTRY_MS * CELL_MS))
 
@@ -35,7 +32,7 @@ struct creation {
 
 static struct sim *sim;
 static struct sim_registry *service;
-static struct cell cells[NODES];
+static struct plane planes[NODES];
 static struct creation *creations[NODES];
 
 static int set_up(void **state)
@@ -44,8 +41,8 @@ static int set_up(void **state)
     sim = sim_new(1, NULL);
     service = sim_registry_new(sim, &(struct sim_registry_options){.deadline_ns = DEADLINE_NS});
     for (uint32_t i = 0; i < NODES; i++) {
-        cells[i].env = sim_env_add(sim, NULL);
-        cells[i].registry = sim_registry_open(service, cells[i].env, i);
+        planes[i].env = sim_env_add(sim, NULL);
+        planes[i].registry = sim_registry_open(service, planes[i].env, i);
         creations[i] = NULL;
     }
     return 0;
@@ -88,7 +85,8 @@ static void done(struct edit *edit, enum err err)
 /* Returns when the first attempt's deadline has passed. */
 static void create(uint32_t node, bool unconditional)
 {
-    creations[node] = edit_new_awaited(sizeof(struct creation), &cells[node], make, done);
+    creations[node] = edit_new(sizeof(struct creation), &planes[node], make, done);
+    creations[node]->edit.awaited = true;
     creations[node]->value = node == SELF ? "own" : "rival's";
     creations[node]->unconditional = unconditional;
     edit_begin(&creations[node]->edit);
@@ -166,9 +164,5 @@ int main(void)
         TEST(a_lost_request_is_sent_again), TEST(a_lost_answer_is_found_out),
         TEST(a_rivals_write_is_no_success), TEST(an_unconditional_write_is_not_repeated),
         TEST(a_long_outage_leaves_the_outcome_unknown)};
-    for (uint32_t i = 0; i < NODES; i++) { /* it lives as long as the process, as in a node */
-        memcpy(cells[i].home.path, NO_HOME, sizeof NO_HOME);
-        local_copy_open(&cells[i]);
-    }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

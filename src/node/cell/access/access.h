@@ -24,14 +24,13 @@
 #define PACTFS_NODE_CELL_ACCESS_H
 
 #include "core/base/text.h"
+#include "core/cell/edit.h"
 #include "node/cell/ask.h"
 #include "node/cell/cell_private.h"
-#include "node/cell/registry/edit.h"
 
 /* --- table.c --- */
 
 void access_begin(struct cell *cell);
-void access_end(struct cell *cell);
 /* False: the node has neither heard from the registry nor saved any grant. */
 bool access_known(const struct cell *cell);
 /* What the restricted client may use of the volume, which may be NULL (core/wire/scopes.h). Empty:

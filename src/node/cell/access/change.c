@@ -11,6 +11,7 @@
 
 #include "node/cell/access/private.h"
 #include "node/cell/calls.h"
+#include "node/cell/commands.h"
 #include "node/cell/registry/local_copy.h"
 
 #define CONFIRM_MS 2500u
@@ -36,14 +37,14 @@ void access_put(struct edit *edit, const char *prefix, const char *name, const j
 
 /* --- records that nobody needs --- */
 
-static bool is_obsolete(struct cell *cell, const struct mirror_entry *entry)
+static bool is_obsolete(struct cell *cell, const struct key_entry *entry)
 {
     const struct cell_access *access = access_table(cell);
     const bool of_grant = registry_key_begins(entry->key, ACCESS_GRANT_KEYS);
     const json_t *grant =
         of_grant ? json_object_get(access->grants, entry->key + strlen(ACCESS_GRANT_KEYS)) : NULL;
     if (grant) /* a volume that is newer than this node's list has no old grant */
-        return cell->volumes_known && !grant_volume(cell, grant) &&
+        return cell->catalog->known && !grant_volume(cell, grant) &&
                now_s(cell) - json_get_integer(grant, "created") > REMOVED_S;
     json_t *record = json_loadb((const char *)entry->value.data, entry->value.len, 0, NULL);
     const json_int_t removed = json_get_integer(record, "removed");
@@ -55,10 +56,10 @@ static bool is_obsolete(struct cell *cell, const struct mirror_entry *entry)
 /* Each change deletes more of them than it leaves. */
 static void tidy(struct edit *edit)
 {
-    const struct mirror *mirror = &edit->cell->access->mirror;
+    struct key_range range = catalog_keys(edit->cell->catalog, "access/");
     INVARIANT(edit->write_count == 1);
-    for (uint32_t i = 0; i < mirror->count && edit->write_count < EDIT_KEYS / 2; i++) {
-        const struct mirror_entry *entry = &mirror->entries[i];
+    for (uint32_t i = 0; i < range.count && edit->write_count < EDIT_KEYS / 2; i++) {
+        const struct key_entry *entry = &range.entries[i];
         if (strcmp(entry->key, edit->writes[0].key) == 0 || !is_obsolete(edit->cell, entry))
             continue;
         edit_expect(edit, entry->key, entry->revision);
@@ -115,11 +116,6 @@ static void confirm_at(struct access_change *change, const struct record_node *n
                                .ctx = confirmation});
 }
 
-static bool has_revision(const struct mirror *mirror, uint64_t revision)
-{
-    return mirror && mirror_get(mirror, ACCESS_CHANGED_KEY)->revision >= revision;
-}
-
 static void await_again(struct env_timer *timer)
 {
     request_access_await(OWNER(timer, struct ask, timer));
@@ -129,8 +125,8 @@ void request_access_await(struct ask *ask)
 {
     struct cell *cell = ask->cell;
     const uint64_t revision = (uint64_t)json_get_integer(ask->json, "revision");
-    if (has_revision(&cell->access->mirror, revision) &&
-        has_revision(local_copy_current(cell), revision)) {
+    if (catalog_is_own(cell->catalog) &&
+        catalog_key(cell->catalog, ACCESS_CHANGED_KEY)->revision >= revision) {
         local_copy_flush(cell); /* AC5 */
         ask_done(ask);
     } else if (cell->stopping || cell_now(cell) - ask->began_ns > AWAIT_NS) {
@@ -150,10 +146,7 @@ static enum err make_edit(struct edit *edit)
     char nonce[24];
     change->error.text[0] = 0;
     json_object_clear(change->answer);
-    if (!cell->access->mirror.filled)
-        return ERR_REGISTRY;
-    edit_expect(edit, ACCESS_CHANGED_KEY,
-                mirror_get(&cell->access->mirror, ACCESS_CHANGED_KEY)->revision); /* AH1 */
+    edit_read(edit, ACCESS_CHANGED_KEY); /* AH1 */
     enum err err = change->make(change);
     if (err != OK)
         return err;
@@ -180,14 +173,14 @@ static void edited(struct edit *edit, enum err err)
     json_object_set_new(change->answer, "away", json_array());
     json_object_set_new(change->answer, "silent", json_array());
     change->awaited = 1;
-    for (uint32_t i = 0; !edit->dry_run && i < cell->node_count; i++)
-        confirm_at(change, &cell->nodes[i].record);
+    for (uint32_t i = 0; !edit->dry_run && i < cell->catalog->node_count; i++)
+        confirm_at(change, &cell->catalog->nodes[i].record);
     count_down(change);
 }
 
 void access_change(struct ask *ask, enum err (*make)(struct access_change *change))
 {
-    struct access_change *change = edit_new_awaited(sizeof *change, ask->cell, make_edit, edited);
+    struct access_change *change = ask_edit(sizeof *change, ask, make_edit, edited);
     change->edit.dry_run = ask->dry_run;
     change->ask = ask;
     change->make = make;

@@ -8,14 +8,14 @@
 #include "core/labels/labels.h"
 #include "node/cell/access/private.h"
 #include "node/cell/labels/labels.h"
-#include "node/cell/registry/local_copy.h"
 
 #define ISSUED_KEYS "issued/"
 
 enum err access_check_nodes(const struct cell *cell, struct store_error *why)
 {
     enum err err = OK;
-    for (const struct cell_node *n = cell->nodes; !err && n < cell->nodes + cell->node_count; n++)
+    for (const struct cell_node *n = cell->catalog->nodes;
+         !err && n < cell->catalog->nodes + cell->catalog->node_count; n++)
         if (n->record.number != cell->file.node)
             err = wire_require(versions_of(&cell->versions, n->record.number), WIRE_FEATURE_GRANTS,
                                n->record.name, why);
@@ -28,7 +28,7 @@ enum err access_choose_name(struct cell *cell, const char *wanted, bool numbers,
                             char out[RECORD_NAME_MAX], struct store_error *why)
 {
     const struct cell_access *access = access_table(cell);
-    if (!access->mirror.filled)
+    if (!access->cell->catalog->filled)
         return err_say(why, ERR_REGISTRY, "This node has not heard from the registry. Try again.");
     if (json_object_size(access->machines) >= ACCESS_RECORDS_MAX)
         return err_say(why, ERR_LIMIT,
@@ -55,7 +55,7 @@ static const json_t *expect_machine(struct edit *edit, const char *name)
     char key[REGISTRY_KEY_MAX + 1];
     const struct cell_access *access = access_table(edit->cell);
     snprintf(key, sizeof key, ACCESS_MACHINE_KEYS "%s", name);
-    edit_expect(edit, key, mirror_get(&access->mirror, key)->revision);
+    edit_read(edit, key);
     return json_object_get(access->machines, name);
 }
 
@@ -77,12 +77,11 @@ void access_enrol(struct edit *edit, const struct identity *client, const char *
 
 bool access_has_namesake(const struct cell *cell, const char *name)
 {
-    const struct mirror *mirror = local_copy_current(cell);
+    struct key_range range = catalog_keys(cell->catalog, ISSUED_KEYS);
     bool found = false;
-    for (uint32_t i = 0; mirror && i < mirror->count && !found; i++) {
-        const struct mirror_entry *entry = &mirror->entries[i];
-        if (!registry_key_begins(entry->key, ISSUED_KEYS) ||
-            serial_revoked(cell, strtoull(entry->key + strlen(ISSUED_KEYS), NULL, 10)))
+    for (uint32_t i = 0; i < range.count && !found; i++) {
+        const struct key_entry *entry = &range.entries[i];
+        if (serial_revoked(cell, strtoull(entry->key + strlen(ISSUED_KEYS), NULL, 10)))
             continue;
         json_t *issued = json_loadb((const char *)entry->value.data, entry->value.len, 0, NULL);
         const char *owner = json_get_string(issued, "name");

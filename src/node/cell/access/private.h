@@ -8,7 +8,6 @@
 #include "io/json.h"
 #include "io/registry/copy.h"
 #include "node/cell/access/access.h"
-#include "node/cell/registry/mirror.h"
 
 #define ACCESS_MACHINE_KEYS "access/machine/"
 #define ACCESS_GRANT_KEYS   "access/grant/"
@@ -19,8 +18,7 @@ struct access_change;
 
 struct cell_access {
     struct cell *cell;
-    struct mirror mirror;
-    uint64_t parsed;  /* mirror.changes, when the objects below were made */
+    bool parsed;      /* the objects below are current */
     json_t *machines; /* by name */
     json_t *grants;   /* by ID; none of a machine that was deleted */
     json_t *scopes;   /* a cache, by volume and machine */

@@ -9,7 +9,6 @@
 #include "core/labels/labels.h"
 #include "core/wire/scopes.h"
 #include "node/cell/access/private.h"
-#include "node/cell/registry/local_copy.h"
 
 #define CACHED_MAX 16384u /* lists of scopes */
 
@@ -37,13 +36,12 @@ static bool is_grant(const json_t *record, const json_t *machines)
 }
 
 /* Machines first, if `machines` is NULL; then their grants. */
-static json_t *parse(const struct mirror *mirror, const char *prefix, const json_t *machines)
+static json_t *parse(const struct catalog *catalog, const char *prefix, const json_t *machines)
 {
     json_t *all = json_object();
-    for (const struct mirror_entry *e = mirror->entries; e && e < mirror->entries + mirror->count;
-         e++) {
-        if (!registry_key_begins(e->key, prefix))
-            continue;
+    struct key_range range = catalog_keys(catalog, prefix);
+    for (uint32_t i = 0; i < range.count; i++) {
+        const struct key_entry *e = &range.entries[i];
         json_t *record = json_loadb((const char *)e->value.data, e->value.len, 0, NULL);
         if (machines ? is_grant(record, machines) : is_machine(record))
             json_object_set(all, e->key + strlen(prefix), record);
@@ -55,14 +53,14 @@ static json_t *parse(const struct mirror *mirror, const char *prefix, const json
 struct cell_access *access_table(struct cell *cell)
 {
     struct cell_access *access = cell->access;
-    if (access->machines && access->parsed == access->mirror.changes)
+    if (access->parsed)
         return access;
     json_decref(access->machines);
     json_decref(access->grants);
     json_object_clear(access->scopes);
-    access->parsed = access->mirror.changes;
-    access->machines = parse(&access->mirror, ACCESS_MACHINE_KEYS, NULL);
-    access->grants = parse(&access->mirror, ACCESS_GRANT_KEYS, access->machines);
+    access->parsed = true;
+    access->machines = parse(cell->catalog, ACCESS_MACHINE_KEYS, NULL);
+    access->grants = parse(cell->catalog, ACCESS_GRANT_KEYS, access->machines);
     return access;
 }
 
@@ -78,11 +76,19 @@ static void tell_client(void *ctx, uint32_t peer)
                                     .call.text = bytes_from("{\"grants_changed\":true}")});
 }
 
-static void changed(struct mirror *mirror, const char *key)
+static void all_changed(struct registry_watch *watch)
 {
-    struct cell *cell = OWNER(mirror, struct cell_access, mirror)->cell;
-    if (mirror->current && cell->transport && (!key[0] || strcmp(key, ACCESS_CHANGED_KEY) == 0))
+    struct cell *cell = watch->ctx;
+    cell->access->parsed = false;
+    if (cell->transport)
         transport_clients(cell->transport, tell_client, cell);
+}
+
+static void changed(struct registry_watch *watch, const struct registry_item *item)
+{
+    ((struct cell *)watch->ctx)->access->parsed = false;
+    if (strcmp(item->key, ACCESS_CHANGED_KEY) == 0)
+        all_changed(watch);
 }
 
 void access_begin(struct cell *cell)
@@ -90,20 +96,13 @@ void access_begin(struct cell *cell)
     struct cell_access *access = cell->access = zalloc(sizeof *cell->access);
     access->cell = cell;
     access->scopes = json_object();
-    access->mirror.limit = UINT32_MAX; /* the requests that write records bound them */
-    access->mirror.notify = changed;
-    local_copy_restore(cell, "access/", mirror_restore, &access->mirror); /* AC5 */
-    mirror_begin(&access->mirror, cell->registry, "access/");
-}
-
-void access_end(struct cell *cell)
-{
-    mirror_end(&cell->access->mirror, cell->registry);
+    cell_watch(cell, (struct registry_watch){
+                         .prefix = "access/", .changed = changed, .caught_up = all_changed});
 }
 
 bool access_known(const struct cell *cell)
 {
-    return cell->access && (cell->access->mirror.filled || cell->access->mirror.restored);
+    return cell->access && catalog_covers(cell->catalog, "access/"); /* AC5 */
 }
 
 /* --- rights --- */

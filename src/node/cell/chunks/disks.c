@@ -116,7 +116,7 @@ static void look_later(struct disk *disk)
     l->now_ns = disk->looks_ns = cell_now(disk->cell);
     l->clears = disk->drained;
     l->deleted_count = 0;
-    for (const struct cell_volume *v = disk->cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = disk->cell->catalog->volumes; v; v = v->next) {
         if (!cell_may_restore_chunks(v))
             continue;
         l->deleted = grow(l->deleted, l->deleted_count, &l->deleted_room, sizeof *l->deleted);

@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/presence.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/chunks/report.h"
 #include "node/cell/volumes/chunks.h"
-#include "node/cell/volumes/places.h"
 
 #define PAUSE_NS (250 * CELL_MS)
 #define STALE_NS (10000 * CELL_MS) /* nobody has looked for so long: the result is forgotten */
@@ -34,7 +34,7 @@ struct drain {
 static const struct cell_volume *next_volume(const struct cell *cell, const uint8_t after[16])
 {
     const struct cell_volume *next = NULL;
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next) {
         const uint8_t *uuid = v->record.identity.uuid;
         if (cell_has_chunks(v) && !v->record.deleted && v->view.number &&
             memcmp(uuid, after, 16) > 0 &&
@@ -153,7 +153,7 @@ struct drained drain_look(struct cell *cell, uint32_t node, uint32_t disk)
         cell->drains = drain;
     }
     if (!drain->asks && (!drain->ended_ns || cell_now(cell) - drain->ended_ns >= PAUSE_NS)) {
-        bool knows = cell->volumes_known && cell->views_known;
+        bool knows = cell->catalog->known;
         drain->asks = true;
         drain->sum = (struct drained){.empty = knows, .counted = knows};
         memset(drain->volume, 0, sizeof drain->volume);
@@ -180,7 +180,7 @@ json_t *drain_progress(const struct drained *drained)
 
 enum err drain_possible(struct cell *cell, uint32_t node, struct store_error *why)
 {
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next) {
         if (cell_may_restore_chunks(v) && node_alive(cell, node))
             return err_say(why, ERR_NO_VIEW,
                            "The node may have chunks of the deleted volume '%s', which can still "
@@ -189,8 +189,8 @@ enum err drain_possible(struct cell *cell, uint32_t node, struct store_error *wh
                            v->record.name, v->record.name, v->record.name);
         if (!cell_has_chunks(v) || v->record.deleted)
             continue;
-        uint32_t before = places_domains(cell, &v->contract, &v->on, 0);
-        uint32_t after = places_domains(cell, &v->contract, &v->on, node);
+        uint32_t before = places_domains(cell->catalog, &v->contract, &v->on, 0);
+        uint32_t after = places_domains(cell->catalog, &v->contract, &v->on, node);
         uint32_t fragments = v->contract.cold.data + v->contract.cold.parity;
         if (after < before && after < fragments)
             return err_say(why, ERR_NO_VIEW,

@@ -7,8 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/edit.h"
 #include "node/cell/cell_private.h"
-#include "node/cell/registry/edit.h"
+#include "node/cell/commands.h"
 
 /* --- HD2 --- */
 
@@ -99,7 +100,7 @@ void request_volume_release(struct ask *ask)
             volume->record.name);
         return;
     }
-    struct release *release = edit_new_awaited(sizeof *release, ask->cell, release_make, released);
+    struct release *release = ask_edit(sizeof *release, ask, release_make, released);
     release->ask = ask;
     memcpy(release->uuid, volume->record.identity.uuid, sizeof release->uuid);
     edit_begin(&release->edit);

@@ -8,14 +8,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/edit.h"
+#include "core/cell/presence.h"
 #include "core/chunk/returning.h"
 #include "core/contract/returning.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/chunks/report.h"
-#include "node/cell/registry/edit.h"
 #include "node/cell/volumes/chunks.h"
-#include "node/cell/volumes/places.h"
 
 #define MIB         (UINT64_C(1) << 20)
 #define SPARE_BYTES (64 * MIB) /* that a log needs beside the data, */
@@ -197,7 +197,7 @@ void cell_return_check(struct ask *ask, void (*then)(struct ask *ask))
         return;
     }
     struct store_error why;
-    if (places_all_have(cell, WIRE_FEATURE_RETURN_TO_LOG, &why) != OK) {
+    if (places_all_have(cell->catalog, WIRE_FEATURE_RETURN_TO_LOG, &why) != OK) {
         ask_fail(ask, ERR_NOTSUP, "%s", why.text);
         return;
     }
@@ -273,10 +273,10 @@ static void reworded(struct edit *edit, enum err err)
 void cell_return_tick(struct cell *cell, uint64_t ticks)
 {
     char text[CONTRACT_PRINT_MAX];
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next) {
         if (!is_led_here(cell, v) || (!cell_returns(v) && ticks % LOOK_EVERY) || !due_text(v, text))
             continue;
-        struct rewording *rewording = edit_new(sizeof *rewording, cell, reword, reworded);
+        struct rewording *rewording = edit_new(sizeof *rewording, &cell->plane, reword, reworded);
         memcpy(rewording->uuid, v->record.identity.uuid, sizeof rewording->uuid);
         edit_begin(&rewording->edit);
     }

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/presence.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/report.h"
-#include "node/cell/volumes/places.h"
 #include "node/volume_health.h"
 
 #define AWAY_MS  300u /* EV3 */
@@ -270,7 +270,7 @@ static void add_replicas(struct collection *c, const struct cell_volume *volume)
     struct cell *cell = c->ask->cell;
     uint32_t nodes[GROUP_MAX + 1], count = nodes_of(volume, nodes);
     struct places_view places;
-    places_look(cell, volume, &places);
+    places_look(&cell->plane, volume, &places);
     for (uint32_t i = 0; i < count; i++) {
         bool expected =
             places_there(&places, nodes[i]) && !transport_trouble(cell->transport, nodes[i])[0];

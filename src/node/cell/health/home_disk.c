@@ -82,8 +82,8 @@ bool node_read_only(const struct cell *cell, uint32_t number)
 {
     if (number == cell->file.node)
         return cell->home_disk.read_only;
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        if (cell->nodes[i].record.number == number)
-            return cell->nodes[i].alive_revision && cell->nodes[i].read_only;
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++)
+        if (cell->catalog->nodes[i].record.number == number)
+            return cell->catalog->nodes[i].alive_revision && cell->catalog->nodes[i].read_only;
     return false;
 }

@@ -6,45 +6,19 @@
 
 #include <stdlib.h>
 
+#include "core/cell/selection.h"
 #include "io/json.h"
-#include "node/cell/registry/local_copy.h"
-
-#define POLL_NS    (2 * CELL_MS)
-#define VISIBLE_NS (1000 * CELL_MS) /* for a change to come back through the watch */
-
-void labels_begin(struct cell *cell)
-{
-    cell->labels = zalloc(sizeof *cell->labels);
-    local_copy_restore(cell, "label/", mirror_restore, &cell->labels->mirror);
-    mirror_begin(&cell->labels->mirror, cell->registry, "label/");
-}
-
-void labels_end(struct cell *cell)
-{
-    mirror_end(&cell->labels->mirror, cell->registry);
-}
-
-static const char *labels_at(const struct cell *cell, const char *key)
-{
-    struct bytes value = mirror_get(&cell->labels->mirror, key)->value;
-    return labels_valid(value) ? (const char *)value.data : "";
-}
+#include "node/cell/commands.h"
 
 const char *labels_of_uuid(const struct cell *cell, const uint8_t uuid[16])
 {
     char key[REGISTRY_KEY_MAX + 1];
-    return labels_at(cell, record_key_uuid(key, "label/volume", uuid));
+    return catalog_labels(cell->catalog, record_key_uuid(key, "label/volume", uuid));
 }
 
 const char *labels_of_volume(const struct cell *cell, const struct cell_volume *volume)
 {
     return labels_of_uuid(cell, volume->record.identity.uuid);
-}
-
-const char *labels_of_node(const struct cell *cell, uint32_t number)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    return labels_at(cell, record_key_number(key, "label/node", number));
 }
 
 json_t *labels_json(const char *labels)
@@ -58,7 +32,7 @@ json_t *labels_json(const char *labels)
 
 static bool are_known(struct ask *ask)
 {
-    if (ask->cell->labels->mirror.filled)
+    if (ask->cell->catalog->filled)
         return true;
     ask_fail(ask, ERR_REGISTRY,
              "This node has not reached the registry yet, and does not know the labels. See: "
@@ -110,10 +84,42 @@ void request_labels(struct ask *ask)
     char key[REGISTRY_KEY_MAX + 1];
     uint32_t node;
     if (asked_key(ask, key, &node))
-        ask_finish(ask, answer_with(labels_at(ask->cell, key)));
+        ask_finish(ask, answer_with(catalog_labels(ask->cell->catalog, key)));
+}
+
+void labels_report_placement(const struct cell *cell, const struct cell_volume *volume,
+                             json_t *line)
+{
+    const char *selector = selection_of(cell->catalog, volume);
+    if (!selector[0])
+        return;
+    json_object_set_new(line, "on_labels", json_string(selector));
+    json_object_set_new(line, "misplaced", json_number(selection_misplaced(cell->catalog, volume)));
 }
 
 /* --- changing --- */
+
+#define POLL_NS    (2 * CELL_MS)
+#define VISIBLE_NS (1000 * CELL_MS) /* for a change to come back through the watch */
+
+/* The volumes with a replica on this node whose selector matches the labels `before`, but not those
+ * `after`: [{"volume", "on_labels", "moves": another node can take the replica}]. */
+static json_t *displaced_by(const struct catalog *catalog, uint32_t node, const char *before,
+                            const char *after)
+{
+    json_t *displaced = json_array();
+    for (const struct cell_volume *v = catalog->volumes; v; v = v->next) {
+        const char *selector = selection_of(catalog, v);
+        if (!selector[0] || !volume_is_live(v) || !volume_names(v, node) || trusts_nobody(v) ||
+            contract_mentions(&v->contract, catalog_node_name(catalog, node)) ||
+            !selector_matches(selector, before) || selector_matches(selector, after))
+            continue;
+        json_array_append_new(displaced,
+                              json_pack("{s:s, s:s, s:b}", "volume", v->record.name, "on_labels",
+                                        selector, "moves", selection_can_move(catalog, v)));
+    }
+    return displaced;
+}
 
 struct labelling {
     struct edit edit; /* first */
@@ -121,7 +127,6 @@ struct labelling {
     char key[REGISTRY_KEY_MAX + 1];
     uint32_t node; /* 0: they are a volume's */
     struct text before, labels;
-    uint64_t revision; /* that the change replaces */
     struct store_error error;
     struct env_timer timer;
     uint64_t until_ns;
@@ -131,12 +136,11 @@ static enum err labelling_make(struct edit *edit)
 {
     struct labelling *labelling = (struct labelling *)edit;
     const json_t *changes = json_object_get(labelling->ask->json, "changes");
-    labelling->revision = mirror_get(&edit->cell->labels->mirror, labelling->key)->revision;
     labelling->error.text[0] = '\0';
-    edit_expect(edit, labelling->key, labelling->revision);
+    edit_read(edit, labelling->key);
     text_clear(&labelling->labels);
     text_clear(&labelling->before);
-    text_add(&labelling->before, "%s", labels_at(edit->cell, labelling->key));
+    text_add(&labelling->before, "%s", catalog_labels(edit->cell->catalog, labelling->key));
     text_add(&labelling->labels, "%s", text_string(&labelling->before));
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const char *word = json_string_value(json_array_get(changes, i));
@@ -158,14 +162,12 @@ static void labelling_free(struct labelling *labelling)
     free(labelling);
 }
 
-/* The user's next command, such as a selection, must see the change. */
+/* Which replicas can move depends on the new labels. */
 static void answer_when_visible(struct env_timer *timer)
 {
     struct labelling *labelling = OWNER(timer, struct labelling, timer);
     struct cell *cell = labelling->edit.cell;
-    bool no_change = labelling->revision == 0 && labelling->labels.len == 0;
-    if (!no_change && cell_now(cell) < labelling->until_ns &&
-        mirror_get(&cell->labels->mirror, labelling->key)->revision == labelling->revision) {
+    if (catalog_lags(cell->catalog) && cell_now(cell) < labelling->until_ns) {
         cell->env->ops->timer_start(cell->env, timer, POLL_NS);
         return;
     }
@@ -175,7 +177,7 @@ static void answer_when_visible(struct env_timer *timer)
     if (labelling->node)
         json_object_set_new(
             answer, "displaced",
-            place_displaced(cell, labelling->node, text_string(&labelling->before), labels));
+            displaced_by(cell->catalog, labelling->node, text_string(&labelling->before), labels));
     ask_finish(labelling->ask, answer);
     labelling_free(labelling);
 }
@@ -198,8 +200,7 @@ static void labelling_done(struct edit *edit, enum err err)
 
 void request_label(struct ask *ask)
 {
-    struct labelling *labelling =
-        edit_new_awaited(sizeof *labelling, ask->cell, labelling_make, labelling_done);
+    struct labelling *labelling = ask_edit(sizeof *labelling, ask, labelling_make, labelling_done);
     labelling->ask = ask;
     if (asked_key(ask, labelling->key, &labelling->node))
         edit_begin(&labelling->edit);

@@ -76,16 +76,17 @@ static void set_trouble(struct ldap_sync *sync, const char *sentence)
 /* LD2 */
 static bool may_write(const struct cell *cell)
 {
-    const struct cell_node *self = cell_node((struct cell *)(uintptr_t)cell, cell->file.node);
-    return leads_cell(cell) && self && self->seen && cell->volumes_known && migration_known(cell) &&
-           cell->labels->mirror.current && !registry_trouble(cell)[0];
+    return leads_cell(cell) && catalog_is_own(cell->catalog) && !registry_trouble(cell)[0];
 }
 
 /* Changes whenever a volume's record or a label does. */
 static uint64_t version_of(const struct cell *cell)
 {
-    uint64_t sum = cell->labels->mirror.changes;
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next)
+    struct key_range labels = catalog_keys(cell->catalog, "label/");
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < labels.count; i++)
+        sum += checksum64(&labels.entries[i].revision, sizeof(uint64_t), 1);
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
         sum += checksum64(&v->revision, sizeof v->revision, 0);
     return sum;
 }
@@ -140,7 +141,7 @@ static void make_plan(struct ldap_sync *sync, const struct bytes *found, struct 
     const struct cell *cell = sync->cell;
     char name[RECORD_NAME_MAX];
     struct entries entries = {.cell = cell, .selector = sync->settings.where};
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next)
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
         if (v->revision && !v->record.deleted)
             add_entry(&entries, v->record.name, v->record.identity.uuid, v->record.created);
     migration_each_forwarded(cell, add_moved, &entries);

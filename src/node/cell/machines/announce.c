@@ -68,10 +68,10 @@ static void print_records(const struct cell *cell, struct text *out)
 {
     struct srv_node nodes[CELL_NODES_MAX];
     uint32_t count = 0;
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        if (!cell->nodes[i].record.leaving)
-            nodes[count++] =
-                (struct srv_node){cell->nodes[i].record.number, cell->nodes[i].record.address};
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++)
+        if (!cell->catalog->nodes[i].record.leaving)
+            nodes[count++] = (struct srv_node){cell->catalog->nodes[i].record.number,
+                                               cell->catalog->nodes[i].record.address};
     text_clear(out);
     srv_print(cell->file.name, nodes, count, SRV_UPDATE, out);
 }

@@ -54,10 +54,10 @@ static void answered(void *ctx, enum err err, json_t *answer)
 
 void authority_key_tick(struct cell *cell, uint64_t turn)
 {
-    if (cell->node_count == 0 || !cell->nodes_known || certificate_authority(cell) ||
+    if (cell->catalog->node_count == 0 || !cell->catalog->known || certificate_authority(cell) ||
         !certificate_key_holder(cell, cell->file.node))
         return;
-    uint32_t number = cell->nodes[turn % cell->node_count].record.number;
+    uint32_t number = cell->catalog->nodes[turn % cell->catalog->node_count].record.number;
     if (number == cell->file.node || !node_alive(cell, number))
         return;
     call_node(cell, number,

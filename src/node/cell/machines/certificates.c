@@ -12,6 +12,7 @@
 
 #include "io/json.h"
 #include "io/whole_file.h"
+#include "node/cell/commands.h"
 #include "node/cell/machines/clock.h"
 #include "node/cell/machines/guests.h"
 #include "node/cell/machines/revoked.h"
@@ -48,8 +49,8 @@ bool certificate_authority(const struct cell *cell)
 bool certificate_key_holder(const struct cell *cell, uint32_t number)
 {
     uint32_t place = 0;
-    for (uint32_t i = 0; i < cell->node_count && place < CELL_FIRST_KEYS; i++) {
-        const struct cell_node *node = &cell->nodes[i];
+    for (uint32_t i = 0; i < cell->catalog->node_count && place < CELL_FIRST_KEYS; i++) {
+        const struct cell_node *node = &cell->catalog->nodes[i];
         place += !node->record.leaving && node->revision;
         if (node->record.number == number)
             return !node->record.leaving && node->revision;
@@ -62,14 +63,14 @@ bool certificate_key_holder(const struct cell *cell, uint32_t number)
 uint32_t certificate_authority_node(const struct cell *cell)
 {
     uint32_t holder = 0;
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        uint32_t node = cell->nodes[i].record.number;
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        uint32_t node = cell->catalog->nodes[i].record.number;
         if (node == cell->file.node || !node_alive(cell, node))
             continue;
         if (node <= CELL_FIRST_KEYS)
             return node;
-        bool earlier_heir =
-            node < cell->file.node && cell->nodes[i].revision && !cell->nodes[i].record.leaving;
+        bool earlier_heir = node < cell->file.node && cell->catalog->nodes[i].revision &&
+                            !cell->catalog->nodes[i].record.leaving;
         if (!holder && (earlier_heir || certificate_key_holder(cell, node)))
             holder = node;
     }
@@ -253,8 +254,7 @@ void request_revoke(struct ask *ask)
                  text);
         return;
     }
-    struct revocation *revocation =
-        edit_new_awaited(sizeof *revocation, ask->cell, revoke_make, revoked);
+    struct revocation *revocation = ask_edit(sizeof *revocation, ask, revoke_make, revoked);
     revocation->edit.repeatable = true;
     revocation->ask = ask;
     revocation->serial = serial;
@@ -334,7 +334,7 @@ void certificates_tidy(struct cell *cell)
 {
     if (cell->tidying || cell_now(cell) - cell->tidied_ns < TIDY_EVERY_NS)
         return;
-    struct tidying *tidying = edit_new(sizeof *tidying, cell, tidy_make, tidy_done);
+    struct tidying *tidying = edit_new(sizeof *tidying, &cell->plane, tidy_make, tidy_done);
     cell->tidied_ns = cell_now(cell);
     cell->tidying = true;
     tidy_step(tidying);

@@ -12,8 +12,8 @@
 #ifndef PACTFS_NODE_CELL_CERTIFICATES_H
 #define PACTFS_NODE_CELL_CERTIFICATES_H
 
+#include "core/cell/edit.h"
 #include "node/cell/cell_private.h"
-#include "node/cell/registry/edit.h"
 
 #define CERTIFICATES_OF_NODE 14u /* with the node itself, less than EDIT_KEYS */
 

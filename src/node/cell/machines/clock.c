@@ -36,7 +36,7 @@ struct cell_clock {
     struct cell *cell;
     struct env_timer timer;
     struct cell_time time;
-    struct peer_clock peers[CELL_NODES_MAX]; /* as cell->nodes */
+    struct peer_clock peers[CELL_NODES_MAX]; /* as cell->catalog->nodes */
     json_t *undated;                         /* [{"volume", "from", "to"}] */
     json_t *checked; /* by UUID: the volumes whose timestamps were checked since the last jump */
     char path[HOME_PATH_MAX + 16];
@@ -140,7 +140,7 @@ static json_t *check_stamps(struct cell_clock *clock, const struct cell_volume *
 static void check_volumes(struct cell_clock *clock)
 {
     char uuid[33];
-    for (const struct cell_volume *v = clock->cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = clock->cell->catalog->volumes; v; v = v->next) {
         if (!v->host)
             continue;
         record_uuid_print(v->record.identity.uuid, uuid);
@@ -197,9 +197,9 @@ static void poll_peers(struct cell_clock *clock)
     int64_t interval = !clock->time.mono                     ? 0
                        : clock->time.verdict == CLOCK_AGREED ? POLL_NS
                                                              : DOUBT_POLL_NS;
-    for (uint32_t i = 0; i < cell->node_count; i++) {
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
         struct peer_clock *peer = &clock->peers[i];
-        uint32_t node = cell->nodes[i].record.number;
+        uint32_t node = cell->catalog->nodes[i].record.number;
         if (node == cell->file.node || peer->asking)
             continue;
         if (peer->node != node)
@@ -224,9 +224,9 @@ static void vote(struct cell_clock *clock, int64_t now)
     int64_t epochs[CELL_NODES_MAX + 1] = {system_ns() - now};
     uint32_t count = 1, nodes = 1;
     enum clock_verdict before = clock->time.verdict;
-    for (uint32_t i = 0; i < cell->node_count; i++) {
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
         const struct peer_clock *peer = &clock->peers[i];
-        uint32_t node = cell->nodes[i].record.number;
+        uint32_t node = cell->catalog->nodes[i].record.number;
         nodes += node != cell->file.node;
         if (peer->node == node && peer->heard_ns && now - peer->heard_ns < CELL_TIME_HOUR)
             epochs[count++] = peer->epoch;

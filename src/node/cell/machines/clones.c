@@ -161,11 +161,11 @@ static void told(void *ctx, enum err err, json_t *answer)
 static void tell_cell(struct cell *cell, uint32_t node, const struct node_process *clone,
                       const char *original)
 {
-    for (uint32_t i = 0; i < cell->node_count; i++) {
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
         json_t *json = json_pack("{s:s, s:o, s:s, s:I, s:s}", "request", "clone-found", "node",
                                  json_number(node), "address", clone->address, "process",
                                  (json_int_t)clone->id, "original", original);
-        call_node(cell, cell->nodes[i].record.number,
+        call_node(cell, cell->catalog->nodes[i].record.number,
                   &(struct call_options){.json = json, .timeout_ms = PROBE_MS, .done = told});
     }
 }

@@ -14,6 +14,7 @@
 #include "io/whole_file.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/machines/leave.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/manager.h"
 
@@ -37,8 +38,8 @@ static void answered(void *ctx, enum err err, json_t *answer)
 
 static void ask_somebody(struct cell *cell, uint64_t turn)
 {
-    uint32_t at = (uint32_t)(turn % cell->node_count);
-    uint32_t number = cell->nodes[at].record.number;
+    uint32_t at = (uint32_t)(turn % cell->catalog->node_count);
+    uint32_t number = cell->catalog->nodes[at].record.number;
     if (number != cell->file.node)
         call_node(cell, number,
                   &(struct call_options){.json = json_pack("{s:s}", "request", "nodes"),
@@ -95,9 +96,11 @@ static void depart(struct cell *cell)
 void departed_tick(struct cell *cell, uint64_t ticks)
 {
     const struct cell_node *self = cell_node(cell, cell->file.node);
-    bool known = cell->nodes_known && self && self->revision && !registry_trouble(cell)[0];
-    if (transport_revoked(cell->transport) || (cell->nodes_known && !known && revoked_here(cell)))
+    bool known = cell->catalog->known && self && self->revision && !registry_trouble(cell)[0];
+    if (transport_revoked(cell->transport) ||
+        (cell->catalog->known && !known && revoked_here(cell)))
         depart(cell);
-    else if (!known && cell->node_count > 1 && (ticks < cell->node_count || ticks % ASK_TICKS == 0))
-        ask_somebody(cell, ticks < cell->node_count ? ticks : ticks / ASK_TICKS);
+    else if (!known && cell->catalog->node_count > 1 &&
+             (ticks < cell->catalog->node_count || ticks % ASK_TICKS == 0))
+        ask_somebody(cell, ticks < cell->catalog->node_count ? ticks : ticks / ASK_TICKS);
 }

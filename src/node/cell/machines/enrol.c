@@ -341,7 +341,7 @@ static void decide(struct enrolling *e)
         REFUSE(e, ERR_PERM, "The invitation is for a %s.",
                cell_role_name((enum node_role)e->invite.role));
     } else if (e->next >= CELL_NODES_MAX && e->invite.role == ROLE_NODE &&
-               cell->node_count >= CELL_NODES_MAX) {
+               cell->catalog->node_count >= CELL_NODES_MAX) {
         REFUSE(e, ERR_LIMIT, "The cell has %u nodes, which is the maximum.", CELL_NODES_MAX);
     } else if (e->invite.role == ROLE_NODE && !e->shared) {
         registry_share(cell, shared, e);
@@ -450,7 +450,7 @@ void request_enrol(struct ask *ask)
                      "surviving node's home; without one, use pactfs salvage.");
         return;
     }
-    struct enrolling *e = edit_new(sizeof *e, cell, enrol_make, enrolled);
+    struct enrolling *e = edit_new(sizeof *e, &cell->plane, enrol_make, enrolled);
     char *requests = json_dumps(json_object_get(ask->json, "requests"), JSON_SORT_KEYS);
     e->edit.repeatable = true; /* a second try reads what the first has given */
     e->ask = ask;

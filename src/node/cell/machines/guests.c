@@ -219,9 +219,9 @@ void request_guests(struct ask *ask)
     *gathering = (struct gathering){
         .ask = ask, .guests = json_array(), .silent = json_array(), .known = json_object()};
     uint32_t nodes[CELL_NODES_MAX], count = 0;
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        if (node_alive(cell, cell->nodes[i].record.number))
-            nodes[count++] = cell->nodes[i].record.number;
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++)
+        if (node_alive(cell, cell->catalog->nodes[i].record.number))
+            nodes[count++] = cell->catalog->nodes[i].record.number;
     INVARIANT(count > 0); /* this one */
     gathering->awaited = count;
     for (uint32_t i = 0; i < count; i++) {

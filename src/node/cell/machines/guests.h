@@ -5,9 +5,9 @@
 #ifndef PACTFS_NODE_CELL_GUESTS_H
 #define PACTFS_NODE_CELL_GUESTS_H
 
+#include "core/cell/edit.h"
 #include "io/tls/identity.h"
 #include "node/cell/ask.h"
-#include "node/cell/registry/edit.h"
 
 /* The serial of a code, from the hash of its secret (as invite/HASH has it). */
 uint64_t guest_code(const char hash[65]);

@@ -76,8 +76,8 @@ const char *hello_address(const struct cell *cell, uint32_t node)
 static json_t *connected_nodes(const struct cell *cell)
 {
     json_t *list = json_array();
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        uint32_t node = cell->nodes[i].record.number;
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        uint32_t node = cell->catalog->nodes[i].record.number;
         const char *address = hello_address(cell, node);
         if (address)
             json_array_append_new(
@@ -161,8 +161,9 @@ void hello_tick(struct cell *cell)
     struct hellos *hellos = cell->hellos;
     if (hellos->ticks++ % ROUND_TICKS != 0)
         return;
-    for (uint32_t i = 0, sent = 0; i < cell->node_count && sent < PER_TICK; i++) {
-        uint32_t at = hellos->turn++ % cell->node_count, node = cell->nodes[at].record.number;
+    for (uint32_t i = 0, sent = 0; i < cell->catalog->node_count && sent < PER_TICK; i++) {
+        uint32_t at = hellos->turn++ % cell->catalog->node_count,
+                 node = cell->catalog->nodes[at].record.number;
         struct neighbour *entry = node == cell->file.node ? NULL : find_or_add(cell, node);
         if (!entry)
             continue;

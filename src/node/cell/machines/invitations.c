@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "node/cell/commands.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/machines/guests.h"
@@ -146,8 +147,7 @@ void request_invitation_delete(struct ask *ask)
                  text);
         return;
     }
-    struct invitation_request *request =
-        edit_new_awaited(sizeof *request, ask->cell, delete_make, deleted);
+    struct invitation_request *request = ask_edit(sizeof *request, ask, delete_make, deleted);
     request->edit.repeatable = true;
     request->ask = ask;
     request->id = id;

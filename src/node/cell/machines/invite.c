@@ -10,6 +10,7 @@
 #include <sys/random.h>
 
 #include "core/base/hex.h"
+#include "core/cell/presence.h"
 #include "core/registry/invitation.h"
 #include "io/json.h"
 #include "node/cell/access/access.h"
@@ -18,7 +19,6 @@
 #include "node/cell/machines/users.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/requests.h"
-#include "node/cell/volumes/places.h"
 
 #define MINUTES       30
 #define MINUTES_MOST  (7 * 24 * 60)
@@ -72,8 +72,8 @@ static void add_addresses(const struct cell *cell, struct invitation *invitation
 {
     snprintf(invitation->addresses[invitation->address_count++], RECORD_ADDR_MAX, "%s",
              cell->file.listen);
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        const struct record_node *node = &cell->nodes[i].record;
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        const struct record_node *node = &cell->catalog->nodes[i].record;
         if (invitation->address_count < INVITATION_ADDRESSES && node->number != cell->file.node &&
             node_alive(cell, node->number) && invitation_address_sound(node->address))
             snprintf(invitation->addresses[invitation->address_count++], RECORD_ADDR_MAX, "%s",
@@ -185,7 +185,7 @@ void request_invite(struct ask *ask)
             MINUTES_MOST, GUESTS_MOST);
         return;
     }
-    struct inviting *inviting = edit_new(sizeof *inviting, cell, invite_make, invited);
+    struct inviting *inviting = edit_new(sizeof *inviting, &cell->plane, invite_make, invited);
     INVARIANT(getrandom(inviting->secret, sizeof inviting->secret, 0) == INVITATION_SECRET);
     inviting->edit.repeatable = true; /* nobody has the secret yet */
     inviting->ask = ask;
@@ -198,7 +198,7 @@ void request_invite(struct ask *ask)
     struct store_error why = {""};
     enum err err = restrict_invitation(ask, &inviting->record, &why);
     if (err == OK && reusable)
-        err = places_all_have(cell, WIRE_FEATURE_REUSABLE_INVITATIONS, &why);
+        err = places_all_have(cell->catalog, WIRE_FEATURE_REUSABLE_INVITATIONS, &why);
     if (err != OK) {
         ask_fail(ask, err, "%s", why.text);
         free(inviting);

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: MIT
  *
- * nodes.c: the cell's nodes, which of them run, and its users. They come from cell.json and the
- * saved registry at the start, and then from watches.
+ * nodes.c: the addresses of the cell's nodes, this node's liveness, and the cell's users. They come
+ * from cell.json and the saved registry at the start, and then from the catalog.
  *
  * Law
- *   N1  What was known is kept while the registry is out of reach; it is replaced when a watch has
- *       caught up, and not before.
  *   N2  This node's alive/N is in the registry whenever that is in reach and the node runs.
- *   N3  A registry that does not know this node takes nothing away from what is known.
  *   N4  Connected clients hear of each new address at once, while they still know a node.
  *   N5  This node's own place in cell.json is where it listens. The registry has the former address
  *       for a while after a move, and mounts of this home would look there.
@@ -17,72 +14,25 @@
 #include <string.h>
 
 #include "core/base/grow.h"
+#include "core/cell/edit.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/machines/leave.h"
 #include "node/cell/machines/lost.h"
 #include "node/cell/machines/users.h"
 #include "node/cell/maintenance.h"
-#include "node/cell/registry/edit.h"
 #include "node/cell/registry/local_copy.h"
 
 /* --- the table of nodes --- */
 
-struct cell_node *cell_node(struct cell *cell, uint32_t number)
-{
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        if (cell->nodes[i].record.number == number)
-            return &cell->nodes[i];
-    return NULL;
-}
-
 struct cell_node *cell_node_named(struct cell *cell, const char *name)
 {
     char digits[16];
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        snprintf(digits, sizeof digits, "%u", cell->nodes[i].record.number);
-        if (strcmp(cell->nodes[i].record.name, name) == 0 || strcmp(digits, name) == 0)
-            return &cell->nodes[i];
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        snprintf(digits, sizeof digits, "%u", cell->catalog->nodes[i].record.number);
+        if (strcmp(cell->catalog->nodes[i].record.name, name) == 0 || strcmp(digits, name) == 0)
+            return &cell->catalog->nodes[i];
     }
     return NULL;
-}
-
-bool node_alive(const struct cell *cell, uint32_t number)
-{
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        if (cell->nodes[i].record.number == number)
-            return number == cell->file.node || cell->nodes[i].alive_revision != 0;
-    return false;
-}
-
-uint32_t cell_leader(const struct cell *cell)
-{
-    if (!cell->nodes_known || !cell->alive_known)
-        return 0;
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        if (!cell->nodes[i].record.leaving && node_alive(cell, cell->nodes[i].record.number))
-            return cell->nodes[i].record.number;
-    return 0;
-}
-
-bool leads_cell(const struct cell *cell)
-{
-    return cell_leader(cell) == cell->file.node;
-}
-
-/* The node's row, made when there is room. */
-static struct cell_node *row(struct cell *cell, uint32_t number)
-{
-    uint32_t at = 0;
-    while (at < cell->node_count && cell->nodes[at].record.number < number)
-        at++;
-    if (at < cell->node_count && cell->nodes[at].record.number == number)
-        return &cell->nodes[at];
-    if (cell->node_count == CELL_NODES_MAX)
-        return NULL;
-    memmove(&cell->nodes[at + 1], &cell->nodes[at], (cell->node_count - at) * sizeof *cell->nodes);
-    memset(&cell->nodes[at], 0, sizeof cell->nodes[at]);
-    cell->nodes[at].record.number = number;
-    cell->node_count++;
-    return &cell->nodes[at];
 }
 
 struct notice {
@@ -127,20 +77,26 @@ static void place(struct cell *cell, const struct cell_node *node)
     tell_clients(cell, &known);
 }
 
-static void forget_node(struct cell *cell, uint32_t number)
+void nodes_changed(void *ctx, const struct cell_node *node)
 {
-    for (uint32_t at = 0; at < cell->node_count; at++)
-        if (cell->nodes[at].record.number == number) {
-            cell->node_count--;
-            memmove(&cell->nodes[at], &cell->nodes[at + 1],
-                    (cell->node_count - at) * sizeof *cell->nodes);
-            break;
-        }
+    struct cell *cell = ctx;
+    versions_recorded(&cell->versions, node->record.number, node->record.wire_version);
+    place(cell, node);
+}
+
+void nodes_left(void *ctx, uint32_t number)
+{
+    struct cell *cell = ctx;
     versions_left(&cell->versions, number);
     if (number != cell->file.node)
         transport_place(cell->transport, number, NULL);
     cell_file_drop(&cell->file, number);
     cell_changed(cell);
+    if (number == cell->file.node && !cell->stopping) {
+        journal("this node has left the cell");
+        leave_over(cell);
+        cell_stop(cell);
+    }
 }
 
 /* The number behind the last slash of a key; 0: none. */
@@ -150,64 +106,10 @@ static uint64_t number_in(const char *key)
     return slash ? strtoull(slash + 1, NULL, 10) : 0;
 }
 
-/* --- node/N --- */
-
-static void node_changed(struct registry_watch *watch, const struct registry_item *item)
-{
-    struct cell *cell = watch->ctx;
-    uint64_t number = number_in(item->key);
-    struct record_node record;
-    if (number == 0 || number >= TRANSPORT_NODES)
-        return;
-    if (!item->value.data) {
-        forget_node(cell, (uint32_t)number);
-        if (number == cell->file.node && !cell->stopping) {
-            journal("this node has left the cell");
-            leave_over(cell);
-            cell_stop(cell);
-        }
-        return;
-    }
-    if (record_decode_node(item->value, &record) != OK || record.number != number) {
-        journal_error("the registry's record of node %u is not understood", (unsigned)number);
-        return;
-    }
-    struct cell_node *node = row(cell, (uint32_t)number);
-    if (!node) {
-        journal_error("node %u is beyond the %u that this version knows", (unsigned)number,
-                      CELL_NODES_MAX);
-        return;
-    }
-    versions_recorded(&cell->versions, record.number, record.wire_version);
-    node->record = record;
-    node->revision = item->revision;
-    node->seen = true;
-    place(cell, node);
-}
-
-static void nodes_lost(struct registry_watch *watch)
-{
-    struct cell *cell = watch->ctx;
-    cell->nodes_known = false;
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        cell->nodes[i].seen = false;
-}
-
 static void nodes_caught_up(struct registry_watch *watch)
 {
     struct cell *cell = watch->ctx;
-    const struct cell_node *self = cell_node(cell, cell->file.node);
-    cell->nodes_known = true;
-    if (!self || !self->seen) { /* N3 */
-        journal_error(
-            "the registry does not know this node: is it another cell's, or was it emptied?");
-        return;
-    }
-    for (uint32_t i = cell->node_count; i-- > 0;)
-        if (!cell->nodes[i].seen && cell->nodes[i].record.number != cell->file.node)
-            forget_node(cell, cell->nodes[i].record.number);
-    volumes_sweep(cell);
-    if (!cell->stopping)
+    if (catalog_is_own(cell->catalog) && !cell->stopping)
         maintenance_refresh(cell); /* clones.h, CL5: until then a clone goes unnoticed */
 }
 
@@ -243,39 +145,10 @@ static void announced(struct edit *edit, enum err err)
 /* N2. Housekeeping comes by again when it failed. */
 void nodes_announce(struct cell *cell)
 {
-    if (cell->announcing || cell->stopping || !cell->nodes_known)
+    if (cell->announcing || cell->stopping || !cell->catalog->known)
         return;
     cell->announcing = true;
-    edit_begin(edit_new(sizeof(struct edit), cell, announce_make, announced));
-}
-
-static void alive_changed(struct registry_watch *watch, const struct registry_item *item)
-{
-    struct cell *cell = watch->ctx;
-    struct record_node record;
-    struct cell_node *node = cell_node(cell, (uint32_t)number_in(item->key));
-    if (!node)
-        return;
-    node->alive_revision = item->value.data ? item->revision : 0;
-    if (item->value.data && record_decode_node(item->value, &record) == OK) {
-        node->total = record.disk_total;
-        node->available = record.disk_available;
-        node->read_only = record.read_only;
-    }
-}
-
-static void alive_lost(struct registry_watch *watch)
-{
-    struct cell *cell = watch->ctx;
-    cell->alive_known = false;
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        cell->nodes[i].alive_revision = 0;
-}
-
-static void alive_caught_up(struct registry_watch *watch)
-{
-    struct cell *cell = watch->ctx;
-    cell->alive_known = true;
+    edit_begin(edit_new(sizeof(struct edit), &cell->plane, announce_make, announced));
 }
 
 /* --- user/UID --- */
@@ -336,7 +209,8 @@ static void restore_node(void *ctx, const struct registry_item *item)
     if (record_decode_node(item->value, &saved) != OK)
         return;
     bool own = saved.number == cell->file.node; /* if cell.json lacks it, the node has left */
-    struct cell_node *node = own ? cell_node(cell, saved.number) : row(cell, saved.number);
+    struct cell_node *node =
+        own ? cell_node(cell, saved.number) : catalog_node_row(cell->catalog, saved.number);
     if (!node)
         return;
     if (!own && !node->record.address[0]) {
@@ -350,12 +224,12 @@ static void restore_node(void *ctx, const struct registry_item *item)
     node->record.disk_available = saved.disk_available;
 }
 
-/* N1: beside what is known; who has left goes when the registry says so. */
+/* Beside what is known; who has left goes when the registry says so. */
 void nodes_learn(struct cell *cell, const struct cell_file *found)
 {
     for (uint32_t i = 0; i < found->node_count; i++) {
         const struct cell_place *known = &found->nodes[i];
-        struct cell_node *node = row(cell, known->number);
+        struct cell_node *node = catalog_node_row(cell->catalog, known->number);
         if (!node || known->number == cell->file.node)
             continue;
         memcpy(node->record.name, known->name, sizeof known->name);
@@ -372,7 +246,7 @@ void nodes_begin(struct cell *cell)
 {
     for (uint32_t i = 0; i < cell->file.node_count; i++) {
         const struct cell_place *known = &cell->file.nodes[i];
-        struct cell_node *node = row(cell, known->number);
+        struct cell_node *node = catalog_node_row(cell->catalog, known->number);
         memcpy(node->record.name, known->name, sizeof known->name);
         memcpy(node->record.address, known->address, sizeof known->address);
         node->record.wire_version = WIRE_OLDEST;
@@ -382,13 +256,6 @@ void nodes_begin(struct cell *cell)
     }
     local_copy_restore(cell, "node/", restore_node, cell);
     local_copy_restore(cell, "user/", take_user, cell);
-    cell_watch(cell, (struct registry_watch){.prefix = "node/",
-                                             .changed = node_changed,
-                                             .lost = nodes_lost,
-                                             .caught_up = nodes_caught_up});
-    cell_watch(cell, (struct registry_watch){.prefix = "alive/",
-                                             .changed = alive_changed,
-                                             .lost = alive_lost,
-                                             .caught_up = alive_caught_up});
+    cell_watch(cell, (struct registry_watch){.prefix = "node/", .caught_up = nodes_caught_up});
     cell_watch(cell, (struct registry_watch){.prefix = "user/", .changed = user_changed});
 }

@@ -181,7 +181,8 @@ void request_renew(struct ask *ask)
         guest_renew(ask, &identity, request);
         return;
     }
-    struct renewing *renewing = edit_new_awaited(sizeof *renewing, cell, renew_make, renewed);
+    struct renewing *renewing = edit_new(sizeof *renewing, &cell->plane, renew_make, renewed);
+    renewing->edit.awaited = true;
     renewing->old =
         (struct registry_read){.key = renewing->old_key, .done = old_read, .ctx = renewing};
     record_key_number(renewing->old_key, "issued", identity.serial);
@@ -396,9 +397,9 @@ static void listed(struct edit *edit, enum err err)
 
 void renewal_list(struct cell *cell)
 {
-    if (cell->certificates_listed || !cell->nodes_known || !certificate_authority(cell))
+    if (cell->certificates_listed || !cell->catalog->known || !certificate_authority(cell))
         return;
-    struct edit *edit = edit_new(sizeof *edit, cell, list_make, listed);
+    struct edit *edit = edit_new(sizeof *edit, &cell->plane, list_make, listed);
     cell->certificates_listed = true;
     edit_begin(edit);
 }

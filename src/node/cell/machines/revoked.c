@@ -7,9 +7,9 @@
 #include <stdlib.h>
 
 #include "core/base/grow.h"
+#include "core/cell/edit.h"
 #include "io/tls/revocations.h"
 #include "node/cell/cell_private.h"
-#include "node/cell/registry/edit.h"
 #include "node/cell/registry/local_copy.h"
 #include "node/cell/registry/manager.h"
 
@@ -101,9 +101,10 @@ static enum err write_back(struct edit *edit)
 {
     char key[REGISTRY_KEY_MAX + 1];
     const struct cell *cell = edit->cell;
-    const struct mirror *mirror = local_copy_current(cell);
-    for (uint32_t i = 0; mirror && i < cell->revoked_count && edit->write_count < EDIT_KEYS; i++)
-        if (!mirror_get(mirror, record_key_number(key, "revoked", cell->revoked[i]))->revision)
+    bool is_own = catalog_is_own(cell->catalog);
+    for (uint32_t i = 0; is_own && i < cell->revoked_count && edit->write_count < EDIT_KEYS; i++)
+        if (!catalog_key(cell->catalog, record_key_number(key, "revoked", cell->revoked[i]))
+                 ->revision)
             edit_put(edit, key, bytes_from(REVOKED_VALUE));
     return OK;
 }
@@ -117,7 +118,7 @@ static void written_back(struct edit *edit, enum err err)
 void revoked_tick(struct cell *cell)
 {
     if (cell->revoked_count > 0 && !registry_trouble(cell)[0])
-        edit_begin(edit_new(sizeof(struct edit), cell, write_back, written_back));
+        edit_begin(edit_new(sizeof(struct edit), &cell->plane, write_back, written_back));
 }
 
 /* --- other nodes --- */

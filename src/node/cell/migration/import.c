@@ -76,8 +76,8 @@ void import_answer_if_fits(struct ask *ask, const struct contract *contract, jso
     struct survey *survey = zalloc(sizeof *survey);
     *survey = (struct survey){.ask = ask, .answer = answer, .awaited = 1};
     reckon(survey, json_object_get(ask->json, "offer"), contract);
-    for (uint32_t i = 0; survey->needed && i < cell->node_count; i++) {
-        const struct record_node *node = &cell->nodes[i].record;
+    for (uint32_t i = 0; survey->needed && i < cell->catalog->node_count; i++) {
+        const struct record_node *node = &cell->catalog->nodes[i].record;
         if (node->leaving || !node_alive(cell, node->number))
             continue;
         survey->awaited++;

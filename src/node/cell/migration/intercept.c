@@ -128,7 +128,7 @@ bool migration_intercepts(struct ask *ask, const char *name, const struct cell_v
     const struct cell *cell = ask->cell;
     if (!cell->migration || is_request(ask, "volume-state") || ask->role < GATE_RESTRICTED)
         return false;
-    if (!cell->migration->known && (!volume || volume->record.deleted) && cell->volumes_known) {
+    if (!cell->migration->known && (!volume || volume->record.deleted) && cell->catalog->known) {
         ask_fail(ask, ERR_REGISTRY, "This node has not heard from its registry yet.");
         return true;
     }

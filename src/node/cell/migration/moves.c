@@ -6,13 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/presence.h"
 #include "core/contract/traits.h"
 #include "core/migration/packet.h"
 #include "core/registry/invitation.h"
 #include "io/json.h"
 #include "node/cell/migration/private.h"
 #include "node/cell/volumes/host.h"
-#include "node/cell/volumes/places.h"
 
 /* --- rows --- */
 
@@ -131,8 +131,9 @@ bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *ou
     memcpy(out->cell, cell->file.uuid, sizeof out->cell);
     memcpy(out->name, cell->file.name, sizeof out->name);
     memcpy(out->addresses[out->address_count++], cell->file.listen, RECORD_ADDR_MAX);
-    for (uint32_t i = 0; i < cell->node_count && out->address_count < RING_ADDRESSES; i++) {
-        const struct record_node *node = &cell->nodes[i].record;
+    for (uint32_t i = 0; i < cell->catalog->node_count && out->address_count < RING_ADDRESSES;
+         i++) {
+        const struct record_node *node = &cell->catalog->nodes[i].record;
         if (node->number != cell->file.node && !node->leaving &&
             invitation_address_sound(node->address))
             memcpy(out->addresses[out->address_count++], node->address, RECORD_ADDR_MAX);
@@ -143,7 +144,7 @@ bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *ou
 bool move_possible(struct ask *ask)
 {
     const struct cell *cell = ask->cell;
-    if (!cell->migration->known || !cell->volumes_known || !cell->views_known) {
+    if (!cell->migration->known || !cell->catalog->known) {
         ask_fail(ask, ERR_REGISTRY,
                  "The registry of the cell '%s' is unreachable. See: pactfs status",
                  cell->file.name);
@@ -155,7 +156,7 @@ bool move_possible(struct ask *ask)
 bool move_nodes_have(struct ask *ask, enum wire_feature feature)
 {
     struct store_error why;
-    if (places_all_have(ask->cell, feature, &why) == OK)
+    if (places_all_have(ask->cell->catalog, feature, &why) == OK)
         return true;
     ask_fail(ask, ERR_NOTSUP, "In the cell '%s': %s", ask->cell->file.name, why.text);
     return false;
@@ -361,16 +362,14 @@ void migration_tick(struct cell *cell)
 void migration_begin(struct cell *cell)
 {
     cell->migration = zalloc(sizeof *cell->migration);
-    cell->migration->watch = (struct registry_watch){
-        .prefix = "migration/", .changed = changed, .caught_up = caught_up, .ctx = cell};
-    cell->registry->ops->watch(cell->registry, &cell->migration->watch);
+    cell_watch(cell, (struct registry_watch){
+                         .prefix = "migration/", .changed = changed, .caught_up = caught_up});
 }
 
 /* All stores are closed by now. */
 void migration_end(struct cell *cell)
 {
     hash_free(&cell->migration->clients);
-    cell->registry->ops->unwatch(cell->registry, &cell->migration->watch);
     for (struct move *move = cell->migration->moves; move; move = move->next) {
         origin_end(move);
         departure_free(move->departure);

@@ -6,11 +6,11 @@
 #define PACTFS_NODE_CELL_MIGRATION_PRIVATE_H
 
 #include "core/base/hash_table.h"
+#include "core/cell/edit.h"
 #include "core/chunk/overview.h"
 #include "core/migration/departure.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/migration/migration.h"
-#include "node/cell/registry/edit.h"
 
 /* {"serial", "ca", "certificate", "key", "nodes"}: how the target reaches the source. */
 #define MIGRATION_LINK       "migration/link"
@@ -52,7 +52,6 @@ struct move {
 };
 
 struct cell_migration {
-    struct registry_watch watch;
     struct move *moves;
     struct poll *polls;
     struct hash_table clients; /* poll.c */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "io/json.h"
+#include "node/cell/commands.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/migration/private.h"
 #include "node/discovery/pointer.h"
@@ -199,7 +200,7 @@ void request_migration_begin(struct ask *ask)
                 "runs. See: pactfs nodes");
         return;
     }
-    struct beginning *beginning = edit_new_awaited(sizeof *beginning, cell, begin_make, begun);
+    struct beginning *beginning = ask_edit(sizeof *beginning, ask, begin_make, begun);
     struct migration *record = &beginning->record;
     beginning->ask = ask;
     memcpy(record->name, volume->record.name, sizeof record->name);

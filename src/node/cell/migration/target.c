@@ -6,13 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/admit.h"
+#include "core/cell/presence.h"
 #include "core/registry/invitation.h"
 #include "io/json.h"
+#include "node/cell/commands.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/migration/private.h"
 #include "node/cell/s3/s3.h"
-#include "node/cell/volumes/admit.h"
-#include "node/cell/volumes/places.h"
 #include "node/discovery/pointer.h"
 #include "node/discovery/ring_peer.h"
 
@@ -113,7 +114,7 @@ static enum err check_history(struct admission *admission, struct edit *edit,
         return err_say(why, ERR_BUSY,
                        "The volume's earlier S3 objects are still being deleted. Try again later.");
     return admission->contract.data == DATA_CHUNKS
-               ? places_all_have(cell, WIRE_FEATURE_CHUNK_IMPORT, why)
+               ? places_all_have(cell->catalog, WIRE_FEATURE_CHUNK_IMPORT, why)
                : OK;
 }
 
@@ -132,7 +133,7 @@ static enum err check_volume(struct admission *admission, struct edit *edit, str
     struct store_error why;
     enum err err = check_history(admission, edit, &why);
     if (err == OK)
-        err = admit_volume(cell, &applicant, &replicas, &why);
+        err = admit_volume(&cell->plane, &applicant, &replicas, &why);
     if (err != OK)
         return err_say(&admission->why, err, "In the cell '%s': %.400s%s", cell->file.name,
                        why.text,
@@ -269,7 +270,7 @@ void request_volume_admit(struct ask *ask)
         ask_fail(ask, ERR_USAGE, "The request has no 'secret'.");
         return;
     }
-    struct admission *admission = edit_new_awaited(sizeof *admission, cell, admit_make, admitted);
+    struct admission *admission = ask_edit(sizeof *admission, ask, admit_make, admitted);
     admission->ask = ask;
     admission->offer = json_object_get(ask->json, "offer");
     arena_init(&admission->arena);
@@ -325,8 +326,7 @@ void move_discard(struct ask *ask, const struct move *move)
                  move->in.other.name, move->in.name);
         return;
     }
-    struct discarding *discarding =
-        edit_new_awaited(sizeof *discarding, ask->cell, discard_make, discarded);
+    struct discarding *discarding = ask_edit(sizeof *discarding, ask, discard_make, discarded);
     discarding->ask = ask;
     discarding->move = move;
     discarding->edit.dry_run = ask->dry_run;

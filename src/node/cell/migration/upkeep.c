@@ -72,7 +72,7 @@ static void retire(struct cell *cell, const struct move *move)
     if (cell->migration->editing ||
         !(has_spent_credentials(move) || is_over(move, volume_of(cell, move->uuid))))
         return;
-    struct retiring *retiring = edit_new(sizeof *retiring, cell, retire_make, retired);
+    struct retiring *retiring = edit_new(sizeof *retiring, &cell->plane, retire_make, retired);
     retiring->move = move;
     cell->migration->editing = true;
     edit_begin(&retiring->edit);
@@ -116,7 +116,7 @@ static void publish(struct cell *cell, struct move *move)
 
 void moves_upkeep(struct cell *cell)
 {
-    if (!cell->volumes_known || !cell->views_known)
+    if (!cell->catalog->known)
         return;
     for (struct move *move = cell->migration->moves; move; move = move->next) {
         retire(cell, move);

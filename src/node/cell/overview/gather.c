@@ -72,9 +72,9 @@ static void ask_next(struct gathering *gathering)
 static void begin(struct gathering *gathering)
 {
     const struct cell *cell = gathering->cell;
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        uint32_t node = cell->nodes[i].record.number;
-        if (!cell->alive_known || node_alive(cell, node))
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        uint32_t node = cell->catalog->nodes[i].record.number;
+        if (!cell->catalog->known || node_alive(cell, node))
             gathering->all[gathering->count++] = (struct gathered){.node = node, .of = gathering};
     }
     if (gathering->count == 0)

@@ -73,7 +73,7 @@ static bool is_gone(const struct cell *cell, const struct cell_node *node)
     uint32_t number = node->record.number;
     if (number == cell->file.node)
         return false;
-    return (cell->alive_known && !node_alive(cell, number)) ||
+    return (cell->catalog->known && !node_alive(cell, number)) ||
            transport_trouble(cell->transport, number)[0] ||
            (node->silent_ns && cell_now(cell) - node->silent_ns < SILENT_MS * CELL_MS);
 }
@@ -82,7 +82,7 @@ static void look_at_node(struct overview *overview, struct cell_node *node)
 {
     struct event event = {.at_ms = wall_ms(overview->cell)};
     bool gone = is_gone(overview->cell, node);
-    if (!node->looked_at && !overview->cell->alive_known)
+    if (!node->looked_at && !overview->cell->catalog->known)
         return;
     if (node->looked_at && gone != node->gone) {
         event.kind = gone ? EVENT_LOST : EVENT_BACK;
@@ -127,7 +127,7 @@ static void look_at_registry(struct overview *overview)
 static struct totals count(const struct cell *cell)
 {
     struct totals totals = {.calls = 0};
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next) {
         struct rm_status status;
         if (!host_manager(v))
             continue;
@@ -199,9 +199,9 @@ json_t *overview_load(const struct overview *overview)
 void overview_tick(struct overview *overview)
 {
     struct cell *cell = overview->cell;
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        look_at_node(overview, &cell->nodes[i]);
-    for (struct cell_volume *v = cell->volumes; v; v = v->next)
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++)
+        look_at_node(overview, &cell->catalog->nodes[i]);
+    for (struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
         if (!view_is_away(&v->view))
             look_at_volume(overview, v);
     look_at_registry(overview);
@@ -279,7 +279,7 @@ static void add_volumes(struct cell *cell, json_t *json, const json_t *evidence)
 {
     json_t *told = json_array(), *well = json_array(), *elsewhere = json_array();
     size_t count = 0;
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next) {
         if (!v->text || v->gone || v->record.deleted)
             continue;
         if (view_is_away(&v->view)) {

@@ -32,13 +32,11 @@ struct image {
 
 struct local_copy {
     struct cell *cell;
-    struct mirror mirror;
     struct arena arena;         /* of `last` */
     struct saved_registry last; /* as loaded, or of the newest image */
     struct arena superseded_arena;
     struct bytes superseded; /* LC3: until it is on the disk */
     uint64_t changes;
-    uint64_t expected; /* the revision of this node's last change since the watch began */
     struct env_timer timer;
     enum { COPY_IDLE, COPY_WAITING, COPY_WRITING, COPY_ENDED } state;
     bool urgent;                           /* the next write does not wait */
@@ -50,43 +48,23 @@ struct local_copy {
 
 /* --- making an image --- */
 
-const struct mirror *local_copy_current(const struct cell *cell)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    const struct mirror *mirror = &cell->local_copy->mirror;
-    record_key_number(key, "node", cell->file.node);
-    return mirror->current && mirror_get(mirror, key)->revision ? mirror : NULL;
-}
-
-void local_copy_expect(struct cell *cell, uint64_t revision)
-{
-    if (revision > cell->local_copy->expected)
-        cell->local_copy->expected = revision;
-}
-
-bool local_copy_lags(const struct cell *cell)
-{
-    const struct local_copy *copy = cell->local_copy;
-    return copy->mirror.current && copy->mirror.revision < copy->expected;
-}
-
 static bool is_leased(const char *key)
 {
     return registry_key_begins(key, "alive/");
 }
 
-static bool is_ahead(const struct saved_registry *saved, const struct mirror *mirror)
+static bool is_ahead(const struct saved_registry *saved, const struct catalog *catalog)
 {
     /* A rescue raises all revisions, but leaves its mark. */
-    struct bytes rescue = mirror_get(mirror, RESCUE_KEY)->value;
+    struct bytes rescue = catalog_key(catalog, RESCUE_KEY)->value;
     if (saved->revision && saved->revision < rescue_mark_decode(rescue).base)
         return true;
     for (size_t i = 0; i < saved->count; i++) {
         const struct registry_item *item = &saved->items[i];
-        uint64_t revision = mirror_get(mirror, item->key)->revision;
+        uint64_t revision = catalog_key(catalog, item->key)->revision;
         if (!revision &&
             (registry_key_begins(item->key, "volume/") || registry_key_begins(item->key, "node/")))
-            revision = mirror->revision; /* a deletion would have come after the saved change */
+            revision = catalog->revision; /* a deletion would have come after the saved change */
         if (revision && revision < item->revision)
             return true;
     }
@@ -116,22 +94,22 @@ static int by_key(const void *a, const void *b)
     return strcmp(((const struct registry_item *)a)->key, ((const struct registry_item *)b)->key);
 }
 
-/* LC1: `mirror` may be NULL. */
-static struct bytes encode(const struct local_copy *copy, const struct mirror *mirror,
+/* LC1: `catalog` may be NULL. */
+static struct bytes encode(const struct local_copy *copy, const struct catalog *catalog,
                            struct arena *arena)
 {
     const struct cell *cell = copy->cell;
-    size_t count = mirror ? mirror->count : copy->last.count;
+    size_t count = catalog ? catalog->keys.count : copy->last.count;
     struct saved_registry saved = {
-        .revision = mirror ? mirror->revision : copy->last.revision,
+        .revision = catalog ? catalog->revision : copy->last.revision,
         .saved_ns = cell_wall(cell),
         .items = ARENA_ARRAY(arena, struct registry_item, count + cell->revoked_count + 1)};
     memcpy(saved.cell, cell->file.uuid, sizeof saved.cell);
-    for (size_t i = 0; i < count && mirror; i++) {
-        const struct mirror_entry *entry = &mirror->entries[i];
+    for (size_t i = 0; i < count && catalog; i++) {
+        const struct key_entry *entry = &catalog->keys.entries[i];
         add_item(&saved, (struct registry_item){entry->key, entry->value, entry->revision});
     }
-    for (size_t i = 0; i < count && !mirror; i++)
+    for (size_t i = 0; i < count && !catalog; i++)
         add_item(&saved, copy->last.items[i]);
     add_revocations(&saved, cell, arena);
     qsort(saved.items, saved.count, sizeof *saved.items, by_key);
@@ -140,19 +118,20 @@ static struct bytes encode(const struct local_copy *copy, const struct mirror *m
 
 static struct image *image_new(struct local_copy *copy)
 {
-    const struct mirror *mirror = local_copy_current(copy->cell);
+    const struct catalog *catalog =
+        catalog_is_own(copy->cell->catalog) ? copy->cell->catalog : NULL;
     struct image *image = zalloc(sizeof *image);
     image->copy = copy;
     image->number = copy->changes;
     arena_init(&image->arena);
-    if (mirror && !copy->superseded.len && is_ahead(&copy->last, mirror)) {
+    if (catalog && !copy->superseded.len && is_ahead(&copy->last, catalog)) {
         journal("the registry may be older than this node's copy, which is kept as %s",
                 SAVED_REGISTRY_SUPERSEDED);
         copy->superseded = saved_registry_encode(&copy->last, &copy->superseded_arena);
     }
     uint8_t *space = arena_alloc(&image->arena, copy->superseded.len + 1);
     image->superseded = bytes_copy(&space, copy->superseded);
-    image->file = encode(copy, mirror, &image->arena);
+    image->file = encode(copy, catalog, &image->arena);
     arena_reset(&copy->arena);
     INVARIANT(saved_registry_decode(image->file, &copy->arena, &copy->last) == OK);
     image->revision = copy->last.revision;
@@ -249,12 +228,11 @@ void local_copy_flush(struct cell *cell)
     image_end(image);
 }
 
-static void mirror_changed(struct mirror *mirror, const char *key)
+static void key_changed(struct registry_watch *watch, const struct registry_item *item)
 {
-    struct local_copy *copy = OWNER(mirror, struct local_copy, mirror);
-    if (!key[0])
-        copy->expected = 0; /* a restored registry may have gone back */
-    if (is_leased(key) || !local_copy_current(copy->cell))
+    const struct cell *cell = watch->ctx;
+    struct local_copy *copy = cell->local_copy;
+    if (is_leased(item->key) || !catalog_is_own(cell->catalog))
         return;
     copy->changes++;
     if (copy->state == COPY_IDLE)
@@ -294,10 +272,7 @@ void local_copy_restore(struct cell *cell, const char *prefix,
 
 void local_copy_begin(struct cell *cell)
 {
-    struct mirror *mirror = &cell->local_copy->mirror;
-    mirror->limit = UINT32_MAX; /* the registry's own quota bounds it */
-    mirror->notify = mirror_changed;
-    mirror_begin(mirror, cell->registry, "");
+    cell_watch(cell, (struct registry_watch){.prefix = "", .changed = key_changed});
 }
 
 void local_copy_end(struct cell *cell)
@@ -306,7 +281,6 @@ void local_copy_end(struct cell *cell)
     local_copy_flush(cell);
     copy->state = COPY_ENDED;
     cell->env->ops->timer_stop(cell->env, &copy->timer);
-    mirror_end(&copy->mirror, cell->registry);
 }
 
 json_t *local_copy_report(const struct cell *cell)

@@ -15,7 +15,7 @@
 
 #include <jansson.h>
 
-#include "node/cell/registry/mirror.h"
+#include "core/registry/registry.h"
 
 struct cell;
 
@@ -28,12 +28,6 @@ void local_copy_restore(struct cell *cell, const char *prefix,
 void local_copy_begin(struct cell *cell);
 void local_copy_end(struct cell *cell);
 
-/* All keys of the registry; NULL unless LC1 holds for them. */
-const struct mirror *local_copy_current(const struct cell *cell);
-/* This node has changed the registry, at that revision. */
-void local_copy_expect(struct cell *cell, uint64_t revision);
-/* Have the watches yet to report such a change? */
-bool local_copy_lags(const struct cell *cell);
 /* Writes the file without the usual delay, on a worker. */
 void local_copy_save_soon(struct cell *cell);
 /* Writes unsaved changes before it returns. */

@@ -46,7 +46,7 @@ struct seeking {
 
 bool registry_in_reach(const struct cell *cell)
 {
-    return cell->nodes_known && !registry_trouble(cell)[0];
+    return cell->catalog->known && !registry_trouble(cell)[0];
 }
 
 static bool same_urls(const struct cell_file *a, const struct cell_file *b)
@@ -167,8 +167,9 @@ static void call_absent(struct lost *lost)
     uint32_t calls = 0;
     if (++lost->called_ticks % CALL_TICKS != 0)
         return;
-    for (uint32_t i = 0; i < cell->node_count && calls < CALLED_AT_ONCE; i++) {
-        const struct cell_node *node = &cell->nodes[lost->called++ % cell->node_count];
+    for (uint32_t i = 0; i < cell->catalog->node_count && calls < CALLED_AT_ONCE; i++) {
+        const struct cell_node *node =
+            &cell->catalog->nodes[lost->called++ % cell->catalog->node_count];
         if (node->revision && !node->record.leaving && !node_alive(cell, node->record.number)) {
             call(cell, node->record.number);
             calls++;
@@ -215,8 +216,8 @@ void lost_tick(struct lost *lost)
     }
     uint32_t ticks = lost->ticks++;
     lost->steady = 0;
-    if (ticks < lost->next || lost->seeking || cell->node_count < 2 || cell->partition.deaf ||
-        cell->partition.mute)
+    if (ticks < lost->next || lost->seeking || cell->catalog->node_count < 2 ||
+        cell->partition.deaf || cell->partition.mute)
         return;
     lost->seeking = true;
     discover(lost, NULL, NULL);

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/cell/edit.h"
 #include "node/cell/ports.h"
-#include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager_private.h"
 #include "node/cell/registry/moved.h"
 
@@ -330,7 +330,7 @@ bool registry_space_alarm(const struct cell *cell)
 static void check_space(struct registry_manager *manager)
 {
     const char *trouble = registry_trouble(manager->cell);
-    if (!manager->child || manager->embedded || !manager->cell->nodes_known ||
+    if (!manager->child || manager->embedded || !manager->cell->catalog->known ||
         cell_now(manager->cell) < manager->space_due_ns ||
         (trouble[0] && !strstr(trouble, "space exceeded")))
         return;

@@ -124,7 +124,7 @@ bool member_repair(struct registry_manager *manager, const struct etcd_member *o
     struct cell *cell = manager->cell;
     const struct cell_node *self = cell_node(cell, cell->file.node);
     uint64_t now = cell_now(cell);
-    if (!cell->nodes_known || !self || !self->seen)
+    if (!catalog_is_own(cell->catalog) || !self)
         return true; /* is it this cell's registry at all, and is this node in the cell? */
     if (own) {
         const char *why = uselessness(manager, own);
@@ -196,7 +196,7 @@ void revoked_list_begin(struct registry_manager *manager)
 void revoked_list_tick(struct registry_manager *manager)
 {
     const struct cell *cell = manager->cell;
-    if (!manager->child || !cell->nodes_known)
+    if (!manager->child || !cell->catalog->known)
         return;
     uint64_t now = cell_now(cell);
     bool there = revocations_there(cell->tls);

@@ -17,10 +17,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/edit.h"
 #include "core/registry/membership.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/ports.h"
-#include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager_private.h"
 #include "node/cell/registry/moved.h"
 
@@ -34,13 +34,13 @@ static bool shall_have_member(const struct cell *cell)
 {
     struct membership_node nodes[CELL_NODES_MAX];
     uint32_t count = 0;
-    for (uint32_t i = 0; i < cell->node_count; i++) {
-        const struct record_node *node = &cell->nodes[i].record;
-        if (!node->leaving && cell->nodes[i].revision)
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        const struct record_node *node = &cell->catalog->nodes[i].record;
+        if (!node->leaving && cell->catalog->nodes[i].revision)
             nodes[count++] = (struct membership_node){node->number, node->registry,
                                                       node_alive(cell, node->number)};
     }
-    return cell->file.registry == CELL_REGISTRY_ETCD && cell->nodes_known && cell->alive_known &&
+    return cell->file.registry == CELL_REGISTRY_ETCD && cell->catalog->known &&
            membership_for(cell->file.node, nodes, count);
 }
 
@@ -76,7 +76,7 @@ static void mark(struct cell *cell, bool runs)
     if (!self || !self->revision || self->record.registry == runs ||
         cell->registry_manager->marking)
         return;
-    struct marking *marking = edit_new(sizeof *marking, cell, mark_make, marked);
+    struct marking *marking = edit_new(sizeof *marking, &cell->plane, mark_make, marked);
     marking->runs = runs;
     cell->registry_manager->marking = true;
     edit_begin(&marking->edit);
@@ -163,8 +163,9 @@ uint32_t member_owner(const struct registry_manager *manager, const struct etcd_
     char url[CELL_URL_MAX];
     if (strncmp(member->name, "node-", 5) == 0)
         return (uint32_t)strtoul(member->name + 5, NULL, 10);
-    for (uint32_t i = 0; i < cell->node_count; i++) { /* it has no name before it has started */
-        const struct record_node *node = &cell->nodes[i].record;
+    for (uint32_t i = 0; i < cell->catalog->node_count;
+         i++) { /* it has no name before it has started */
+        const struct record_node *node = &cell->catalog->nodes[i].record;
         const char *colon = strrchr(node->address, ':');
         unsigned long port = colon ? strtoul(colon + 1, NULL, 10) : 0;
         snprintf(url, sizeof url, "https://%.*s:%lu", (int)(colon ? colon - node->address : 0),
@@ -310,9 +311,9 @@ void members_ask(struct registry_manager *manager, enum etcd_members_what what, 
 static uint64_t members_revision(const struct cell *cell)
 {
     uint64_t newest = 0;
-    for (uint32_t i = 0; i < cell->node_count; i++)
-        if (cell->nodes[i].record.registry && cell->nodes[i].revision > newest)
-            newest = cell->nodes[i].revision;
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++)
+        if (cell->catalog->nodes[i].record.registry && cell->catalog->nodes[i].revision > newest)
+            newest = cell->catalog->nodes[i].revision;
     return newest;
 }
 

@@ -15,7 +15,6 @@
 
 struct writeback {
     struct cell *cell;
-    struct registry_watch watch;
     bool rescued;
     uint64_t base; /* of the last mark */
     enum { WRITEBACK_IDLE, WRITEBACK_DUE, WRITEBACK_RUNS } state;
@@ -196,7 +195,7 @@ void writeback_tick(struct cell *cell)
 /* The saved copy is replaced in a later turn of the loop, so it is read now. */
 static void mark_changed(struct registry_watch *watch, const struct registry_item *item)
 {
-    struct writeback *w = watch->ctx;
+    struct writeback *w = ((struct cell *)watch->ctx)->writeback;
     struct store_error error;
     struct rescue_mark mark;
     if (!item->value.data || w->state != WRITEBACK_IDLE)
@@ -217,13 +216,11 @@ void writeback_begin(struct cell *cell)
     struct writeback *w = cell->writeback = zalloc(sizeof *w);
     w->cell = cell;
     arena_init(&w->arena);
-    w->watch = (struct registry_watch){.prefix = RESCUE_KEY, .changed = mark_changed, .ctx = w};
-    cell->registry->ops->watch(cell->registry, &w->watch);
+    cell_watch(cell, (struct registry_watch){.prefix = RESCUE_KEY, .changed = mark_changed});
 }
 
 void writeback_end(struct cell *cell)
 {
-    cell->registry->ops->unwatch(cell->registry, &cell->writeback->watch);
     cell->registry->ops->forget(cell->registry, cell->writeback);
 }
 

@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/cell/edit.h"
 #include "core/registry/invitation.h"
 #include "io/dns/dns.h"
 #include "io/tls/signer.h"
 #include "io/uv/env_uv.h"
-#include "node/cell/registry/edit.h"
 #include "node/cell/ring/private.h"
 
 #define TICK_NS       (RING_TICK_MS * CELL_MS)
@@ -20,9 +20,26 @@
 
 /* --- the registry's keys --- */
 
+/* Saved keys do not count: the cell may have left the ring since. */
+static const struct key_entry *ring_entry(const struct cell *cell, const char *key)
+{
+    return catalog_key(cell->catalog, cell->catalog->filled ? key : "");
+}
+
+static void keys_changed(struct registry_watch *watch)
+{
+    ((struct cell *)watch->ctx)->ring->unsaved = true;
+}
+
+static void key_changed(struct registry_watch *watch, const struct registry_item *item)
+{
+    (void)item;
+    keys_changed(watch);
+}
+
 const uint8_t *cell_ring_secret(const struct cell *cell)
 {
-    struct bytes secret = mirror_get(&cell->ring->mirror, RING_SECRET_KEY)->value;
+    struct bytes secret = ring_entry(cell, RING_SECRET_KEY)->value;
     return secret.len == RING_TOKEN ? secret.data : NULL;
 }
 
@@ -35,7 +52,7 @@ static struct signer *signer_of(const struct cell *cell)
 
 bool cell_ring_known(struct ask *ask)
 {
-    if (!ask->cell->ring->mirror.filled) {
+    if (!ask->cell->catalog->filled) {
         ask_fail(ask, ERR_REGISTRY, "This node has not heard from its registry yet.");
         return false;
     }
@@ -60,7 +77,7 @@ void cell_ring_client_token(const struct cell *cell, uint8_t out[RING_TOKEN])
 const struct ring_record *cell_ring_record(struct cell *cell)
 {
     struct cell_ring *ring = cell->ring;
-    const struct mirror_entry *entry = mirror_get(&ring->mirror, RING_RECORD_KEY);
+    const struct key_entry *entry = ring_entry(ring->cell, RING_RECORD_KEY);
     if (entry->revision != ring->record_revision)
         ring_record_read(signer_of(cell), entry->value, &ring->record);
     ring->record_revision = entry->revision;
@@ -69,14 +86,14 @@ const struct ring_record *cell_ring_record(struct cell *cell)
 
 uint32_t cell_ring_contacts(const struct cell *cell, struct ring_record out[RING_CONTACTS])
 {
-    struct bytes value = mirror_get(&cell->ring->mirror, RING_CONTACTS_KEY)->value;
+    struct bytes value = ring_entry(cell, RING_CONTACTS_KEY)->value;
     struct cursor cursor = cursor_over(value.data, value.len);
     return ring_members_get(signer_of(cell), &cursor, out, RING_CONTACTS);
 }
 
 static struct bytes file_contents(const struct cell *cell, uint8_t out[RING_FILE_MAX])
 {
-    struct bytes contacts = mirror_get(&cell->ring->mirror, RING_CONTACTS_KEY)->value;
+    struct bytes contacts = ring_entry(cell, RING_CONTACTS_KEY)->value;
     if (!cell_ring_secret(cell) || contacts.len > RING_MEMBERS_MAX)
         return (struct bytes){out, 0};
     cell_ring_client_token(cell, out);
@@ -89,7 +106,7 @@ void cell_ring_offer(const struct ask *ask, json_t *answer)
     uint8_t buffer[RING_FILE_MAX];
     /* Not for nodes, whose requests may be a guest's that they forward. */
     if ((ask->role == GATE_CLIENT || ask->role == GATE_ADMINISTRATOR) &&
-        json_object_get(ask->json, "ring_known") && ask->cell->ring->mirror.filled)
+        json_object_get(ask->json, "ring_known") && ask->cell->catalog->filled)
         ring_file_offer(file_contents(ask->cell, buffer), ask->json, answer);
 }
 
@@ -105,9 +122,8 @@ struct saving {
 static enum err saving_make(struct edit *edit)
 {
     const struct saving *saving = (const struct saving *)edit;
-    const struct mirror *mirror = &edit->cell->ring->mirror;
-    if (mirror_get(mirror, saving->key)->revision != saving->revision ||
-        mirror_get(mirror, RING_SECRET_KEY)->revision != saving->secret_revision)
+    if (ring_entry(edit->cell, saving->key)->revision != saving->revision ||
+        ring_entry(edit->cell, RING_SECRET_KEY)->revision != saving->secret_revision)
         return OK; /* the next tick looks again */
     edit_expect(edit, RING_SECRET_KEY, saving->secret_revision);
     edit_expect(edit, saving->key, saving->revision);
@@ -130,11 +146,11 @@ static bool may_save(const struct cell_ring *ring)
 
 static void save(struct cell_ring *ring, const char *key, struct bytes value)
 {
-    struct saving *saving = edit_new(sizeof *saving, ring->cell, saving_make, saved);
+    struct saving *saving = edit_new(sizeof *saving, &ring->cell->plane, saving_make, saved);
     INVARIANT(value.len <= sizeof saving->value);
     saving->key = key;
-    saving->revision = mirror_get(&ring->mirror, key)->revision;
-    saving->secret_revision = mirror_get(&ring->mirror, RING_SECRET_KEY)->revision;
+    saving->revision = ring_entry(ring->cell, key)->revision;
+    saving->secret_revision = ring_entry(ring->cell, RING_SECRET_KEY)->revision;
     saving->len = value.len;
     memcpy(saving->value, value.data, value.len);
     ring->editing = true;
@@ -147,10 +163,11 @@ static void save(struct cell_ring *ring, const char *key, struct bytes value)
 static void add_addresses(const struct cell *cell, struct ring_location *location)
 {
     for (uint32_t pass = 0; pass < 2; pass++)
-        for (uint32_t i = 0; i < cell->node_count && location->address_count < RING_ADDRESSES;
-             i++) {
-            const struct record_node *node = &cell->nodes[i].record;
-            bool first = cell->node_count <= RING_ADDRESSES || node_alive(cell, node->number);
+        for (uint32_t i = 0;
+             i < cell->catalog->node_count && location->address_count < RING_ADDRESSES; i++) {
+            const struct record_node *node = &cell->catalog->nodes[i].record;
+            bool first =
+                cell->catalog->node_count <= RING_ADDRESSES || node_alive(cell, node->number);
             const char *address =
                 node->number == cell->file.node ? cell->file.listen : node->address;
             if (!node->leaving && first == (pass == 0) && invitation_address_sound(address))
@@ -280,7 +297,7 @@ static void start_member(struct cell_ring *ring)
 /* The registry's contacts reach the member, and the member's the registry. */
 static void exchange_contacts(struct cell_ring *ring)
 {
-    const struct mirror_entry *entry = mirror_get(&ring->mirror, RING_CONTACTS_KEY);
+    const struct key_entry *entry = ring_entry(ring->cell, RING_CONTACTS_KEY);
     struct ring_record contacts[RING_CONTACTS];
     uint8_t buffer[RING_MEMBERS_MAX] = {0};
     struct cursor cursor = cursor_over(buffer, sizeof buffer);
@@ -316,8 +333,8 @@ static void tick(struct env_timer *timer)
     const uint8_t *secret = cell_ring_secret(cell);
     uint8_t buffer[RING_FILE_MAX];
     bool leads = secret && leads_cell(cell) && !cell->stopping;
-    if (ring->mirror.current && ring->saved_changes != ring->mirror.changes) {
-        ring->saved_changes = ring->mirror.changes;
+    if (cell->catalog->known && ring->unsaved) {
+        ring->unsaved = false;
         ring_file_write(cell->home.path, file_contents(cell, buffer));
     }
     if (ring->member && (!leads || memcmp(secret, ring->secret, RING_TOKEN) != 0))
@@ -325,7 +342,7 @@ static void tick(struct env_timer *timer)
     if (leads)
         lead(ring);
     cell->env->ops->timer_start(cell->env, timer,
-                                secret || !ring->mirror.filled ? TICK_NS : IDLE_TICK_NS);
+                                secret || !cell->catalog->filled ? TICK_NS : IDLE_TICK_NS);
 }
 
 void cell_ring_wake(struct cell *cell)
@@ -339,13 +356,13 @@ void cell_ring_begin(struct cell *cell)
     struct cell_ring *ring = cell->ring = zalloc(sizeof *ring);
     ring->cell = cell;
     ring->timer.fire = tick;
-    mirror_begin(&ring->mirror, cell->registry, "ring/");
+    cell_watch(cell, (struct registry_watch){
+                         .prefix = "ring/", .changed = key_changed, .caught_up = keys_changed});
     cell->env->ops->timer_start(cell->env, &ring->timer, TICK_NS);
 }
 
 void cell_ring_end(struct cell *cell)
 {
     cell->env->ops->timer_stop(cell->env, &cell->ring->timer);
-    mirror_end(&cell->ring->mirror, cell->registry);
     stop_member(cell->ring);
 }

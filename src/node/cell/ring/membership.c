@@ -12,10 +12,11 @@
 #include <strings.h>
 #include <sys/random.h>
 
+#include "core/cell/edit.h"
 #include "core/registry/invitation.h"
 #include "io/json.h"
 #include "io/uv/env_uv.h"
-#include "node/cell/registry/edit.h"
+#include "node/cell/commands.h"
 #include "node/cell/ring/private.h"
 
 #define PREFIX       "RING-"
@@ -79,7 +80,7 @@ static void changed(struct edit *edit, enum err err)
 static struct change *change_new(struct ask *ask, enum err (*make)(struct edit *edit),
                                  bool (*finish)(struct change *change))
 {
-    struct change *change = edit_new_awaited(sizeof *change, ask->cell, make, changed);
+    struct change *change = ask_edit(sizeof *change, ask, make, changed);
     change->ask = ask;
     change->finish = finish;
     return change;
@@ -184,10 +185,9 @@ static bool is_in_that_ring(const struct change *change)
 static enum err join_make(struct edit *edit)
 {
     struct change *change = (struct change *)edit;
-    const struct mirror *mirror = &edit->cell->ring->mirror;
-    edit_expect(edit, RING_SECRET_KEY, mirror_get(mirror, RING_SECRET_KEY)->revision);
+    edit_read(edit, RING_SECRET_KEY);
     if (cell_ring_secret(edit->cell) && !is_in_that_ring(change) &&
-        mirror_get(mirror, RING_CONTACTS_KEY)->revision)
+        catalog_key(edit->cell->catalog, RING_CONTACTS_KEY)->revision)
         return err_say(&change->error, ERR_EXIST,
                        "This cell is in another ring. Leave that first: pactfs ring leave");
     edit_put(edit, RING_SECRET_KEY, (struct bytes){change->secret, RING_TOKEN});

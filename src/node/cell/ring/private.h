@@ -6,7 +6,6 @@
 #define PACTFS_NODE_CELL_RING_PRIVATE_H
 
 #include "node/cell/cell_private.h"
-#include "node/cell/registry/mirror.h"
 #include "node/cell/ring/ring.h"
 #include "node/discovery/ring_file.h"
 
@@ -16,7 +15,6 @@
 
 struct cell_ring {
     struct cell *cell;
-    struct mirror mirror;
     struct env_timer timer;
     struct signer *signer; /* for hashes and verification; its own key is not used */
     struct ring *member;   /* NULL unless this node leads a cell that is in a ring */
@@ -24,8 +22,8 @@ struct cell_ring {
     uint8_t secret[RING_TOKEN];
     struct ring_record record;                   /* ring/record, or empty */
     uint64_t record_revision, contacts_revision; /* that have been read */
-    uint64_t saved_changes;                      /* of the mirror, when HOME/ring was written */
-    uint64_t edit_ns;                            /* no change of the registry begins before */
+    bool unsaved;     /* its keys have changed since HOME/ring was written */
+    uint64_t edit_ns; /* no change of the registry begins before */
     bool editing;
     struct store_error trouble; /* why the leader cannot sign a record, or "" */
 };

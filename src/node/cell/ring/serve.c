@@ -14,7 +14,7 @@
 static bool is_for_this_node(struct ask *ask)
 {
     struct cell *cell = ask->cell;
-    uint32_t leader = cell_leader(cell);
+    uint32_t leader = catalog_leader(cell->catalog);
     if (leader == 0)
         ask_fail(ask, ERR_REGISTRY, "The cell's registry is unreachable.");
     else if (leader != cell->file.node)

@@ -117,7 +117,7 @@ static void next_volume(struct comparing *c)
                           c->asked.store->bucket, c->missing, c->name, c->example));
         return;
     }
-    for (const struct cell_volume *v = c->asked.cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = c->asked.cell->catalog->volumes; v; v = v->next) {
         const uint8_t *uuid = v->record.identity.uuid;
         if (cell_has_chunks(v) && memcmp(uuid, c->volume, 16) > 0 &&
             (!next || memcmp(uuid, next->record.identity.uuid, 16) < 0))
@@ -149,7 +149,7 @@ static void new_listed(struct bucket_call *call, enum err err, const struct buck
     for (const char *key; (key = bucket_next_key(&keys));)
         json_object_set_new(c->present, key, json_true());
     call->token = answer->next;
-    if (c->asked.cell->stopping || !c->asked.cell->volumes_known) {
+    if (c->asked.cell->stopping || !c->asked.cell->catalog->known) {
         finish(c, ERR_REGISTRY);
     } else if (answer->next) {
         s3_begin(c->asked.cell->s3->client, call, c->asked.store);

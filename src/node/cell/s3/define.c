@@ -10,6 +10,7 @@
 #include "core/membership/away.h"
 #include "io/control/schema.h"
 #include "io/json.h"
+#include "node/cell/commands.h"
 #include "node/cell/s3/private.h"
 
 #define MARKER      "marker"
@@ -63,7 +64,7 @@ struct defining {
 
 static enum err check_unnamed(struct defining *d)
 {
-    for (const struct cell_volume *v = d->edit.cell->volumes; v; v = v->next)
+    for (const struct cell_volume *v = d->edit.cell->catalog->volumes; v; v = v->next)
         if (s3_is_named(v, d->call.store) && view_is_away(&v->view))
             return err_say(&d->error, ERR_BUSY,
                            "The volume '%s' has cold = s3(%s), and %s: pactfs volume %s %s",
@@ -188,7 +189,8 @@ static enum err check_nodes(struct defining *d)
 {
     const struct cell *cell = d->edit.cell;
     struct store_error why;
-    for (const struct cell_node *n = cell->nodes; n < cell->nodes + cell->node_count; n++)
+    for (const struct cell_node *n = cell->catalog->nodes;
+         n < cell->catalog->nodes + cell->catalog->node_count; n++)
         if (n->record.number != cell->file.node &&
             wire_require(versions_of(&cell->versions, n->record.number), WIRE_FEATURE_S3_SECRETS,
                          n->record.name, &why) != OK)
@@ -335,7 +337,7 @@ static void define(struct ask *ask, const enum step *plan, bool is_new, bool rem
     const char *name = ask_text(ask, "name", RECORD_NAME_MAX);
     if (!name)
         return;
-    struct defining *d = edit_new_awaited(sizeof *d, ask->cell, make, committed);
+    struct defining *d = ask_edit(sizeof *d, ask, make, committed);
     d->ask = ask;
     d->step = plan;
     d->is_new = is_new;

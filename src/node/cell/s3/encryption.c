@@ -30,13 +30,12 @@ static const char *entry_name(const char *store, const char *fingerprint,
 static bool find_kept(struct cell *cell, const char *store, const char *fingerprint,
                       uint8_t key[S3_KEY_BYTES])
 {
-    const struct mirror *mirror = &cell_s3_of(cell)->mirror;
-    const struct mirror_entry *last = NULL;
+    const struct key_entry *last = NULL;
     char name[REGISTRY_KEY_MAX + 1];
-    size_t len = strlen(entry_name(store, fingerprint, name));
-    for (uint32_t i = 0; i < mirror->count; i++) {
-        const struct mirror_entry *entry = &mirror->entries[i];
-        if (strncmp(entry->key, name, len) == 0 && (!last || entry->revision > last->revision))
+    struct key_range range = catalog_keys(cell->catalog, entry_name(store, fingerprint, name));
+    for (uint32_t i = 0; i < range.count; i++) {
+        const struct key_entry *entry = &range.entries[i];
+        if (!last || entry->revision > last->revision)
             last = entry;
     }
     return last && s3_key_parse(last->value, key);

@@ -211,7 +211,8 @@ static void release(struct env_job *job)
 void s3_release_tick(struct cell_s3 *s3)
 {
     struct cell *cell = s3->cell;
-    if (s3->kept || !s3->mirror.count || !cell->volumes_known || cell_now(cell) < s3->release_ns)
+    if (s3->kept || !catalog_keys(cell->catalog, "s3/").count || !cell->catalog->known ||
+        cell_now(cell) < s3->release_ns)
         return;
     s3->release_ns = cell_now(cell) + RELEASE_EVERY_NS;
     s3->kept = zalloc(sizeof *s3->kept);

@@ -6,10 +6,9 @@
 #define PACTFS_NODE_CELL_S3_PRIVATE_H
 
 #include "core/base/text.h"
+#include "core/cell/edit.h"
 #include "io/s3/client.h"
 #include "node/cell/cell_private.h"
-#include "node/cell/registry/edit.h"
-#include "node/cell/registry/mirror.h"
 #include "node/cell/s3/s3.h"
 
 #define STORE_KEYS "s3/store/"
@@ -29,7 +28,6 @@ struct purger {
 struct cell_s3 {
     struct cell *cell;
     struct s3 *client;
-    struct mirror mirror;
     struct purger purger;
     struct kept_job *kept; /* the queue of kept.c; the first runs */
     uint64_t release_ns;   /* when it looks for released entries again */
@@ -39,7 +37,7 @@ struct cell_s3 {
 /* --- stores.c --- */
 
 struct cell_s3 *cell_s3_of(struct cell *cell);
-const struct mirror_entry *s3_entry(struct cell *cell, const char *name);
+const struct key_entry *s3_entry(struct cell *cell, const char *name);
 /* NOENT; AGAIN: the registry has not been heard. */
 enum err s3_find(struct cell *cell, const char *name, struct s3_store *out);
 void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *store);

@@ -19,12 +19,13 @@
 #define NOTE_MAX  24u
 
 /* Moves `key` to the next one with this prefix; "" is before the first. False: there is none. */
-static bool next_key(const struct mirror *mirror, const char *prefix,
+static bool next_key(const struct catalog *catalog, const char *prefix,
                      char key[REGISTRY_KEY_MAX + 1])
 {
-    for (uint32_t i = 0; i < mirror->count; i++) {
-        const char *found = mirror->entries[i].key;
-        if (strncmp(found, prefix, strlen(prefix)) == 0 && strcmp(found, key) > 0) {
+    struct key_range range = catalog_keys(catalog, prefix);
+    for (uint32_t i = 0; i < range.count; i++) {
+        const char *found = range.entries[i].key;
+        if (strcmp(found, key) > 0) {
             snprintf(key, REGISTRY_KEY_MAX + 1, "%s", found);
             return true;
         }
@@ -47,7 +48,7 @@ bool cell_s3_purges(struct cell *cell, struct edit *edit, const uint8_t volume[1
     record_key_uuid(key, "s3/purge", volume);
     if (edit)
         edit_expect(edit, key, 0);
-    return mirror_get(&cell_s3_of(cell)->mirror, key)->revision != 0;
+    return catalog_key(cell->catalog, key)->revision != 0;
 }
 
 /* --- the note --- */
@@ -93,14 +94,14 @@ static void next_store(struct cell_s3 *s3)
     char prefix[BUCKET_KEY_MAX];
     uint8_t uuid[16];
     text_clear(&p->token);
-    if (volume_uuid(p, uuid) && next_key(&s3->mirror, STORE_KEYS, p->store)) {
+    if (volume_uuid(p, uuid) && next_key(s3->cell->catalog, STORE_KEYS, p->store)) {
         bucket_prefix(uuid, prefix);
         call(s3, BUCKET_LIST, prefix);
     } else if (p->failed) {
         p->runs = false;
         p->next_ns = cell_now(s3->cell) + AGAIN_NS;
     } else {
-        edit_begin(edit_new(sizeof(struct edit), s3->cell, forget_note, note_forgotten));
+        edit_begin(edit_new(sizeof(struct edit), &s3->cell->plane, forget_note, note_forgotten));
     }
 }
 
@@ -108,7 +109,7 @@ static void next_store(struct cell_s3 *s3)
  * volume. The objects stay until the marker is a week old. */
 static bool is_used_elsewhere(struct cell_s3 *s3, struct chunk_name name)
 {
-    const struct mirror_entry *entry = mirror_get(&s3->mirror, s3->purger.volume);
+    const struct key_entry *entry = catalog_key(s3->cell->catalog, s3->purger.volume);
     if (name.chunk != BUCKET_MARKER)
         return false;
     uint64_t deleted = strtoull((const char *)entry->value.data, NULL, 10),
@@ -172,8 +173,8 @@ void cell_s3_tick(struct cell *cell)
     struct cell_s3 *s3 = cell_s3_of(cell);
     struct purger *p = &s3->purger;
     s3_release_tick(s3);
-    if (p->runs || disks_are_ahead(cell) || !s3->mirror.current || !leads_cell(cell) ||
-        cell_now(cell) < p->next_ns || !next_key(&s3->mirror, PURGE_KEYS, p->volume))
+    if (p->runs || disks_are_ahead(cell) || !cell->catalog->known || !leads_cell(cell) ||
+        cell_now(cell) < p->next_ns || !next_key(s3->cell->catalog, PURGE_KEYS, p->volume))
         return;
     p->runs = true;
     p->failed = false;

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "io/json.h"
-#include "node/cell/registry/local_copy.h"
 #include "node/cell/s3/private.h"
 
 static enum err find(void *ctx, const char *name, struct s3_store *out)
@@ -25,8 +24,6 @@ struct cell_s3 *cell_s3_of(struct cell *cell)
                                                     .limits = s3_limits_default(),
                                                     .find = find,
                                                     .ctx = cell});
-    local_copy_restore(cell, "s3/", mirror_restore, &cell->s3->mirror);
-    mirror_begin(&cell->s3->mirror, cell->registry, "s3/");
     return cell->s3;
 }
 
@@ -40,14 +37,13 @@ void cell_s3_end(struct cell *cell)
     if (!cell->s3)
         return;
     bucket_cancel(cell_s3_buckets(cell), &cell->s3->purger.call);
-    mirror_end(&cell->s3->mirror, cell->registry);
 }
 
-const struct mirror_entry *s3_entry(struct cell *cell, const char *name)
+const struct key_entry *s3_entry(struct cell *cell, const char *name)
 {
     char key[REGISTRY_KEY_MAX + 1];
     snprintf(key, sizeof key, STORE_KEYS "%s", name);
-    return mirror_get(&cell_s3_of(cell)->mirror, key);
+    return catalog_key(cell->catalog, key);
 }
 
 void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *store)
@@ -58,7 +54,7 @@ void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *s
 enum err s3_find(struct cell *cell, const char *name, struct s3_store *out)
 {
     if (!s3_store_decode(s3_entry(cell, name)->value, out))
-        return cell->s3->mirror.filled ? ERR_NOENT : ERR_AGAIN;
+        return cell->catalog->filled ? ERR_NOENT : ERR_AGAIN;
     s3_set_folder(cell, name, out);
     return OK;
 }
@@ -87,7 +83,7 @@ static json_t *row_of(struct cell *cell, const char *name, const struct s3_store
 {
     json_t *row = s3_store_json(store, false), *volumes = json_array();
     INVARIANT(!json_object_get(row, "key_id") && !json_object_get(row, "secret")); /* ST1 */
-    for (const struct cell_volume *v = cell->volumes; v; v = v->next)
+    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
         if (s3_is_named(v, name) && !v->record.deleted)
             json_array_append_new(volumes, json_string(v->record.name));
     json_object_set_new(row, "name", json_string(name));
@@ -99,17 +95,16 @@ static json_t *row_of(struct cell *cell, const char *name, const struct s3_store
 
 void request_s3_list(struct ask *ask)
 {
-    const struct mirror *mirror = &cell_s3_of(ask->cell)->mirror;
+    struct key_range range = catalog_keys(ask->cell->catalog, STORE_KEYS);
     struct s3_store store;
-    if (!mirror->filled) {
+    if (!ask->cell->catalog->filled) {
         ask_fail_registry(ask, ERR_REGISTRY);
         return;
     }
     json_t *rows = json_array();
-    for (uint32_t i = 0; i < mirror->count; i++) {
-        const char *key = mirror->entries[i].key;
-        if (strncmp(key, STORE_KEYS, strlen(STORE_KEYS)) == 0 &&
-            s3_find(ask->cell, key + strlen(STORE_KEYS), &store) == OK)
+    for (uint32_t i = 0; i < range.count; i++) {
+        const char *key = range.entries[i].key;
+        if (s3_find(ask->cell, key + strlen(STORE_KEYS), &store) == OK)
             json_array_append_new(rows, row_of(ask->cell, key + strlen(STORE_KEYS), &store));
     }
     ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "stores", rows));

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "core/agreement/oral.h"
+#include "core/cell/presence.h"
 #include "core/contract/traits.h"
 #include "core/wire/features.h"
 #include "io/json.h"
@@ -20,7 +21,6 @@
 #include "node/cell/requests.h"
 #include "node/cell/volumes/agreement.h"
 #include "node/cell/volumes/host.h"
-#include "node/cell/volumes/places.h"
 
 #define AHEAD_NS (500 * CELL_MS) /* until the moment that is compared: all hear of it before */
 #define LOOK_NS  (50 * CELL_MS)
@@ -296,7 +296,7 @@ static void look(struct env_timer *timer)
 static void find_members(struct meeting *m, const struct cell_volume *volume)
 {
     struct places_view view;
-    places_look(m->ask->cell, volume, &view);
+    places_look(&m->ask->cell->plane, volume, &view);
     for (uint32_t i = 0; i < volume->record.replica_count; i++) {
         uint32_t node = volume->record.replicas[i];
         if (places_is_witness(&view, node))

@@ -74,7 +74,7 @@ json_t *blockers_json(const struct cell *cell, const struct cell_volume *volume)
 
 void request_move_blockers(struct ask *ask)
 {
-    for (const struct cell_volume *v = ask->cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = ask->cell->catalog->volumes; v; v = v->next) {
         bool leads = v->view.primary == ask->cell->file.node;
         json_t *blocked = leads ? blockers_json(ask->cell, v) : NULL;
         if (blocked) {

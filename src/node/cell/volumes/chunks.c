@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/cell/presence.h"
 #include "core/chunk/server.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/hold.h"
@@ -16,7 +17,6 @@
 #include "node/cell/s3/s3.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/loop.h"
-#include "node/cell/volumes/places.h"
 #include "node/cell/volumes/relay.h"
 
 STATIC_ASSERT(CELL_NODES_MAX <= CHUNK_SERVERS_MAX, "every node can be a chunk server");
@@ -40,11 +40,6 @@ void cell_chunks_purge(struct cell *cell, const struct cell_volume *volume)
     if (access(dir, F_OK) == 0)
         host_remove_later(cell, dir);
     disks_purge(cell, volume->record.identity.uuid);
-}
-
-bool cell_has_chunks(const struct cell_volume *volume)
-{
-    return volume->sound && !volume->gone && volume->contract.data == DATA_CHUNKS;
 }
 
 bool cell_may_restore_chunks(const struct cell_volume *volume)
@@ -76,17 +71,17 @@ static void list_servers(void *ctx)
     out->returns = cell_returns(volume);
     out->replica_away = is_replica_away(volume);
     out->holds = hold_applies(host->cell, volume);
-    if (!places_known(host->cell, &volume->contract))
+    if (!places_known(host->cell->catalog, &volume->contract))
         return;
     out->copies = volume->contract.replicas;
     out->least = volume->contract.least;
     out->cold = volume->contract.cold;
     out->replace_ns = volume->contract.replace_ns;
-    for (uint32_t i = 0; i < host->cell->node_count; i++) {
-        const struct record_node *node = &host->cell->nodes[i].record;
+    for (uint32_t i = 0; i < host->cell->catalog->node_count; i++) {
+        const struct record_node *node = &host->cell->catalog->nodes[i].record;
         if (!places_may_hold(&volume->contract, &volume->on, node))
             continue;
-        out->racks[out->count] = places_rack(host->cell, &volume->contract, node->number);
+        out->racks[out->count] = places_rack(host->cell->catalog, &volume->contract, node->number);
         out->nodes[out->count++] = node->number;
     }
 }

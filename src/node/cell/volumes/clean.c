@@ -9,13 +9,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/cell/presence.h"
 #include "core/store/replicate.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/host.h"
-#include "node/cell/volumes/places.h"
 
 #define STEP_NS     (200 * CELL_MS)
 #define SILENT_MOST 5u                /* questions without an answer of a node */
@@ -28,7 +28,7 @@ static bool are_all_there(const struct host *host)
 {
     const struct cell_volume *volume = host->volume;
     struct places_view there;
-    places_look(host->cell, volume, &there);
+    places_look(&host->cell->plane, volume, &there);
     return host->manager && volume->view.count == volume->record.replica_count && !there.away &&
            !migration_departs(host->cell, volume);
 }

@@ -9,13 +9,13 @@
 #include <string.h>
 
 #include "core/base/hex.h"
+#include "core/cell/edit.h"
 #include "core/membership/away.h"
 #include "core/replica/group.h"
 #include "core/replica/succession.h"
 #include "io/control/refusal.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
-#include "node/cell/registry/edit.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/volumes/clone.h"
 #include "node/cell/volumes/loop.h"
@@ -192,8 +192,10 @@ static void correct(struct guard *guard)
 {
     INVARIANT(guard->state == GUARD_IDLE && view_sound(&guard->next));
     guard->state = GUARD_CORRECTING;
-    guard->edit =
-        (struct edit){.cell = guard->host->cell, .make = correction_make, .done = corrected};
+    guard->edit = (struct edit){.plane = &guard->host->cell->plane,
+                                .cell = guard->host->cell,
+                                .make = correction_make,
+                                .done = corrected};
     edit_begin(&guard->edit);
 }
 
@@ -303,7 +305,7 @@ static void ask_replica(struct guard *guard, uint32_t node)
 {
     struct cell *cell = guard->host->cell;
     char uuid[33];
-    bool dead = cell->alive_known && !node_alive(cell, node);
+    bool dead = cell->catalog->known && !node_alive(cell, node);
     if (node == cell->file.node || (dead && !view_has(&guard->succession->view, node)))
         return;
     INVARIANT(guard->waits < 2 * GROUP_MAX);
@@ -440,7 +442,7 @@ enum replica_fate guard_tick(struct guard *guard)
     if (trusts_nobody(volume) && host->state == HOST_OPEN &&
         ++guard->poll_ticks % POLL_TICKS == 0 && host_contents(host) == CONTENTS_WHOLE)
         begin(guard, CONCERN_OUTVOTED);
-    if (!host->cell->views_known || registry_trouble(host->cell)[0])
+    if (!host->cell->catalog->known || registry_trouble(host->cell)[0])
         return REPLICA_STAYS;
     if (volume->gone)
         return volume->record.deleted ? REPLICA_PURGED : unregistered_tick(host);

@@ -166,13 +166,12 @@ static bool load_record(struct cell *cell, const char *name)
     if (!record_uuid(name, uuid))
         return false;
     char *value = whole_file_read(path, &len);
-    struct cell_volume *volume = len > 0 ? volume_row(cell, uuid) : NULL;
-    bool taken = volume && volume_take(volume, (struct bytes){(uint8_t *)value, len}) == OK &&
-                 host_new(cell, volume);
-    if (volume && !taken)
-        volume_drop(cell, volume);
+    const struct bytes record = {(uint8_t *)value, len};
+    struct cell_volume *volume = len ? catalog_volume_restore(cell->catalog, uuid, record) : NULL;
+    if (volume)
+        host_new(cell, volume);
     free(value);
-    return taken;
+    return volume != NULL;
 }
 
 /* --- removal --- */
@@ -267,6 +266,6 @@ void hosts_load(struct cell *cell)
     if (dir)
         closedir(dir);
     local_copy_restore(cell, "volume/", note_registered, cell);
-    for (struct cell_volume *v = cell->volumes; v; v = v->next)
+    for (struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
         host_follow(cell, v);
 }

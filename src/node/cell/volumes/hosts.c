@@ -26,6 +26,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/cell/presence.h"
 #include "core/client/options.h"
 #include "core/contract/grace.h"
 #include "core/contract/traits.h"
@@ -51,7 +52,6 @@
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/log_repair.h"
 #include "node/cell/volumes/loop.h"
-#include "node/cell/volumes/places.h"
 #include "node/cell/volumes/relay.h"
 #include "node/cell/volumes/trusted.h"
 #include "node/logging.h"
@@ -372,7 +372,7 @@ static void open_failed(struct host *host, enum err err)
 static void tell_places(struct host *host, const struct cell_volume *volume)
 {
     struct rm_place places[GROUP_MAX];
-    rm_assigned(host->manager, places, places_of(host->cell, volume, places));
+    rm_assigned(host->manager, places, places_of(&host->cell->plane, volume, places));
 }
 
 /* Only what nodes of a demo say can be made a lie. */
@@ -508,11 +508,11 @@ static void open_store(struct host *host)
     host->identity = host->volume->record.identity;
     memcpy(host->name, host->volume->record.name, sizeof host->name);
     host->policy = policy_of(&host->volume->contract);
-    if (places_witness_here(cell, host->volume))
+    if (places_witness_here(cell->catalog, host->volume))
         host->small = host->fits = true;
     /* H4 */
     host->put_aside =
-        host->damaged && cell->views_known && host->volume->view.number &&
+        host->damaged && cell->catalog->known && host->volume->view.number &&
         (!view_has(&host->volume->view, cell->file.node) ||
          (contract_is_lazy(&host->volume->contract) && host->volume->view.count > 1) ||
          (contract_traits(&host->volume->contract)->quorum && host->spared));
@@ -577,7 +577,7 @@ static void found(struct host *host)
 {
     struct cell *cell = host->cell;
     struct cell_volume *volume = host->volume;
-    if (host->founding || !cell->volumes_known || !cell->views_known || volume->view.number ||
+    if (host->founding || !cell->catalog->known || volume->view.number ||
         host->lineage.view.number || !volume->revision ||
         volume->record.replicas[0] != cell->file.node)
         return;
@@ -702,11 +702,6 @@ static void host_step(struct host *host)
 struct host *host_new(struct cell *cell, struct cell_volume *volume)
 {
     char uuid[33];
-    if (cell->host_count == CELL_HOSTS_MAX) {
-        journal_error("volume %s: this node has %u replicas already", volume->record.name,
-                      CELL_HOSTS_MAX);
-        return NULL;
-    }
     struct host *host = zalloc(sizeof *host);
     record_uuid_print(volume->record.identity.uuid, uuid);
     snprintf(host->dir, sizeof host->dir, "%s/volumes/%s", cell->home.path, uuid);
@@ -739,9 +734,9 @@ static void keep_versions(struct host *host)
 void host_follow(struct cell *cell, struct cell_volume *volume)
 {
     bool here = volume_names(volume, cell->file.node) && !volume->record.deleted;
-    if (!volume->host && (cell->stopping || !here || !host_new(cell, volume)))
+    if (!volume->host && (cell->stopping || !here))
         return;
-    struct host *host = volume->host;
+    struct host *host = volume->host ? volume->host : host_new(cell, volume);
     host_recall(host);
     host->was_registered |= volume->revision != 0;
     if (volume->revision && volume->revision != host->saved_revision &&
@@ -827,7 +822,7 @@ void hosts_tidy(struct cell *cell)
             continue;
         host_free(host);
         if (volume->gone)
-            volume_drop(cell, volume);
+            catalog_volume_drop(cell->catalog, volume);
     }
 }
 

@@ -15,9 +15,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/edit.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
-#include "node/cell/registry/edit.h"
+#include "node/cell/commands.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
@@ -177,8 +178,7 @@ static void amended(struct edit *edit, enum err err)
 
 static void amend(struct ask *ask, const struct cell_volume *volume)
 {
-    struct amending *amending =
-        edit_new_awaited(sizeof *amending, ask->cell, amending_make, amended);
+    struct amending *amending = ask_edit(sizeof *amending, ask, amending_make, amended);
     struct signer *signer = trusted_signer(ask->cell);
     amending->ask = ask;
     bool read = signer && charter_json_read(ask->json, amending->bytes, &amending->len);

@@ -17,13 +17,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/edit.h"
 #include "core/contract/traits.h"
 #include "core/replica/group.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/commands.h"
 #include "node/cell/migration/migration.h"
-#include "node/cell/registry/edit.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/chunks.h"
@@ -313,7 +314,7 @@ void request_volume_rescue(struct ask *ask)
     struct cell_node *node = json_object_get(ask->json, "node") ? ask_node(ask, "node") : NULL;
     if (!node && json_object_get(ask->json, "node"))
         return;
-    struct rescue *rescue = edit_new_awaited(sizeof *rescue, ask->cell, rescue_make, rescued);
+    struct rescue *rescue = ask_edit(sizeof *rescue, ask, rescue_make, rescued);
     rescue->ask = ask;
     memcpy(rescue->uuid, volume->record.identity.uuid, sizeof rescue->uuid);
     memcpy(rescue->name, volume->record.name, sizeof rescue->name);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "core/base/text.h"
+#include "core/cell/presence.h"
 #include "core/contract/traits.h"
 #include "core/membership/away.h"
 #include "core/replica/group.h"
@@ -16,7 +17,6 @@
 #include "node/cell/calls.h"
 #include "node/cell/report.h"
 #include "node/cell/volumes/chunks.h"
-#include "node/cell/volumes/places.h"
 #include "node/cell/volumes/trusted.h"
 
 #define GONE_MS  1500u /* for a node that does not run, as far as the registry knows */
@@ -29,7 +29,7 @@ static bool is_silent(const struct survey *survey, uint32_t node)
     for (uint32_t i = 0; i < survey->silent_count; i++)
         if (survey->silent[i] == node)
             return true;
-    return survey->cell->alive_known && !node_alive(survey->cell, node);
+    return survey->cell->catalog->known && !node_alive(survey->cell, node);
 }
 
 static bool is_here(const json_t *answer, const char *part)
@@ -84,7 +84,7 @@ void survey_begin(struct survey *survey, const struct cell_volume *volume)
 {
     struct cell *cell = survey->cell;
     struct places_view places;
-    places_look(cell, volume, &places);
+    places_look(&cell->plane, volume, &places);
     memcpy(survey->uuid, volume->record.identity.uuid, sizeof survey->uuid);
     survey->view = volume->view;
     survey->count = 0;
@@ -133,7 +133,7 @@ static bool lacks_votes(const struct survey *survey, const struct cell_volume *v
     const struct copy_row *best = survey_newest(survey, volume), *ahead = NULL;
     struct places_view places;
     uint32_t votes = 0;
-    places_look(survey->cell, volume, &places);
+    places_look(&survey->cell->plane, volume, &places);
     uint32_t need = places.read > places.write ? places.read : places.write;
     for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++) {
         bool witness = row->state == COPY_WITNESS;
@@ -285,7 +285,7 @@ static void survey_next(struct inquiry *inquiry)
 {
     struct survey *survey = &inquiry->survey;
     const struct cell_volume *next = NULL;
-    for (const struct cell_volume *v = survey->cell->volumes; v; v = v->next) {
+    for (const struct cell_volume *v = survey->cell->catalog->volumes; v; v = v->next) {
         const uint8_t *uuid = v->record.identity.uuid;
         if (may_strand(v) && volume_names(v, inquiry->node) && memcmp(uuid, survey->uuid, 16) > 0 &&
             (!next || memcmp(uuid, next->record.identity.uuid, 16) < 0))
@@ -317,7 +317,7 @@ static void judge_leave(struct survey *survey)
 
 void survey_before_leave(struct ask *ask, uint32_t node, void (*then)(struct ask *ask))
 {
-    for (const struct cell_volume *v = ask->cell->volumes; v; v = v->next)
+    for (const struct cell_volume *v = ask->cell->catalog->volumes; v; v = v->next)
         if (cell_has_chunks(v) && !v->record.deleted && view_is_away(&v->view)) {
             ask_fail(ask, ERR_BUSY,
                      "The volume '%s' is moving between cells, and its chunks may need this "

@@ -49,22 +49,6 @@ enum err trusted_check(struct cell *cell, const struct record_volume *record,
     return OK;
 }
 
-void trusted_view(struct cell_volume *volume)
-{
-    struct charter charter;
-    if (charter_decode(volume->record.charter, &charter) != OK)
-        return;
-    volume->view = (struct view){.number = 1, .primary = charter.members[0].node};
-    for (uint32_t i = 0; i < charter.count; i++)
-        view_add(&volume->view, charter.members[i].node);
-}
-
-uint32_t trusted_epoch(struct bytes bytes)
-{
-    struct charter charter;
-    return bytes.len && charter_decode(bytes, &charter) == OK ? charter.epoch : 0;
-}
-
 void trusted_add(json_t *json, const struct record_volume *record)
 {
     charter_json_add(json, record->charter);

@@ -23,16 +23,6 @@ struct signer *trusted_signer(struct cell *cell);
 enum err trusted_check(struct cell *cell, const struct record_volume *record,
                        struct store_error *error);
 
-/* The view of such a volume: all of its replicas, always. */
-void trusted_view(struct cell_volume *volume);
-/* Do the replicas of this volume trust none of them? */
-static inline bool trusts_nobody(const struct cell_volume *volume)
-{
-    return volume->sound && contract_traits(&volume->contract)->byzantine;
-}
-
-/* How often a replica was replaced; 0 also of what is no charter. */
-uint32_t trusted_epoch(struct bytes charter);
 /* As charter_json_add. */
 void trusted_add(json_t *json, const struct record_volume *record);
 

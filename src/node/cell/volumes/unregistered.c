@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/cell/registry/edit.h"
+#include "core/cell/edit.h"
 #include "node/cell/registry/writeback.h"
 #include "node/cell/volumes/trusted.h"
 
@@ -87,9 +87,9 @@ enum replica_fate unregistered_tick(struct host *host)
     INVARIANT(host->volume->gone);
     host->unregistered.fate = REPLICA_STAYS;
     if (fate != REPLICA_STAYS || host->unregistered.busy || host->state != HOST_CLOSED ||
-        !host->examined || !cell->volumes_known || writeback_busy(cell))
+        !host->examined || !cell->catalog->known || writeback_busy(cell))
         return fate;
-    struct registration *r = edit_new(sizeof *r, cell, register_make, registered);
+    struct registration *r = edit_new(sizeof *r, &cell->plane, register_make, registered);
     r->host = host;
     record_key_uuid(r->purged, "purged", host->volume->record.identity.uuid);
     r->read = (struct registry_read){.key = r->purged, .done = tombstone_read, .ctx = r};

@@ -3,10 +3,13 @@
  * admit.h: whether the cell takes a volume, and where. A new volume and one that arrives from
  * another cell pass the same rules. Nothing is changed here.
  */
-#ifndef PACTFS_NODE_CELL_ADMIT_H
-#define PACTFS_NODE_CELL_ADMIT_H
+#ifndef PACTFS_CORE_CELL_ADMIT_H
+#define PACTFS_CORE_CELL_ADMIT_H
 
-#include "node/cell/cell_private.h"
+#include "core/cell/places.h"
+
+#define ADMIT_ROOM_LEAST (UINT64_C(64) << 20) /* free bytes on a node that gets a replica */
+#define ADMIT_WAIT_NS    (10000 * CELL_MS)    /* within this time a machine that has joined runs */
 
 struct applicant {
     const char *name;
@@ -19,12 +22,14 @@ struct applicant {
 
 /* The name, the number of volumes, the nodes that the contract names and their versions, racks,
  * cold storage, running nodes and their space. *replicas gets the nodes, the founder first. */
-enum err admit_volume(struct cell *cell, const struct applicant *applicant,
+enum err admit_volume(struct plane *plane, const struct applicant *applicant,
                       struct placement_on *replicas, struct store_error *why);
-/* The first two alone, again in the edit that writes the record. */
-enum err admit_name(const struct cell *cell, const char *name, const uint8_t uuid[16],
-                    struct store_error *why);
-
-#define ADMIT_ROOM_LEAST (UINT64_C(64) << 20) /* free bytes on a node that gets a replica */
+/* OK; or, with a sentence: `on` has too few nodes for the contract's erasure code, or there is no
+ * such S3 store. */
+enum err admit_cold(struct plane *plane, const struct contract *contract,
+                    const struct placement_on *on, struct store_error *why);
+/* Is a node about to come that a new volume should wait for? */
+bool admit_should_wait(const struct plane *plane, const struct contract *contract,
+                       bool names_nodes);
 
 #endif

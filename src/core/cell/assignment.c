@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * assignment.c: see assignment.h.
+ */
+#include "core/cell/assignment.h"
+
+#include <stdlib.h>
+
+#include "core/base/assert.h"
+#include "core/cell/controllers.h"
+#include "core/cell/edit.h"
+
+#define ANNOUNCE_NS INT64_C(70000000000) /* FOLLOW_NS of node/client/location.c, and a margin */
+
+/* --- replicas that are away --- */
+
+static struct cell_away *away_of(struct cell_volume *volume, uint32_t node)
+{
+    for (uint32_t i = 0; i < volume->away_count; i++)
+        if (volume->away[i].node == node)
+            return &volume->away[i];
+    return NULL;
+}
+
+static bool is_present(const struct catalog *catalog, const struct places_view *there,
+                       uint32_t node)
+{
+    return places_there(there, node) ||
+           (node == there->volume->record.move.to && catalog_alive(catalog, node));
+}
+
+/* AS1. Lazy replicas copy from any peer, so the primary sees only that they keep asking. */
+static bool makes_progress(const struct catalog *catalog, const struct places_view *there,
+                           struct cell_away *away)
+{
+    const struct rm_peer *peer = places_peer(there, away->node);
+    if (!places_knows(there))
+        return catalog_alive(catalog, away->node);
+    if (!peer || !peer->joining || places_is_full(there, away->node))
+        return false;
+    uint64_t before = away->copied;
+    away->copied = peer->repaired_bytes + peer->repaired_objects;
+    if (contract_is_lazy(&there->volume->contract))
+        return peer->heard_ns <= there->volume->contract.failover_ns + PLANE_TICK_NS;
+    return away->copied > before;
+}
+
+static void note_away(const struct plane *plane, struct cell_volume *volume,
+                      const struct places_view *there)
+{
+    const struct catalog *catalog = &plane->catalog;
+    uint64_t now = plane_now(plane);
+    for (uint32_t i = volume->away_count; i-- > 0;)
+        if (is_present(catalog, there, volume->away[i].node) ||
+            !volume_names(volume, volume->away[i].node))
+            volume->away[i] = volume->away[--volume->away_count];
+    for (uint32_t i = 0; volume->view.number && i < volume->record.replica_count; i++) {
+        uint32_t node = volume->record.replicas[i];
+        if (!is_present(catalog, there, node) && !away_of(volume, node))
+            volume->away[volume->away_count++] =
+                (struct cell_away){.node = node, .since_ns = now, .stalled_ns = now};
+        INVARIANT(volume->away_count <= volume->record.replica_count);
+    }
+    for (uint32_t i = 0; i < volume->away_count; i++)
+        if (makes_progress(catalog, there, &volume->away[i]))
+            volume->away[i].stalled_ns = now;
+}
+
+static uint32_t lost_ones(const struct plane *plane, struct cell_volume *volume)
+{
+    uint32_t lost = 0;
+    uint64_t limit = volume->contract.replace_ns;
+    for (uint32_t i = 0; limit && i < volume->record.replica_count; i++) {
+        const struct cell_away *away = away_of(volume, volume->record.replicas[i]);
+        INVARIANT(!away || away->stalled_ns >= away->since_ns);
+        if (away && plane_now(plane) - away->stalled_ns > limit) /* AS1 */
+            lost |= 1u << i;
+    }
+    return lost;
+}
+
+/* --- changing the replicas --- */
+
+struct assignment {
+    struct edit edit;
+    uint8_t uuid[16];
+    uint64_t revision; /* of the record that the step was taken from */
+    uint32_t count, replicas[GROUP_MAX];
+    struct replica_move move;
+    bool made;
+};
+
+/* AS2: after a conflict, the next tick chooses anew. */
+static enum err assignment_make(struct edit *edit)
+{
+    struct assignment *assignment = (struct assignment *)edit;
+    const struct cell_volume *volume = catalog_volume(&edit->plane->catalog, assignment->uuid);
+    if (assignment->made)
+        return ERR_CONFLICT;
+    assignment->made = true;
+    INVARIANT(volume && volume->revision == assignment->revision);
+    struct record_volume record = volume->record;
+    record.replica_count = assignment->count;
+    memcpy(record.replicas, assignment->replicas, sizeof *record.replicas * assignment->count);
+    record.move = assignment->move;
+    edit_put_volume(edit, &record);
+    return OK;
+}
+
+static void assigned(struct edit *edit, enum err err)
+{
+    struct assignment *assignment = (struct assignment *)edit;
+    struct cell_volume *volume = catalog_volume(&edit->plane->catalog, assignment->uuid);
+    if (volume)
+        volume->moving = false;
+    if (err != OK && err != ERR_CONFLICT && volume)
+        plane_log(edit->plane, PLANE_ERROR, "volume %s: cannot change its replicas: %s",
+                  volume->record.name, err_text(err));
+    free(assignment);
+}
+
+static void log_change(struct plane *plane, const struct cell_volume *volume,
+                       const struct placement *p, const struct replica_move *move)
+{
+    const struct record_volume *record = &volume->record;
+    struct placement_on next = {.count = p->count};
+    memcpy(next.nodes, p->replicas, sizeof next.nodes);
+    for (uint32_t i = 0; i < p->count; i++)
+        if (!volume_names(volume, p->replicas[i]))
+            plane_log(plane, PLANE_INFO, "volume %s: node %u gets a replica", record->name,
+                      p->replicas[i]);
+    for (uint32_t i = 0; i < record->replica_count; i++)
+        if (!placement_allows(&next, record->replicas[i]))
+            plane_log(plane, PLANE_INFO, "volume %s: the replica of node %u is removed",
+                      record->name, record->replicas[i]);
+    if (record->move.to && !move->to)
+        plane_log(plane, PLANE_INFO, "volume %s: the move from node %u to node %u ends",
+                  record->name, record->move.from, record->move.to);
+}
+
+void assignment_change(struct plane *plane, struct cell_volume *volume, const struct placement *p,
+                       const struct replica_move *move)
+{
+    INVARIANT(plane->catalog.known && !volume->moving && p->count > 0); /* PL1 */
+    struct assignment *assignment = edit_new(sizeof *assignment, plane, assignment_make, assigned);
+    memcpy(assignment->uuid, volume->record.identity.uuid, sizeof assignment->uuid);
+    assignment->revision = volume->revision;
+    assignment->count = p->count;
+    assignment->move = *move;
+    memcpy(assignment->replicas, p->replicas, sizeof *p->replicas * p->count);
+    log_change(plane, volume, p, move);
+    volume->moving = true;
+    edit_begin(&assignment->edit);
+}
+
+/* --- changing the primary --- */
+
+void assignment_hand_over(struct plane *plane, struct cell_volume *volume, uint32_t to,
+                          enum successor_history successor)
+{
+    INVARIANT(!volume->moving && to != plane->catalog.self && volume_names(volume, to));
+    volume->moving = true;
+    plane->ops->hand_over(plane, volume, to, successor);
+}
+
+void plane_handed_over(struct plane *plane, const uint8_t uuid[16], enum err err)
+{
+    struct cell_volume *volume = catalog_volume(&plane->catalog, uuid);
+    if (volume)
+        volume->moving = false;
+    if (volume && err != OK && err != ERR_HELD)
+        plane_log(plane, PLANE_ERROR, "volume %s: cannot hand over the primary role: %s",
+                  volume->record.name, err_text(err));
+}
+
+uint64_t assignment_unknown_ns(const struct plane *plane, const struct places_view *view,
+                               uint32_t node)
+{
+    const struct cell_volume *volume = view->volume;
+    const struct cell_node *row = catalog_node(&plane->catalog, node);
+    bool unused = places_knows(view) && volume->contract.server == SERVER_STATEFUL &&
+                  view->status.sessions == 0;
+    if (!row || unused || row->record.joined < volume->record.created)
+        return 0;
+    int64_t age = plane_wall(plane) - row->record.joined; /* negative if the clocks differ */
+    return age > -ANNOUNCE_NS && age < ANNOUNCE_NS ? (uint64_t)(ANNOUNCE_NS - age) : 0;
+}
+
+uint64_t assignment_unannounced_ns(const struct plane *plane, const struct places_view *view)
+{
+    const struct cell_volume *volume = view->volume;
+    const struct replica_move *move = &volume->record.move;
+    bool leads =
+        volume->view.primary != move->to && (move->primary || volume->view.primary == move->from);
+    return leads ? assignment_unknown_ns(plane, view, move->to) : 0;
+}
+
+/* --- the step --- */
+
+/* Placement goes by a view without the replicas that are away. */
+static struct view view_of_those_there(const struct places_view *there)
+{
+    struct view view = there->status.view;
+    for (uint32_t i = there->status.view.count; i-- > 0;)
+        if (!places_there(there, there->status.view.members[i]))
+            view_remove(&view, there->status.view.members[i]);
+    return view;
+}
+
+static struct placement placement_of(struct plane *plane, struct cell_volume *volume,
+                                     const struct places_view *there, struct placement_node *nodes)
+{
+    struct placement p = {.nodes = nodes,
+                          .node_count = places_nodes(plane, &volume->contract, nodes),
+                          .room = plane->ops->live_bytes(plane, volume) + ASSIGNMENT_ROOM_EXTRA,
+                          .view = view_of_those_there(there),
+                          .lost = lost_ones(plane, volume),
+                          .count = volume->record.replica_count};
+    memcpy(p.replicas, volume->record.replicas, sizeof p.replicas);
+    for (uint32_t i = 0; i < p.node_count; i++) {
+        nodes[i].witness = places_is_witness(there, nodes[i].number);
+        if (nodes[i].witness && volume->contract.witness[0] && !nodes[i].named)
+            nodes[i].leaving = true; /* the contract names another witness now */
+    }
+    p.wanted = placement_keep(&volume->on, nodes, p.node_count, volume->contract.replicas);
+    INVARIANT(p.wanted > 0 && p.wanted <= volume->contract.replicas);
+    return p;
+}
+
+static bool is_given_up(struct plane *plane, const struct cell_volume *volume)
+{
+    struct store_error what = {""};
+    INVARIANT(volume->record.move.to != 0);
+    if (!plane->ops->is_held_up(plane, volume, &what))
+        return false;
+    plane_log(plane, PLANE_INFO, "volume %s: its move is given up; it has waited too long for %s",
+              volume->record.name, what.text);
+    return true;
+}
+
+/* True: balancing has begun a step. */
+static bool step(struct plane *plane, struct cell_volume *volume, const struct places_view *there,
+                 bool may_balance)
+{
+    struct placement_node nodes[CELL_NODES_MAX];
+    struct placement p = placement_of(plane, volume, there, nodes);
+    struct replica_move move = volume->record.move;
+    INVARIANT(there->status.leads && volume_is_live(volume));
+    if (move.to && !move.cancelled && is_given_up(plane, volume))
+        move.cancelled = true;
+    enum placement_step next = move.to ? move_next(&p, nodes, &move) : placement_next(&p);
+    if (next == PLACEMENT_CHANGE)
+        assignment_change(plane, volume, &p, &move);
+    else if (next == PLACEMENT_HAND_OVER &&
+             (p.to != move.to || !assignment_unannounced_ns(plane, there)))
+        assignment_hand_over(plane, volume, p.to, SUCCESSOR_LACKS_VERSIONS);
+    return next == PLACEMENT_STAY && !move.to &&
+           balance_step(plane, volume, there, &p, may_balance);
+}
+
+/* The first replica founds a volume. If its disk has turned out to refuse writes, another must. */
+static void replace_founder(struct plane *plane, struct cell_volume *volume)
+{
+    const struct catalog *catalog = &plane->catalog;
+    const struct cell_node *founder = catalog_node(catalog, volume->record.replicas[0]);
+    struct placement p = {.count = volume->record.replica_count};
+    INVARIANT(!volume->view.number);
+    if (!founder || !founder->alive_revision || !founder->read_only || !plane_leads(plane))
+        return;
+    memcpy(p.replicas, volume->record.replicas, sizeof p.replicas);
+    places_founder_first(catalog, &volume->contract, FOUNDER_IN_ORDER, &p);
+    if (p.replicas[0] != volume->record.replicas[0])
+        assignment_change(plane, volume, &p, &volume->record.move);
+}
+
+static bool is_led_here(const struct cell_volume *volume, const struct places_view *there)
+{
+    const struct rm_status *status = &there->status;
+    return there->known && status->leads && status->serves &&
+           status->view.number == volume->view.number;
+}
+
+void assignment_tick(struct plane *plane)
+{
+    bool may_balance = true; /* one step for each tick, so that the next sees its effect */
+    for (struct cell_volume *v = plane->catalog.volumes; v; v = v->next) {
+        struct places_view there;
+        places_look(plane, v, &there);
+        note_away(plane, v, &there);
+        /* The replicas of a Byzantine volume are those of its charter. */
+        if (!plane->catalog.known || !volume_is_live(v) || v->moving || trusts_nobody(v))
+            continue;
+        if (!v->view.number)
+            replace_founder(plane, v);
+        else if (is_led_here(v, &there) && step(plane, v, &there, may_balance))
+            may_balance = false;
+    }
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * assignment.h: a volume's replicas follow its contract. The node of its primary takes one step at
+ * a time, by core/membership/placement.h.
+ *
+ * Invariants
+ *   AS1  A replica is lost when it has been away for `replace`, and its repair has made no progress
+ *        for as long. Only the primary sees progress, so a new primary begins that count anew.
+ *   AS2  A step is written only over the record that it was taken from, and adds a node only with
+ *        the load that it was chosen for (edit.h, ED5).
+ */
+#ifndef PACTFS_CORE_CELL_ASSIGNMENT_H
+#define PACTFS_CORE_CELL_ASSIGNMENT_H
+
+#include "core/cell/presence.h"
+
+/* For how long the target of the volume's move must not become the primary yet, in nanoseconds.
+ * Mounts ask for the cell's nodes once a minute, and a new primary ends the sessions of those that
+ * do not reach it. */
+uint64_t assignment_unannounced_ns(const struct plane *plane, const struct places_view *view);
+/* The same for any node. */
+uint64_t assignment_unknown_ns(const struct plane *plane, const struct places_view *view,
+                               uint32_t node);
+
+#endif

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * balance.c: spreads primaries and replicas evenly over the nodes.
+ *
+ * Invariants
+ *   BL1  A step goes to a node that has at least two fewer, so balancing ends.
+ *   BL2  A volume that an administrator has placed stays (command.h, CM5). Its primary role only
+ *        returns to the node that was chosen.
+ *   BL3  Only a volume whose replicas have all been in one view for a while is touched. A volume in
+ *        use waits longer, because its clients lose their leases.
+ *   BL4  A volume that keeps old versions is not balanced: another replica may lack them. Nor is any
+ *        during an upgrade, because older nodes do not record an administrator's choice.
+ *   BL5  Balancing moves at most one replica at a time from or to a node.
+ */
+#include <stdlib.h>
+
+#include "core/base/assert.h"
+#include "core/cell/assignment.h"
+#include "core/cell/controllers.h"
+
+#define STEADY_NS    (10000 * CELL_MS)
+#define BUSY_NS      (300000 * CELL_MS)
+#define UNEVEN_NS    (60000 * CELL_MS) /* or `replace`, if that is longer */
+#define SPACE_FACTOR 4u                /* the target keeps most of its free space */
+
+/* BL3 */
+static bool is_ready(const struct plane *plane, struct cell_volume *volume,
+                     const struct places_view *there, const struct placement *p)
+{
+    uint64_t now = plane_now(plane);
+    INVARIANT(volume->view.number != 0 && p->view.count <= volume->view.count);
+    if (volume->balance.view != volume->view.number || p->view.count != p->count ||
+        p->count != p->wanted) {
+        volume->balance.view = volume->view.number;
+        volume->balance.steady_ns = now;
+        volume->balance.uneven_ns = 0;
+    }
+    if (volume->balance.requests != there->status.requests) {
+        volume->balance.requests = there->status.requests;
+        volume->balance.used_ns = now;
+    }
+    uint64_t steady = now - volume->balance.steady_ns;
+    return steady >= BUSY_NS || (steady >= STEADY_NS && now - volume->balance.used_ns >= STEADY_NS);
+}
+
+static bool is_upgrading(const struct catalog *catalog)
+{
+    for (uint32_t i = 0; i < catalog->node_count; i++)
+        if (catalog->nodes[i].record.wire_version != wire_version())
+            return true;
+    return false;
+}
+
+/* --- primaries --- */
+
+static bool may_take_over(const struct plane *plane, const struct places_view *there, uint32_t node)
+{
+    const struct catalog *catalog = &plane->catalog;
+    return node != catalog->self && volume_names(there->volume, node) &&
+           places_there(there, node) && !places_is_witness(there, node) &&
+           !places_is_full(there, node) &&
+           places_may_lead(catalog, &there->volume->contract, node) &&
+           !catalog_node(catalog, node)->record.leaving &&
+           !assignment_unknown_ns(plane, there, node);
+}
+
+/* 0: the role stays. */
+static uint32_t better_primary(const struct plane *plane, const struct places_view *there)
+{
+    const struct record_volume *record = &there->volume->record;
+    uint32_t best = 0, own = catalog_load(&plane->catalog, plane->catalog.self).primaries;
+    uint32_t fewest = own;
+    for (uint32_t i = 0; i < record->replica_count; i++) {
+        uint32_t led = catalog_load(&plane->catalog, record->replicas[i]).primaries;
+        if (led < fewest && may_take_over(plane, there, record->replicas[i])) {
+            best = record->replicas[i];
+            fewest = led;
+        }
+    }
+    return fewest + 2 <= own ? best : 0; /* BL1 */
+}
+
+static bool hand_over(struct plane *plane, struct cell_volume *volume, uint32_t to, const char *why)
+{
+    INVARIANT(view_has(&volume->view, to) && volume->contract.versions == VERSIONS_NONE);
+    plane_log(plane, PLANE_INFO, "volume %s: the primary role goes to node %u, %s",
+              volume->record.name, to, why);
+    volume->balance.steady_ns = plane_now(plane); /* also if it fails */
+    assignment_hand_over(plane, volume, to, SUCCESSOR_LACKS_VERSIONS);
+    return true;
+}
+
+/* --- replicas --- */
+
+static const struct placement_node *node_in(const struct placement *p, uint32_t number)
+{
+    for (uint32_t i = 0; i < p->node_count; i++)
+        if (p->nodes[i].number == number)
+            return &p->nodes[i];
+    return NULL;
+}
+
+/* The index of the movable replica on the fullest node; p->count: there is none. */
+static uint32_t fullest(const struct catalog *catalog, const struct placement *p)
+{
+    uint32_t best = p->count, most = 0;
+    for (uint32_t i = 0; i < p->count; i++) {
+        const struct placement_node *node = node_in(p, p->replicas[i]);
+        if (node && !node->named && !node->witness && node->replicas > most &&
+            !catalog_load(catalog, node->number).moves) { /* BL5 */
+            best = i;
+            most = node->replicas;
+        }
+    }
+    return best;
+}
+
+static bool adds_to_rack(const struct placement *p, uint32_t from, const struct placement_node *to)
+{
+    for (uint32_t i = 0; to->rack && i < p->count; i++) {
+        const struct placement_node *other = node_in(p, p->replicas[i]);
+        if (other && other->number != from && other->rack == to->rack)
+            return true;
+    }
+    return false;
+}
+
+/* Zero: the replicas stay. */
+static struct replica_move better_place(const struct catalog *catalog,
+                                        const struct cell_volume *volume, const struct placement *p)
+{
+    uint32_t at = fullest(catalog, p);
+    const struct placement_node *from = at < p->count ? node_in(p, p->replicas[at]) : NULL;
+    const struct placement_node *best = NULL;
+    for (uint32_t i = 0; from && i < p->node_count; i++) {
+        const struct placement_node *to = &p->nodes[i];
+        if (to->replicas + 2 <= from->replicas && (!best || to->replicas < best->replicas) &&
+            to->alive && !to->leaving && to->available / SPACE_FACTOR >= p->room &&
+            !volume_names(volume, to->number) && !adds_to_rack(p, from->number, to) &&
+            !catalog_load(catalog, to->number).moves)
+            best = to; /* BL1, BL5 */
+    }
+    return best ? (struct replica_move){.from = from->number, .to = best->number}
+                : (struct replica_move){0};
+}
+
+static bool move_replica(struct plane *plane, struct cell_volume *volume, const struct placement *p)
+{
+    uint64_t now = plane_now(plane), replace_ns = volume->contract.replace_ns;
+    if (!replace_ns || p->count == GROUP_MAX)
+        return false;
+    const struct replica_move move = better_place(&plane->catalog, volume, p);
+    if (!move.to || !volume->balance.uneven_ns)
+        volume->balance.uneven_ns = move.to ? now : 0;
+    if (!move.to ||
+        now - volume->balance.uneven_ns < (replace_ns > UNEVEN_NS ? replace_ns : UNEVEN_NS))
+        return false;
+    struct placement next = *p;
+    INVARIANT(!volume->record.move.to && volume_names(volume, move.from));
+    next.replicas[next.count++] = move.to;
+    plane_log(plane, PLANE_INFO, "volume %s: a replica moves from node %u to node %u, for balance",
+              volume->record.name, move.from, move.to);
+    assignment_change(plane, volume, &next, &move);
+    return true;
+}
+
+bool balance_step(struct plane *plane, struct cell_volume *volume, const struct places_view *there,
+                  const struct placement *p, bool may_begin)
+{
+    const struct catalog *catalog = &plane->catalog;
+    const uint8_t *uuid = volume->record.identity.uuid;
+    char key[REGISTRY_KEY_MAX + 1];
+    if (!is_ready(plane, volume, there, p) || !may_begin ||
+        contract_traits(&volume->contract)->lacks[FEATURE_MOVE] ||
+        volume->contract.versions != VERSIONS_NONE || is_upgrading(catalog) || /* BL4 */
+        plane->ops->export_state(plane, uuid) != EXPORT_NONE)
+        return false;
+    const struct key_entry *choice = catalog_key(catalog, record_key_uuid(key, "chosen", uuid));
+    if (choice->revision) { /* BL2 */
+        uint32_t chosen = (uint32_t)strtoul((const char *)choice->value.data, NULL, 10);
+        return may_take_over(plane, there, chosen) &&
+               hand_over(plane, volume, chosen, "as an administrator chose");
+    }
+    uint32_t to = better_primary(plane, there);
+    return to ? hand_over(plane, volume, to, "for balance") : move_replica(plane, volume, p);
+}

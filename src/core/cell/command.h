@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * command.h: an administrator's changes of volumes and nodes. Each is a function from the catalog
+ * to a refusal or a set of writes, which runs as an edit (edit.h, ED3). So every check and every
+ * choice of nodes lies inside the transaction.
+ *
+ * Invariants
+ *   CM1  name/NAME holds the UUID of a volume exactly while that volume's record has this name and
+ *        is not deleted: both are written in one change.
+ *   CM2  No command gives a node more replicas than it may have.
+ *   CM3  No command leaves a node that is leaving without successors for its replicas.
+ *   CM4  A volume has at most one move, and is not renamed during one.
+ *   CM5  chosen/UUID says that an administrator has placed the volume: balancing leaves it alone.
+ *        Its value is the node that shall be the primary, or 0.
+ */
+#ifndef PACTFS_CORE_CELL_COMMAND_H
+#define PACTFS_CORE_CELL_COMMAND_H
+
+#include "core/cell/edit.h"
+
+/* In brackets: the fields of struct cell_command that it takes. */
+enum command_kind {
+    COMMAND_CREATE,       /* [name, identity, contract, on or selector, charter] */
+    COMMAND_SET,          /* [uuid, contract, was, replaces_on, on or selector] */
+    COMMAND_RENAME,       /* [uuid, name] */
+    COMMAND_DELETE,       /* [uuid] */
+    COMMAND_RESTORE,      /* [uuid, name or ""] */
+    COMMAND_PURGE,        /* [uuid] */
+    COMMAND_RELOCATE,     /* [uuid, move, bytes]; with move.cancelled it cancels */
+    COMMAND_CHOOSE,       /* [uuid, node]: CM5 */
+    COMMAND_LEAVE,        /* [node] */
+    COMMAND_CANCEL_LEAVE, /* [node] */
+    COMMAND_KINDS
+};
+
+struct cell_command {
+    struct edit edit; /* first */
+    enum command_kind kind;
+    /* in; pointers must live until done */
+    struct store_identity identity; /* of which `uuid` names the volume */
+    char name[RECORD_NAME_MAX];
+    const char *contract; /* its text */
+    const char *was;      /* the text that it must replace; NULL: any */
+    bool replaces_on;
+    struct placement_on on;
+    const char *selector; /* that `on` shall stand for, or NULL */
+    struct bytes charter;
+    struct replica_move move;
+    uint64_t bytes; /* of the volume */
+    uint32_t node;
+    /* out */
+    struct store_error why;      /* of a refusal; "": the registry's error stands alone */
+    struct record_volume record; /* as written; its contract and charter have ended with the edit */
+    char old_name[RECORD_NAME_MAX];
+    uint32_t missing; /* replicas for which the cell has no node */
+    bool pinned;      /* to certain nodes */
+    bool unreplaced;  /* the node is dead, and goes before its replicas have successors */
+};
+
+/* As edit_new; then set its fields, and call edit_as_command and edit_begin. */
+void *command_new(size_t size, struct plane *plane, enum command_kind kind,
+                  void (*done)(struct edit *edit, enum err err));
+
+/* The replicas that COMMAND_CREATE would choose now; sets `record`. Nothing is written. */
+enum err command_plan_volume(struct cell_command *command);
+/* Can the volume's replicas be moved by hand? With a sentence. */
+enum err command_may_relocate(const struct cell_volume *volume, struct store_error *why);
+
+#endif

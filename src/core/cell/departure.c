@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * departure.c: see departure.h.
+ */
+#include "core/cell/departure.h"
+
+#include <stdlib.h>
+
+#include "core/cell/command_private.h"
+#include "core/cell/controllers.h"
+
+/* --- may it leave? --- */
+
+static bool is_leaving(const struct catalog *catalog, uint32_t number)
+{
+    const struct cell_node *node = catalog_node(catalog, number);
+    return node && node->record.leaving;
+}
+
+/* A node of the record that is leaving, or is `also`; 0: there is none. */
+static uint32_t leaver_in(const struct catalog *catalog, const struct record_volume *record,
+                          uint32_t also)
+{
+    uint32_t found = 0;
+    for (uint32_t i = 0; i < record->replica_count; i++)
+        if (record->replicas[i] == also || (!found && is_leaving(catalog, record->replicas[i])))
+            found = record->replicas[i];
+    return found;
+}
+
+static uint32_t count_staying(const struct catalog *catalog, const struct placement_on *on,
+                              uint32_t without)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < catalog->node_count; i++) {
+        const struct record_node *node = &catalog->nodes[i].record;
+        count += node->number != without && !node->leaving && placement_allows(on, node->number);
+    }
+    return count;
+}
+
+enum err departure_allows(const struct catalog *catalog, const struct record_volume *record,
+                          const struct contract *contract, const struct placement_on *on,
+                          struct store_error *why)
+{
+    uint32_t leaver = leaver_in(catalog, record, 0), staying = count_staying(catalog, on, 0);
+    uint32_t wanted = on->count && on->count < contract->replicas ? on->count : contract->replicas;
+    if (!leaver || staying >= wanted)
+        return OK;
+    const char *name = catalog_node_name(catalog, leaver);
+    return err_say(why, ERR_NO_VIEW,
+                   "Node %s is leaving the cell, and '%s' would need %u replicas on %u remaining "
+                   "node%s. Wait until it has left, or: pactfs node delete %s --cancel",
+                   name, record->name, wanted, staying, staying == 1 ? "" : "s", name);
+}
+
+/* A dead node for which the running ones have no successor, or whose volume has another dead
+ * replica. Waiting would protect nothing, and it would keep its vote in the registry. */
+static bool leaves_unreplaced(const struct catalog *catalog, uint32_t dead)
+{
+    bool too_few = false;
+    if (!catalog->known || catalog_alive(catalog, dead))
+        return false;
+    for (const struct cell_volume *v = catalog->volumes; v; v = v->next) {
+        uint32_t running = 0, fragments = v->contract.cold.data + v->contract.cold.parity;
+        if (v->record.deleted || !v->sound || !(volume_names(v, dead) || cell_has_chunks(v)))
+            continue;
+        if (trusts_nobody(v))
+            return false;
+        for (uint32_t i = 0; i < catalog->node_count; i++) {
+            const struct record_node *node = &catalog->nodes[i].record;
+            running += !node->leaving && catalog_alive(catalog, node->number) &&
+                       placement_allows(&v->on, node->number);
+        }
+        too_few |= running < v->contract.replicas || running < fragments;
+        for (uint32_t i = 0; i < v->record.replica_count; i++)
+            too_few |=
+                v->record.replicas[i] != dead && !catalog_alive(catalog, v->record.replicas[i]);
+    }
+    return too_few;
+}
+
+/* DP1: a volume that would be left on a leaving node; NULL: none. The node may be the successor
+ * that another one is waiting for. */
+static const struct cell_volume *held_back(const struct catalog *catalog, uint32_t node)
+{
+    for (const struct cell_volume *v = catalog->volumes; v; v = v->next) {
+        uint32_t leaver = v->record.deleted || !v->sound ? 0 : leaver_in(catalog, &v->record, node);
+        bool is_needed = leaver == node ||
+                         (leaver && placement_allows(&v->on, node) && !is_leaving(catalog, node));
+        if (is_needed && v->contract.replicas > count_staying(catalog, &v->on, node))
+            return v;
+    }
+    return NULL;
+}
+
+static enum err refuse_held(const struct cell_volume *held, const char *node,
+                            struct store_error *why)
+{
+    const char *name = held->record.name;
+    INVARIANT(held->sound && !held->record.deleted);
+    if (trusts_nobody(held))
+        return err_say(why, ERR_NO_VIEW,
+                       "Node %s has a replica of '%s', which only the volume's owner can replace, "
+                       "because it tolerates Byzantine faults. Name the nodes that stay and a new "
+                       "one, from the home with its key: pactfs volume set %s --on NODE,NODE...",
+                       node, name, name);
+    if (held->on.count)
+        return err_say(why, ERR_NO_VIEW,
+                       "The replicas of the volume '%s' are pinned to certain nodes, %s among "
+                       "them, and without it there are too few. Name others first, or unpin them: "
+                       "pactfs volume set %s --on NODE,NODE... (or any)",
+                       name, node, name);
+    return err_say(why, ERR_NO_VIEW,
+                   "The volume '%s' needs %u replicas, and without %s there are too few nodes. Add "
+                   "a node first, or: pactfs volume set %s replicas=%u",
+                   name, held->contract.replicas, node, name, held->contract.replicas - 1);
+}
+
+static const struct cell_node *read_node(struct cell_command *command)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    const struct cell_node *node = catalog_node(&command->edit.plane->catalog, command->node);
+    edit_read(&command->edit, record_key_number(key, "node", command->node));
+    if (node && node->revision)
+        return node;
+    err_say(&command->why, ERR_NOENT, "There is no node '%u'. See: pactfs nodes", command->node);
+    return NULL;
+}
+
+static void put_leaving(struct cell_command *command, const struct cell_node *node, bool leaving)
+{
+    struct record_node record = node->record;
+    INVARIANT(record.leaving != leaving);
+    record.leaving = leaving;
+    edit_put_node(&command->edit, &record, node->revision);
+}
+
+enum err apply_leave(struct cell_command *command)
+{
+    struct plane *plane = command->edit.plane;
+    const struct catalog *catalog = &plane->catalog;
+    const struct cell_node *node = read_node(command);
+    if (!node)
+        return ERR_NOENT;
+    if (count_staying(catalog, &(struct placement_on){0}, command->node) == 0)
+        return err_say(&command->why, ERR_USAGE,
+                       "This is the cell's only node%s, so it cannot leave. To delete the cell, "
+                       "stop the node and remove its home.",
+                       catalog->node_count == 1 ? "" : " that stays");
+    command->unreplaced = leaves_unreplaced(catalog, command->node);
+    const struct cell_volume *held = command->unreplaced ? NULL : held_back(catalog, command->node);
+    if (held)
+        return refuse_held(held, node->record.name, &command->why);
+    if (!command->unreplaced && plane->ops->may_drain(plane, command->node, &command->why) != OK)
+        return ERR_NO_VIEW;
+    if (!node->record.leaving)
+        put_leaving(command, node, true);
+    return OK;
+}
+
+enum err apply_cancel_leave(struct cell_command *command)
+{
+    const struct cell_node *node = read_node(command);
+    if (!node)
+        return ERR_NOENT;
+    if (!node->record.leaving)
+        return err_say(&command->why, ERR_INVAL, "Node %s is not leaving. See: pactfs node list",
+                       node->record.name);
+    put_leaving(command, node, false);
+    return OK;
+}
+
+/* --- its removal --- */
+
+struct removal {
+    struct edit edit;
+    uint64_t serials[DEPARTURE_SERIALS];
+    uint32_t count;
+    bool more;
+};
+
+static enum err removal_make(struct edit *edit)
+{
+    const struct removal *removal = (struct removal *)edit;
+    const struct plane *plane = edit->plane;
+    const struct cell_node *node = catalog_node(&plane->catalog, plane->departing);
+    char key[REGISTRY_KEY_MAX + 1];
+    INVARIANT(plane->departing != 0);
+    if (!plane->catalog.known || !node || !node->revision || !node->record.leaving ||
+        (!plane->departs_unreplaced && catalog_load(&plane->catalog, plane->departing).replicas))
+        return ERR_AGAIN; /* DP2 */
+    edit_read(edit, record_key_number(key, "placed", plane->departing));
+    if (!removal->more)
+        edit_delete(edit, key);
+    edit_expect(edit, record_key_number(key, "node", plane->departing), node->revision);
+    if (!removal->more) /* DP3 */
+        edit_delete(edit, key);
+    for (uint32_t i = 0; i < removal->count; i++)
+        edit_put_text(edit, record_key_number(key, "revoked", removal->serials[i]), "left");
+    return OK;
+}
+
+static void removal_done(struct edit *edit, enum err err)
+{
+    struct plane *plane = edit->plane;
+    if (err == OK && !((struct removal *)edit)->more)
+        plane_log(plane, PLANE_INFO, "node %u has left the cell", plane->departing);
+    else if (err != OK && err != ERR_AGAIN)
+        plane_log(plane, PLANE_ERROR, "node %u cannot leave yet: %s", plane->departing,
+                  err_text(err));
+    plane->departing = 0;
+    free(edit);
+}
+
+void departure_retired(struct plane *plane, enum err err, const uint64_t *serials, uint32_t count,
+                       bool more)
+{
+    INVARIANT(plane->departing != 0 && count <= DEPARTURE_SERIALS);
+    if (err != OK) {
+        plane->departing = 0;
+        return;
+    }
+    struct removal *removal = edit_new(sizeof *removal, plane, removal_make, removal_done);
+    for (; removal->count < count; removal->count++)
+        removal->serials[removal->count] = serials[removal->count];
+    removal->more = more;
+    edit_begin(&removal->edit);
+}
+
+static void begin_removal(struct plane *plane, uint32_t node, bool unreplaced)
+{
+    INVARIANT(!plane->departing && is_leaving(&plane->catalog, node));
+    plane->departing = node;
+    plane->departs_unreplaced = unreplaced;
+    plane->ops->retire(plane, node);
+}
+
+void departure_tick(struct plane *plane)
+{
+    const struct catalog *catalog = &plane->catalog;
+    INVARIANT(catalog->known); /* PL1 */
+    for (uint32_t i = 0; i < catalog->node_count && !plane->departing; i++) {
+        const struct cell_node *node = &catalog->nodes[i];
+        uint32_t number = node->record.number;
+        if (node->record.leaving && node->revision && !catalog_load(catalog, number).replicas &&
+            plane->ops->chunks_on(plane, number).empty)
+            begin_removal(plane, number, false);
+    }
+}
+
+/* A volume below `least` cannot count its chunks. The dead node's disks can be adopted later. */
+static bool spares_chunks(struct plane *plane, uint32_t node)
+{
+    struct node_chunks chunks = plane->ops->chunks_on(plane, node);
+    bool uncountable = false;
+    for (const struct cell_volume *v = plane->catalog.volumes; v; v = v->next)
+        uncountable |=
+            cell_has_chunks(v) && !v->record.deleted && v->view.count < v->contract.least;
+    return !chunks.irreplaceable && (chunks.counted || uncountable);
+}
+
+void departure_hasten(struct plane *plane, uint32_t node)
+{
+    if (!plane->departing && !plane->stopping && is_leaving(&plane->catalog, node) &&
+        leaves_unreplaced(&plane->catalog, node) && spares_chunks(plane, node))
+        begin_removal(plane, node, true);
+}

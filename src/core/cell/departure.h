@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * departure.h: a node leaves the cell. COMMAND_LEAVE marks its record, the primaries move its
+ * replicas away, and the leader removes it when it has nothing left.
+ *
+ * Invariants
+ *   DP1  A node begins to leave only if the nodes that stay can take over the replicas of all that
+ *        are leaving (command.h, CM3). Until it is removed, its departure can be cancelled.
+ *   DP2  A node is removed only when no volume names it, or when it is dead and waiting would
+ *        protect nothing.
+ *   DP3  The change that removes its record revokes the last of its certificates.
+ */
+#ifndef PACTFS_CORE_CELL_DEPARTURE_H
+#define PACTFS_CORE_CELL_DEPARTURE_H
+
+#include "core/cell/plane.h"
+
+#define DEPARTURE_SERIALS 14u /* revoked in one change */
+
+/* Ends plane_ops.retire. `serials` are the node's valid certificates; with `more` it has others,
+ * and the next round goes on. After an error the next round begins anew. */
+void departure_retired(struct plane *plane, enum err err, const uint64_t *serials, uint32_t count,
+                       bool more);
+/* For a node at which an administrator waits for that departure: removes the node now, if it is
+ * dead and waiting would protect nothing. */
+void departure_hasten(struct plane *plane, uint32_t node);
+
+#endif

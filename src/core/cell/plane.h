@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * plane.h: one node's part of the cell's control plane. Production and the simulator make it in the
+ * same way, and differ only in `ops`.
+ *
+ * Administrators change the desired state by commands (command.h). Controllers compare it with the
+ * actual state once a second, and take one step; a step that fails is due again at the next tick.
+ *
+ *     at a volume's primary    its replicas follow the contract (assignment.c), and the load is
+ *                              spread over the nodes (balance.c)
+ *     at the leader            nodes leave (departure.c), deleted volumes expire (purge.c), and
+ *                              placement follows the labels (selection.c)
+ *
+ * Invariants
+ *   PL1  A controller acts only on a catalog that is known.
+ *   PL2  Each step is conditional on the records that it rests on. So two leaders, or a primary
+ *        that lags, do no harm.
+ */
+#ifndef PACTFS_CORE_CELL_PLANE_H
+#define PACTFS_CORE_CELL_PLANE_H
+
+#include "core/cell/catalog.h"
+#include "core/replica/clients/planned_move.h"
+#include "core/replica/manager.h"
+
+#define PLANE_TICK_NS  (1000 * CELL_MS)
+#define CELL_DELETED_S (24 * 60 * 60) /* a deleted volume can be restored for so long */
+
+struct cell;
+struct edit;
+struct plane;
+
+enum plane_level { PLANE_INFO, PLANE_ERROR };
+
+/* A volume's move to another cell. */
+enum export_state { EXPORT_NONE, EXPORT_COPYING, EXPORT_FORWARDS };
+
+/* What the cell's chunks still need of a node that leaves. */
+struct node_chunks {
+    bool empty;         /* every primary has counted no copy there */
+    bool counted;       /* every primary has answered */
+    bool irreplaceable; /* it may have the last copy of a chunk */
+};
+
+/* The facts that the catalog lacks, and the effects outside the registry. None may be NULL. */
+struct plane_ops {
+    void (*log)(struct plane *plane, enum plane_level level, const char *line);
+    /* In ns since 1970. If the clock is wrong, the first errs early and the second late. */
+    int64_t (*earliest)(const struct plane *plane);
+    int64_t (*latest)(const struct plane *plane);
+
+    /* Of this node's replica. False: it does not run. */
+    bool (*status)(struct plane *plane, const struct cell_volume *volume, struct rm_status *out);
+    /* The next three are for a replica that runs. */
+    uint64_t (*live_bytes)(struct plane *plane, const struct cell_volume *volume);
+    /* Have clients held up the primary's move for too long? `what` then names them. */
+    bool (*is_held_up)(struct plane *plane, const struct cell_volume *volume,
+                       struct store_error *what);
+    /* Ends with plane_handed_over. */
+    void (*hand_over)(struct plane *plane, struct cell_volume *volume, uint32_t to,
+                      enum successor_history successor);
+
+    enum export_state (*export_state)(const struct plane *plane, const uint8_t uuid[16]);
+    /* OK, or with a sentence: there is no such S3 store. */
+    enum err (*check_store)(struct plane *plane, const char *name, struct store_error *why);
+    /* Adds the order to delete a purged volume's S3 objects. */
+    void (*purge_objects)(struct edit *edit, const struct cell_volume *volume, bool requested);
+
+    /* OK, or with a sentence: chunks cannot have all their copies without the node. */
+    enum err (*may_drain)(struct plane *plane, uint32_t node, struct store_error *why);
+    struct node_chunks (*chunks_on)(struct plane *plane, uint32_t node);
+    /* Removes the node's registry member and lists its certificates. Ends with departure_retired
+     * (departure.h), later. */
+    void (*retire)(struct plane *plane, uint32_t node);
+};
+
+struct plane_options {
+    struct env *env;
+    struct registry *registry;
+    const struct plane_ops *ops;
+    struct catalog_events events;
+    struct cell *cell;     /* the process around it; the plane only passes it on */
+    uint32_t self;         /* this node's number */
+    uint32_t replicas_max; /* on one node; 0: CELL_REPLICAS_MAX */
+};
+
+struct plane {
+    struct catalog catalog;
+    struct env *env;
+    struct registry *registry; /* NULL once the node has closed it */
+    const struct plane_ops *ops;
+    struct cell *cell;
+    uint32_t replicas_max;
+    uint64_t started_ns;
+    bool stopping;
+
+    struct edit *edits;      /* under way, the oldest first */
+    uint32_t departing;      /* departure.c: the node that is being removed; 0: none */
+    bool departs_unreplaced; /* it is dead, and goes before its replicas have successors */
+    bool purging, selecting; /* purge.c and selection.c have an edit under way */
+};
+
+/* `plane` is zeroed. The caller then restores the catalog, and calls plane_begin. */
+void plane_init(struct plane *plane, const struct plane_options *options);
+void plane_begin(struct plane *plane);
+/* Runs the controllers; every PLANE_TICK_NS. */
+void plane_tick(struct plane *plane);
+void plane_handed_over(struct plane *plane, const uint8_t uuid[16], enum err err);
+/* The watch ends, and the registry is not used any more. */
+void plane_end(struct plane *plane);
+
+uint64_t plane_now(const struct plane *plane); /* monotonic */
+int64_t plane_wall(const struct plane *plane);
+bool plane_leads(const struct plane *plane);
+__attribute__((format(printf, 3, 4))) void plane_log(struct plane *plane, enum plane_level level,
+                                                     const char *format, ...);
+
+#endif

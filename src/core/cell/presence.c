@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * presence.c: see presence.h.
+ */
+#include "core/cell/presence.h"
+
+#include "core/base/assert.h"
+#include "core/contract/node_name.h"
+
+#define SILENT_NS (1000 * CELL_MS) /* beyond `failover`: then a replica is away */
+
+bool places_vote(const struct cell_volume *volume)
+{
+    return (volume->sound && contract_traits(&volume->contract)->quorum) || trusts_nobody(volume);
+}
+
+/* Does a replica that is away stay in the view? */
+static bool stays(const struct cell_volume *volume)
+{
+    return places_vote(volume) || (volume->sound && contract_is_lazy(&volume->contract));
+}
+
+const struct rm_peer *places_peer(const struct places_view *view, uint32_t node)
+{
+    for (uint32_t i = 0; view->known && i < view->status.peer_count; i++)
+        if (view->status.peers[i].node == node)
+            return &view->status.peers[i];
+    return NULL;
+}
+
+/* The primary hears of the others all the time, and where each takes changes alone, all do. */
+bool places_knows(const struct places_view *view)
+{
+    return view->known && (view->status.leads ||
+                           (view->status.member && contract_is_lazy(&view->volume->contract)));
+}
+
+/* A node that does not lead goes by the registry's liveness. */
+static bool is_silent(const struct catalog *catalog, const struct places_view *view, uint32_t node)
+{
+    const struct rm_peer *peer = places_knows(view) ? places_peer(view, node) : NULL;
+    if (node == catalog->self)
+        return !view->known;
+    if (peer && contract_is_lazy(&view->volume->contract) && !peer->member)
+        return true; /* it has no copy yet */
+    if (peer)
+        return peer->heard_ns > view->volume->contract.failover_ns + SILENT_NS;
+    return catalog->known && !catalog_alive(catalog, node);
+}
+
+static bool keeps_votes_only(const struct catalog *catalog, const struct places_view *view,
+                             uint32_t node)
+{
+    const struct rm_peer *peer = places_peer(view, node);
+    const struct cell_node *row = catalog_node(catalog, node);
+    if (view->known && node == catalog->self)
+        return strcmp(view->status.part, "witness") == 0;
+    return peer ? peer->witness
+                : row && contract_same_node(view->volume->contract.witness, row->record.name);
+}
+
+/* As core/replica/primary_backup/quorum/poll.c counts: by the contract, once all are there that it
+ * speaks of. */
+static void count_needed(struct places_view *view)
+{
+    const struct contract *contract = &view->volume->contract;
+    bool complete = view->votes == contract_votes(contract);
+    view->write = complete ? contract->write_votes : view->votes / 2 + 1;
+    view->read = complete ? contract->read_votes : view->votes - view->write + 1;
+}
+
+void places_look(struct plane *plane, const struct cell_volume *volume, struct places_view *out)
+{
+    const struct catalog *catalog = &plane->catalog;
+    INVARIANT(volume->view.count <= GROUP_MAX);
+    *out = (struct places_view){.volume = volume};
+    out->known = plane->ops->status(plane, volume, &out->status);
+    for (uint32_t i = 0; stays(volume) && i < volume->view.count; i++) {
+        uint32_t node = volume->view.members[i];
+        const struct cell_node *row = catalog_node(catalog, node);
+        bool there = !is_silent(catalog, out, node);
+        out->away |= (uint32_t)!there << i;
+        if (!places_vote(volume))
+            continue;
+        uint32_t has = row ? contract_votes_of(&volume->contract, row->record.name) : 1;
+        bool witness = keeps_votes_only(catalog, out, node);
+        out->witnesses |= (uint32_t)witness << i;
+        out->votes += has;
+        out->votes_there += there ? has : 0;
+        out->copies_there += there && !witness;
+    }
+    if (!places_vote(volume))
+        return;
+    count_needed(out);
+    out->status.serves = out->status.serves && out->votes_there >= out->read;
+    out->status.writes = out->status.serves && out->votes_there >= out->write &&
+                         out->copies_there >= volume->contract.least;
+}
+
+static bool has_bit(const struct places_view *view, uint32_t bits, uint32_t node)
+{
+    for (uint32_t i = 0; i < view->volume->view.count; i++)
+        if (view->volume->view.members[i] == node)
+            return bits >> i & 1;
+    return false;
+}
+
+bool places_there(const struct places_view *view, uint32_t node)
+{
+    return view_has(&view->volume->view, node) && !has_bit(view, view->away, node);
+}
+
+bool places_is_witness(const struct places_view *view, uint32_t node)
+{
+    return has_bit(view, view->witnesses, node);
+}
+
+bool places_is_full(const struct places_view *view, uint32_t node)
+{
+    INVARIANT(view->status.full_count <= GROUP_MAX);
+    for (uint32_t i = 0; i < view->status.full_count; i++)
+        if (view->status.full[i] == node)
+            return true;
+    return false;
+}
+
+/* --- for the replica manager --- */
+
+/* One that is to come: does it take the place of a witness whose node leaves? As the replicas
+ * choose (primary_backup/quorum/poll.c), who do not know that. */
+static bool follows_witness(const struct catalog *catalog, const struct places_view *view,
+                            uint32_t node)
+{
+    const struct cell_volume *volume = view->volume;
+    const struct contract *contract = &volume->contract;
+    uint32_t copies = 0, witnesses = 0;
+    for (uint32_t i = 0; i < volume->view.count; i++) {
+        const struct cell_node *row = catalog_node(catalog, volume->view.members[i]);
+        if (!row || row->record.leaving || !volume_names(volume, row->record.number))
+            continue;
+        witnesses += places_is_witness(view, row->record.number);
+        copies += !places_is_witness(view, row->record.number);
+    }
+    return view->known && !view_has(&volume->view, node) && witnesses < contract->witnesses &&
+           copies >= contract->replicas - contract->witnesses;
+}
+
+uint32_t places_of(struct plane *plane, const struct cell_volume *volume,
+                   struct rm_place places[GROUP_MAX])
+{
+    const struct catalog *catalog = &plane->catalog;
+    const struct record_volume *record = &volume->record;
+    struct places_view view;
+    places_look(plane, volume, &view);
+    for (uint32_t i = 0; i < record->replica_count; i++) {
+        const struct cell_node *node = catalog_node(catalog, record->replicas[i]);
+        places[i] = (struct rm_place){.node = record->replicas[i], .votes = 1};
+        if (!node || !places_vote(volume))
+            continue;
+        places[i].votes = contract_votes_of(&volume->contract, node->record.name);
+        places[i].witness = volume->contract.witness[0]
+                                ? contract_same_node(volume->contract.witness, node->record.name)
+                                : follows_witness(catalog, &view, record->replicas[i]);
+    }
+    return record->replica_count;
+}
+
+bool places_witness_here(const struct catalog *catalog, const struct cell_volume *volume)
+{
+    return places_vote(volume) &&
+           contract_same_node(volume->contract.witness, catalog_node_name(catalog, catalog->self));
+}

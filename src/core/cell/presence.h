@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * presence.h: which replicas of a volume are reachable, and which have votes or are witnesses.
+ * Where replicas vote, or answer alone, one that is away stays in the view.
+ */
+#ifndef PACTFS_CORE_CELL_PRESENCE_H
+#define PACTFS_CORE_CELL_PRESENCE_H
+
+#include "core/cell/places.h"
+
+/* What is known here of a volume's replicas. */
+struct places_view {
+    const struct cell_volume *volume;
+    bool known;              /* a replica manager here says `status` */
+    struct rm_status status; /* where replicas vote, `serves` and `writes` only with enough votes */
+    uint32_t away, witnesses; /* bit i: view.members[i] */
+    /* where replicas vote */
+    uint32_t votes, votes_there, read, write; /* all; in reach; that a read, and a write need */
+    uint32_t copies_there;
+};
+
+void places_look(struct plane *plane, const struct cell_volume *volume, struct places_view *out);
+bool places_vote(const struct cell_volume *volume); /* do its replicas vote? */
+/* Is what the replica here says of the others the latest? */
+bool places_knows(const struct places_view *view);
+bool places_there(const struct places_view *view, uint32_t node); /* in the view, and in reach */
+bool places_is_witness(const struct places_view *view, uint32_t node);
+bool places_is_full(const struct places_view *view, uint32_t node);               /* its disk */
+const struct rm_peer *places_peer(const struct places_view *view, uint32_t node); /* or NULL */
+
+/* For the replica manager; returns how many. */
+uint32_t places_of(struct plane *plane, const struct cell_volume *volume,
+                   struct rm_place places[GROUP_MAX]);
+/* Does the contract say that this node's replica is the witness? */
+bool places_witness_here(const struct catalog *catalog, const struct cell_volume *volume);
+
+#endif

@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * leave.c: see leave.h.
+ */
+#include "node/cell/machines/leave.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/cell/departure.h"
+#include "io/control/refusal.h"
+#include "io/json.h"
+#include "node/cell/calls.h"
+#include "node/cell/chunks/drain.h"
+#include "node/cell/commands.h"
+#include "node/cell/machines/certificates.h"
+#include "node/cell/registry/manager.h"
+#include "node/cell/volumes/survey.h"
+
+#define LEAVE_STEP    (300 * CELL_MS)
+#define LEAVE_MS      (60u * 60 * 1000) /* on the control socket */
+#define LEAVE_CALL_MS 20000u
+
+/* --- a node that has nothing left is removed --- */
+
+STATIC_ASSERT(CERTIFICATES_OF_NODE <= DEPARTURE_SERIALS, "one change revokes a whole list");
+
+struct retirement {
+    struct cell *cell;
+    uint32_t node;
+    struct certificate_list issued; /* to it */
+};
+
+static void certificates_known(void *ctx, enum err err)
+{
+    struct retirement *retirement = ctx;
+    const struct certificate_list *issued = &retirement->issued;
+    if (err != OK)
+        journal_error("node %u cannot leave yet: %s", retirement->node, err_text(err));
+    departure_retired(&retirement->cell->plane, err, issued->serials, issued->count, issued->more);
+    free(retirement);
+}
+
+static void expelled(void *ctx, enum err err, const struct store_error *error)
+{
+    struct retirement *retirement = ctx;
+    struct cell *cell = retirement->cell;
+    char *trouble = cell->departure_trouble;
+    if (err != OK && strncmp(trouble, error->text, sizeof cell->departure_trouble - 1) != 0)
+        journal_error("node %u cannot leave yet: %s", retirement->node, error->text);
+    snprintf(trouble, sizeof cell->departure_trouble, "%.159s", err != OK ? error->text : "");
+    if (err != OK) {
+        departure_retired(&cell->plane, err, NULL, 0, false);
+        free(retirement);
+        return;
+    }
+    certificates_of_node(cell, &retirement->issued, retirement->node, certificates_known,
+                         retirement);
+}
+
+void leave_retire(struct plane *plane, uint32_t node)
+{
+    struct retirement *retirement = zalloc(sizeof *retirement);
+    retirement->cell = plane->cell;
+    retirement->node = node;
+    registry_expel(plane->cell, node, expelled, retirement);
+}
+
+/* --- leave --- */
+
+struct leave {
+    struct cell_command command; /* first */
+    struct ask *ask;
+    struct env_timer timer;
+    LIST_ENTRY(leave) link;
+    uint32_t node, told;
+    bool told_trouble;
+    uint64_t until_ns;
+    bool asking;      /* the node, what its primaries wait for; then `ask` may become NULL */
+    json_t *blockers; /* its last answer: volumes/blockers.h */
+};
+
+static void answer_leave(struct leave *leave, json_t *answer)
+{
+    struct env *env = leave->ask->cell->env;
+    env->ops->timer_stop(env, &leave->timer);
+    ask_finish(leave->ask, answer);
+    LIST_REMOVE(leave, link);
+    json_decref(leave->blockers);
+    leave->ask = NULL;
+    if (!leave->asking)
+        free(leave);
+}
+
+static void blockers_told(void *ctx, enum err err, json_t *answer)
+{
+    struct leave *leave = ctx;
+    leave->asking = false;
+    if (!leave->ask) {
+        free(leave);
+        return;
+    }
+    const json_t *blocked = err == OK ? json_object_get(answer, "blocked") : NULL;
+    bool sound = json_get_string(blocked, "text") && json_get_string(blocked, "remedy") &&
+                 json_get_string(answer, "volume");
+    json_decref(leave->blockers);
+    leave->blockers = sound ? json_incref(answer) : NULL;
+}
+
+static void ask_for_blockers(struct leave *leave)
+{
+    if (leave->asking || !node_alive(leave->ask->cell, leave->node))
+        return;
+    leave->asking = true;
+    call_node(leave->ask->cell, leave->node,
+              &(struct call_options){.json = json_pack("{s:s}", "request", "move-blockers"),
+                                     .timeout_ms = CELL_ANSWER_MS,
+                                     .done = blockers_told,
+                                     .ctx = leave});
+}
+
+static json_t *leave_progress(const struct leave *leave, const struct drained *drained)
+{
+    json_t *progress = drain_progress(drained);
+    const json_t *blocked = json_object_get(leave->blockers, "blocked");
+    if (blocked)
+        json_object_set_new(progress, "waits_for",
+                            json_sprintf("the primary of '%s' cannot move yet because of %s",
+                                         json_get_string(leave->blockers, "volume"),
+                                         json_get_string(blocked, "text")));
+    return progress;
+}
+
+static json_t *leave_overdue(const struct leave *leave)
+{
+    const json_t *blocked = json_object_get(leave->blockers, "blocked");
+    return refusal_new(ERR_CONFLICT,
+                       "The node has not left: the primary of '%s' cannot move because of %s. %s "
+                       "Keep the node running, and then repeat: pactfs leave %u",
+                       json_get_string(leave->blockers, "volume"), json_get_string(blocked, "text"),
+                       json_get_string(blocked, "remedy"), leave->node);
+}
+
+void leave_over(struct cell *cell)
+{
+    for (struct leave *leave = LIST_FIRST(&cell->leaves), *next; leave; leave = next) {
+        next = LIST_NEXT(leave, link);
+        if (leave->node == cell->file.node)
+            answer_leave(leave, json_pack("{s:b, s:b}", "ok", 1, "left", 1));
+    }
+}
+
+static void watch_leaving(struct env_timer *timer)
+{
+    struct leave *leave = OWNER(timer, struct leave, timer);
+    struct cell *cell = leave->ask->cell;
+    uint32_t left = replicas_of(cell, leave->node);
+    struct drained drained = drain_look(cell, leave->node, DRAIN_NODE);
+    if (!cell_node(cell, leave->node)) {
+        answer_leave(leave,
+                     json_pack("{s:b, s:b, s:i}", "ok", 1, "left", 1, "replicas", (int)left));
+    } else if (!cell_node(cell, leave->node)->record.leaving && !catalog_lags(cell->catalog)) {
+        answer_leave(
+            leave,
+            refusal_new(ERR_INVAL, "The removal of node %u was cancelled; it stays.", leave->node));
+    } else if (json_get_true(json_object_get(leave->blockers, "blocked"), "overdue")) {
+        answer_leave(leave, leave_overdue(leave));
+    } else if (cell_now(cell) >= leave->until_ns) {
+        answer_leave(leave, json_pack("{s:b, s:b, s:i, s:o}", "ok", 1, "left", 0, "replicas",
+                                      (int)left, "progress", leave_progress(leave, &drained)));
+    } else {
+        departure_hasten(&cell->plane, leave->node);
+        if (left != leave->told)
+            ask_progress(leave->ask, json_pack("{s:{s:s, s:i}}", "progress", "text",
+                                               "replicas are moved elsewhere", "left", (int)left));
+        leave->told = left;
+        if (drained.bytes_most || drained.waits_for[0] || leave->blockers)
+            ask_progress(leave->ask,
+                         json_pack("{s:o}", "progress", leave_progress(leave, &drained)));
+        ask_for_blockers(leave);
+        if (left == 0 && cell->departure_trouble[0] && !leave->told_trouble) {
+            leave->told_trouble = true;
+            ask_progress(leave->ask,
+                         json_pack("{s:{s:s}}", "progress", "text", cell->departure_trouble));
+        }
+        leave->timer.fire = watch_leaving;
+        cell->env->ops->timer_start(cell->env, &leave->timer, LEAVE_STEP);
+    }
+}
+
+static void leave_begun(struct edit *edit, enum err err)
+{
+    struct leave *leave = (struct leave *)edit;
+    if (err != OK)
+        ask_fail_command(leave->ask, &leave->command, err);
+    else if (edit->dry_run)
+        ask_finish(leave->ask, json_pack("{s:b, s:i, s:b}", "ok", 1, "replicas",
+                                         (int)replicas_of(edit->cell, leave->node), "unreplaced",
+                                         leave->command.unreplaced));
+    if (err != OK || edit->dry_run) {
+        free(leave);
+        return;
+    }
+    uint32_t ms = leave->ask->control ? LEAVE_MS : LEAVE_CALL_MS;
+    leave->until_ns = cell_now(edit->cell) + ms * CELL_MS;
+    leave->told = UINT32_MAX;
+    LIST_INSERT_HEAD(&edit->cell->leaves, leave, link);
+    watch_leaving(&leave->timer);
+}
+
+static void begin_leave(struct ask *ask)
+{
+    const struct cell_node *node = ask_node(ask, "node");
+    if (!node)
+        return;
+    struct leave *leave = ask_command(sizeof *leave, ask, COMMAND_LEAVE, leave_begun);
+    leave->ask = ask;
+    leave->node = leave->command.node = node->record.number;
+    edit_begin(&leave->command.edit);
+}
+
+void request_leave(struct ask *ask)
+{
+    const struct cell_node *node = ask_node(ask, "node");
+    if (node && !ask->cell->catalog->known)
+        ask_fail_registry(ask, ERR_REGISTRY);
+    else if (node)
+        survey_before_leave(ask, node->record.number, begin_leave);
+}
+
+/* --- cancelling --- */
+
+struct cancellation {
+    struct cell_command command; /* first */
+    struct ask *ask;
+};
+
+static void cancelled(struct edit *edit, enum err err)
+{
+    struct cancellation *cancellation = (struct cancellation *)edit;
+    if (err == OK)
+        ask_done(cancellation->ask);
+    else
+        ask_fail_command(cancellation->ask, &cancellation->command, err);
+    free(cancellation);
+}
+
+void request_leave_cancel(struct ask *ask)
+{
+    const struct cell_node *node = ask_node(ask, "node");
+    if (!node)
+        return;
+    struct cancellation *cancellation =
+        ask_command(sizeof *cancellation, ask, COMMAND_CANCEL_LEAVE, cancelled);
+    cancellation->ask = ask;
+    cancellation->command.node = node->record.number;
+    edit_begin(&cancellation->command.edit);
+}

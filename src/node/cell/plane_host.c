@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * plane_host.c: see plane_host.h.
+ */
+#include "node/cell/plane_host.h"
+
+#include <stdlib.h>
+
+#include "io/json.h"
+#include "node/cell/chunks/drain.h"
+#include "node/cell/machines/clock.h"
+#include "node/cell/machines/leave.h"
+#include "node/cell/migration/migration.h"
+#include "node/cell/registry/local_copy.h"
+#include "node/cell/s3/s3.h"
+#include "node/cell/volumes/blockers.h"
+#include "node/cell/volumes/chunks.h"
+#include "node/cell/volumes/host.h"
+
+/* --- facts and effects --- */
+
+static void log_line(struct plane *plane, enum plane_level level, const char *line)
+{
+    (void)plane;
+    if (level == PLANE_ERROR)
+        journal_error("%s", line);
+    else
+        journal("%s", line);
+}
+
+static int64_t earliest(const struct plane *plane)
+{
+    return cell_clock_earliest(plane->cell);
+}
+
+static int64_t latest(const struct plane *plane)
+{
+    return cell_clock_latest(plane->cell);
+}
+
+static bool status(struct plane *plane, const struct cell_volume *volume, struct rm_status *out)
+{
+    const struct replica_manager *manager = host_manager(volume);
+    (void)plane;
+    if (manager)
+        rm_status(manager, out);
+    return manager != NULL;
+}
+
+static uint64_t live_bytes(struct plane *plane, const struct cell_volume *volume)
+{
+    struct store_status store;
+    (void)plane;
+    store_status(host_store(volume), &store);
+    return store.live_bytes;
+}
+
+static bool is_held_up(struct plane *plane, const struct cell_volume *volume,
+                       struct store_error *what)
+{
+    json_t *blocked = blockers_json(plane->cell, volume);
+    bool overdue = json_get_true(blocked, "overdue");
+    if (overdue)
+        err_say(what, ERR_HELD, "%s", json_get_string(blocked, "text"));
+    json_decref(blocked);
+    return overdue;
+}
+
+struct handing {
+    struct plane *plane;
+    uint8_t uuid[16];
+};
+
+static void handed_over(void *ctx, enum err err)
+{
+    struct handing *handing = ctx;
+    plane_handed_over(handing->plane, handing->uuid, err);
+    free(handing);
+}
+
+static void hand_over(struct plane *plane, struct cell_volume *volume, uint32_t to,
+                      enum successor_history successor)
+{
+    struct handing *handing = zalloc(sizeof *handing);
+    handing->plane = plane;
+    memcpy(handing->uuid, volume->record.identity.uuid, sizeof handing->uuid);
+    host_hand_over(volume->host, to, successor, handed_over, handing);
+}
+
+static enum export_state export_state(const struct plane *plane, const uint8_t uuid[16])
+{
+    const struct cell_volume *volume = catalog_volume(&plane->catalog, uuid);
+    if (volume && migration_departs(plane->cell, volume))
+        return EXPORT_COPYING;
+    return migration_left_for(plane->cell, uuid) ? EXPORT_FORWARDS : EXPORT_NONE;
+}
+
+static enum err check_store(struct plane *plane, const char *name, struct store_error *why)
+{
+    return cell_s3_check(plane->cell, name, why);
+}
+
+static enum err may_drain(struct plane *plane, uint32_t node, struct store_error *why)
+{
+    return drain_possible(plane->cell, node, why);
+}
+
+static struct node_chunks chunks_on(struct plane *plane, uint32_t node)
+{
+    struct drained drained = drain_look(plane->cell, node, DRAIN_NODE);
+    return (struct node_chunks){drained.empty, drained.counted, drained.irreplaceable};
+}
+
+/* --- the catalog's events --- */
+
+static void tell_renamed(void *ctx, uint32_t peer)
+{
+    const struct bytes text = bytes_from("{\"renamed\":true}");
+    cell_send(ctx, peer, &(struct message){.kind = MESSAGE_CALL, .call.text = text});
+}
+
+static void volume_changed(void *ctx, struct cell_volume *volume, struct volume_change change)
+{
+    struct cell *cell = ctx;
+    if (change.renamed)
+        transport_clients(cell->transport, tell_renamed, cell);
+    if (change.vanished && volume->record.deleted)
+        cell_chunks_purge(cell, volume);
+    if (change.redefined && volume->host && trusts_nobody(volume)) {
+        volume->host->restart = true; /* all at once: they have to agree on it */
+        volume->host->restart_ns = 0;
+    }
+    if (volume->host || !change.vanished)
+        host_follow(cell, volume);
+}
+
+static void complain(void *ctx, const char *line)
+{
+    (void)ctx;
+    journal_error("%s", line);
+}
+
+/* A founder waits for the whole listing. */
+static void follow_all(struct registry_watch *watch)
+{
+    struct cell *cell = watch->ctx;
+    for (struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
+        host_follow(cell, v);
+}
+
+static void restore(void *ctx, const struct registry_item *item)
+{
+    catalog_restore(ctx, item);
+}
+
+void plane_host_open(struct cell *cell)
+{
+    static const struct plane_ops ops = {.log = log_line,
+                                         .earliest = earliest,
+                                         .latest = latest,
+                                         .status = status,
+                                         .live_bytes = live_bytes,
+                                         .is_held_up = is_held_up,
+                                         .hand_over = hand_over,
+                                         .export_state = export_state,
+                                         .check_store = check_store,
+                                         .purge_objects = cell_s3_purge,
+                                         .may_drain = may_drain,
+                                         .chunks_on = chunks_on,
+                                         .retire = leave_retire};
+    plane_init(&cell->plane, &(struct plane_options){.env = cell->env,
+                                                     .registry = cell->registry,
+                                                     .ops = &ops,
+                                                     .events = {.node_changed = nodes_changed,
+                                                                .node_left = nodes_left,
+                                                                .volume_changed = volume_changed,
+                                                                .complain = complain,
+                                                                .ctx = cell},
+                                                     .cell = cell,
+                                                     .self = cell->file.node});
+}
+
+void plane_host_begin(struct cell *cell)
+{
+    local_copy_restore(cell, "", restore, cell->catalog);
+    cell_watch(cell, (struct registry_watch){.prefix = "view/", .caught_up = follow_all});
+    plane_begin(&cell->plane);
+}

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * hand_over.c: an administrator makes another replica the primary. "volume-move" is forwarded as
+ * "hand-over" to the present primary, which then records the choice (core/cell/command.h, CM5).
+ */
+#include "core/cell/presence.h"
+#include "io/control/refusal.h"
+#include "io/json.h"
+#include "node/cell/requests.h"
+#include "node/cell/volumes/blockers.h"
+#include "node/cell/volumes/host.h"
+#include "node/cell/volumes/order.h"
+
+#define HAND_OVER_MS 15000u
+
+static void refuse_blocked(struct ask *ask)
+{
+    const struct cell_volume *volume = ask_volume(ask);
+    if (!volume)
+        return;
+    json_t *blocked = blockers_json(ask->cell, volume);
+    if (!blocked) {
+        ask_fail(ask, ERR_TIMEOUT,
+                 "Requests did not end in time, so the primary stays. Try again.");
+        return;
+    }
+    json_t *answer = refusal_new(ERR_BUSY, "The primary of '%s' cannot move now because of %s. %s",
+                                 volume->record.name, json_get_string(blocked, "text"),
+                                 json_get_string(blocked, "remedy"));
+    json_object_set_new(answer, "blocked", blocked);
+    ask_finish(ask, answer);
+}
+
+/* Without the registry the role still moves, but balancing may move it again. */
+static void choice_recorded(struct edit *edit, enum err err)
+{
+    struct order *order = (struct order *)edit;
+    order_finish(order, json_pack("{s:b, s:I, s:b}", "ok", 1, "primary",
+                                  (json_int_t)order->command.node, "recorded", err == OK));
+}
+
+static void record_choice(struct ask *ask)
+{
+    const struct cell_volume *volume = ask_volume(ask);
+    const struct cell_node *to = volume ? ask_node(ask, "to") : NULL;
+    if (!to)
+        return;
+    struct order *order = order_new(sizeof *order, ask, COMMAND_CHOOSE, volume, choice_recorded);
+    order->command.node = to->record.number;
+    edit_begin(&order->command.edit);
+}
+
+static void handed_over(void *ctx, enum err err)
+{
+    struct ask *ask = ctx;
+    if (err == ERR_NOTSUP)
+        ask_fail(ask, ERR_MOVED, "The primary changed meanwhile; try again.");
+    else if (err == ERR_HELD)
+        refuse_blocked(ask);
+    else if (err == ERR_INVAL)
+        ask_fail(ask, err, "That node's replica is not in the view now; wait for its repair.");
+    else if (err != OK)
+        ask_fail(ask, err, "The primary role was not handed over: %s.", err_text(err));
+    else
+        record_choice(ask);
+}
+
+void request_hand_over(struct ask *ask)
+{
+    struct cell_volume *volume = ask_volume(ask);
+    struct cell_node *to = volume ? ask_node(ask, "to") : NULL;
+    if (!to)
+        return;
+    struct replica_manager *manager = host_manager(volume);
+    if (!manager) {
+        ask_fail(ask, ERR_MOVED, "This node has no running replica of '%s'.", volume->record.name);
+        return;
+    }
+    struct places_view view;
+    places_look(&ask->cell->plane, volume, &view);
+    if (places_is_witness(&view, to->record.number)) {
+        ask_fail(ask, ERR_INVAL,
+                 "Node %u (%s) is a witness of '%s': it votes, and has no data, so it cannot be "
+                 "the primary.",
+                 to->record.number, to->record.name, volume->record.name);
+        return;
+    }
+    host_hand_over(volume->host, to->record.number, SUCCESSOR_HAS_VERSIONS, handed_over, ask);
+}
+
+void request_volume_move(struct ask *ask)
+{
+    char uuid[33];
+    struct cell_volume *volume = ask_volume(ask);
+    struct cell_node *to = volume ? ask_node(ask, "to") : NULL;
+    if (!to)
+        return;
+    struct store_error why;
+    if (volume->sound &&
+        contract_offers(&volume->contract, FEATURE_MOVE, volume->record.name, &why) != OK) {
+        if (contract_is_lazy(&volume->contract))
+            ask_fail(ask, ERR_NOTSUP,
+                     "%s. To move a lost replica to another node: pactfs volume set %s --on NODES",
+                     why.text, volume->record.name);
+        else
+            ask_fail(ask, ERR_NOTSUP, "%s", why.text);
+        return;
+    }
+    if (!volume->view.number || !view_has(&volume->view, to->record.number)) {
+        ask_fail(ask, ERR_INVAL,
+                 "Node %u (%s) has no replica of '%s' in its view, so it cannot be its primary. "
+                 "See: pactfs volume show %s",
+                 to->record.number, to->record.name, volume->record.name, volume->record.name);
+        return;
+    }
+    if (volume->view.primary == to->record.number) {
+        record_choice(ask);
+        return;
+    }
+    record_uuid_print(volume->record.identity.uuid, uuid);
+    json_object_set_new(ask->json, "volume", json_string(uuid));
+    json_object_set_new(ask->json, "to", json_integer((json_int_t)to->record.number));
+    if (volume->view.primary == ask->cell->file.node) {
+        request_hand_over(ask);
+        return;
+    }
+    json_object_set_new(ask->json, "request", json_string("hand-over"));
+    ask_forward(ask, volume->view.primary, HAND_OVER_MS);
+}
