@@ -166,7 +166,9 @@ struct journey *journey_begun(uint64_t seed);
 /* All are together again; looks at everything, and ends it. */
 void journey_over(struct journey *j);
 void cut_until_alone(struct journey *j, uint32_t machine);
+/* Reads into machine_buffer. The programs go on meanwhile, with buffers of their own. */
 enum err machine_ask(struct machine *m, struct request *request, const struct fs_op *op);
+extern uint8_t machine_buffer[1u << 20];
 /* Files in the root. */
 uint64_t machine_make(struct machine *m, const char *name);
 void machine_put(struct machine *m, uint64_t ino, uint64_t at, const char *text);

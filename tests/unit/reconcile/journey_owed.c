@@ -102,7 +102,7 @@ void copy_without_what_was_read(void **state)
     request_begin(&read);
     read.op =
         (struct fs_op){.code = FS_READ, .ino = theirs, .length = 100, .cred = {.checked = true}};
-    read.into = m->programs[0].buffer;
+    read.into = machine_buffer;
     read.done = note_end;
     read.ctx = &read_ended;
     assert_false(machine_executor(m)->ops->execute(machine_executor(m), &read));
@@ -177,7 +177,7 @@ static uint32_t look(struct machine *m, uint32_t before)
 {
     struct request request = {0};
     struct fs_op op = {.code = FS_LOOKUP, .ino = FS_ROOT_INO, .name = bytes_from("saved")};
-    const uint8_t *text = m->programs[0].buffer;
+    const uint8_t *text = machine_buffer;
     uint32_t number = 0;
     if (machine_ask(m, &request, &op) == OK) {
         op = (struct fs_op){.code = FS_READ, .ino = request.result.attr.ino, .length = 2 * SIZE};

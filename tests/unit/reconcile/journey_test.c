@@ -89,12 +89,14 @@ void cut_until_alone(struct journey *j, uint32_t machine)
     }
 }
 
+uint8_t machine_buffer[1u << 20];
+
 enum err machine_ask(struct machine *m, struct request *request, const struct fs_op *op)
 {
     request_end(request);
     request_begin(request);
     request->op = *op;
-    request->into = m->programs[0].buffer;
+    request->into = machine_buffer;
     machine_do(m, request);
     return request->err;
 }
@@ -163,7 +165,7 @@ void machine_expect(struct machine *m, uint64_t ino, const char *text)
     const struct fs_op op = {.code = FS_READ, .ino = ino, .length = 100};
     assert_int_equal(machine_ask(m, &request, &op), OK);
     assert_int_equal(request.result.length, strlen(text));
-    assert_memory_equal(m->programs[0].buffer, text, strlen(text));
+    assert_memory_equal(machine_buffer, text, strlen(text));
     request_end(&request);
     request_free(&request);
 }
@@ -253,7 +255,7 @@ static void look_at_piece(struct machine *m, uint64_t ino, uint32_t piece)
     struct request request = {0};
     const struct fs_op op = {
         .code = FS_READ, .ino = ino, .offset = (uint64_t)piece * PIECE, .length = PIECE};
-    const uint8_t *bytes = m->programs[0].buffer;
+    const uint8_t *bytes = machine_buffer;
     assert_int_equal(machine_ask(m, &request, &op), OK);
     assert_int_equal(request.result.length, PIECE);
     for (uint32_t i = 0; i < PIECE; i++)
