@@ -49,7 +49,7 @@ void sim_crash(struct env *env)
     sim_stop(env);
     trace_mix(node->sim, node->changes);
     if (node->disk)
-        disk_crash(node->disk, &node->sim->chance);
+        disk_crash(node->disk, node_chance(node, STREAM_DISK));
 }
 
 bool sim_crashed(const struct env *env)
@@ -196,5 +196,5 @@ enum err op_end(struct node *node, enum err err)
 
 bool op_effective(struct node *node)
 {
-    return !node->dying || chance_coin(&node->sim->chance);
+    return !node->dying || chance_coin(node_chance(node, STREAM_DISK));
 }

@@ -158,10 +158,11 @@ enum err sim_file_read_now(struct env_file *file, uint64_t offset, void *buf, si
     if (node->sim->now < node->stalled_until)
         return ERR_AGAIN;
     size_t part = readable(file, offset, len);
-    if (part && chance_below(&node->sim->chance, 1000) < node->again_per_mille) {
-        if (part == 1 || chance_coin(&node->sim->chance))
+    if (part && chance_below(node_chance(node, STREAM_DISK), 1000) < node->again_per_mille) {
+        if (part == 1 || chance_coin(node_chance(node, STREAM_DISK)))
             return ERR_AGAIN;
-        part = 1 + chance_below(&node->sim->chance, part < 1u << 30 ? (uint32_t)part - 1 : 1u);
+        part = 1 + chance_below(node_chance(node, STREAM_DISK),
+                                part < 1u << 30 ? (uint32_t)part - 1 : 1u);
     }
     if (part)
         content_read(&file->inode->cache, offset, buf, part);
@@ -245,7 +246,7 @@ enum err sim_file_sync(struct env_file *file)
     struct node *node = file->node;
     enum err err = op_begin(node, true, COST_SYNC_NS, OP_SYNC);
     if (err == ERR_IO)
-        file_fail_sync(file->inode, &node->sim->chance);
+        file_fail_sync(file->inode, node_chance(node, STREAM_DISK));
     if (err)
         return err;
     if (op_effective(node))

@@ -6,6 +6,8 @@
  *   W1  now never goes back. An event that is due before now (its node had been paused) runs now,
  *       before all others.
  *   W2  An event of a node is in the queue, or, while the node is paused, in its `waiting`.
+ *   W3  The first env draws from the world's stream. Every other one has a stream each for its
+ *       program, its scheduler and its disk, so one more draw changes no other stream's numbers.
  */
 #include "sim/world.h"
 
@@ -44,7 +46,7 @@ static void run_job(struct node *node, struct env_job *job)
     job->run(job);
     if (node->dead)
         return; /* the power failed in it; done never comes */
-    uint64_t told = (uint64_t)node->slow * chance_below(&sim->chance, 20000);
+    uint64_t told = (uint64_t)node->slow * chance_below(node_chance(node, STREAM_SCHEDULER), 20000);
     struct event *event = event_new(sim, EVENT_DONE, sim_after(sim, node->busy_ns + told));
     event->job = job;
     event->disk_end = node->busy_ns ? sim_after(sim, node->busy_ns) : 0;
@@ -128,7 +130,7 @@ static uint64_t env_wall(struct env *env)
 
 static uint64_t env_random(struct env *env)
 {
-    return chance_next(&node_of(env)->sim->chance);
+    return chance_next(node_chance(node_of(env), STREAM_PROGRAM));
 }
 
 /* Here nobody tries to break one. */
@@ -154,7 +156,7 @@ static void env_submit(struct env *env, struct env_job *job)
     INVARIANT(job->run && job->done);
     if (node->dead)
         return;
-    uint64_t delay = (uint64_t)node->slow * start_delay(&sim->chance);
+    uint64_t delay = (uint64_t)node->slow * start_delay(node_chance(node, STREAM_SCHEDULER));
     struct event *event = event_new(sim, EVENT_RUN, sim_after(sim, delay));
     event->job = job;
     node_event(node, event);
@@ -201,6 +203,15 @@ static void env_log(struct env *env, const char *line)
 
 /* --- worlds and nodes --- */
 
+/* W3 */
+static void seed_streams(struct node *node)
+{
+    struct chance seeds;
+    chance_seed(&seeds, node->sim->seed ^ ++node->sim->envs * UINT64_C(0xe7037ed1a0b428db));
+    for (size_t i = 0; i < NODE_STREAMS; i++)
+        chance_seed(&node->streams[i], chance_next(&seeds));
+}
+
 struct env *sim_env_add(struct sim *sim, struct sim_disk *disk)
 {
     struct node *node = zalloc(sizeof *node);
@@ -208,6 +219,7 @@ struct env *sim_env_add(struct sim *sim, struct sim_disk *disk)
     node->sim = sim;
     node->disk = disk;
     clock_start(&node->clock, sim->now);
+    seed_streams(node);
     node->again_per_mille = 100;
     node->slow = 1;
     if (disk) {

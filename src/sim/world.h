@@ -58,6 +58,7 @@ struct events {
 
 struct sim {
     uint64_t seed, now, serial, events, trace;
+    uint64_t envs; /* made so far */
     struct chance chance;
     struct event **heap;
     size_t count, room;
@@ -88,6 +89,9 @@ struct event *events_pop(struct events *list); /* NULL: there is none */
 
 /* --- nodes --- */
 
+/* The purposes for which a node draws random numbers, each from its own stream. */
+enum node_stream { STREAM_PROGRAM, STREAM_SCHEDULER, STREAM_DISK, NODE_STREAMS };
+
 /* One node: the env that the core sees, and its faults. */
 struct node {
     struct env env;
@@ -95,6 +99,7 @@ struct node {
     struct sim_disk *disk;
     struct node *next;
     struct clock clock;
+    struct chance streams[NODE_STREAMS];
     int64_t wall_offset;
     uint64_t ops, changes;          /* disk operations so far */
     uint64_t crash_at, io_error_at; /* in terms of the above; 0: never */
@@ -117,6 +122,12 @@ struct node {
 static inline struct node *node_of(const struct env *env)
 {
     return (struct node *)(uintptr_t)env; /* env is the first member */
+}
+
+/* W3 of world.c */
+static inline struct chance *node_chance(struct node *node, enum node_stream stream)
+{
+    return node == node->sim->first ? &node->sim->chance : &node->streams[stream];
 }
 
 static inline void trace_mix(struct sim *sim, uint64_t value)

@@ -48,6 +48,7 @@ struct cells_client {
 
 struct cells_operator {
     struct env_timer timer, repair;
+    struct chance chance;
     struct registry *registries[CELLS_MAX];
     struct registry_change change;
     struct migration_swap swap;

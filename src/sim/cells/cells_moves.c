@@ -16,6 +16,11 @@
 #define LATE_NS  (1500 * MS)
 #define OPERATOR 63u /* its number at the registries */
 
+static uint32_t draw_below(struct cells *cells, uint32_t bound)
+{
+    return chance_below(&cells->operator.chance, bound);
+}
+
 static struct run *run_of(const struct cells *cells)
 {
     return cells->system.run;
@@ -129,8 +134,8 @@ static void begin_move(struct cells *cells, uint32_t from, const struct migratio
         .serial = ++op->serial};
     memcpy(record.other.subject, cells->identity.uuid, sizeof record.other.subject);
     memcpy(record.replicas, cells->clusters[to]->assigned, sizeof record.replicas);
-    bool strikes = !run->healed && run_below(run, 100) < option(cells, "step-faults", 0);
-    op->step = strikes ? (enum cells_step)run_below(run, CELLS_STEPS) : CELLS_STEPS;
+    bool strikes = !run->healed && draw_below(cells, 100) < option(cells, "step-faults", 0);
+    op->step = strikes ? (enum cells_step)draw_below(cells, CELLS_STEPS) : CELLS_STEPS;
     op->cancels = false;
     run_say(run, "operator", "moves the volume from cell %u to cell %u", from, to);
     write_record(cells, from, MIGRATION_OUT, &record, NULL);
@@ -169,7 +174,7 @@ static void operate(struct cells *cells)
     bool copying = is_in(out, MIGRATION_COPYING), vacant = !is_in(in, MIGRATION_COPYING);
     if (copying)
         op->next_move = sim_now(run->sim) +
-                        (1 + run_below(run, 1000)) * option(cells, "moves-ms", 1000) * MS / 500;
+                        (1 + draw_below(cells, 1000)) * option(cells, "moves-ms", 1000) * MS / 500;
     if (copying && (op->cancels || (run->healed && from == 0)))
         cancel(cells, from, out);
     else if (copying && vacant && (!in || in->serial != out->serial))
@@ -251,8 +256,7 @@ static const char *strike(struct cells *cells, struct cluster_node *node, uint64
 {
     struct cells_operator *op = &cells->operator;
     struct cluster *cluster = node->cluster;
-    struct run *run = run_of(cells);
-    switch (run_below(run, 7)) {
+    switch (draw_below(cells, 7)) {
     case 0:
         crash(node, lasts);
         return "crash of the node";
@@ -274,7 +278,7 @@ static const char *strike(struct cells *cells, struct cluster_node *node, uint64
         cut_registry(cells, cluster, NULL, 2);
         return "silence of its registry";
     default:
-        cut_registry(cells, cluster, node, 2 * run_below(run, 2));
+        cut_registry(cells, cluster, node, 2 * draw_below(cells, 2));
         op->cancels = true;
         operate(cells);
         return "cancellation";
@@ -305,7 +309,7 @@ void moves_stepped(struct cells *cells)
     op->step = CELLS_STEPS;
     if (run->healed)
         return;
-    uint64_t lasts = (20 + run_below(run, 3000)) * MS;
+    uint64_t lasts = (20 + draw_below(cells, 3000)) * MS;
     repair(&op->repair);
     const char *fault = strike(cells, node, lasts);
     run_say(run, "operator", "step %s: %s", steps[step], fault);
@@ -318,6 +322,7 @@ void moves_begin(struct cells *cells)
 {
     struct cells_operator *op = &cells->operator;
     struct env *env = cluster_env(cells->clusters[0]);
+    op->chance = run_stream(cells->system.run, OPERATOR);
     for (uint32_t i = 0; i < cells->count; i++)
         op->registries[i] = sim_registry_open(cells->clusters[i]->registry, env, OPERATOR);
     op->timer.fire = tick;

@@ -266,6 +266,29 @@ static void the_network_has_its_own_chance(void **state)
     cell_end(other);
 }
 
+static void do_nothing(struct env_job *job)
+{
+    (void)job;
+}
+
+/* W3: neither another node's draws nor a node's own jobs change what its program draws. */
+static void each_node_has_its_own_chance(void **state)
+{
+    struct sim *quiet = sim_new(11, NULL), *busy = sim_new(11, NULL);
+    struct env *alone = sim_env_add(quiet, NULL), *same = sim_env_add(busy, NULL);
+    struct env *other = sim_env_add(busy, NULL);
+    struct env_job job = {.run = do_nothing, .done = do_nothing};
+    (void)state;
+    const uint64_t others = other->ops->random(other);
+    same->ops->submit(same, &job);
+    assert_true(sim_run_idle(busy, 1000 * MS));
+    const uint64_t draw = alone->ops->random(alone);
+    assert_true(draw == same->ops->random(same));
+    assert_true(draw != others);
+    sim_free(quiet);
+    sim_free(busy);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -280,6 +303,7 @@ int main(void)
         cmocka_unit_test(bad_sends_are_refused),
         cmocka_unit_test(links_differ),
         cmocka_unit_test(the_network_has_its_own_chance),
+        cmocka_unit_test(each_node_has_its_own_chance),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,8 +8,8 @@
 #include "cell.h"
 
 #define NODES 5u
-#define TRACE UINT64_C(0xc50a939778c3a9da)
-#define HEARD UINT64_C(0xb8aaab2131392a8f)
+#define TRACE UINT64_C(0xf2d801d115aec0b2)
+#define HEARD UINT64_C(0x11b7af56d10ee9e4)
 
 /* Five nodes that gossip, write and sync what they hear, while faults of every kind befall them. */
 struct mix {
