@@ -27,13 +27,23 @@ static void region_grow(struct unsent_region *region, size_t size)
     region->size = size;
 }
 
+/* A change counts as kept if it can be read back from a file of kept changes, as `pactfs unsent
+ * recover` reads it. */
 static void report(void *ctx, const struct kept_change *kept, struct bytes data)
 {
     const struct sim_journal *journal = ctx;
+    const size_t size = sizeof *kept + unsent_padded(data.len);
+    uint8_t *file = zalloc(size);
+    struct bytes rest = {file, size};
+    struct kept_change read;
     struct fs_op op;
-    const bool intact = unsent_change_unpack(&kept->change, data, &op);
-    INVARIANT(intact);
+    memcpy(file, kept, sizeof *kept);
+    if (data.len)
+        memcpy(file + sizeof *kept, data.data, data.len);
+    const bool intact = kept_change_next(&rest, &read, &op);
+    INVARIANT(intact && !rest.len);
     journal->kept(journal->ctx, &op);
+    free(file);
 }
 
 static bool region_keep(struct unsent_region *region, const struct kept_change *kept,
