@@ -4,12 +4,14 @@
 A catcher runs seeds FIRST to LAST, with one mutant switched on or none, and says what failed first:
 a Failure, or None. It raises Trouble when the program did something else than to pass or to fail.
 """
+import contextlib
 import copy
 import json
 import os
 import re
+import resource
+import signal
 import subprocess
-import threading
 
 
 class Trouble(Exception):
@@ -25,6 +27,7 @@ class Catcher:
     """Subclasses fill in command() and judge(). The counts of marks seen so far are in self.marks."""
     name = ''
     seedless = False  # it does the same with every seed
+    limit = 1  # the last seed that a search tries
 
     def __init__(self, program, timeout):
         self.program, self.timeout, self.marks = program, timeout, {}
@@ -78,10 +81,14 @@ class Sim(Catcher):
         return [self.program, 'sim', *self.scenarios, '--seeds', f'{first}-{last}', '--jobs', str(self.jobs),
                 '--json', '--no-shrink', '--patience', str(self.patience)]
 
-    def at(self, where):
+    def of(self, scenarios):
         one = copy.copy(self)
-        one.scenarios = [path for path in self.scenarios or [where] if scenario_name(path) == where]
-        return one if one.scenarios else None
+        one.scenarios = scenarios
+        return one
+
+    def at(self, where):
+        scenarios = [path for path in self.scenarios or [where] if scenario_name(path) == where]
+        return self.of(scenarios) if scenarios else None
 
     def judge(self, code, out, err, first, last, mutant):
         if code in (-6, 134):
@@ -223,38 +230,37 @@ def scenario_name(path):
     return os.path.basename(path).removesuffix('.scn')
 
 
-def execute(command, timeout):
+@contextlib.contextmanager
+def running(command, timeout, stderr):
+    """The timeout counts processor time, because these tests run at idle priority."""
     try:
-        done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=timeout,
-                              errors='replace', text=True)
-    except subprocess.TimeoutExpired:
-        raise Trouble(f'{os.path.basename(command[0])} did not end within {timeout} s') from None
+        program = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=stderr, errors='replace', text=True)
     except OSError as error:
         raise Trouble(f'{command[0]} cannot be run: {error}') from None
-    return done.returncode, done.stdout, done.stderr
+    with program:
+        with contextlib.suppress(OSError):  # it has ended, or has a lower limit
+            resource.prlimit(program.pid, resource.RLIMIT_CPU, (timeout, timeout + 1))
+        yield program
+    if program.returncode == -signal.SIGXCPU:
+        raise Trouble(f'{os.path.basename(command[0])} did not end within {timeout} s of processor time')
+
+
+def execute(command, timeout):
+    with running(command, timeout, subprocess.PIPE) as program:
+        out, err = program.communicate()
+    return program.returncode, out, err
 
 
 def execute_until(pattern, command, timeout):
     """The same, but ends the program when a line has the pattern: the rest would only take time."""
-    try:
-        program = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors='replace', text=True)
-    except OSError as error:
-        raise Trouble(f'{command[0]} cannot be run: {error}') from None
-    late = threading.Event()
-    clock = threading.Timer(timeout, lambda: (late.set(), program.kill()))
-    clock.start()
-    lines, found = [], False
-    with program:
+    lines = []
+    with running(command, timeout, subprocess.STDOUT) as program:
         for line in program.stdout:
             lines.append(line)
             if pattern.search(line):
-                found = True
                 program.kill()
-                break
-    clock.cancel()
-    if late.is_set() and not found:
-        raise Trouble(f'{os.path.basename(command[0])} did not end within {timeout} s')
-    return 1 if found else program.returncode, '', ''.join(lines)
+                return 1, '', ''.join(lines)
+    return program.returncode, '', ''.join(lines)
 
 
 def parse_object(out):

@@ -9,12 +9,13 @@ foreach name : ['power-cuts', 'lists', 'registers', 'clocks', 'disk-errors', 'di
     'cast-causal']
   catchers += files('../../scenarios' / name + '.scn')
 endforeach
-test('mutants_test', python, suite: 'sim', args: [files('mutants_test.py'), cut_instrumented], timeout: 120)
+test('mutants_test', python, suite: ['sim', 'computing'], args: [files('mutants_test.py'), cut_instrumented], timeout: 120)
+mutant_suites = ['sim', 'mutants', 'computing'] # `make mutants` runs these tests with --note
 caught = ['--known', files('caught.txt')]
 # --clean 0: without a mutant, the same catchers run in the tests marks and scenarios, and in the suites unit and model.
-test('mutants', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
+test('mutants', python, suite: mutant_suites, timeout: 1200, priority: 1,
   args: [files('mutants.py'), '--limit', '500', '--sim-limit', '12', '--clean', '0', caught, catchers])
-test('marks', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
+test('marks', python, suite: ['sim', 'computing'], timeout: 1200, priority: 1,
   args: [files('marks.py'), '--seeds', '400', '--sim-seeds', '20', catchers])
 
 # The same of a replicated volume, by its own scenarios.
@@ -40,30 +41,30 @@ endif
 if is_variable('snapshots_instrumented')
   by_hand += ['--manager', snapshots_instrumented]
 endif
-test('mutants_primary', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
+test('mutants_primary', python, suite: mutant_suites, timeout: 1200, priority: 1,
   args: [files('mutants.py'), '--limit', '30', '--clean', '0', caught, by_hand, primary])
 # Scripted tests catch these too. Here the programs of simulated mounts have to notice them.
 mounts = []
 foreach name : ['clocks', 'deaths', 'long-outages', 'outages']
   mounts += files('../../scenarios/mount-' + name + '.scn')
 endforeach
-test('mutants_mounts', python, suite: 'sim', timeout: 600,
+test('mutants_mounts', python, suite: mutant_suites, timeout: 600,
   args: [files('mutants.py'), 'no_grace_period', 'replay_after_refusal', 'version_is_time', 'absent_client_holds_all',
     '--clean', '0', '--known', files('caught_mounts.txt'), '--primary', pactfs_instrumented, '--scenarios', mounts])
 if is_variable('apart_instrumented')
-  test('mutants_apart', python, suite: 'sim', timeout: 300,
+  test('mutants_apart', python, suite: mutant_suites, timeout: 300,
     args: [files('mutants.py'), '--clean', '0', caught, '--apart', apart_instrumented])
-  test('mutants_journey', python, suite: 'sim', timeout: 1200, is_parallel: false, priority: -1,
+  test('mutants_journey', python, suite: mutant_suites, timeout: 1200, priority: 1,
     args: [files('mutants.py'), '--clean', '0', '--limit', '30', caught, '--journey', journey_instrumented])
 endif
 if is_variable('byzantine_instrumented')
-  test('mutants_byzantine', python, suite: 'sim', timeout: 300,
+  test('mutants_byzantine', python, suite: mutant_suites, timeout: 300,
     args: [files('mutants.py'), '--clean', '0', caught, '--byzantine', byzantine_instrumented, '--byzantine', byzantine_replica_instrumented,
       '--byzantine', byzantine_carried_instrumented])
 endif
 
 if is_variable('lazy_instrumented')
-  test('mutants_lazy', python, suite: 'sim', timeout: 300,
+  test('mutants_lazy', python, suite: mutant_suites, timeout: 300,
     args: [files('mutants.py'), '--clean', '0', caught, '--lazy', lazy_instrumented, '--lazy', spread_instrumented,
       '--lazy', gossip_leases_instrumented])
 endif
@@ -72,6 +73,7 @@ endif
 test('scenarios_quick', python, suite: ['sim', 'quick', 'computing'], timeout: 300, depends: pactfs, args: [files('scenarios_test.py'), pactfs])
 test('scenarios', python, suite: ['sim', 'computing'], timeout: 2400, depends: pactfs, priority: 1,
   args: [files('scenarios_test.py'), pactfs, pactfs_instrumented])
-test('sim_contracts', python, suite: 'sim', timeout: 300, args: [files('contracts_test.py'), pactfs])
+test('sim_contracts', python, suite: ['sim', 'computing'], timeout: 300, args: [files('contracts_test.py'), pactfs])
 # What is broken is reported, made smaller, replayed; processes that die, hang, are interrupted.
 test('sim_test', python, suite: 'sim', timeout: 600, args: [files('sim_test.py'), pactfs, pactfs_instrumented])
+executable('coverage_runner', 'coverage_runner.c', dependencies: [sim_dep, whole_file_dep]) # for scripts/coverage

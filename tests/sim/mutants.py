@@ -5,25 +5,24 @@
   mutants.py [--sim PROGRAM --scenarios FILE...] [--cut PROGRAM] [--replica PROGRAM] [--primary PROGRAM]
              [--manager PROGRAM] [--apart PROGRAM] [--journey PROGRAM] [--lazy PROGRAM...] [--byzantine PROGRAM...] [--limit N] [--sim-limit N] [--clean N] [--known FILE [--note]] [--json FILE] [MUTANT...]
 
-For each mutant the first seed that fails is looked for, up to --sim-limit in the scenarios, then up to --limit in
-cut (PACTFS_SOAK=1: 10,000 in both). Prints a line for each: name, catcher, seeds needed, seconds, what was broken.
-Exit code 1 when one was not caught, or when --clean seeds without a mutant fail.
+For each mutant a seed that fails is looked for (search.py), up to --sim-limit in the scenarios and --limit elsewhere (PACTFS_SOAK=1:
+10,000 in both). A mutant that no table below names is looked for in all scenarios. Prints a line for each: name, catcher, seed,
+seconds, what was broken. Exit code 1 when one was not caught, or when --clean seeds without a mutant fail.
 
-FILE (caught.txt) has where each was caught the last time: that seed is tried first, then other seeds of that scenario, and only then
-all scenarios. --note writes what was found into it.
+FILE (caught.txt) has where each was caught the last time, which is tried first. --note writes what was found into it; it also exits
+with 1 if the search met a seed that fails without a mutant.
 """
 import argparse
 import json
 import os
 import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 
-from catcher import Sim, Trouble, catchers_of
+from catcher import Trouble, catchers_of
+from search import Note, Search, read_notes, write_notes
 
 SOAK_LIMIT = 10000
-FIRST_BATCH = 8  # seeds; each next batch is twice as long
-NEARBY = 500  # seeds of the scenario that caught it last; no time limit, so that a busy machine finds the same
 # Of the store of a replica: power cuts under it alone.
 REPLICA = (
     'note_not_logged',
@@ -425,80 +424,22 @@ ONLY.update({name: 'journey' for name in JOURNEY})
 ONLY.update({name: 'byzantine' for name in BYZANTINE})
 
 
-def batches(limit):
-    first, count = 1, FIRST_BATCH
-    while first <= limit:
-        last = min(first + count - 1, limit)
-        yield first, last
-        first, count = last + 1, count * 2
-
-
-def first_failure(catcher, mutant, limit):
-    """None, or the first. A run that only took too long is no proof: the next seeds are tried."""
-    for first, last in batches(limit):
-        while first <= last:
-            failure = catcher.run(first, last, mutant)
-            if not failure:
-                break
-            if failure.promise != 'hang':
-                return failure
-            first = failure.seed + 1
-    return None
-
-
-def read_known(path):
-    """{mutant: (catcher, scenario or program, seed)}; '' where there is only one."""
-    if not path or not os.path.exists(path):
-        return {}
-    with open(path, encoding='ascii') as lines:
-        rows = [line.split() for line in lines if line.strip() and not line.startswith('#')]
-    return {name: (catcher, '' if scenario == '-' else scenario, int(seed)) for name, catcher, scenario, seed in rows}
-
-
-def write_known(path, rows):
-    known = read_known(path)
-    known.update({row['mutant']: (row['catcher'], row['scenario'], row['seeds']) for row in rows if row['caught']})
-    with open(path, 'w', encoding='ascii') as file:
-        file.write('# Written by mutants.py --note: mutant, who catches it, in which scenario or program, with which seed.\n')
-        for name, (catcher, scenario, seed) in sorted(known.items()):
-            file.write(f'{name} {catcher} {scenario or "-"} {seed}\n')
-
-
-def where_it_was(catchers, mutant, known):
-    """The catcher and the failure in the scenario that caught it last; None: that does not any more."""
-    name, scenario, seed = known
-    same = next((one for one in (c.at(scenario) for c in catchers if c.name == name) if one), None)
-    failure = same.run(seed, seed, mutant) if same else None
-    if (not failure or failure.promise == 'hang') and isinstance(same, Sim):
-        failure = first_failure(same, mutant, NEARBY)
-    return (same, failure) if failure and failure.promise != 'hang' else None
-
-
-def hunt(catchers, mutant, known):
+def hunt(catchers, mutant, notes):
     """The row of one mutant."""
-    start, tried = time.monotonic(), []
-    there = where_it_was(catchers, mutant, known) if known else None
-    if there:
-        return found(mutant, *there, [], start)
-    for catcher in [c for c in catchers if ONLY.get(mutant, c.name) == c.name] or catchers:
-        failure = first_failure(catcher, mutant, catcher.limit)
-        if failure:
-            return found(mutant, catcher, failure, tried, start)
-        tried.append(catcher.name)
-    return {'mutant': mutant, 'caught': False, 'missed_by': tried, 'seconds': round(time.monotonic() - start, 1)}
-
-
-def found(mutant, catcher, failure, tried, start):
-    return {'mutant': mutant, 'caught': True, 'catcher': catcher.name, 'seeds': failure.seed,
-            'scenario': failure.where, 'promise': failure.promise, 'text': failure.text,
-            'missed_by': tried, 'seconds': round(time.monotonic() - start, 1)}
-
-
-def safely(catchers, mutant, known):
+    start = time.monotonic()
+    able = [c for c in catchers if ONLY.get(mutant, c.name) == c.name] or catchers
+    search = Search(mutant, able, notes, anywhere=mutant not in ONLY)
     try:
-        return hunt(catchers, mutant, known)
+        found = search.run()
     except Trouble as trouble:
         return {'mutant': mutant, 'caught': False, 'trouble': str(trouble)}
+    row = {'mutant': mutant, 'caught': bool(found), 'seconds': round(time.monotonic() - start, 1),
+           'faults': [f'{fault.where}: seed {fault.seed} fails without a mutant: {fault.promise}: {fault.text}' for fault in search.faults]}
+    if not found:
+        return {**row, 'missed_by': list(dict.fromkeys(c.name for c in able))}
+    catcher, failure = found
+    return {**row, 'catcher': catcher.name, 'seeds': failure.seed, 'scenario': failure.where, 'promise': failure.promise,
+            'text': failure.text}
 
 
 def line_of(row):
@@ -521,10 +462,7 @@ def clean_run(catchers, count):
     return good
 
 
-def choose(catchers, wanted):
-    table = {}
-    for catcher in catchers:
-        table.update(catcher.table('--list-mutants'))
+def choose(catchers, table, wanted):
     unknown = [name for name in wanted if name not in table]
     if unknown:
         raise Trouble('no such mutant: ' + ', '.join(unknown))
@@ -567,7 +505,10 @@ def parse(arguments):
     parser.add_argument('--known')
     parser.add_argument('--note', action='store_true')
     parser.add_argument('mutants', nargs='*')
-    return parser.parse_args(arguments)
+    options = parser.parse_args(arguments)
+    if options.note and not options.known:
+        parser.error('--note needs --known FILE')
+    return options
 
 
 def report(rows, catchers, options):
@@ -593,19 +534,28 @@ def main(arguments):
         print('mutants.py: nothing to catch them with: give --sim, --cut or --replica')
         return 2
     try:
-        names = choose(catchers, options.mutants)
+        table = {name: text for catcher in catchers for name, text in catcher.table('--list-mutants').items()}
+        names = choose(catchers, table, options.mutants)
         good = clean_run(catchers, options.clean)
     except Trouble as trouble:
         print(f'mutants.py: {trouble}')
         return 1
-    rows = []
-    known = read_known(options.known)
+    rows, moved = [], {}
+    notes = read_notes(options.known)
     with ThreadPoolExecutor(options.jobs) as pool:
-        for row in pool.map(lambda name: safely(catchers, name, known.get(name)), names):
-            print(line_of(row), flush=True)
+        for done in as_completed([pool.submit(hunt, catchers, name, notes) for name in names]):
+            row = done.result()
+            print(line_of(row), *row.get('faults', ()), sep='\n', flush=True)
             rows.append(row)
+            if row['caught'] and (note := Note(row['catcher'], row['scenario'], row['seeds'])) != notes.get(row['mutant']):
+                moved[row['mutant']] = note
+                if options.note:  # at once, so that an interrupted search keeps its results
+                    write_notes(options.known, {row['mutant']: note}, table)
     if options.note:
-        write_known(options.known, rows)
+        write_notes(options.known, {}, table)
+        good = good and not any(row.get('faults') for row in rows)
+    elif moved and options.known:
+        print(f'{len(moved)} seeds had to be searched for; make mutants notes them')
     return 0 if report(rows, catchers, options) and good else 1
 
 

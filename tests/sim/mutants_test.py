@@ -14,7 +14,7 @@ import marks
 import mutants
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-# A mutant is caught from the seed on that SEEDS says; CLEAN fails without one; ABORT aborts.
+# A mutant is caught from the seed on that SEEDS says; that of '' fails in any case, and a negative one aborts. SCENARIO alone catches it.
 PRETENDER = '''#!{python}
 import json, os, sys
 seeds = json.loads(os.environ['SEEDS'])
@@ -34,6 +34,10 @@ else:
     last = first + int(args[args.index('--volumes') + 1]) - 1
 at = seeds.get(mutant, 1 << 60)
 fails = first <= abs(at) <= last
+if mutant and first <= seeds.get('', 0) <= last and not (fails and abs(at) < seeds['']):
+    at, fails = seeds[''], True
+scenario = os.environ.get('SCENARIO', 's')
+fails = fails and (scenario == 's' or any(word.endswith(f'/{{scenario}}.scn') for word in args))
 if fails and at < 0:
     print('invariant broken: x (y.c:1)', file=sys.stderr)
     os.abort()
@@ -41,7 +45,7 @@ if not fails and os.environ.get('TROUBLE'):
     sys.exit(3)
 marks = {{'often': last - first + 1, 'rare': 1 if first <= 40 <= last and os.environ.get('RARE') else 0}}
 if sim:
-    failure = {{'scenario': 's', 'seed': at, 'promise': 'p', 'text': 'why\\nmore'}} if fails else None
+    failure = {{'scenario': scenario, 'seed': at, 'promise': 'p', 'text': 'why\\nmore'}} if fails else None
     print(json.dumps({{'seeds': last, 'simulated_ns': 1, 'failure': failure, 'marks': marks}}))
     sys.exit(5 if fails else 0)
 if fails:
@@ -124,6 +128,20 @@ def main(arguments):
         case.mutants('the noted seed is tried first', 0, 'b                            s                    30 seeds', ['--known', known, 'b'],
                      SEEDS=good)
         case.mutants('it is searched for when it is not there any more', 0, '20 seeds', ['--known', known, 'b'], SEEDS={'a': 1, 'b': 20})
+        case.mutants('far beyond the limit', 0, '1 seeds had to be searched for', ['--known', known, 'b'], SEEDS={'a': 1, 'b': 1500})
+        case.mutants('a failure without the mutant is no catch', 1, 'NOT CAUGHT', ['--clean', '0', 'b'], SEEDS={'b': 1000, '': 7})
+        case.mutants('and is reported', 1, 's: seed 7 fails without a mutant', ['--clean', '0', '--known', known, '--note'],
+                     SEEDS={'b': 20, '': 7})
+        with open(known, encoding='ascii') as file:
+            case.judge('a mutant that is gone loses its row', 0, 'seed.\nb sim s 20\n', (0, file.read()))
+        given = ['--known', known, '--note', '--scenarios', 'scenarios/lists.scn']
+        case.mutants('a new mutant, in a scenario that was not given', 0, 'new                          rot ', given, only=['--sim'],
+                     SEEDS={'new': 9}, SCENARIO='rot')
+        case.mutants('that scenario is the first lead afterwards', 0, '900 seeds', given, only=['--sim'], SEEDS={'new': 900}, SCENARIO='rot')
+        case.mutants('another scenario takes over', 0, 'new                          kills ', given, only=['--sim'], SEEDS={'new': 3},
+                     SCENARIO='kills')
+        case.mutants('a scenario that is named after it gets more seeds', 0, '150 seeds', given, only=['--sim'], SEEDS={'quorum_new': 150},
+                     SCENARIO='quorum-slow')
         case.mutants('no program', 2, 'nothing to catch', only=[], SEEDS=good)
         case.marks('every mark is hit', 0, 'rare', RARE='1')
         case.marks('a mark is never hit', 1, 'never: rare')
