@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test test-all chaos accidents reconcile guest kubernetes arm64 image sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
+.PHONY: all run stop demo test test-all test-rest coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -31,6 +31,10 @@ test-all: ## every test, also under the sanitizers
 	@scripts/deps build test all
 	@scripts/test
 
+test-rest: ## test-all without the tests that `make test` runs in the same build
+	@scripts/deps build test all
+	@scripts/test --only rest
+
 chaos: all ## real cells of every preset under faults, then client outages and accidents; CHAOS=--help lists the options
 	@scripts/deps build test all
 	@tests/chaos/chaos.py --pactfs $(PACTFS) $(CHAOS)
@@ -44,6 +48,11 @@ accidents: all ## 100 rounds of accidents, recovered by pactfs doctor; ACCIDENTS
 reconcile: all ## random commands on both sides of a partition, 2,000 histories for each scheme; RECONCILE=--help lists the options
 	@scripts/deps build test
 	@tests/chaos/reconcile.py --pactfs $(PACTFS) $(RECONCILE)
+
+upgrade: ## beside the released programs, built from git: mixed cells, and upgrades under load; UPGRADE=NAME runs one test
+	@scripts/deps build test all
+	@tests/compat/with_release.py --build
+	@scripts/test --only upgrade $(UPGRADE)
 
 guest: ## what needs QEMU: mounts at boot, the NFS server, live migration
 	@scripts/deps build test all guest
@@ -73,6 +82,15 @@ fuzz: ## the decoders under libFuzzer, FUZZ_SECONDS each (default 60)
 sim: all ## every scenario of the simulated world with fresh seeds, for a minute
 	@$(PACTFS) sim --minutes 1
 
+coverage: ## the simulator's line coverage by folder; COVERAGE=--help lists the options
+	@scripts/deps build test
+	@scripts/coverage $(COVERAGE)
+
+mutants: ## search again for the seeds that catch the mutants, and note them in tests/sim
+	@scripts/deps build test
+	@scripts/build $(BUILD) build.ninja
+	@meson test -C $(BUILD) --suite mutants --test-args=--note --timeout-multiplier 0 --print-errorlogs
+
 determinism: ## the same seeds give the same runs, from both compilers
 	@scripts/deps build test fuzz
 	@scripts/build $(BUILD)
@@ -80,7 +98,7 @@ determinism: ## the same seeds give the same runs, from both compilers
 
 soak: ## the long versions of all tests, for hours; with HOURS=n the scenarios for so long, and every mark
 	@scripts/deps build test all
-	@if [ -n "$(HOURS)" ]; then scripts/soak $(HOURS); else scripts/test --soak; fi
+	@if [ -n "$(HOURS)" ]; then scripts/soak $(HOURS); else tests/compat/with_release.py --build && scripts/test --soak; fi
 
 sanitize: ## unit and fuzz tests and one real cell, under AddressSanitizer and UBSan
 	@scripts/deps build test all
@@ -115,7 +133,7 @@ deps: ## install every Debian package that any target needs
 
 clean: ## remove what was built; volumes (.pactfs, mnt) stay
 	@if [ -x $(PACTFS) ] && [ -d "$(HOME_DIR)" ]; then $(PACTFS) down --force "$(HOME_DIR)"; fi
-	rm -rf $(BUILD) build-asan build-fuzz build-arm64
+	rm -rf $(BUILD) build-asan build-coverage build-releases build-fuzz build-arm64
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):[^#]*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 18

@@ -1,16 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""A cell of each release since 0.3 is upgraded node by node, and then its mounts, under the work and the verdicts of tests/chaos.
+"""A cell of a release is upgraded node by node, and then its mounts, under the work and the verdicts of tests/chaos.
 
-Runs with PACTFS_SOAK=1 only. The releases are built from git, unless PACTFS_RELEASED names a program. Arguments: presets, or `chunks`
+PACTFS_RELEASED names the release's program; with_release.py builds one from git. Arguments: presets, or `chunks`
 for a `strong` volume that is switched to data = chunks while the release's mounts still use it (default: all).
 """
 import argparse
 import os
 import sys
-import tempfile
-
-import releases
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'chaos'))
 import deployment as deployments  # noqa: E402
@@ -24,7 +21,6 @@ NEW = mm.BINARY
 OPTIONS = argparse.Namespace(hold=2, patience=60)
 RECOVERY_S = 120
 CHUNKS = 'chunks'
-UPGRADED = [release for release in releases.COMMITS if release not in ('0.1', '0.2')]
 
 
 class Upgrade(faults.Fault):
@@ -82,21 +78,17 @@ def upgrade(old, case):
 
 def main():
     given = os.environ.get('PACTFS_RELEASED')
-    obstacle = mm.why_not() or (None if os.environ.get('PACTFS_SOAK') else 'only with PACTFS_SOAK=1') or (
-        None if given or all(map(releases.in_git, UPGRADED)) else 'this checkout lacks the history; set PACTFS_RELEASED')
+    obstacle = mm.why_not() or (None if given else 'set PACTFS_RELEASED, or run: make upgrade')
     if obstacle:
         print(f'skipped: {obstacle}')
         return 77
     os.environ['PACTFS_WAYS'] = 'kept'
-    failed = False
-    for release in [given] if given else UPGRADED:
-        with tempfile.TemporaryDirectory() as folder:
-            old = os.path.abspath(given) if given else releases.build(release, folder)
-            for preset in sys.argv[1:] or [*(name for name in presets.names(old) if name != presets.LOCAL), CHUNKS]:
-                findings = list(upgrade(old, preset))
-                print(f'{release}, {preset}: {"FAILED" if findings else "upgraded"}',
-                      *(f'    {kind}: {sentence}' for kind, sentence in findings), sep='\n', flush=True)
-                failed |= bool(findings)
+    failed, old = False, os.path.abspath(given)
+    for preset in sys.argv[1:] or [*(name for name in presets.names(old) if name != presets.LOCAL), CHUNKS]:
+        findings = list(upgrade(old, preset))
+        print(f'{preset}: {"FAILED" if findings else "upgraded"}', *(f'    {kind}: {sentence}' for kind, sentence in findings),
+              sep='\n', flush=True)
+        failed |= bool(findings)
     return int(failed)
 
 

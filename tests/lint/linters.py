@@ -19,6 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from lint import tracked
 
 EXEMPT = 'tests/lint/exempt.txt'
+INSTRUMENTED = '-DPACTFS_INSTRUMENTED'
 # Each release of clang-tidy adds checks to the groups of .clang-tidy. Debian 12's decides, as for clang-format.
 PROGRAMS = {'clang-tidy': ['clang-tidy-14'], 'shellcheck': ['shellcheck'], 'pyflakes': ['pyflakes3', 'pyflakes'], 'mypy': ['mypy']}
 # With its default budget for each function, the path-sensitive analysis takes minutes.
@@ -47,7 +48,7 @@ def commands(tool, program, top, build, files):
 
     if tool == 'clang-tidy':
         headers = '|'.join(re.escape(path) for path in of('c') if path.endswith('.h'))
-        return [[program, '--quiet', '-p', build, f'--header-filter=({headers or "^"})$', *TIDY_ARGUMENTS, path]
+        return [[program, '--quiet', '-p', f'{build}/tidy', f'--header-filter=({headers or "^"})$', *TIDY_ARGUMENTS, path]
                 for path in of('c') if path.endswith('.c')]
     if tool == 'mypy':  # a folder's modules together; scripts without an ending would all be the same module
         groups = {}
@@ -67,11 +68,26 @@ def digest(paths, *texts):
     return state.hexdigest()
 
 
-def tidy_stamps(top, build, there):
-    """A function that names a command's stamp after all that its findings depend on: any header, the checks, the flags, the file."""
-    shared = digest(os.path.join(top, path) for path in there if path.endswith(('.h', '.proto', '.clang-tidy')))
-    flags = {}
+def distinct_compilations(build):
+    """clang-tidy analyses a file once for each of its compile commands. Keeps those that define different macros."""
+    distinct = {}
     for entry in json.loads(pathlib.Path(build, 'compile_commands.json').read_text()):
+        path = pathlib.Path(entry['directory'], entry['file']).resolve()
+        macros = {word for word in entry['command'].split() if word.startswith('-D')}
+        if INSTRUMENTED in macros and path.exists() and not re.search(rb'MARK\(|MUTANT\(|INSTRUMENTED', path.read_bytes()):
+            macros.remove(INSTRUMENTED)
+        distinct.setdefault((path, frozenset(macros)), entry)
+    return list(distinct.values())
+
+
+def tidy_stamps(top, build, there):
+    """A function that names a command's stamp after all that its findings depend on: any header, the checks, the flags, the file.
+    Also writes the compile commands that clang-tidy reads."""
+    shared = digest(os.path.join(top, path) for path in there if path.endswith(('.h', '.proto', '.clang-tidy')))
+    flags, entries = {}, distinct_compilations(build)
+    os.makedirs(f'{build}/tidy', exist_ok=True)
+    pathlib.Path(build, 'tidy', 'compile_commands.json').write_text(json.dumps(entries))
+    for entry in entries:
         flags.setdefault(os.path.realpath(os.path.join(entry['directory'], entry['file'])), []).append(entry['command'])
     os.makedirs(f'{build}/tidy-passed', exist_ok=True)
 

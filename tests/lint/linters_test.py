@@ -18,9 +18,9 @@ class Linters(unittest.TestCase):
         self.top = pathlib.Path(tempfile.mkdtemp())
         self.addCleanup(shutil.rmtree, self.top)
 
-    def lint(self, tool, path, text, exempt=''):
+    def lint(self, tool, path, text, exempt='', flags=('',)):
         top = self.top
-        database = json.dumps([{'directory': str(top), 'file': path, 'command': f'cc -c {path}'}])
+        database = json.dumps([{'directory': str(top), 'file': path, 'command': f'cc {more} -c {path}'} for more in flags])
         for name, contents in ((path, text), ('tests/lint/exempt.txt', exempt), ('build/compile_commands.json', database)):
             os.makedirs((top / name).parent, exist_ok=True)
             (top / name).write_text(contents)
@@ -48,6 +48,13 @@ class Linters(unittest.TestCase):
         self.assertEqual(self.lint('clang-tidy', 'a.c', text.replace('g(a)', 'a'))[0], 1)
         (self.top / 'a.h').write_text('int g(void);\n')
         self.assertEqual(self.lint('clang-tidy', 'a.c', text)[0], 1)
+
+    def test_each_variant_of_a_file_is_checked_once(self):
+        text = 'int f(int a)\n{\n#ifdef PACTFS_INSTRUMENTED\n    a = a == a;\n#endif\n    return a;\n}\n'
+        flags = ('-O1', '-O2', '-DPACTFS_INSTRUMENTED')
+        self.assertIn('misc-redundant-expression', self.lint('clang-tidy', 'a.c', text, flags=flags)[1])
+        self.assertEqual(self.lint('clang-tidy', 'a.c', 'int a;\n', flags=flags), (0, ''))
+        self.assertEqual(len(json.loads((self.top / 'build/tidy/compile_commands.json').read_text())), 1)
 
     def test_shell(self):
         self.finds('shellcheck', 'scripts/a', '#!/bin/sh\nrm $1\n', 'SC2086')

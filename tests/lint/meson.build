@@ -5,6 +5,7 @@ test('lint_test', python, suite: 'linters', args: files('lint_test.py'))
 # Second tries and the last lines of scripts/test.
 test('runner_test', python, suite: 'lint', args: files('runner_test.py'))
 test('deps_test', python, suite: 'lint', args: files('deps_test.py'))
+test('ci_test', python, suite: 'lint', args: files('ci_test.py'), timeout: 120)
 # The usual linters, on the files that exempt.txt does not list. clang-tidy needs the generated headers.
 foreach tool : ['clang-tidy', 'shellcheck', 'pyflakes', 'mypy']
   test(tool, python, suite: 'linters', depends: pactfs, timeout: 300, priority: 1,

@@ -122,6 +122,21 @@ class Runner(unittest.TestCase):
             build.run([], computing)
         self.assertEqual(calls, [(['b', 'c'], True), (['a'], False), (['a', 'b', 'c'], False)])
 
+    def test_quick_and_rest_run_every_test_once_in_each_build(self):
+        def runs(only, suites):
+            return [build.folder for build in load().builds(only) if build.suites(suites)]
+
+        for suites in ({'lint'}, {'linters'}, {'cell'}, {'cell', 'quick'}, {'cell', 'heavy'}, {'sim', 'quick', 'computing'}, {'sanitized'},
+                       {'sim', 'mutants', 'computing'}, {'fuzz'}):
+            self.assertEqual(runs('quick', suites) + runs('rest', suites), runs(None, suites), suites)
+        self.assertEqual((runs('quick', {'unit'}), runs('rest', {'unit'})), (['build'], ['build-asan']))
+
+    def test_releases_are_built_only_for_a_soak_or_an_upgrade(self):
+        runner = load()
+        for soak, only, runs in ((0, None, False), (0, 'rest', False), (0, 'quick', False), (1, None, True), (0, 'upgrade', True)):
+            runner.soak_scale = lambda soak=soak: soak
+            self.assertEqual(any(build.suites({'compat', 'heavy', 'releases'}) for build in runner.builds(only)), runs, (soak, only))
+
     def lanes(self, processors, soak):
         """(names, how many at once) of each run of Meson."""
         runner, calls = load(), []
@@ -169,4 +184,4 @@ class Runner(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    unittest.main()
+    unittest.main(buffer=True)

@@ -21,5 +21,5 @@ recovery_tests += 'inode_numbers'
 begin_at = executable('begin_at', 'begin_at.c', dependencies: libpactfs_dep)
 foreach name : recovery_tests
   test('recovery_' + name, python, suite: 'recovery', args: files(name + '_test.py'), depends: [pactfs, begin_at],
-    env: {'PACTFS': pactfs.full_path(), 'BEGIN_AT': begin_at.full_path()}, timeout: 600)
+    env: {'PACTFS': pactfs.full_path(), 'BEGIN_AT': begin_at.full_path()}, timeout: 600, priority: 1) # long ones first
 endforeach
