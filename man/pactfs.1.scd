@@ -1109,12 +1109,14 @@ See _docs/guides/kubernetes.md_.
 		log operations that take this long, such as 500ms; or off
 
 *pactfs down* [_HOME_]
-	Stop this machine's node, or unmount and stop a local volume. If programs use the mount, it lists them and stops nothing. It succeeds if nothing runs.
+	Stop this machine's node, or unmount and stop a local volume. If programs use the mount, it lists them and stops nothing. It succeeds if nothing runs. It warns if a volume or the registry needs this node.
 
 	It writes a checkpoint, and ends within a minute. A signal acts like *--force*.
 
 	*--force*
 		stop anyway; the programs' writes are kept, and later calls fail
+	*--if-safe*
+		refuse if a volume or the registry would stop with this node
 	*--dry-run*
 		show what would happen, and change nothing
 

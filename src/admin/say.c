@@ -10,6 +10,7 @@
 
 #include "admin/admin.h"
 #include "admin/hint.h"
+#include "core/base/roughly.h"
 #include "core/contract/nearest.h"
 
 #define COLUMNS 80u
@@ -81,19 +82,5 @@ void print_wrapped(const char *indent, const char *sentence)
 
 const char *print_bytes(uint64_t bytes, char *buf, size_t size)
 {
-    static const char *const units[] = {"bytes", "KiB", "MiB", "GiB", "TiB", "PiB"};
-    unsigned unit = 0;
-    uint64_t tenths = bytes * 10;
-    if (bytes >= UINT64_MAX / 10)
-        tenths = UINT64_MAX;
-    while (tenths >= 10240 && unit + 1 < sizeof units / sizeof *units) {
-        tenths /= 1024;
-        unit++;
-    }
-    if (unit == 0 || tenths >= 1000)
-        snprintf(buf, size, "%llu %s", (unsigned long long)(tenths / 10), units[unit]);
-    else
-        snprintf(buf, size, "%llu.%llu %s", (unsigned long long)(tenths / 10),
-                 (unsigned long long)(tenths % 10), units[unit]);
-    return buf;
+    return bytes_roughly(bytes, buf, size);
 }

@@ -68,6 +68,15 @@ const char *volume_move_phase(const json_t *move, char *buf, size_t size)
     return buf;
 }
 
+const char *failures_words(uint32_t failures, char buf[32])
+{
+    if (failures)
+        snprintf(buf, 32, "%u more node failure%s", failures, failures == 1 ? "" : "s");
+    else
+        snprintf(buf, 32, "no further failure");
+    return buf;
+}
+
 json_t *with_health(json_t *request)
 {
     json_object_set_new(request, "health", json_true());
@@ -83,6 +92,38 @@ json_t *volume_ask(const struct cell_home *home, const char *name)
     return answer;
 }
 
+static json_t *row_with(const json_t *rows, const char *member, const char *word)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (strcmp(answer_text(json_array_get(rows, i), member), word) == 0)
+            return json_array_get(rows, i);
+    return NULL;
+}
+
+/* The contract alone knows neither this cell's registry, nor what has failed. */
+static void add_tolerance(json_t *explanation, const json_t *volume, uint32_t replicas)
+{
+    const struct volume_health health = volume_health(volume);
+    const struct tolerance *t = &health.tolerance;
+    json_t *faults = row_with(json_object_get(explanation, "summary"), "aspect", "faults");
+    json_t *now =
+        row_with(json_object_get(explanation, "topics"), "topic", explain_topic_name(EXPLAIN_NOW));
+    char words[32];
+    if (t->designed_text[0] && t->designed)
+        json_object_set_new(faults, "text",
+                            json_sprintf("tolerates crashes of %u of %u replicas, because %s; no "
+                                         "Byzantine faults",
+                                         t->designed, replicas, t->designed_text));
+    else if (t->designed_text[0])
+        json_object_set_new(faults, "text",
+                            json_sprintf("one crash can stop it, because %s; no Byzantine faults",
+                                         t->designed_text));
+    if (json_get_true(volume, "writes"))
+        json_array_append_new(
+            json_object_get(now, "sentences"),
+            json_sprintf("It survives %s: %s.", failures_words(t->failures, words), t->text));
+}
+
 json_t *volume_explained(const json_t *volume)
 {
     struct contract contract;
@@ -91,5 +132,7 @@ json_t *volume_explained(const json_t *volume)
         return NULL;
     struct explain_state state = volume_state(volume, replicas);
     state.patience_ms = connection_patience_ns(&contract) / 1000000;
-    return explained(&contract, &state, false);
+    json_t *explanation = explained(&contract, &state, false);
+    add_tolerance(explanation, volume, contract.replicas);
+    return explanation;
 }

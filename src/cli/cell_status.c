@@ -181,6 +181,8 @@ static void print_disks(const json_t *disks)
 static void print_node_warnings(const json_t *status)
 {
     const json_t *clones = json_object_get(status, "clones");
+    const json_t *unreachable = json_object_get(status, "unreachable");
+    char held[256];
     const char *unsaved = json_get_string(json_object_get(status, "saved_registry"), "trouble");
     for (size_t i = 0; i < json_array_size(clones); i++) {
         const json_t *clone = json_array_get(clones, i);
@@ -188,6 +190,12 @@ static void print_node_warnings(const json_t *status)
                answer_text(clone, "name"), answer_text(clone, "address"),
                answer_number(clone, "seconds_ago") / 60);
     }
+    for (size_t i = 0; i < json_array_size(unreachable); i++)
+        printf("warning   node %lld is running, but this one cannot reach it\n",
+               (long long)json_integer_value(json_array_get(unreachable, i)));
+    if (json_object_get(status, "disk_use"))
+        printf("warning   space on the home's disk is short%s\n",
+               space_use_words(json_object_get(status, "disk_use"), held));
     if (unsaved && unsaved[0])
         printf("warning   the node's copy of the registry is out of date: %s\n", unsaved);
 }
@@ -206,6 +214,8 @@ static void print_registry(const json_t *registry)
                          : " on node ",
                (long long)json_integer_value(member));
     }
+    const struct registry_facts quorum = registry_facts_read(json_object_get(registry, "quorum"));
+    const struct tolerance tolerance = tolerance_of_registry(&quorum);
     size_t away = json_array_size(json_object_get(registry, "away"));
     if (json_is_false(json_object_get(registry, "reachable")))
         printf("; UNREACHABLE: %s%s", answer_text(registry, "trouble"),
@@ -213,7 +223,11 @@ static void print_registry(const json_t *registry)
                          "          (if most of these nodes are permanently lost, see "
                          "--rescue-registry in: pactfs up --help)"
                        : "");
-    else if (away > 0)
+    else if (tolerance.failures < tolerance.designed)
+        printf(": %u of %u up; %s%s", tolerance_working_members(&quorum),
+               quorum.count > quorum.wanted ? quorum.count : quorum.wanted,
+               tolerance.failures ? "" : "one more failure loses the quorum: ", tolerance.text);
+    else if (away > 0 && !quorum.count) /* as a node of release 0.4 says it */
         printf(": %zu of %zu up%s", i - away, i,
                i - away == i / 2 + 1 ? "; one more failure loses the quorum" : "");
     else if (i == 1)
@@ -305,6 +319,26 @@ static void print_own(const struct own *own)
     unsent_print(own->unsent, 10);
 }
 
+/* Of the listed volume that survives the fewest. */
+static void print_tolerance(const json_t *volumes)
+{
+    const json_t *least = NULL, *weakest = NULL, *one;
+    char words[32];
+    size_t i;
+    json_array_foreach(volumes, i, one)
+    {
+        const json_t *t = json_object_get(one, "tolerance");
+        if (t && (!least || answer_number(t, "failures") < answer_number(least, "failures"))) {
+            least = t;
+            weakest = one;
+        }
+    }
+    if (least)
+        printf("survives  %s (%s: %s)\n",
+               failures_words((uint32_t)answer_number(least, "failures"), words),
+               answer_text(weakest, "name"), answer_text(least, "text"));
+}
+
 static int print_whole(const struct arguments *arguments, const struct cell_home *home,
                        json_t *answer, const struct own *own)
 {
@@ -324,6 +358,7 @@ static int print_whole(const struct arguments *arguments, const struct cell_home
         return EXIT_DONE;
     }
     print_status(answer, here);
+    print_tolerance(volumes);
     time_warnings_print(answer);
     print_own(own);
     if (here)
@@ -421,7 +456,7 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
 
 json_t *cell_explain(const struct cell_home *home, const char *name)
 {
-    json_t *answer = cell_ask(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);
+    json_t *answer = volume_ask(home, name);
     if (!answer_ok(answer))
         return answer;
     bool deleted = answer_number(answer, "deleted") != 0;

@@ -14,6 +14,7 @@
 #include "admin/resolve.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
+#include "cli/down_check.h"
 #include "cli/unmount_preview.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
@@ -88,6 +89,11 @@ int command_down(const struct arguments *arguments)
     }
     if (code != EXIT_DONE)
         return code;
+    code = down_check(arguments, home);
+    if (code != EXIT_DONE) {
+        client_close(&client);
+        return code;
+    }
     if (dry_run(arguments))
         return preview(arguments, home, &client, true);
     home_load_state(home, &state);

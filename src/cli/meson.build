@@ -32,6 +32,7 @@ cli_sources += files(
   'command_trash.c',
   'command_txn.c',
   'command_up.c',
+  'down_check.c',
   'command_versions.c',
   'command_volume.c',
   'command_web.c',

@@ -100,7 +100,10 @@ static void cell_lag(struct table *table, const json_t *replica)
     char bytes[32];
     uint64_t lag = answer_number(replica, "lag_bytes"), ms = answer_number(replica, "lag_ms");
     unsigned long long lacks = answer_number(replica, "lacks");
-    if (lacks)
+    unsigned long long commit_s = answer_number(replica, "commit_lag_ms") / 1000;
+    if (commit_s && !part_is(replica, "away") && !part_is(replica, "joining"))
+        table_cell(table, "at least %llu s", commit_s);
+    else if (lacks)
         table_cell(table, "%llu %s", lacks, lacks == 1 ? "change" : "changes");
     else if (part_is(replica, "primary") || (lag == 0 && ms == 0))
         table_cell(table, "%s", "");
@@ -284,6 +287,16 @@ static void print_move(const json_t *move)
                volume_move_phase(move, words, sizeof words));
 }
 
+static void print_tolerance(const struct volume_health *health)
+{
+    char words[32];
+    if (health_shows(health, SYMPTOM_NOT_JUDGED) || health_shows(health, SYMPTOM_CALLS_WAIT) ||
+        health_shows(health, SYMPTOM_CHANGES_WAIT))
+        return;
+    printf("survives  %s: %s\n", failures_words(health->tolerance.failures, words),
+           health->tolerance.text);
+}
+
 void volume_print(const json_t *volume)
 {
     struct volume_health health = volume_health(volume);
@@ -297,6 +310,7 @@ void volume_print(const json_t *volume)
     if (answer_text(volume, "trouble")[0])
         printf("trouble   %s\n", answer_text(volume, "trouble"));
     printf("state     %s\n", health.text);
+    print_tolerance(&health);
     if (answer_text(volume, "cause")[0])
         printf("cause     %s\n", answer_text(volume, "cause"));
     print_move(json_object_get(volume, "move"));
@@ -372,7 +386,8 @@ static bool hides_chunks(const json_t *volume)
 
 void volume_add_health(const struct cell_home *home, json_t *volumes)
 {
-    static const char *const taken[] = {"cause", "chunks", "size_reached", "health", "health_text"};
+    static const char *const taken[] = {"cause",  "chunks",      "size_reached",
+                                        "health", "health_text", "tolerance"};
     unsigned failures = 0; /* each costs a timeout */
     size_t i;
     json_t *volume;

@@ -99,7 +99,7 @@ static json_t *ask(struct asker *asker, json_t *request)
 
 static json_t *explain_volume(struct asker *asker, const char *uuid)
 {
-    json_t *volume = ask(asker, cell_request("volume-show", "volume", uuid));
+    json_t *volume = ask(asker, with_health(cell_request("volume-show", "volume", uuid)));
     if (!answer_ok(volume))
         return volume;
     json_t *explained = volume_explained(volume);

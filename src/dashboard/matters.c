@@ -18,7 +18,6 @@
 #define NAMES_TOLD    4u
 #define LATE_MS       15000u /* a primary may be replaced before its node counts as lost */
 #define SLOW_MS       250u   /* a call, in the mean */
-#define DISK_PART     20u    /* less than this part of a disk is little */
 #define EXPIRES_S     (60 * 24 * 60 * 60) /* renewed long before, when all is well */
 #define UNKNOWN_TIMES UINT64_MAX
 
@@ -224,7 +223,7 @@ static void judge_repairs(struct judge *judge, const json_t *node)
 
 static void judge_disk(struct judge *judge, const json_t *node)
 {
-    char left[32], all[32];
+    char left[32], all[32], held[256];
     uint64_t total = answer_number(node, "disk_total");
     uint64_t available = answer_number(node, "disk_available");
     if (json_get_true(node, "read_only")) {
@@ -233,13 +232,14 @@ static void judge_disk(struct judge *judge, const json_t *node)
                 "If the disk cannot be repaired:", "leave", name);
         return;
     }
-    if (!total || available >= total / DISK_PART)
+    if (!space_is_scarce(total, available))
         return;
     json_t *json =
         matter(judge, LEVEL_LESS, "The disk of %s is nearly full", answer_text(node, "name"));
     say(json, 0,
-        "%s of %s are left. When it is full, writes to volumes with a replica there can fail.",
-        print_bytes(available, left, sizeof left), print_bytes(total, all, sizeof all));
+        "%s of %s are left%s. When it is full, writes to volumes with a replica there can fail.",
+        print_bytes(available, left, sizeof left), print_bytes(total, all, sizeof all),
+        space_use_words(json_object_get(node, "disk_use"), held));
     step(json, true, "After deleting files, for each volume:", "pactfs clean VOLUME");
 }
 
@@ -294,6 +294,22 @@ static void judge_speed(struct judge *judge, const json_t *node)
     step(json, true, "To see the busiest clients and files:", "pactfs top");
 }
 
+static void judge_links(struct judge *judge, const json_t *node)
+{
+    const json_t *unreachable = json_object_get(node, "unreachable");
+    struct names names = {.count = 0};
+    for (size_t i = 0; i < json_array_size(unreachable); i++)
+        add_name(&names,
+                 node_name(judge, (uint64_t)json_integer_value(json_array_get(unreachable, i))));
+    if (names.count) {
+        json_t *json = matter(judge, LEVEL_LESS, "%s cannot reach %s", answer_text(node, "name"),
+                              end_names(&names));
+        say(json, 0, "The nodes are running, so check the routes and firewalls between them.");
+        step(json, true, "For their addresses:", "pactfs node list");
+    }
+    text_free(&names.text);
+}
+
 static void judge_node(struct judge *judge, const json_t *node)
 {
     if (json_get_true(node, "leaving")) {
@@ -304,6 +320,7 @@ static void judge_node(struct judge *judge, const json_t *node)
         judge_away(judge, node);
     }
     judge_repairs(judge, node);
+    judge_links(judge, node);
     judge_speed(judge, node);
     judge_disk(judge, node);
     judge_chunk_disks(judge, node);
@@ -339,36 +356,28 @@ static void judge_registry(struct judge *judge)
     text_free(&names.text);
 }
 
+/* MA1: a node that is down accounts for its member. */
+static void judge_members(struct judge *judge)
+{
+    const json_t *registry = json_object_get(judge->overview, "registry");
+    const struct registry_facts quorum = registry_facts_read(json_object_get(registry, "quorum"));
+    char words[32];
+    for (uint32_t i = 0; i < quorum.count && !quorum.unreachable; i++) {
+        if (quorum.members[i].state != VOTER_OUT)
+            continue;
+        json_t *json = matter(judge, LEVEL_LESS, "The registry member on %s does not take part",
+                              quorum.members[i].name);
+        say(json, 0, "The registry survives %s.",
+            failures_words(tolerance_of_registry(&quorum).failures, words));
+        step(json, true, "For the next step:", "pactfs doctor");
+    }
+}
+
 /* --- volumes --- */
 
-static bool is_stuck(const json_t *volume)
+static uint32_t bit(enum symptom symptom)
 {
-    return !json_get_true(volume, "serves");
-}
-
-static bool is_half_stuck(const json_t *volume)
-{
-    return !is_stuck(volume) && !json_get_true(volume, "writes");
-}
-
-static bool is_full(const json_t *volume)
-{
-    return !is_stuck(volume) && json_get_true(volume, "full");
-}
-
-static bool is_broken(const json_t *volume)
-{
-    return !is_stuck(volume) && json_get_true(volume, "failed");
-}
-
-static bool is_damaged(const json_t *volume)
-{
-    return volume_damage(volume) != 0;
-}
-
-static bool lacks_nodes(const json_t *volume)
-{
-    return answer_number(volume, "missing") != 0;
+    return 1u << symptom;
 }
 
 /* Those of which the same has to be said. `first`: one that can stand for them. */
@@ -377,15 +386,16 @@ struct group {
     const json_t *first;
 };
 
-static bool find_group(const struct judge *judge, bool (*is)(const json_t *volume),
-                       struct group *group)
+/* The volumes with one of the symptoms `any`, and none of `none`. */
+static bool find_group(const struct judge *judge, uint32_t any, uint32_t none, struct group *group)
 {
     const json_t *volumes = json_object_get(judge->overview, "volumes"), *volume;
     size_t i;
     *group = (struct group){.first = NULL};
     json_array_foreach(volumes, i, volume)
     {
-        if (!is(volume))
+        uint64_t symptoms = answer_number(volume, "symptoms");
+        if (!(symptoms & any) || (symptoms & none))
             continue;
         group->first = group->first ? group->first : volume;
         add_name(&group->names, answer_text(volume, "name"));
@@ -411,31 +421,34 @@ static void say_explained(json_t *matter, const json_t *volume)
     json_decref(explained);
 }
 
-static json_t *waiting(struct judge *judge, const struct group *group, const char *names)
+static json_t *waiting(struct judge *judge, const struct group *group, const char *names,
+                       bool stuck)
 {
     const char *s = group->names.count > 1 ? "s" : "";
-    if (!is_stuck(group->first))
+    if (!stuck)
         return matter(judge, LEVEL_WAITS, "Writes to the volume%s %s wait", s, names);
     return matter(judge, LEVEL_WAITS, "The volume%s %s %s not answer", s, names,
                   group->names.count > 1 ? "do" : "does");
 }
 
-static void judge_waiting(struct judge *judge, bool (*is)(const json_t *volume))
+/* `stuck`: all calls wait; otherwise only changes do. */
+static void judge_waiting(struct judge *judge, bool stuck)
 {
     struct group group;
     char failover[DURATION_TEXT_MAX];
     struct contract contract;
-    if (find_group(judge, is, &group)) {
+    uint32_t calls = bit(SYMPTOM_CALLS_WAIT);
+    if (find_group(judge, stuck ? calls : bit(SYMPTOM_CHANGES_WAIT), stuck ? 0 : calls, &group)) {
         const char *name = answer_text(group.first, "name");
-        json_t *json = waiting(judge, &group, end_names(&group.names));
+        json_t *json = waiting(judge, &group, end_names(&group.names), stuck);
         if (group.names.count == 1)
             say_explained(json, group.first);
-        if (is_stuck(group.first) && group.names.count == 1 &&
-            volume_contract(group.first, &contract) && contract.failover_ns)
+        if (stuck && group.names.count == 1 && volume_contract(group.first, &contract) &&
+            contract.failover_ns)
             say(json, 0, "When enough replicas are reachable, one of them takes over within %s.",
                 duration_print(contract.failover_ns, failover));
         step(json, false, "On each machine whose replica is down:", "pactfs up");
-        if (is_stuck(group.first) && !json_object_get(group.first, "charter"))
+        if (stuck && !json_object_get(group.first, "charter"))
             step_on(json,
                     "Here, only if all up-to-date replicas are permanently lost:", "volume rescue",
                     name);
@@ -443,24 +456,42 @@ static void judge_waiting(struct judge *judge, bool (*is)(const json_t *volume))
     text_free(&group.names.text);
 }
 
-static void judge_space(struct judge *judge)
+static const char *primary_name(const struct judge *judge, const json_t *volume)
+{
+    return node_name(judge, answer_number(json_object_get(volume, "view"), "primary"));
+}
+
+/* Such a volume refuses large writes, while reads and deletions go on. */
+static void judge_space(struct judge *judge, enum symptom symptom, enum symptom but)
 {
     struct group group;
-    if (find_group(judge, is_full, &group)) {
-        const json_t *view = json_object_get(group.first, "view");
-        json_t *json =
-            matter(judge, LEVEL_WAITS, "There is no space left for %s", end_names(&group.names));
-        say(json, 0,
-            "Calls that need more space fail. The disk of %s is full, or the contract's size is "
-            "reached.",
-            node_name(judge, answer_number(view, "primary")));
+    if (find_group(judge, bit(symptom), bit(SYMPTOM_CALLS_WAIT) | bit(but), &group)) {
+        json_t *json = matter(judge, symptom == SYMPTOM_STORE_FULL ? LEVEL_WAITS : LEVEL_LESS,
+                              "There is no space left for %s", end_names(&group.names));
+        say(json, 0, "Calls that need more space fail. %s.", answer_text(group.first, "state"));
         step_on(json, "After deleting files:", "clean", answer_text(group.first, "name"));
     }
     text_free(&group.names.text);
-    if (find_group(judge, is_broken, &group)) {
-        const json_t *view = json_object_get(group.first, "view");
+}
+
+static void judge_failed(struct judge *judge)
+{
+    struct group group;
+    if (find_group(judge, bit(SYMPTOM_STORE_FAILED), bit(SYMPTOM_CALLS_WAIT), &group))
         matter(judge, LEVEL_WAITS, "The disk of %s, which serves %s, has failed",
-               node_name(judge, answer_number(view, "primary")), end_names(&group.names));
+               primary_name(judge, group.first), end_names(&group.names));
+    text_free(&group.names.text);
+}
+
+/* The verdict's own words say enough of these. */
+static void judge_briefly(struct judge *judge, uint32_t any, uint32_t none, const char *title)
+{
+    struct group group;
+    if (find_group(judge, any, none, &group)) {
+        json_t *json = matter(judge, (enum level)answer_number(group.first, "level"), "%s %s",
+                              title, end_names(&group.names));
+        say(json, 0, "%s.", answer_text(group.first, "state"));
+        step_on(json, "For details:", "volume show", answer_text(group.first, "name"));
     }
     text_free(&group.names.text);
 }
@@ -468,7 +499,7 @@ static void judge_space(struct judge *judge)
 static void judge_missing(struct judge *judge)
 {
     struct group group;
-    if (find_group(judge, lacks_nodes, &group)) {
+    if (find_group(judge, bit(SYMPTOM_LACKS_NODES), 0, &group)) {
         unsigned long long missing = answer_number(group.first, "missing");
         json_t *json = matter(judge, LEVEL_LESS, "Too few nodes for all replicas of %s",
                               end_names(&group.names));
@@ -481,7 +512,7 @@ static void judge_missing(struct judge *judge)
 static void judge_damage(struct judge *judge)
 {
     struct group group;
-    if (find_group(judge, is_damaged, &group)) {
+    if (find_group(judge, bit(SYMPTOM_DAMAGE), 0, &group)) {
         json_t *json =
             matter(judge, LEVEL_LESS, "Damaged data was found in %s", end_names(&group.names));
         say(json, 0, "It is never served: programs get it from another replica.");
@@ -570,26 +601,6 @@ static void judge_migrations(struct judge *judge, const char *list)
     }
 }
 
-static bool is_unhealthy(const json_t *volume)
-{
-    return answer_number(volume, "level") != LEVEL_WELL;
-}
-
-/* The page is all right only if every volume is healthy. */
-static void judge_unexplained(struct judge *judge)
-{
-    struct group group;
-    if (json_array_size(judge->worst) || json_array_size(judge->others))
-        return;
-    if (find_group(judge, is_unhealthy, &group)) {
-        json_t *json = matter(judge, (enum level)answer_number(group.first, "level"),
-                              "Not healthy: %s", end_names(&group.names));
-        say(json, 0, "%s.", answer_text(group.first, "state"));
-        step_on(json, "For details:", "volume show", answer_text(group.first, "name"));
-    }
-    text_free(&group.names.text);
-}
-
 json_t *matters_of(const json_t *overview)
 {
     struct judge judge = {.overview = overview,
@@ -608,9 +619,14 @@ json_t *matters_of(const json_t *overview)
         judge_node(&judge, one);
     }
     judge_registry(&judge);
-    judge_waiting(&judge, is_stuck);
-    judge_waiting(&judge, is_half_stuck);
-    judge_space(&judge);
+    judge_members(&judge);
+    judge_waiting(&judge, true);
+    judge_waiting(&judge, false);
+    judge_space(&judge, SYMPTOM_STORE_FULL, SYMPTOM_CALLS_WAIT);
+    judge_space(&judge, SYMPTOM_SIZE_REACHED, SYMPTOM_STORE_FULL);
+    judge_failed(&judge);
+    judge_briefly(&judge, bit(SYMPTOM_SLOW_DISK), 0, "A slow disk holds back");
+    judge_briefly(&judge, bit(SYMPTOM_LAG), bit(SYMPTOM_REPAIRING), "A replica lags in");
     judge_troubles(&judge);
     judge_moves(&judge);
     json_array_foreach(json_object_get(overview, "volumes"), i, one)
@@ -621,7 +637,9 @@ json_t *matters_of(const json_t *overview)
     judge_migrations(&judge, "elsewhere");
     judge_missing(&judge);
     judge_damage(&judge);
-    judge_unexplained(&judge);
+    /* The page is all right only if every volume is healthy. */
+    if (!json_array_size(judge.worst) && !json_array_size(judge.others))
+        judge_briefly(&judge, UINT32_MAX, 0, "Not healthy:");
     json_array_extend(judge.worst, judge.others);
     json_decref(judge.others);
     return judge.worst;

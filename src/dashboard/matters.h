@@ -18,7 +18,7 @@
 
 #include "dashboard/state.h"
 
-/* `overview` has the levels of its nodes and volumes. */
+/* `overview` has the levels of its nodes and volumes, and the volumes' "symptoms" as bits. */
 json_t *matters_of(const json_t *overview);
 
 #endif

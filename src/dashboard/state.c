@@ -14,11 +14,11 @@
 
 #define FEW 6u /* volumes whose promise is told at once */
 
-static enum level volume_level(const json_t *volume, enum health_state state)
+static enum level volume_level(const struct volume_health *health)
 {
-    if (state == HEALTH_UNAVAILABLE || !json_get_true(volume, "serves"))
+    if (health->state == HEALTH_UNAVAILABLE || health_shows(health, SYMPTOM_CALLS_WAIT))
         return LEVEL_WAITS;
-    return state == HEALTH_HEALTHY ? LEVEL_WELL : LEVEL_LESS;
+    return health->state == HEALTH_HEALTHY ? LEVEL_WELL : LEVEL_LESS;
 }
 
 /* What a terminal is told in capitals, a page says by its signs. */
@@ -56,11 +56,14 @@ static void judge_volume(json_t *volume, bool few)
     struct contract contract;
     volume_health_put(volume, volume);
     calm(health.text);
-    json_object_set_new(volume, "level", json_integer(volume_level(volume, health.state)));
+    json_object_set_new(volume, "level", json_integer(volume_level(&health)));
+    json_object_set_new(volume, "symptoms", json_number(health.symptoms));
     json_object_set_new(volume, "state", json_string(health.text));
     if (!volume_contract(volume, &contract))
         return;
     json_object_set_new(volume, "preset", json_string(contract_name(&contract)));
+    if (contract.size_bytes)
+        json_object_set_new(volume, "size_bytes", json_number(contract.size_bytes));
     if (few)
         json_object_set_new(volume, "promise", promise(&contract));
 }
@@ -106,6 +109,7 @@ json_t *state_of(json_t *overview)
     json_array_foreach(volumes, i, one)
     {
         json_object_del(one, "contract"); /* in words, by name: asker.h */
+        json_object_del(one, "symptoms"); /* the bits are no interface */
     }
     return overview;
 }

@@ -70,13 +70,15 @@ static void check_condition(struct findings *f, const json_t *node)
     }
 }
 
-static void check_space(struct findings *f, const json_t *disk)
+/* `use`: what holds the space, or NULL. */
+static void check_space(struct findings *f, const json_t *disk, const json_t *use)
 {
-    char available[32], total[32];
+    char available[32], total[32], held[256];
     if (space_is_low(disk))
-        find(f, WARNING, "space-low", "%s has only %s of %s free", path_of(disk),
+        find(f, WARNING, "space-low", "%s has only %s of %s free%s", path_of(disk),
              print_bytes(answer_number(disk, "available"), available, sizeof available),
-             print_bytes(answer_number(disk, "total"), total, sizeof total));
+             print_bytes(answer_number(disk, "total"), total, sizeof total),
+             space_use_words(use, held));
 }
 
 static void check_expiry(struct findings *f, uint64_t not_after)
@@ -101,6 +103,9 @@ static void check_status(struct findings *f, const json_t *node)
         find(f, WARNING, "partitioned", "the node is partitioned on request");
     if (!json_get_true(node, "current") && current_node(f->facts))
         find(f, WARNING, "registry-unreachable", "the node cannot reach the registry");
+    if (out_of_reach(f->facts, node))
+        find(f, WARNING, "link-cut", "the node cannot reach %s, which is running",
+             name_of(out_of_reach(f->facts, node)));
     if (unsaved[0])
         find(f, WARNING, "registry-unsaved", "%s", unsaved);
     if (node == oldest_release(f->facts))
@@ -118,7 +123,8 @@ static void check_status(struct findings *f, const json_t *node)
              answer_text(clone, "address"));
     EACH (disk, status, "disks")
         if (text_is(disk, "state", "ok"))
-            check_space(f, disk);
+            check_space(f, disk,
+                        json_get_true(disk, "home") ? json_object_get(status, "disk_use") : NULL);
         else if (text_is(disk, "state", "ahead"))
             find(f, WARNING, "disk-ahead", "a newer home has used the disk %s", path_of(disk));
         else if (!json_get_true(disk, "home"))
@@ -135,7 +141,7 @@ static void check_node(struct findings *f, const json_t *node)
     if (status_of(node))
         check_status(f, node);
     else
-        check_space(f, best_home(f->facts, node));
+        check_space(f, best_home(f->facts, node), NULL);
 }
 
 static void check_local_volume(struct findings *f, const json_t *home)
@@ -150,7 +156,7 @@ static void check_local_volume(struct findings *f, const json_t *home)
         find(f, CRITICAL, "disk-full", "the volume is full");
     if (replica_damage(store))
         find(f, CRITICAL, "volume-damaged", "the volume is damaged");
-    check_space(f, home);
+    check_space(f, home, NULL);
 }
 
 static void check_unused(struct findings *f, const json_t *home)
@@ -205,6 +211,22 @@ static void check_export(struct findings *f, const json_t *export)
 
 /* --- the cell and its volumes --- */
 
+/* A member whose node is down is that node's finding. */
+static void check_members(struct findings *f)
+{
+    const struct registry_facts quorum = registry_quorum(f->facts);
+    const struct tolerance tolerance = tolerance_of_registry(&quorum);
+    const char *effect = tolerance.failures ? "" : "; one more failure loses the quorum";
+    for (uint32_t i = 0; i < quorum.count; i++)
+        if (quorum.members[i].state == VOTER_OUT)
+            find(f, WARNING, "registry-member-out",
+                 "%s is running, but its registry member does not take part%s",
+                 quorum.members[i].name, effect);
+    if (quorum.count < quorum.wanted)
+        find(f, WARNING, "registry-incomplete", "the registry has only %u of %u members%s",
+             quorum.count, quorum.wanted, effect);
+}
+
 static void check_cell(struct findings *f)
 {
     const json_t *registry = registry_status(f->facts);
@@ -219,6 +241,7 @@ static void check_cell(struct findings *f)
     else if (registry && !current_node(f->facts))
         find(f, CRITICAL, "registry-down",
              "the registry is unreachable or empty, so the cell cannot change or fail over");
+    check_members(f);
     if (key_heir(f->facts))
         find(f, WARNING, "authority-key-missing",
              "%s needs tls/ca.key to let machines join and to renew certificates",
@@ -300,11 +323,11 @@ static void add_volume(const json_t *facts, json_t *result, const json_t *volume
 {
     const char *health = json_get_string(volume, "health");
     if (!row_of_volume(result, "volumes", volume))
-        json_array_append_new(json_object_get(result, "volumes"),
-                              json_pack("{s:s, s:s, s:s, s:o}", "name", name_of(volume), "uuid",
-                                        answer_text(volume, "uuid"), "state",
-                                        health ? health : "unknown", "newest",
-                                        newest_of(facts, volume)));
+        json_array_append_new(
+            json_object_get(result, "volumes"),
+            json_pack("{s:s, s:s, s:s, s:o, s:O*}", "name", name_of(volume), "uuid",
+                      answer_text(volume, "uuid"), "state", health ? health : "unknown", "newest",
+                      newest_of(facts, volume), "tolerance", json_object_get(volume, "tolerance")));
 }
 
 static void add_volumes(const json_t *facts, json_t *result)

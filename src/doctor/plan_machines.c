@@ -355,6 +355,40 @@ json_t *plan_registry(const json_t *facts)
                    rescue_registry(facts));
 }
 
+json_t *plan_members(const json_t *facts)
+{
+    const struct registry_facts quorum = registry_quorum(facts);
+    for (uint32_t i = 0; i < quorum.count; i++)
+        if (quorum.members[i].state == VOTER_OUT)
+            return step_new("repair-member",
+                            "Let the registry member on %s reach the others: check its ports, by "
+                            "default 4701 and 4702, its disk, and HOME/registry/etcd.log. Stop no "
+                            "other member meanwhile.",
+                            quorum.members[i].name);
+    if (quorum.count >= quorum.wanted)
+        return NULL;
+    return step_new("wait", "Wait a minute while the registry gets its members. Then read the "
+                            "log and HOME/registry/etcd.log of a node without one.");
+}
+
+/* --- links --- */
+
+json_t *plan_links(const json_t *facts)
+{
+    EACH (node, facts, "nodes") {
+        const json_t *other = out_of_reach(facts, node);
+        if (other && (clock_is_wrong(node) || clock_is_wrong(other)))
+            return plan_clocks(facts); /* a certificate may be refused */
+        if (other)
+            return step_new("repair-link",
+                            "Repair the network between %s and %s: check the routes and firewalls "
+                            "for %s and %s.",
+                            name_of(node), name_of(other), answer_text(node, "address"),
+                            answer_text(other, "address"));
+    }
+    return NULL;
+}
+
 /* --- precautions --- */
 
 json_t *plan_space(const json_t *facts)

@@ -423,6 +423,12 @@ json_t *plan_await_volumes(const json_t *facts)
                 return step_new("repair-replica",
                                 "If this lasts a minute, the replica of %s on %s needs help: %s",
                                 name_of(volume), name_of(replica), answer_text(replica, "trouble"));
+        const char *slow = volume_health(volume).slow_disk;
+        if (slow)
+            return step_new("inspect-disk",
+                            "Check the disk of %s for errors and for other load. If it stays slow, "
+                            "replace it, or move its replicas to another node.",
+                            slow);
         if (count_of(volume, "silent_clients"))
             return await_client(facts, volume,
                                 json_array_get(json_object_get(volume, "silent_clients"), 0));

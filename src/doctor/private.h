@@ -85,6 +85,10 @@ bool certificate_ends(const json_t *facts, uint64_t not_after);
 const json_t *current_node(const json_t *facts);
 /* The "registry" in the status of a node that answers. */
 const json_t *registry_status(const json_t *facts);
+/* Its members, as a node that reaches it sees them. */
+struct registry_facts registry_quorum(const json_t *facts);
+/* A running node that this one cannot reach. */
+const json_t *out_of_reach(const json_t *facts, const json_t *node);
 /* The running node that the others ask to sign certificates, if it lacks the authority's key. */
 const json_t *key_heir(const json_t *facts);
 /* A node whose release differs from that of another. */

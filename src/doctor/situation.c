@@ -8,7 +8,6 @@
 #include "doctor/private.h"
 
 #define CLOCK_MS    10000
-#define DISK_PART   20u
 #define START_BYTES (UINT64_C(1) << 20)
 #define EXPIRES_S   (UINT64_C(30) * 24 * 3600)
 
@@ -145,7 +144,7 @@ bool clock_is_wrong(const json_t *node)
 
 bool space_is_low(const json_t *disk)
 {
-    return answer_number(disk, "available") < answer_number(disk, "total") / DISK_PART;
+    return space_is_scarce(answer_number(disk, "total"), answer_number(disk, "available"));
 }
 
 bool certificate_ends(const json_t *facts, uint64_t not_after)
@@ -170,6 +169,20 @@ const json_t *registry_status(const json_t *facts)
             found = registry;
     }
     return found;
+}
+
+struct registry_facts registry_quorum(const json_t *facts)
+{
+    const json_t *registry = json_object_get(status_of(current_node(facts)), "registry");
+    return registry_facts_read(json_object_get(registry, "quorum"));
+}
+
+const json_t *out_of_reach(const json_t *facts, const json_t *node)
+{
+    EACH (other, facts, "nodes")
+        if (names_node(status_of(node), "unreachable", other))
+            return other;
+    return NULL;
 }
 
 /* Release 0.3 does not say. */

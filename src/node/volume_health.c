@@ -1,31 +1,25 @@
 /* SPDX-License-Identifier: MIT
  *
- * volume_health.c: see volume_health.h. The rules are tried in order, and the first that applies
- * gives the verdict.
+ * volume_health.c: see volume_health.h.
  */
 #include "node/volume_health.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
-#include "core/base/assert.h"
 #include "io/json.h"
 #include "io/json_name.h"
 
-struct subject {
-    const json_t *report, *chunks;
-    const char *name;
-    struct contract contract;
-    struct volume_health verdict;
-};
-
-/* --- reading a report --- */
+#define UNLISTED_NODE UINT32_MAX /* one without a replica or a registry member */
 
 static unsigned long long number(const json_t *object, const char *name)
 {
     json_int_t value = json_get_integer(object, name);
     return value < 0 ? 0 : (unsigned long long)value;
+}
+
+static uint32_t small_number(const json_t *object, const char *name)
+{
+    return number(object, name) < UINT16_MAX ? (uint32_t)number(object, name) : UINT16_MAX;
 }
 
 static const char *text(const json_t *object, const char *name)
@@ -34,11 +28,91 @@ static const char *text(const json_t *object, const char *name)
     return value ? value : "";
 }
 
-/* A multi-site replica that takes changes pauses its reads for moments, to reorder updates. */
-static bool serves(const json_t *report)
+/* The place of `word` among `count` names; `otherwise` if it is not there. */
+static unsigned index_of(const char *word, const char *const *names, unsigned count,
+                         unsigned otherwise)
 {
-    return json_get_true(report, "serves") || json_get_true(report, "writes");
+    for (unsigned i = 0; i < count; i++)
+        if (strcmp(word, names[i]) == 0)
+            return i;
+    return otherwise;
 }
+
+/* The rows are node numbers, or objects with a "node". */
+static bool lists_node(const json_t *rows, uint32_t node)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (node == (json_is_object(row) ? json_get_integer(row, "node") : json_integer_value(row)))
+            return true;
+    }
+    return false;
+}
+
+/* --- parts of reports --- */
+
+static const char *const statement_names[STATEMENTS] = {
+    "", "complete", "incomplete", "read-only", "failed", "closed", "silent"};
+static const char *const voter_names[VOTER_STATES] = {"works", "down", "out"};
+
+const char *statement_name(enum statement statement)
+{
+    INVARIANT(statement < STATEMENTS);
+    return statement_names[statement];
+}
+
+json_t *registry_facts_json(const struct registry_facts *registry)
+{
+    json_t *members = json_array();
+    for (const struct voter_facts *m = registry->members; m < registry->members + registry->count;
+         m++)
+        json_array_append_new(members, json_pack("{s:o, s:s, s:s}", "node", json_number(m->node),
+                                                 "name", m->name, "state", voter_names[m->state]));
+    return json_pack("{s:b, s:o, s:o}", "unreachable", registry->unreachable, "wanted",
+                     json_number(registry->wanted), "members", members);
+}
+
+struct registry_facts registry_facts_read(const json_t *json)
+{
+    const json_t *members = json_object_get(json, "members");
+    struct registry_facts registry = {.unreachable = json_get_true(json, "unreachable"),
+                                      .wanted = small_number(json, "wanted")};
+    for (size_t i = 0; i < json_array_size(members) && i < REGISTRY_FACTS_MAX; i++) {
+        const json_t *one = json_array_get(members, i);
+        registry.members[registry.count++] = (struct voter_facts){
+            .node = small_number(one, "node"),
+            .name = text(one, "name"),
+            .state = index_of(text(one, "state"), voter_names, VOTER_STATES, VOTER_OUT)};
+    }
+    return registry;
+}
+
+json_t *space_use_json(const struct space_use *use)
+{
+    json_t *json = json_object();
+    for (enum space_holder holder = 0; holder < HOLDERS; holder++)
+        if (use->bytes[holder])
+            json_object_set_new(json, space_holder_name(holder), json_number(use->bytes[holder]));
+    return json;
+}
+
+struct space_use space_use_read(const json_t *json)
+{
+    struct space_use use;
+    for (enum space_holder holder = 0; holder < HOLDERS; holder++)
+        use.bytes[holder] = number(json, space_holder_name(holder));
+    return use;
+}
+
+const char *space_use_words(const json_t *json, char buf[256])
+{
+    const struct space_use use = space_use_read(json);
+    buf[0] = '\0';
+    space_print(&use, &(struct line){.buf = buf, .size = 256});
+    return buf;
+}
+
+/* --- a volume's report --- */
 
 bool volume_contract(const json_t *report, struct contract *out)
 {
@@ -52,32 +126,6 @@ uint32_t volume_members(const json_t *report)
     const json_t *view = json_object_get(report, "view"), *votes = json_object_get(report, "votes");
     return (uint32_t)(json_array_size(json_object_get(view, "members")) -
                       json_array_size(json_object_get(votes ? votes : report, "away")));
-}
-
-/* The node of a replica that takes part and is in this state, or NULL. */
-static const char *member_in(const json_t *report, const char *state)
-{
-    const json_t *evidence = json_object_get(report, "evidence"), *one;
-    size_t i;
-    json_array_foreach(evidence, i, one)
-    {
-        if (json_get_true(one, "member") && strcmp(text(one, "state"), state) == 0)
-            return text(one, "name");
-    }
-    return NULL;
-}
-
-/* The node of a replica that is being repaired, or NULL. It may have stayed in the view. */
-static const char *joining_replica(const json_t *report)
-{
-    const json_t *replicas = json_object_get(report, "replicas"), *one;
-    size_t i;
-    json_array_foreach(replicas, i, one)
-    {
-        if (strcmp(text(one, "part"), "joining") == 0)
-            return text(one, "name");
-    }
-    return member_in(report, "incomplete");
 }
 
 /* Release 0.3 reports only how much damage it has seen since its start. */
@@ -128,253 +176,151 @@ bool chunks_lack(const json_t *report)
     return number(chunks, "missing") || number(chunks, "misplaced");
 }
 
-const char *time_roughly(uint64_t ms, char buf[32])
+/* `row`: what the leading replica says of it. `own`: its statement, or NULL. */
+static struct replica_facts read_replica(const json_t *report, const json_t *row, const json_t *own)
 {
-    unsigned long long s = (ms + 999) / 1000;
-    if (s < 120)
-        snprintf(buf, 32, "%llu s", s);
-    else if (s < 7200)
-        snprintf(buf, 32, "%llu min", (s + 59) / 60);
-    else
-        snprintf(buf, 32, "%llu h", (s + 3599) / 3600);
-    return buf;
+    static const char *const parts[] = {
+        [STANDING_MEMBER] = "", [STANDING_JOINING] = "joining", [STANDING_AWAY] = "away"};
+    const json_t *stalls = json_object_get(own, "stalls");
+    uint32_t node = json_is_object(row) ? small_number(row, "node")
+                                        : (uint32_t)json_integer_value(row); /* of a list's row */
+    return (struct replica_facts){
+        .node = node,
+        .name = text(row, "name"),
+        .standing = index_of(text(row, "part"), parts, STANDING_AWAY + 1, STANDING_MEMBER),
+        .statement = index_of(text(own, "state"), statement_names, STATEMENTS, STATEMENT_NONE),
+        .votes = json_object_get(row, "votes") ? small_number(row, "votes") : 1,
+        .witness = json_get_true(row, "witness"),
+        .faulty = lists_node(json_object_get(report, "liars"), node),
+        .full = lists_node(json_object_get(report, "no_space"), node),
+        .store_full = json_get_true(own, "full"),
+        .lag_ms = number(row, "commit_lag_ms"),
+        .stalls = {stalls != NULL, number(stalls, "count"), number(stalls, "ms")}};
 }
 
-/* --- rules: each returns whether it has given the verdict --- */
-
-__attribute__((format(printf, 3, 4))) static bool decide(struct subject *s, enum health_state state,
-                                                         const char *format, ...)
+/* The evidence is in the order of the replicas. */
+static void read_replicas(const json_t *report, struct health_facts *f)
 {
-    va_list arguments;
-    INVARIANT(!s->verdict.text[0]);
-    va_start(arguments, format);
-    vsnprintf(s->verdict.text, sizeof s->verdict.text, format, arguments);
-    va_end(arguments);
-    s->verdict.state = state;
-    return true;
+    const json_t *rows = json_object_get(report, "replicas");
+    const json_t *evidence = json_object_get(report, "evidence");
+    const json_t *disk_use = json_object_get(report, "disk_use");
+    for (size_t i = 0; i < json_array_size(rows) && i < GROUP_MAX; i++)
+        f->replicas[f->replica_count++] =
+            read_replica(report, json_array_get(rows, i), json_array_get(evidence, i));
+    for (uint32_t i = f->replica_count; i-- > 0;) {
+        const json_t *own = json_array_get(evidence, i);
+        for (uint32_t k = 0; k < f->replica_count; k++)
+            if (lists_node(json_object_get(own, "unreachable"), f->replicas[k].node))
+                f->replicas[i].unreachable |= 1u << k;
+        if (f->replicas[i].full || f->replicas[i].store_full)
+            disk_use = json_object_get(own, "disk_use");
+    }
+    f->disk_use = space_use_read(disk_use);
 }
 
-static bool cannot_be_judged(struct subject *s)
+static struct chunk_facts read_chunks(const json_t *report)
 {
-    if (json_get_true(s->report, "elsewhere"))
-        return decide(s, HEALTH_UNKNOWN, "%s",
-                      text(json_object_get(s->report, "migration"), "text"));
-    if (number(s->report, "deleted"))
-        return decide(s, HEALTH_UNAVAILABLE, "deleted; undo that with pactfs volume restore");
-    if (!volume_contract(s->report, &s->contract))
-        return decide(s, HEALTH_UNKNOWN, "its contract is not understood");
-    return false;
+    const json_t *chunks = json_object_get(report, "chunks");
+    return (struct chunk_facts){.counted = json_get_true(chunks, "counted") ||
+                                           json_get_true(chunks, "current"),
+                                .held = json_get_true(report, "chunks_held"),
+                                .s3_fails = json_object_get(chunks, "s3_failure") != NULL,
+                                .cannot_cool = json_object_get(chunks, "cold_obstacle") != NULL,
+                                .count = number(chunks, "count"),
+                                .unreadable = number(chunks, "unreadable"),
+                                .missing = number(chunks, "missing"),
+                                .misplaced = number(chunks, "misplaced"),
+                                .fatal_failures = small_number(chunks, "fatal_failures"),
+                                .left_ms = number(chunks, "left_ms")};
 }
 
-static bool lacks_votes(struct subject *s)
+static void read_changes(const json_t *report, struct health_facts *f)
 {
-    const json_t *votes = json_object_get(s->report, "votes");
-    unsigned long long there = number(votes, "there"), all = number(votes, "all");
-    unsigned long long read = number(votes, "read"), write = number(votes, "write");
-    if (there < read && there < write)
-        return decide(s, HEALTH_UNAVAILABLE,
-                      "CALLS WAIT: %llu of %llu votes are reachable, and %llu are needed", there,
-                      all, read < write ? read : write);
-    if (there < read)
-        return decide(s, HEALTH_UNAVAILABLE,
-                      "CALLS WAIT: %llu of %llu votes are reachable, and reads need %llu", there,
-                      all, read);
-    if (there < write)
-        return decide(s, HEALTH_UNAVAILABLE,
-                      "CHANGES WAIT: %llu of %llu votes are reachable, and %llu are needed", there,
-                      all, write);
-    if (votes && number(votes, "copies") < s->contract.least)
-        return decide(s, HEALTH_UNAVAILABLE,
-                      "CHANGES WAIT: %llu replicas with data are reachable, min-replicas = %u",
-                      number(votes, "copies"), s->contract.least);
-    return false;
+    const json_t *move = json_object_get(report, "move");
+    const json_t *migration = json_object_get(report, "migration");
+    const json_t *client = json_array_get(json_object_get(report, "silent_clients"), 0);
+    const char *phase = text(migration, "phase");
+    f->move_from = move ? text(move, "from") : NULL;
+    f->move_to = move ? text(move, "to") : NULL;
+    f->migration = json_get_string(migration, "text");
+    f->migrates = migration && strcmp(phase, "done") != 0 && strcmp(phase, "cancelled") != 0;
+    f->silent_client = client ? text(client, "machine") : NULL;
 }
 
-static bool calls_wait(struct subject *s)
+static void read_facts(const json_t *report, struct health_facts *f)
 {
-    uint32_t there = volume_members(s->report);
-    if (there == 0 && !json_is_false(json_object_get(s->report, "registry")))
-        return decide(s, HEALTH_UNAVAILABLE, "NO VIEW: the volume is not served yet");
-    if (there == 0)
-        return decide(s, HEALTH_UNKNOWN, "unknown: the registry does NOT answer");
-    if (lacks_votes(s))
-        return true;
-    if (text(s->report, "cause")[0])
-        return decide(s, HEALTH_UNAVAILABLE, "CALLS WAIT: see pactfs volume show %s", s->name);
-    if (!json_object_get(s->report, "serves")) /* VH1 */
-        return decide(s, HEALTH_UNKNOWN, "unknown: its primary does NOT answer");
-    if (!serves(s->report))
-        return decide(s, HEALTH_UNAVAILABLE, "NO PRIMARY answers: calls wait");
-    if (there < s->contract.least || !json_get_true(s->report, "writes"))
-        return decide(s, HEALTH_UNAVAILABLE, "CHANGES WAIT: %u of %u replicas, min-replicas = %u",
-                      there, s->contract.replicas, s->contract.least);
-    return false;
+    const json_t *votes = json_object_get(report, "votes");
+    const struct snapshot_losses losses = volume_snapshot_losses(report);
+    *f = (struct health_facts){
+        .name = text(report, "name"),
+        .deleted = number(report, "deleted") != 0,
+        .elsewhere = json_get_true(report, "elsewhere"),
+        .led = json_object_get(report, "serves") != NULL,
+        .serves = json_get_true(report, "serves"),
+        .writes = json_get_true(report, "writes"),
+        .stranded = text(report, "cause")[0] != '\0',
+        .registry_is_silent = json_is_false(json_object_get(report, "registry")),
+        .reachable = volume_members(report),
+        .votes = {small_number(votes, "all"), small_number(votes, "there"),
+                  small_number(votes, "read"), small_number(votes, "write"),
+                  small_number(votes, "copies")},
+        .missing_nodes = small_number(report, "missing"),
+        .registry = registry_facts_read(json_object_get(report, "registry_quorum")),
+        .chunks = read_chunks(report),
+        .failed = json_get_true(report, "failed"),
+        .full = json_get_true(report, "full"),
+        .size_reached = json_get_true(report, "size_reached"),
+        .damage = volume_damage(report),
+        .lost_snapshots = losses.most,
+        .lost_snapshots_on = losses.worst,
+        .volume_use = space_use_read(json_object_get(report, "volume_use"))};
+    f->contract_known = volume_contract(report, &f->contract);
+    read_replicas(report, f);
+    read_changes(report, f);
 }
 
-static bool calls_fail(struct subject *s)
-{
-    unsigned long long unreadable = number(s->chunks, "unreadable");
-    if (unreadable)
-        return decide(s, HEALTH_UNAVAILABLE, "%llu %s NO READABLE REPLICA", unreadable,
-                      unreadable == 1 ? "chunk has" : "chunks have");
-    if (json_get_true(s->report, "failed"))
-        return decide(s, HEALTH_UNAVAILABLE, "STOPPED after a disk error");
-    return false;
-}
-
-static bool lacks_space(struct subject *s)
-{
-    const json_t *nodes = json_object_get(s->report, "no_space");
-    const char *first = text(json_array_get(nodes, 0), "name");
-    bool full = json_get_true(s->report, "full");
-    enum health_state state = full ? HEALTH_UNAVAILABLE : HEALTH_DEGRADED;
-    if (json_array_size(nodes) == 1)
-        return decide(s, state, "DISK FULL on %.40s: its replica catches up when space is freed",
-                      first);
-    if (json_array_size(nodes) > 1)
-        return decide(s, state,
-                      "DISK FULL on %.40s and %zu more: they catch up when space is freed", first,
-                      json_array_size(nodes) - 1);
-    if (full && !json_get_true(s->report, "size_reached"))
-        return decide(s, state, "FULL: only deleting is possible");
-    return full && decide(s, state, "FULL: remove files or snapshots, or raise its size");
-}
-
-static bool lacks_replicas(struct subject *s)
-{
-    uint32_t there = volume_members(s->report), wanted = s->contract.replicas;
-    unsigned long long missing = number(s->report, "missing");
-    if (there < wanted && missing)
-        return decide(s, HEALTH_DEGRADED, "works with %u of %u replicas: %llu %s missing", there,
-                      wanted, missing, missing == 1 ? "node is" : "nodes are");
-    return there < wanted &&
-           decide(s, HEALTH_DEGRADED, "works with %u of %u replicas", there, wanted);
-}
-
-static bool has_bad_replica(struct subject *s)
-{
-    const char *failed = member_in(s->report, "failed");
-    const char *read_only = member_in(s->report, "read-only");
-    if (json_array_size(json_object_get(s->report, "liars")))
-        return decide(s, HEALTH_DEGRADED,
-                      "works, and a replica is FAULTY: see pactfs volume show %s", s->name);
-    if (read_only)
-        return decide(s, HEALTH_DEGRADED, "works; the disk of %.40s REFUSES WRITES", read_only);
-    if (failed)
-        return decide(s, HEALTH_DEGRADED, "works; the replica on %.40s has FAILED", failed);
-    if (volume_damage(s->report))
-        return decide(s, HEALTH_DEGRADED, "a replica is DAMAGED: run pactfs scrub %s", s->name);
-    return false;
-}
-
-static bool has_reached_size(struct subject *s)
-{
-    return json_get_true(s->report, "size_reached") &&
-           decide(s, HEALTH_DEGRADED, "FULL: remove files or snapshots, or raise its size");
-}
-
-static bool is_changing(struct subject *s)
-{
-    const json_t *move = json_object_get(s->report, "move");
-    const json_t *migration = json_object_get(s->report, "migration");
-    const char *phase = text(migration, "phase"), *joining = joining_replica(s->report);
-    if (move)
-        return decide(s, HEALTH_DEGRADED, "moving to %s", text(move, "to"));
-    if (migration && strcmp(phase, "done") != 0 && strcmp(phase, "cancelled") != 0)
-        return decide(s, HEALTH_DEGRADED, "%s", text(migration, "text"));
-    return joining &&
-           decide(s, HEALTH_DEGRADED, "works while the replica on %.40s catches up", joining);
-}
-
-static bool chunks_need_work(struct subject *s)
-{
-    unsigned long long missing = number(s->chunks, "missing"), ms = number(s->chunks, "left_ms");
-    char time[32];
-    if (json_object_get(s->chunks, "s3_failure"))
-        return decide(s, HEALTH_DEGRADED, "its S3 store FAILS: see pactfs volume show %s", s->name);
-    if (missing)
-        return decide(s, HEALTH_DEGRADED, "works; chunks lack %llu %s%s%s", missing,
-                      missing == 1 ? "copy" : "copies", ms ? ", back in about " : "",
-                      ms ? time_roughly(ms, time) : "");
-    if (json_get_true(s->report, "chunks_held"))
-        return decide(s, HEALTH_DEGRADED,
-                      "works; rescued, and frees no space until it is released");
-    if (number(s->chunks, "misplaced"))
-        return decide(s, HEALTH_DEGRADED, "works; %llu chunk replicas have to move",
-                      number(s->chunks, "misplaced"));
-    return json_object_get(s->chunks, "cold_obstacle") &&
-           decide(s, HEALTH_DEGRADED, "works; old chunks cannot be converted");
-}
-
-static bool lacks_snapshots(struct subject *s)
-{
-    struct snapshot_losses losses = volume_snapshot_losses(s->report);
-    return losses.most &&
-           decide(s, HEALTH_DEGRADED, "works; %llu %s UNREADABLE on %.40s: see pactfs doctor",
-                  (unsigned long long)losses.most,
-                  losses.most == 1 ? "snapshot is" : "snapshots are", losses.worst);
-}
-
-/* VH2 */
-static bool lacks_evidence(struct subject *s)
-{
-    const char *silent = member_in(s->report, "silent"), *closed = member_in(s->report, "closed");
-    bool counted = json_get_true(s->chunks, "counted") || json_get_true(s->chunks, "current");
-    if (silent)
-        return decide(s, HEALTH_UNKNOWN, "unknown: %.40s does NOT answer", silent);
-    if (closed)
-        return decide(s, HEALTH_UNKNOWN, "unknown: the replica on %.40s is not open yet", closed);
-    if (s->contract.data == DATA_CHUNKS && !counted)
-        return decide(s, HEALTH_UNKNOWN, "unknown: its chunks are being counted");
-    return false;
-}
-
-/* A machine often fails with a replica and a mount, so neither hides the other. */
-static struct volume_health with_silent_client(struct subject *s)
-{
-    const json_t *first = json_array_get(json_object_get(s->report, "silent_clients"), 0);
-    const struct volume_health was = s->verdict;
-    const bool healthy = was.state == HEALTH_HEALTHY;
-    if (!first)
-        return was;
-    s->verdict.state = healthy ? HEALTH_DEGRADED : was.state;
-    snprintf(s->verdict.text, sizeof s->verdict.text, "%.100s; client %.63s is SILENT",
-             healthy ? "works" : was.text, text(first, "machine"));
-    return s->verdict;
-}
+/* --- the verdict --- */
 
 struct volume_health volume_health(const json_t *report)
 {
-    static bool (*const rules[])(struct subject *) = {
-        cannot_be_judged, calls_wait,      calls_fail,       lacks_space,
-        lacks_replicas,   has_bad_replica, has_reached_size, is_changing,
-        chunks_need_work, lacks_snapshots, lacks_evidence /* VH3 */};
-    struct subject s = {.report = report,
-                        .chunks = json_object_get(report, "chunks"),
-                        .name = text(report, "name")};
-    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
-        if (rules[i](&s))
-            return with_silent_client(&s);
-    INVARIANT(serves(report)); /* VH1 */
-    const char *moved = json_get_string(json_object_get(report, "migration"), "text");
-    decide(&s, HEALTH_HEALTHY, "%s", moved ? moved : "healthy");
-    return with_silent_client(&s);
+    struct health_facts facts;
+    read_facts(report, &facts);
+    return health_assess(&facts);
+}
+
+bool volume_whole(const json_t *report)
+{
+    const struct volume_health health = volume_health(report);
+    return health_is_complete(&health);
+}
+
+static void add_if_needed(json_t *nodes, const struct health_facts *facts, uint32_t node)
+{
+    if (node && !lists_node(nodes, node) && tolerance_needs(facts, node))
+        json_array_append_new(nodes, json_number(node));
+}
+
+static json_t *tolerance_json(const struct health_facts *facts, const struct tolerance *t)
+{
+    json_t *needs = json_array();
+    for (uint32_t i = 0; i < facts->replica_count; i++)
+        add_if_needed(needs, facts, facts->replicas[i].node);
+    for (uint32_t i = 0; i < facts->registry.count; i++)
+        add_if_needed(needs, facts, facts->registry.members[i].node);
+    return json_pack("{s:o, s:o, s:s, s:o, s:o, s:b}", "failures", json_number(t->failures),
+                     "designed", json_number(t->designed), "cause", tolerance_cause_name(t->cause),
+                     "text", json_name(t->text), "needs", needs, "needs_all",
+                     tolerance_needs(facts, UNLISTED_NODE));
 }
 
 void volume_health_put(json_t *row, const json_t *report)
 {
     static const char *const names[] = {"healthy", "degraded", "unavailable", "unknown"};
-    struct volume_health health = volume_health(report);
+    struct health_facts facts;
+    read_facts(report, &facts);
+    const struct volume_health health = health_assess(&facts);
     json_object_set_new(row, "health", json_string(names[health.state]));
     json_object_set_new(row, "health_text", json_name(health.text));
-}
-
-bool volume_whole(const json_t *report)
-{
-    struct subject s = {.report = report, .chunks = json_object_get(report, "chunks")};
-    return volume_contract(report, &s.contract) && volume_members(report) >= s.contract.replicas &&
-           json_get_true(report, "serves") && json_get_true(report, "writes") &&
-           !json_object_get(report, "no_space") && !json_object_get(report, "move") &&
-           !chunks_lack(report) && !joining_replica(report) && !member_in(report, "failed") &&
-           !lacks_evidence(&s);
+    if (!health_shows(&health, SYMPTOM_NOT_JUDGED))
+        json_object_set_new(row, "tolerance", tolerance_json(&facts, &health.tolerance));
 }

@@ -112,6 +112,24 @@ class Dashboard(unittest.TestCase):
         state = self.state(volumes=[volume(text='preset = strong\ndata = chunks', chunks={'counted': False})])
         self.assertEqual(state['volumes'][0]['health'], 'unknown')
 
+    def test_limits_of_tolerance(self):
+        lagging = volume('mirror', text='preset = mirror', votes={'all': 3, 'there': 3, 'read': 2, 'write': 2, 'copies': 2})
+        lagging['replicas'][1]['commit_lag_ms'] = 9000
+        lagging['replicas'][2]['witness'] = True
+        slow = volume(evidence=[{'state': 'complete', 'stalls': {'count': count, 'ms': 600 * count}} for count in (0, 20, 0)])
+        quorum = {'wanted': 3, 'members': [{'node': i + 1, 'name': 'abc'[i], 'state': state} for i, state in enumerate(('works', 'works', 'out'))]}
+        state = self.state(node(1, 'a', unreachable=[2]), node(2, 'b'), node(3, 'c'), volumes=[lagging, slow], registry={'quorum': quorum})
+        text = self.check(state, 1, 'a cannot reach b', 'The registry member on c does not take part', 'A slow disk holds back work',
+                          'A replica lags in mirror')
+        self.assertIn('the disk of b is slow', text)
+        self.assertEqual([row['tolerance']['failures'] for row in state['volumes']], [0, 1])
+
+    def test_size_is_reached_while_a_node_is_down(self):
+        full = volume(parts=('primary', 'backup', 'away'), size_reached=True, volume_use={'files': 1 << 20, 'open_deleted_files': 9 << 20})
+        state = self.state(node(1, 'a'), node(2, 'b'), node(3, 'c', answers=False), volumes=[full])
+        self.assertIn('held by deleted files that are still open (9.0 MiB), files (1.0 MiB)',
+                      self.check(state, 1, 'c does not answer', 'There is no space left for work'))
+
     def test_registry(self):
         text = self.check(self.state(registry={'reachable': False, 'members': [1, 2, 3]}), 1, 'The registry is unreachable')
         self.assertIn('A majority of a, b, c must be running', text)

@@ -74,6 +74,7 @@ def damage(cell, **more):
 # Each fault, and the advice for it alone.
 JOIN = 'invite --home /1; join CODE HOME --listen ADDRESS'
 FILES = 'scrub v --home /1; scrub v --files --snapshots --home /1'
+QUORUM = {'wanted': 3, 'members': [{'node': n, 'name': f'n{n}', 'state': 'out' if n == 3 else 'works'} for n in (1, 2, 3)]}
 FAULTS = [
     (lambda c: c.stop(3), ['up /3']),
     (lambda c: c.stop(3, foreign_address=True), ['up /3 --listen ADDRESS']),
@@ -86,6 +87,9 @@ FAULTS = [
     (Cell.lose_registry, ['wait', 'down /1; down /2; down /3; up /3 --rescue-registry']),
     (Cell.strand, ['volume rescue v --node n3 --yes --home /1']),
     (lambda c: c.status[2]['registry'].update(space_alarm=True), ['wait']),
+    (lambda c: [status['registry'].update(quorum=QUORUM) for status in c.status.values()], ['repair-member']),
+    (lambda c: c.status[1].update(unreachable=[2]), ['repair-link']),
+    (lambda c: c.volume.update(health='degraded', evidence=[{'stalls': {'count': n, 'ms': 600 * n}} for n in (0, 20, 0)]), ['inspect-disk']),
     (lambda c: c.copy_home(2, 200), ['down /2']),
     (lambda c: c.nodes[2].update(clock_ms=-60_000), ['set-clock']),
     (lambda c: c.status[2].update(wire={'version': 3}), ['upgrade']),

@@ -91,6 +91,29 @@ class Health(site.Case):
         self.assertEqual(unreadable(bad, 'v'), ['/dir/large', '/link'])
         self.assertEqual(unreadable(bad, 'v', '--snapshots'), ['/.snapshots/one/dir/large', '/.snapshots/one/link', '/dir/large', '/link'])
 
+    def test_tolerance_and_what_holds_space(self):
+        first, second, third = nodes = self.cell(3, disk='2g')
+        first.create('v', 'replicate=available', 'size=64M')
+        until('all know the registry', lambda: all(node.succeeds('down', node.home, '--if-safe', '--dry-run') for node in nodes))
+        self.assertIn('crashes of 1 of 3 replicas, because the registry has 3 members', first.run('explain', 'v').stdout)
+        self.assertIn('pactfs_volume_failures_tolerated{volume="v"} 1', first.run('metrics', first.home).stdout)
+
+        where = first.mount('v')
+        site.write(f'{where}/old', os.urandom(40 << 20))
+        first.run('snapshot', 'v', 'one')
+        os.unlink(f'{where}/old')
+        site.write(f'{where}/open', os.urandom(21 << 20))
+        with open(f'{where}/open', 'rb'):
+            os.unlink(f'{where}/open')
+            until('the holders are named', lambda: re.search(r'FULL.*held by snapshots \(40.*still open \(21', second.state('v')))
+        first.umount(where)
+
+        third.down('--if-safe')
+        self.assertEqual(second.json('volume', 'show', 'v')['tolerance']['failures'], 0)
+        self.assertRegex(second.run('down', second.home, '--if-safe', code=1).stderr, 'would stop the volume v .*the registry')
+        self.assertTrue(second.is_running())
+        self.assertIn('warning: this can stop the volume v', second.run('down', second.home, '--dry-run').stderr)
+
     def test_local_volume(self):
         machine, where = self.machine('local'), self.path('mount')
         machine.up('--mount', where)

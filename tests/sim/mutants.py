@@ -115,6 +115,8 @@ PRIMARY = (
     'any_prefers_late',
     'any_never_retries',
     'queued_change_unseen',
+    'tolerance_ignores_lag',
+    'tolerance_ignores_registry',
 )
 # Of a replica manager, in histories that chance seldom makes: schedules by hand (tests/unit/replica/manager_test.c);
 # and of an agent's locks and leases (tests/unit/client/locks_test.c, leases_test.c), and of commits (tests/unit/txn/commit_test.c).

@@ -35,13 +35,15 @@ const struct verb process_commands[] = {
     {.name = "down",
      .words = "[HOME]",
      .summary = "stop this machine's node, or unmount and stop a local volume",
-     .text =
-         "If programs use the mount, it lists them and stops nothing. It succeeds if nothing runs.",
+     .text = "If programs use the mount, it lists them and stops nothing. It succeeds if nothing "
+             "runs. It warns if a volume or the registry needs this node.",
      .details = "It writes a checkpoint, and ends within a minute. A signal acts like --force.",
      .flags = FLAGS(
          FLAG("--force", NULL, "stop anyway; the programs' writes are kept, and later calls fail"),
+         FLAG("--if-safe", NULL, "refuse if a volume or the registry would stop with this node"),
          DRY_RUN),
-     .examples = "pactfs down ~/vol",
+     .examples = "pactfs down ~/vol\n"
+                 "pactfs down --if-safe",
      .run = command_down,
      .prints_text = true,
      .home = HOME_AS_WORD},

@@ -236,6 +236,9 @@
     X(timestamp_early_read, "a transaction reads what an earlier one is about to write")           \
     X(timestamp_late_write, "a transaction writes what a later one has read")                      \
     X(timestamp_early_commit, "a transaction commits before an earlier one that has read it")      \
+    /* health */                                                                                   \
+    X(tolerance_ignores_lag, "a replica that lags counts as able to take over")                    \
+    X(tolerance_ignores_registry, "a failover is taken to need no majority of the registry")       \
     MUTANT_TABLE_CLIENT(X)                                                                         \
     MUTANT_TABLE_LOCKS(X)                                                                          \
     MUTANT_TABLE_MIGRATION(X)                                                                      \

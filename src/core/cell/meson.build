@@ -9,6 +9,9 @@ core_sources += files(
   'command.c',
   'departure.c',
   'edit.c',
+  'health.c',
+  'health_space.c',
+  'health_watch.c',
   'keys.c',
   'places.c',
   'plane.c',
@@ -16,5 +19,6 @@ core_sources += files(
   'purge.c',
   'relocation.c',
   'selection.c',
+  'tolerance.c',
   'volume_commands.c',
 )

@@ -111,6 +111,10 @@ static void count_health(struct chunk_keeper *k, const struct chunk_record *reco
     bool reads = readable >= health_needed(record);
     uint32_t spare = bits_in(health.readable & ~health.counted);
     uint32_t misplaced = spare < health.lacking ? spare : health.lacking;
+    uint32_t apart = bits_in(health.readable & health.counted), needed = health_needed(record);
+    uint32_t fatal = apart > needed ? apart - needed + 1 : 1;
+    if (reads && (!n->fatal_failures || fatal < n->fatal_failures))
+        n->fatal_failures = fatal;
     n->missing += missing;
     n->missing_bytes += missing * copy_bytes(record);
     n->misplaced += misplaced;

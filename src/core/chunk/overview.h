@@ -23,6 +23,8 @@ struct chunk_counts {
     uint64_t misplaced_bytes;
     uint64_t unplaceable; /* chunks that need a new copy, for which no disk qualifies */
     uint64_t awaiting;    /* not among those: written with fewer copies, for a disk that is away */
+    /* So many more node failures can make an incomplete chunk unreadable; 0: none is incomplete. */
+    uint32_t fatal_failures;
     uint32_t file_count;
     uint64_t files[CHUNK_FILES_TOLD]; /* inodes of the first unreadable chunks */
 };

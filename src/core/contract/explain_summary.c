@@ -110,8 +110,11 @@ static void faults(struct line *line, const struct contract *c)
     else if (traits->byzantine)
         line_add(line, "tolerates Byzantine faults of %u of %u replicas", spared, c->replicas);
     else if (spared)
-        line_add(line, "tolerates crashes of %u of %u replicas; no Byzantine faults",
-                 explain_within_code(c, spared), c->replicas);
+        line_add(line, "tolerates crashes of %u of %u replicas%s; no Byzantine faults",
+                 explain_within_code(c, spared), c->replicas,
+                 explain_within_code(c, spared) > 1 && !traits->quorum && !contract_is_lazy(c)
+                     ? ", while a majority of the registry runs"
+                     : "");
     else
         line_add(line, "writes can stop when one replica crashes; no Byzantine faults");
 }

@@ -117,8 +117,7 @@ static void supersede(struct store *store, const struct entry *entry, const stru
     const struct object_key *key = &entry->key;
     if (stays(store, entry, old->stamp, next->stamp)) {
         store->old_versions++;
-        if (!store->policy.keep_ns)
-            store->snapshots.bytes += version_alone(old, next);
+        store->snapshots.bytes += version_alone(old, next);
         return;
     }
     store_lose(store, key->kind, next->stamp);

@@ -195,7 +195,15 @@ function showVolume(element, volume) {
     write(item.lastElementChild, copyWords(copy));
   });
   const facts = [`Contract: ${volume.preset || 'of a newer version'}`];
-  if ('live_bytes' in volume) facts.push(`${bytes(volume.live_bytes)} of files`, `${count(volume.sessions)} ${volume.sessions === 1 ? 'mount' : 'mounts'}`);
+  if ('live_bytes' in volume) {
+    const used = bytes(volume.live_bytes + (volume.chunks ? volume.chunks.bytes : 0));
+    facts.push(volume.size_bytes ? `${used} of ${bytes(volume.size_bytes)} used` : `${used} of files`,
+      `${count(volume.sessions)} ${volume.sessions === 1 ? 'mount' : 'mounts'}`);
+  }
+  if (volume.tolerance && volume.writes) {
+    const {failures} = volume.tolerance;
+    facts.push(failures ? `survives ${failures} more node failure${failures === 1 ? '' : 's'}` : 'survives no further failure');
+  }
   write(element.querySelector('.facts'), facts.join(' · '));
   write(element.querySelector('.brief'), state.volumes.length <= FEW ? (volume.promise || []).join(' ') : '');
 }

@@ -71,6 +71,7 @@ struct cell {
     struct registry_manager *registry_manager;
     struct maintenance *maintenance;
     struct overview *overview;        /* overview.h */
+    struct vitals *vitals;            /* health/vitals.h */
     struct cell_clock *clock;         /* machines/clock.h */
     struct lost *lost;                /* lost.h */
     struct local_copy *local_copy;    /* registry/local_copy.h */

@@ -19,6 +19,7 @@
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/report.h"
 #include "node/cell/health/evidence.h"
+#include "node/cell/health/vitals.h"
 #include "node/cell/machines/lost.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
@@ -121,7 +122,10 @@ static const struct figure registry_members = {"pactfs_registry_members", FIGURE
                                                "Members of the registry"};
 static const struct figure registry_running = {
     "pactfs_registry_members_running", FIGURE_GAUGE,
-    "Members of the registry that are up; a majority is needed"};
+    "Members of the registry that are up and take part; a majority is needed"};
+static const struct figure registry_tolerated = {
+    "pactfs_registry_failures_tolerated", FIGURE_GAUGE,
+    "Further node failures that the registry survives; absent for an external etcd"};
 static const struct figure registry_failed = {
     "pactfs_registry_failures_total", FIGURE_COUNTER,
     "Requests that failed because the registry was unreachable"};
@@ -134,15 +138,12 @@ static void add_registry(const struct cell *cell, struct figures *figures)
     const struct registry_switch_status *status = registry_switch_status(cell->registry);
     struct more_labels reads = more_labels(NULL, "request", "read"),
                        changes = more_labels(NULL, "request", "change");
-    uint32_t members = 0, running = 0;
-    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
-        bool member = cell->catalog->nodes[i].record.registry;
-        members += member;
-        running += member && node_alive(cell, cell->catalog->nodes[i].record.number);
-    }
+    const struct registry_facts facts = vitals_registry(cell);
     figures_add(figures, &registry_reachable, NULL, registry_trouble(cell)[0] == '\0');
-    figures_add(figures, &registry_members, NULL, members);
-    figures_add(figures, &registry_running, NULL, running);
+    figures_add(figures, &registry_members, NULL, facts.count);
+    figures_add(figures, &registry_running, NULL, tolerance_working_members(&facts));
+    if (facts.count)
+        figures_add(figures, &registry_tolerated, NULL, tolerance_of_registry(&facts).failures);
     figures_add(figures, &registry_failed, NULL, (double)status->failed);
     figures_add_histogram(figures, &registry_took, reads.list, &status->reads);
     figures_add_histogram(figures, &registry_took, changes.list, &status->changes);
@@ -305,6 +306,8 @@ static void add_volume(struct cell *cell, struct figures *figures, const struct 
 
 static const struct figure health_state = {"pactfs_volume_health", FIGURE_GAUGE,
                                            "0: healthy; 1: degraded; 2: unavailable; 3: unknown"};
+static const struct figure health_tolerated = {"pactfs_volume_failures_tolerated", FIGURE_GAUGE,
+                                               "Further node failures that the volume survives"};
 
 /* Of the volumes that have a replica here. */
 static void collect_health(struct ask *ask, evidence_done *done)
@@ -328,8 +331,11 @@ static void add_health(struct figures *figures, json_t *asked, const json_t *rep
     {
         const json_t *report = json_object_get(reports, json_get_string(row, "uuid"));
         const struct figure_label label = {"volume", json_get_string(report, "name")};
-        if (label.value && !json_get_true(report, "elsewhere"))
-            add_one(figures, &health_state, &label, volume_health(report).state);
+        if (!label.value || json_get_true(report, "elsewhere"))
+            continue;
+        const struct volume_health health = volume_health(report);
+        add_one(figures, &health_state, &label, health.state);
+        add_one(figures, &health_tolerated, &label, health.tolerance.failures);
     }
     json_decref(asked);
 }

@@ -12,6 +12,7 @@
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/returning.h"
 #include "node/cell/health/home_disk.h"
+#include "node/cell/health/vitals.h"
 #include "node/cell/labels/ldap.h"
 #include "node/cell/machines/announce.h"
 #include "node/cell/machines/certificates.h"
@@ -123,6 +124,7 @@ static void tick(struct env_timer *timer)
     disks_tick(cell);
     cell_return_tick(cell, cell->maintenance->ticks);
     overview_tick(cell->overview);
+    vitals_tick(cell);
     if (leads_cell(cell))
         certificates_tidy(cell);
     renewal_list(cell);
@@ -140,6 +142,7 @@ void maintenance_begin(struct cell *cell)
     cell->maintenance = zalloc(sizeof *cell->maintenance);
     cell->maintenance->cell = cell;
     cell->overview = overview_new(cell);
+    vitals_begin(cell);
     cell->lost = lost_new(cell);
     cell->announce = announce_new(cell);
     cell->ldap = ldap_sync_new(cell);
@@ -157,6 +160,7 @@ void maintenance_end(struct cell *cell)
 {
     cell->env->ops->timer_stop(cell->env, &cell->maintenance->timer);
     cell_clock_end(cell);
+    vitals_end(cell);
     announce_end(cell->announce);
     ldap_sync_end(cell->ldap);
     writeback_end(cell);

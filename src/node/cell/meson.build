@@ -8,7 +8,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'chunks/disks.c', 'chunks/drain.c', 'chunks/hold.c', 'chunks/label.c', 'chunks/report.c', 'chunks/scrub.c',
   'chunks/returning.c',
   'access/change.c', 'access/grants.c', 'access/machines.c', 'access/table.c',
-  'health/evidence.c', 'health/home_disk.c',
+  'health/disk_use.c', 'health/evidence.c', 'health/home_disk.c', 'health/vitals.c',
   'migration/clearance.c', 'migration/import.c', 'migration/intercept.c', 'migration/origin.c', 'volumes/blockers.c',
   'volumes/eviction.c',
   'commands.c', 'plane_host.c', 'machines/leave.c', 'volumes/creation.c', 'volumes/hand_over.c', 'volumes/order.c',

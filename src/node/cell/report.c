@@ -23,6 +23,7 @@
 #include "node/cell/chunks/report.h"
 #include "node/cell/health/evidence.h"
 #include "node/cell/health/home_disk.h"
+#include "node/cell/health/vitals.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/labels/ldap.h"
 #include "node/cell/machines/certificates.h"
@@ -210,11 +211,17 @@ static json_t *places(struct cell *cell, const struct placement_on *on)
     return list;
 }
 
-/* A large write would be refused. */
-static bool has_reached_size(struct store *store)
+/* If the contract's size is reached: that, and what holds the space. */
+static void add_size_reached(json_t *line, const struct cell_volume *volume)
 {
-    const uint64_t margin = 4u << 20, part = store_live_bytes(store) / 16;
-    return !store_may_grow(store, part < margin ? part : margin);
+    struct chunk_overview chunks = {.current = false};
+    struct space_use use = {{0}};
+    if (!space_size_reached(host_store(volume), &volume->contract))
+        return;
+    (void)chunks_overview(volume, &chunks); /* only the primary counts them */
+    space_add_volume(&use, host_store(volume), &volume->contract, chunks.counts.bytes);
+    json_object_set_new(line, "size_reached", json_true());
+    json_object_set_new(line, "volume_use", space_use_json(&use));
 }
 
 /* How much it has, where a whole copy is here. */
@@ -226,8 +233,7 @@ static void add_size(json_t *line, const struct cell *cell, const struct places_
         return;
     store_status(store, &status);
     json_object_set_new(line, "live_bytes", json_number(status.live_bytes));
-    if (has_reached_size(store))
-        json_object_set_new(line, "size_reached", json_true());
+    add_size_reached(line, view->volume);
 }
 
 static bool is_lazy(const struct cell_volume *volume)
@@ -492,20 +498,14 @@ static const char *part_of(const struct places_view *view, const struct rm_peer 
                            uint32_t node)
 {
     const struct cell_volume *volume = view->volume;
-    bool there = places_there(view, node);
-    if (there && is_lazy(volume))
-        return peer && peer->joining ? "joining" : "replica";
-    if (there && trusts_nobody(volume))
+    enum standing standing = replica_standing(&volume->contract, places_there(view, node), peer);
+    if (standing != STANDING_MEMBER)
+        return standing == STANDING_JOINING ? "joining" : "away";
+    if (is_lazy(volume) || trusts_nobody(volume))
         return "replica";
-    if (there && volume->view.number && volume->view.primary == node)
+    if (volume->view.number && volume->view.primary == node)
         return "primary";
-    if (there && places_is_witness(view, node))
-        return "witness";
-    if (there && view->votes && peer && peer->joining)
-        return "joining"; /* it was away, and stayed in the view */
-    if (there)
-        return "backup";
-    return peer && peer->joining ? "joining" : "away";
+    return places_is_witness(view, node) ? "witness" : "backup";
 }
 
 static json_t *repair_json(const struct rm_peer *peer)
@@ -539,6 +539,10 @@ static json_t *replica_json(struct cell *cell, const struct places_view *view,
         json_object_set_new(
             json, "lag_ms",
             json_number(peer->behind_bytes && heard ? peer->heard_ns / CELL_MS : 0));
+        uint64_t lag_ms =
+            replica_watch_lag_ms(&volume->host->watch, cell_now(cell), &volume->contract, peer);
+        if (lag_ms)
+            json_object_set_new(json, "commit_lag_ms", json_number(lag_ms));
         if (is_lazy(volume))
             json_object_set_new(json, "lacks", json_number(peer->lacks));
         if (peer->joining)
@@ -572,8 +576,6 @@ static void add_live(json_t *json, const struct rm_status *status, struct store 
         json_number(status->view_changes), "live_bytes", json_number(s.live_bytes), "log_bytes",
         json_number(s.log_bytes), "disk_available", json_number(s.disk_available), "problems",
         json_number(s.problems), "full", s.full, "failed", s.failed);
-    if (has_reached_size(store))
-        json_object_set_new(live, "size_reached", json_true());
     json_object_set_new(live, "unrepaired", json_number(s.unrepaired));
     if (strcmp(status->part, "witness") != 0)
         json_object_set_new(live, "incomplete_snapshots",
@@ -629,6 +631,7 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
     if (view.known && host_scrub_failed(volume->host))
         json_object_set_new(json, "scrub_failed", json_true());
     eviction_report(volume, json);
+    vitals_report(cell, volume, json);
     if (view.known)
         add_live(json, &view.status, host_store(volume));
     else if (!volume->host)
@@ -720,9 +723,11 @@ json_t *report_registry(const struct cell *cell)
     const char *trouble = lost_trouble(cell->lost);
     if (!trouble[0])
         trouble = registry_trouble(cell);
-    return json_pack("{s:s, s:b, s:s, s:o, s:o, s:b}", "kind", kinds[cell->file.registry],
+    const struct registry_facts quorum = vitals_registry(cell);
+    return json_pack("{s:s, s:b, s:s, s:o, s:o, s:b, s:o}", "kind", kinds[cell->file.registry],
                      "reachable", trouble[0] == '\0', "trouble", trouble, "members", members,
-                     "away", away, "space_alarm", registry_space_alarm(cell));
+                     "away", away, "space_alarm", registry_space_alarm(cell), "quorum",
+                     registry_facts_json(&quorum));
 }
 
 static json_t *refused_json(const struct cell *cell)
@@ -824,5 +829,6 @@ void request_status(struct ask *ask)
     json_object_set_new(json, "workers", worker_notes_read(cell->home.path));
     json_object_set_new(json, "quarantine", quarantined_report(cell));
     ldap_sync_report(cell->ldap, json);
+    vitals_report(cell, NULL, json);
     finish_list(ask, json);
 }

@@ -149,10 +149,11 @@ struct cluster {
     struct cluster_places places;
     struct cluster_away away;
     struct cluster_mounts mounts;
-    struct cluster_locks *locks;   /* see cluster_locks.c; NULL: none */
-    struct cluster_past *past;     /* see cluster_past.h, likewise */
-    struct cluster_chunks *chunks; /* see cluster_chunks.h, likewise */
-    struct cluster_limits *limits; /* see cluster_limits.c, likewise */
+    struct cluster_locks *locks;         /* see cluster_locks.c; NULL: none */
+    struct cluster_past *past;           /* see cluster_past.h, likewise */
+    struct cluster_chunks *chunks;       /* see cluster_chunks.h, likewise */
+    struct cluster_limits *limits;       /* see cluster_limits.c, likewise */
+    struct cluster_tolerance *tolerance; /* see cluster_tolerance.h, likewise */
 };
 
 static inline struct cluster *cluster_of(struct system *system)

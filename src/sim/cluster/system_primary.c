@@ -58,6 +58,7 @@
  *          witnesses       so many of them have no data
  *          sole            1: the one node has the smallest replica manager (cluster_sole.c)
  *          chunks, chunks-after-ms   see cluster_chunks.h
+ *          tolerance       1: nodes fail as far as the volume's health allows: cluster_tolerance.h
  *          messages        1: each message is in the transcript; 2: heartbeats, too
  *          segment-bytes, overlay-bytes, replay-bytes, pending-bytes, clean-percent,
  *          spare-segments, unsynced-ms, pad, again   as of the system volume
@@ -73,6 +74,7 @@
 #include "sim/cluster/cluster_contract.h"
 #include "sim/cluster/cluster_lazy.h"
 #include "sim/cluster/cluster_past.h"
+#include "sim/cluster/cluster_tolerance.h"
 #include "sim/scenario/contract.h"
 
 #define MS             UINT64_C(1000000)
@@ -103,7 +105,7 @@ static const char *const option_keys[] = {
     "cells",          "moves-ms",        "step-faults",  "appenders",       "sharing",
     "chunks",         "chunks-after-ms", "chunks-least", "chunk-faults-ms", "cold-data",
     "cold-s3",        "data-nodes",      "racks",        "distance-ms",     "restricted",
-    "grace-ms",       "no-journal",
+    "grace-ms",       "no-journal",      "tolerance",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -294,6 +296,8 @@ static bool begin(struct cluster *cluster)
         limits_begin(cluster);
     if (good)
         cluster_chunks_begin(cluster);
+    if (good)
+        tolerance_begin(cluster);
     return good;
 }
 
@@ -306,6 +310,7 @@ static void cluster_free(struct system *system)
     locks_end_all(cluster);
     past_end_all(cluster);
     limits_end(cluster);
+    tolerance_end(cluster);
     cluster_chunks_end(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_free(&cluster->nodes[i]);

@@ -89,6 +89,7 @@ void chunks_report(struct cell *cell, const struct cell_volume *volume, json_t *
                    {"s3_bytes", n->s3_bytes},
                    {"missing", n->missing},
                    {"missing_bytes", n->missing_bytes},
+                   {"fatal_failures", n->fatal_failures},
                    {"damaged", n->damaged},
                    {"unreadable", n->unreadable},
                    {"lost_objects", n->lost_objects},

@@ -8,9 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/health_watch.h"
 #include "core/cell/presence.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
+#include "node/cell/health/vitals.h"
 #include "node/cell/report.h"
 #include "node/volume_health.h"
 
@@ -39,8 +41,9 @@ json_t *evidence_request(void)
 void evidence_abridge(json_t *report)
 {
     static const char *const used[] = {
-        "uuid",    "here",      "whole",       "failed",       "unrepaired",          "last",
-        "trouble", "read_only", "damaged_log", "scrub_failed", "incomplete_snapshots"};
+        "uuid",        "here",      "whole",       "failed",       "unrepaired",           "last",
+        "trouble",     "read_only", "damaged_log", "scrub_failed", "incomplete_snapshots", "stalls",
+        "unreachable", "disk_use",  "full"};
     if (json_object_get(report, "serves"))
         return;
     json_t *kept = json_object();
@@ -67,45 +70,37 @@ void evidence_add(json_t *evidence, uint32_t node, json_t *answer)
     json_object_set_new(evidence, node_key(node, key), reports);
 }
 
-static const char *replica_state(const json_t *report)
+static enum statement statement_in(const json_t *report)
 {
-    if (json_get_true(report, "read_only"))
-        return "read-only";
-    if (json_get_true(report, "failed") || json_object_get(report, "trouble"))
-        return "failed";
-    if (!json_object_get(report, "here") || says(report, "here", "none"))
-        return "closed";
-    return json_is_false(json_object_get(report, "whole")) ? "incomplete" : "complete";
+    return replica_statement((struct self_report){
+        .read_only = json_get_true(report, "read_only"),
+        .failed = json_get_true(report, "failed") || json_object_get(report, "trouble"),
+        .open = json_object_get(report, "here") && !says(report, "here", "none"),
+        .whole = !json_is_false(json_object_get(report, "whole"))});
 }
 
 /* `replica`: its row in the leading report. `report`: its own, or NULL. */
 static json_t *statement(const json_t *replica, bool answered, const json_t *report)
 {
-    static const char *const passed[] = {"last", "trouble", "damaged_log", "scrub_failed",
-                                         "incomplete_snapshots"};
+    static const char *const passed[] = {
+        "last",   "trouble",     "damaged_log", "scrub_failed", "incomplete_snapshots",
+        "stalls", "unreachable", "disk_use",    "full"};
     json_t *json =
         json_pack("{s:O*, s:O*, s:b, s:s, s:o}", "node", json_object_get(replica, "node"), "name",
                   json_object_get(replica, "name"), "member", !says(replica, "part", "away"),
-                  "state", answered ? replica_state(report) : "silent", "unrepaired",
-                  json_number(replica_damage(report)));
+                  "state", statement_name(answered ? statement_in(report) : STATEMENT_SILENT),
+                  "unrepaired", json_number(replica_damage(report)));
     for (size_t i = 0; i < sizeof passed / sizeof *passed; i++)
         json_object_set(json, passed[i], json_object_get(report, passed[i]));
     return json;
 }
 
-static json_int_t view_number(const json_t *report)
+static struct leadership leadership_in(const json_t *report)
 {
-    return json_get_integer(json_object_get(report, "view"), "number");
-}
-
-/* Two replicas may believe for a moment that they lead. Among equals, `other` stays. */
-static bool knows_better(const json_t *report, const json_t *other)
-{
-    if (!json_object_get(report, "serves") || !json_object_get(other, "serves"))
-        return json_object_get(report, "serves") != NULL;
-    if (json_get_true(report, "serves") != json_get_true(other, "serves"))
-        return json_get_true(report, "serves");
-    return view_number(report) > view_number(other);
+    return (struct leadership){
+        .leads = json_object_get(report, "serves") != NULL,
+        .serves = json_get_true(report, "serves"),
+        .view = (uint64_t)json_get_integer(json_object_get(report, "view"), "number")};
 }
 
 static json_t *reports_of(const json_t *evidence, uint32_t node)
@@ -135,7 +130,7 @@ json_t *evidence_report(struct cell *cell, const struct cell_volume *volume, con
                  (json_get_true(own, "writes") || json_get_integer(own, "unsent"));
     for (uint32_t i = 0; i < count && !alone; i++) {
         json_t *report = json_object_get(reports_of(evidence, nodes[i]), uuid);
-        best = knows_better(report, best) ? report : best;
+        best = leadership_outranks(leadership_in(report), leadership_in(best)) ? report : best;
     }
     json_t *combined = best ? json_copy(best) : report_volume(cell, volume), *all = json_array();
     size_t at;
@@ -149,6 +144,8 @@ json_t *evidence_report(struct cell *cell, const struct cell_volume *volume, con
                      : statement(replica, reports != NULL, json_object_get(reports, uuid)));
     }
     json_object_set_new(combined, "evidence", all);
+    const struct registry_facts registry = vitals_registry(cell);
+    json_object_set_new(combined, "registry_quorum", registry_facts_json(&registry));
     json_decref(own);
     return combined;
 }

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT
  *
- * evidence.h: asks the replicas of volumes how they are, for node/volume_health.h.
+ * evidence.h: asks the replicas of volumes how they are, for core/cell/health.h.
  *
  * Evidence is a JSON object: by node number, and then by UUID, each node's report of a volume.
- * A combined report has the member
+ * A combined report has "registry_quorum" (node/volume_health.h) and
  *
  *     "evidence": [{"node", "name", "member", "state", "unrepaired", "last"?, "trouble"?,
- *                   "damaged_log"?, "scrub_failed"?, "incomplete_snapshots"?}, ...]
+ *                   "damaged_log"?, "scrub_failed"?, "incomplete_snapshots"?,
+ *                   "stalls"?, "unreachable"?, "disk_use"?, "full"?}, ...]
  *
  * where "state" is complete, incomplete, read-only, failed, closed or silent.
  *

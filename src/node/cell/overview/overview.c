@@ -213,8 +213,9 @@ void overview_tick(struct overview *overview)
 /* What a node has said of itself, beside what all know of it. */
 static void add_node(struct cell *cell, json_t *row, const struct gathered *said)
 {
-    static const char *const taken[] = {"version",     "up_seconds", "resident_bytes", "load",
-                                        "certificate", "workers",    "disks"};
+    static const char *const taken[] = {"version", "up_seconds",  "resident_bytes",
+                                        "load",    "certificate", "workers",
+                                        "disks",   "unreachable", "disk_use"};
     struct cell_node *node = cell_node(cell, (uint32_t)json_get_integer(row, "number"));
     json_object_set_new(row, "answers", json_boolean(said && said->answer));
     if (node && said) {

@@ -9,6 +9,7 @@
 #ifndef PACTFS_NODE_CELL_HOST_H
 #define PACTFS_NODE_CELL_HOST_H
 
+#include "core/cell/health_watch.h"
 #include "core/metrics/activity.h"
 #include "core/replica/clients/planned_move.h"
 #include "core/replica/lineage.h"
@@ -112,6 +113,8 @@ struct host {
     uint64_t keep_log;  /* bytes: what the store was told last */
     uint64_t whole_ns;  /* since when all replicas are there; 0: one is away */
     enum err clean_err; /* of the last time */
+
+    struct replica_watch watch; /* health/vitals.h */
 };
 
 struct host *host_new(struct cell *cell, struct cell_volume *volume);

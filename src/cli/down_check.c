@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * down_check.c: see down_check.h.
+ */
+#include "cli/down_check.h"
+
+#include <stdlib.h>
+
+#include "admin/volume_state.h"
+#include "io/json.h"
+
+#define LOOK_MS      5000 /* longer than a node waits for the replicas */
+#define VOLUMES_TOLD 4u
+
+struct impact {
+    uint32_t node;
+    struct text needs; /* what would stop: "the volume v (its cause), the registry" */
+    struct text doubt; /* why that may not be all */
+    unsigned volumes;
+};
+
+static bool needs_node(const json_t *tolerance, uint32_t node)
+{
+    const json_t *needs = json_object_get(tolerance, "needs");
+    for (size_t i = 0; i < json_array_size(needs); i++)
+        if (json_integer_value(json_array_get(needs, i)) == node)
+            return true;
+    return json_get_true(tolerance, "needs_all");
+}
+
+static void add_need(struct impact *impact, const char *what, const char *name, const char *cause)
+{
+    text_add(&impact->needs, "%sthe %s%s (%s)", impact->needs.len ? ", " : "", what, name, cause);
+}
+
+static void add_volumes(struct impact *impact, const json_t *volumes)
+{
+    const json_t *volume;
+    size_t i;
+    json_array_foreach(volumes, i, volume)
+    {
+        const json_t *tolerance = json_object_get(volume, "tolerance");
+        if (needs_node(tolerance, impact->node) && impact->volumes++ < VOLUMES_TOLD)
+            add_need(impact, "volume ", answer_text(volume, "name"),
+                     answer_text(tolerance, "text"));
+    }
+    if (impact->volumes > VOLUMES_TOLD)
+        text_add(&impact->needs, ", %u more volumes", impact->volumes - VOLUMES_TOLD);
+}
+
+static void add_registry(struct impact *impact, const json_t *registry)
+{
+    const struct registry_facts quorum = registry_facts_read(json_object_get(registry, "quorum"));
+    if (tolerance_registry_needs(&quorum, impact->node))
+        add_need(impact, "registry", "", tolerance_of_registry(&quorum).text);
+    if (!json_get_true(registry, "reachable"))
+        text_add(&impact->doubt, "the registry is unreachable");
+}
+
+/* Volumes without a replica here may have chunks here, but listing all needs the registry. */
+static json_t *ask_volumes(const struct cell_home *home, struct client *client, bool all)
+{
+    return all ? cell_volumes_where(home, NULL, LOOK_MS)
+               : client_ask_work(client, with_health(cell_request("status", NULL, NULL)),
+                                 &(struct cell_work){.timeout_ms = LOOK_MS});
+}
+
+static void find_impact(struct impact *impact, const struct cell_home *home, struct client *client)
+{
+    json_t *status = client_ask(client, "status", LOOK_MS);
+    const json_t *registry = json_object_get(status, "registry");
+    if (!json_object_get(registry, "quorum")) {
+        text_add(&impact->doubt, "%s",
+                 answer_ok(status) ? "the running node is of an earlier release"
+                                   : "the node does not answer");
+        json_decref(status);
+        return;
+    }
+    json_t *list = ask_volumes(home, client, json_get_true(registry, "reachable"));
+    add_volumes(impact, json_object_get(list, "volumes"));
+    add_registry(impact, registry);
+    if (!impact->doubt.len && (!answer_ok(list) || json_is_false(json_object_get(list, "current"))))
+        text_add(&impact->doubt, "the node cannot list the volumes");
+    json_decref(list);
+    json_decref(status);
+}
+
+static int conclude(const struct impact *impact, bool refuses)
+{
+    if (refuses && impact->needs.len)
+        return complain("the node keeps running, because this would stop %s. Try again when pactfs "
+                        "doctor finds nothing, or leave out --if-safe",
+                        text_string(&impact->needs));
+    if (refuses && impact->doubt.len)
+        return complain("the node keeps running, because it is not known what needs it: %s. See "
+                        "pactfs doctor, or leave out --if-safe",
+                        text_string(&impact->doubt));
+    if (impact->needs.len)
+        fprintf(stderr, "pactfs: warning: this can stop %s\n", text_string(&impact->needs));
+    return EXIT_DONE;
+}
+
+int down_check(const struct arguments *arguments, const char *path)
+{
+    bool refuses = option_given(arguments, "--if-safe");
+    if (!refuses && option_given(arguments, "--force"))
+        return EXIT_DONE;
+    if (!cell_file_there(path))
+        return refuses ? complain("--if-safe is for a node of a cell; a local volume always stops "
+                                  "with its process")
+                       : EXIT_DONE;
+    struct cell_home *home = cell_home_at(path);
+    struct impact impact = {.node = home ? home->file.node : 0};
+    struct client own; /* a late answer must not be taken for that to the stop */
+    if (impact.node && client_open(&own, path)) {
+        find_impact(&impact, home, &own);
+        client_close(&own);
+    } else {
+        text_add(&impact.doubt, "its home cannot be read");
+    }
+    int code = conclude(&impact, refuses);
+    text_free(&impact.needs);
+    text_free(&impact.doubt);
+    free(home);
+    return code;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * vitals.h: what a node watches about itself, as facts for core/cell/health.h: its replicas' lag
+ * and disks, its links to the other nodes, and its member of the registry.
+ *
+ * A member takes part if it answers a linearisable read. While a node's own does not, the node
+ * keeps the leased key member-out/NODE in the registry, which it writes through another member.
+ */
+#ifndef PACTFS_NODE_CELL_HEALTH_VITALS_H
+#define PACTFS_NODE_CELL_HEALTH_VITALS_H
+
+#include "core/cell/health_facts.h"
+#include "node/cell/cell_private.h"
+
+void vitals_begin(struct cell *cell);
+void vitals_tick(struct cell *cell); /* once a second */
+void vitals_end(struct cell *cell);
+
+/* Valid until control returns to the loop. */
+struct registry_facts vitals_registry(const struct cell *cell);
+
+/* Adds to a node's status, or to its report of `volume` if that is not NULL:
+ *
+ *     "unreachable"?: [NODE...]   nodes that run, but that this one has not reached for a while
+ *     "disk_use"?: {...}          what holds the home's disk, if space is short there
+ *     "stalls"?: {"count", "ms"}  of the volume's replica here
+ */
+void vitals_report(const struct cell *cell, const struct cell_volume *volume, json_t *report);
+
+#endif
