@@ -282,13 +282,14 @@ static bool is_led_here(const struct cell_volume *volume, const struct places_vi
 
 void assignment_tick(struct plane *plane)
 {
+    bool is_own = catalog_is_own(&plane->catalog); /* PL1 */
     bool may_balance = true; /* one step for each tick, so that the next sees its effect */
     for (struct cell_volume *v = plane->catalog.volumes; v; v = v->next) {
         struct places_view there;
         places_look(plane, v, &there);
         note_away(plane, v, &there);
         /* The replicas of a Byzantine volume are those of its charter. */
-        if (!plane->catalog.known || !volume_is_live(v) || v->moving || trusts_nobody(v))
+        if (!is_own || !volume_is_live(v) || v->moving || trusts_nobody(v))
             continue;
         if (!v->view.number)
             replace_founder(plane, v);

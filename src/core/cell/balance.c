@@ -100,21 +100,6 @@ static const struct placement_node *node_in(const struct placement *p, uint32_t 
     return NULL;
 }
 
-/* The index of the movable replica on the fullest node; p->count: there is none. */
-static uint32_t fullest(const struct catalog *catalog, const struct placement *p)
-{
-    uint32_t best = p->count, most = 0;
-    for (uint32_t i = 0; i < p->count; i++) {
-        const struct placement_node *node = node_in(p, p->replicas[i]);
-        if (node && !node->named && !node->witness && node->replicas > most &&
-            !catalog_load(catalog, node->number).moves) { /* BL5 */
-            best = i;
-            most = node->replicas;
-        }
-    }
-    return best;
-}
-
 static bool adds_to_rack(const struct placement *p, uint32_t from, const struct placement_node *to)
 {
     for (uint32_t i = 0; to->rack && i < p->count; i++) {
@@ -125,23 +110,37 @@ static bool adds_to_rack(const struct placement *p, uint32_t from, const struct 
     return false;
 }
 
-/* Zero: the replicas stay. */
-static struct replica_move better_place(const struct catalog *catalog,
-                                        const struct cell_volume *volume, const struct placement *p)
+static bool may_receive(const struct cell_volume *volume, const struct placement *p,
+                        const struct placement_node *from, const struct placement_node *to)
 {
-    uint32_t at = fullest(catalog, p);
-    const struct placement_node *from = at < p->count ? node_in(p, p->replicas[at]) : NULL;
-    const struct placement_node *best = NULL;
-    for (uint32_t i = 0; from && i < p->node_count; i++) {
-        const struct placement_node *to = &p->nodes[i];
-        if (to->replicas + 2 <= from->replicas && (!best || to->replicas < best->replicas) &&
-            to->alive && !to->leaving && to->available / SPACE_FACTOR >= p->room &&
-            !volume_names(volume, to->number) && !adds_to_rack(p, from->number, to) &&
-            !catalog_load(catalog, to->number).moves)
-            best = to; /* BL1, BL5 */
+    return to->alive && !to->leaving && to->available / SPACE_FACTOR >= p->room &&
+           !volume_names(volume, to->number) && !adds_to_rack(p, from->number, to);
+}
+
+/* The move between the nodes whose loads differ most. Zero: none can begin now. *uneven: one could,
+ * but for BL5. */
+static struct replica_move better_place(const struct catalog *catalog,
+                                        const struct cell_volume *volume, const struct placement *p,
+                                        bool *uneven)
+{
+    struct replica_move best = {0};
+    uint32_t gap = 1; /* BL1 */
+    INVARIANT(p->count == volume->record.replica_count);
+    for (uint32_t i = 0; i < p->count; i++) {
+        const struct placement_node *from = node_in(p, p->replicas[i]);
+        for (uint32_t k = 0; from && !from->named && !from->witness && k < p->node_count; k++) {
+            const struct placement_node *to = &p->nodes[k];
+            if (to->replicas + gap >= from->replicas || !may_receive(volume, p, from, to))
+                continue;
+            *uneven = true;
+            if (catalog_load(catalog, from->number).moves ||
+                catalog_load(catalog, to->number).moves)
+                continue; /* BL5 */
+            gap = from->replicas - to->replicas;
+            best = (struct replica_move){.from = from->number, .to = to->number};
+        }
     }
-    return best ? (struct replica_move){.from = from->number, .to = best->number}
-                : (struct replica_move){0};
+    return best;
 }
 
 static bool move_replica(struct plane *plane, struct cell_volume *volume, const struct placement *p)
@@ -149,9 +148,10 @@ static bool move_replica(struct plane *plane, struct cell_volume *volume, const 
     uint64_t now = plane_now(plane), replace_ns = volume->contract.replace_ns;
     if (!replace_ns || p->count == GROUP_MAX)
         return false;
-    const struct replica_move move = better_place(&plane->catalog, volume, p);
-    if (!move.to || !volume->balance.uneven_ns)
-        volume->balance.uneven_ns = move.to ? now : 0;
+    bool uneven = false;
+    const struct replica_move move = better_place(&plane->catalog, volume, p, &uneven);
+    if (!uneven || !volume->balance.uneven_ns)
+        volume->balance.uneven_ns = uneven ? now : 0;
     if (!move.to ||
         now - volume->balance.uneven_ns < (replace_ns > UNEVEN_NS ? replace_ns : UNEVEN_NS))
         return false;

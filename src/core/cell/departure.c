@@ -80,6 +80,16 @@ static bool leaves_unreplaced(const struct catalog *catalog, uint32_t dead)
     return too_few;
 }
 
+/* The same, on condition that the node has not returned. */
+static bool reads_unreplaced(struct edit *edit, uint32_t dead)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    if (!leaves_unreplaced(&edit->plane->catalog, dead))
+        return false;
+    edit_expect(edit, record_key_number(key, "alive", dead), 0);
+    return true;
+}
+
 /* DP1: a volume that would be left on a leaving node; NULL: none. The node may be the successor
  * that another one is waiting for. */
 static const struct cell_volume *held_back(const struct catalog *catalog, uint32_t node)
@@ -122,6 +132,7 @@ static const struct cell_node *read_node(struct cell_command *command)
     char key[REGISTRY_KEY_MAX + 1];
     const struct cell_node *node = catalog_node(&command->edit.plane->catalog, command->node);
     edit_read(&command->edit, record_key_number(key, "node", command->node));
+    edit_read(&command->edit, record_key_number(key, PLACED_KEY, command->node)); /* ED5 */
     if (node && node->revision)
         return node;
     err_say(&command->why, ERR_NOENT, "There is no node '%u'. See: pactfs nodes", command->node);
@@ -148,7 +159,7 @@ enum err apply_leave(struct cell_command *command)
                        "This is the cell's only node%s, so it cannot leave. To delete the cell, "
                        "stop the node and remove its home.",
                        catalog->node_count == 1 ? "" : " that stays");
-    command->unreplaced = leaves_unreplaced(catalog, command->node);
+    command->unreplaced = reads_unreplaced(&command->edit, command->node);
     const struct cell_volume *held = command->unreplaced ? NULL : held_back(catalog, command->node);
     if (held)
         return refuse_held(held, node->record.name, &command->why);
@@ -188,9 +199,10 @@ static enum err removal_make(struct edit *edit)
     char key[REGISTRY_KEY_MAX + 1];
     INVARIANT(plane->departing != 0);
     if (!plane->catalog.known || !node || !node->revision || !node->record.leaving ||
-        (!plane->departs_unreplaced && catalog_load(&plane->catalog, plane->departing).replicas))
+        (catalog_load(&plane->catalog, plane->departing).replicas &&
+         !(plane->departs_unreplaced && reads_unreplaced(edit, plane->departing))))
         return ERR_AGAIN; /* DP2 */
-    edit_read(edit, record_key_number(key, "placed", plane->departing));
+    edit_read(edit, record_key_number(key, PLACED_KEY, plane->departing));
     if (!removal->more)
         edit_delete(edit, key);
     edit_expect(edit, record_key_number(key, "node", plane->departing), node->revision);

@@ -13,7 +13,6 @@
 #define POLL_NS   (2 * CELL_MS)
 #define BLIND_NS  (200 * CELL_MS) /* a command is then made again, even from the same catalog */
 #define OUTAGE_NS (100 * CELL_MS)
-#define PLACED    "placed"
 
 /* --- the change --- */
 
@@ -88,7 +87,7 @@ static void claim_node(struct edit *edit, uint32_t node)
     char key[REGISTRY_KEY_MAX + 1];
     if (!edit_read(edit, record_key_number(key, "node", node))->revision)
         return;
-    edit_read(edit, record_key_number(key, PLACED, node));
+    edit_read(edit, record_key_number(key, PLACED_KEY, node));
     edit_put_text(edit, key, "1");
 }
 
@@ -245,11 +244,11 @@ static void try(struct edit *edit)
     edit->condition_count = edit->write_count = 0;
     edit->made_at = plane->catalog.revision;
     edit->made_ns = plane_now(plane);
-    if (plane->registry && is_command(edit) && !plane->catalog.known && !is_late(edit)) {
+    if (plane->registry && is_command(edit) && !catalog_is_own(&plane->catalog) && !is_late(edit)) {
         after(edit, AGAIN_NS, try_again);
         return;
     }
-    if (!plane->registry || (is_command(edit) && !plane->catalog.known))
+    if (!plane->registry || (is_command(edit) && !catalog_is_own(&plane->catalog)))
         edit->outcome = ERR_REGISTRY;
     else
         edit->outcome = is_command(edit) ? make_command(edit) : edit->make(edit);
@@ -329,7 +328,7 @@ static void compare(struct registry_read *read)
 /* Later edits overwrite these keys, so their values prove nothing. */
 static bool only_orders(const char *key)
 {
-    return strcmp(key, COMMAND_KEY) == 0 || key_begins(key, PLACED "/");
+    return strcmp(key, COMMAND_KEY) == 0 || key_begins(key, PLACED_KEY "/");
 }
 
 /* The conflict may be with the edit's own earlier attempt: then all its writes are stored. */

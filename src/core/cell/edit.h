@@ -25,6 +25,7 @@
 #define EDIT_CALLER_MAX  160u
 #define CELL_REGISTRY_MS 5000u /* for so long an edit is tried */
 #define COMMAND_KEY      "command"
+#define PLACED_KEY       "placed" /* and the number of a node: rewritten when it gets a replica */
 
 struct edit {
     /* in */

@@ -58,7 +58,7 @@ void plane_tick(struct plane *plane)
 {
     INVARIANT(!plane->stopping && plane->registry);
     assignment_tick(plane);
-    if (!plane_leads(plane))
+    if (!plane_leads(plane) || !catalog_is_own(&plane->catalog)) /* PL1 */
         return;
     departure_tick(plane);
     purge_tick(plane);

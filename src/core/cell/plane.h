@@ -12,7 +12,7 @@
  *                              placement follows the labels (selection.c)
  *
  * Invariants
- *   PL1  A controller acts only on a catalog that is known.
+ *   PL1  Controllers and commands act only on the whole catalog of a registry that has this node.
  *   PL2  Each step is conditional on the records that it rests on. So two leaders, or a primary
  *        that lags, do no harm.
  */

@@ -162,6 +162,14 @@ static bool is_recorded(const struct replica_move *wanted, const struct replica_
            (wanted->primary || move->from == wanted->from);
 }
 
+/* CM2: the target counts in its node's load from the start. */
+static void begin_move(struct record_volume *record, struct replica_move move)
+{
+    INVARIANT(record->replica_count < GROUP_MAX && !record->move.to);
+    record->move = move;
+    record->replicas[record->replica_count++] = move.to;
+}
+
 enum err apply_relocate(struct cell_command *command, const struct cell_volume *volume)
 {
     struct replica_move *move = &command->record.move;
@@ -175,7 +183,7 @@ enum err apply_relocate(struct cell_command *command, const struct cell_volume *
     if (command->move.cancelled)
         move->cancelled = true;
     else if (!is_recorded(&command->move, move) && (err = check(command, volume)) == OK)
-        *move = command->move;
+        begin_move(&command->record, command->move);
     if (err != OK)
         return err;
     INVARIANT(move->to && move->from != move->to);

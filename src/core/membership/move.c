@@ -44,6 +44,16 @@ static uint32_t complete_except(const struct placement *p, uint32_t node)
     return count;
 }
 
+static uint32_t count_staying(const struct placement *p)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < p->count; i++) {
+        const struct placement_node *node = find_node(p, p->replicas[i]);
+        count += node && !node->leaving;
+    }
+    return count;
+}
+
 static bool is_abandoned(const struct placement *p, const struct replica_move *move)
 {
     const struct placement_node *from = find_node(p, move->from), *to = find_node(p, move->to);
@@ -94,6 +104,11 @@ static enum placement_step drain(struct placement *p, struct placement_node *nod
     enum placement_step step = placement_next(&next);
     if (!is_complete(p, move->to) && (step != PLACEMENT_CHANGE || next.count < p->count))
         return PLACEMENT_STAY; /* MV4 */
+    if (step == PLACEMENT_STAY && count_staying(p) < p->wanted &&
+        !placement_spare(p)) { /* the volume needs both */
+        *move = (struct replica_move){0};
+        return PLACEMENT_CHANGE;
+    }
     *p = next;
     if (!has_replica(p, move->from)) {
         INVARIANT(is_complete(p, move->to) && complete_except(p, 0) >= p->wanted); /* MV1 */

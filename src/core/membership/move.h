@@ -7,7 +7,7 @@
  *   MV1  The source is dropped only when the target and as many replicas as the contract wants are
  *        in the view (placement.h, P2 and P3).
  *   MV2  The move ends in the step that drops the source or, if it is abandoned, the target.
- *        Nothing of it remains afterwards.
+ *        Both stay if the volume needs them. Nothing of the move remains afterwards.
  *   MV3  An abandoned move keeps a complete target that the volume needs for its replica count.
  *   MV4  While the target is incomplete, no other replica is dropped without a replacement.
  */
@@ -27,7 +27,7 @@ struct replica_move {
  * PLACEMENT_CHANGE, *move is the next record's: zero if the move has ended.
  *
  * A move is abandoned when it is cancelled, when its target is lost or leaves, when its source was
- * replaced meanwhile, or when the contract has come to name the source. */
+ * replaced meanwhile, or when the contract has come to name or to need the source. */
 enum placement_step move_next(struct placement *placement, struct placement_node *nodes,
                               struct replica_move *move);
 
