@@ -27,6 +27,9 @@ sim_sources += files('cluster/cluster_absence.c', 'cluster/cluster_agent.c', 'cl
 sim_sources += files('volumes/system_volumes.c', 'volumes/volumes_client.c')
 # a volume that moves between cells
 sim_sources += files('cells/cells_moves.c', 'cells/cells_node.c', 'cells/system_cells.c')
+# the control plane of a cell
+sim_sources += files('control/admins.c', 'control/machine.c', 'control/oracle.c', 'control/registers.c', 'control/replicas.c',
+  'control/settled.c', 'control/system_control.c')
 # replicas that may lie
 sim_sources += files('pbft/bft_client.c', 'pbft/bft_node.c', 'pbft/system_byzantine.c')
 # a group whose members tell each other of every change

@@ -64,13 +64,13 @@ static struct registry_item item_copy(const struct entry *entry, struct arena *a
 struct registry_item *items_copy(const struct sim_registry *service, const char *key, bool prefix,
                                  struct arena *arena, size_t *count)
 {
-    struct registry_item *items = ARENA_ARRAY(arena, struct registry_item, service->item_count + 1);
-    *count = 0;
-    for (uint32_t i = 0; i < service->item_count; i++) {
-        const struct entry *entry = &service->items[i];
-        if (prefix ? has_prefix(entry->key, key) : strcmp(entry->key, key) == 0)
-            items[(*count)++] = item_copy(entry, arena);
-    }
+    bool there;
+    uint32_t first = item_find(service, key, &there), end = first + (there && !prefix);
+    while (prefix && end < service->item_count && has_prefix(service->items[end].key, key))
+        end++;
+    struct registry_item *items = ARENA_ARRAY(arena, struct registry_item, end - first + 1);
+    for (*count = 0; *count < end - first; ++*count)
+        items[*count] = item_copy(&service->items[first + *count], arena);
     return items;
 }
 
@@ -110,13 +110,13 @@ static void entry_free(struct entry *entry)
 /* For watches; what is too old to be kept goes. */
 static void remember(struct sim_registry *service, const char *key, struct bytes value)
 {
-    if (service->past_count == 2 * REGISTRY_PAST) {
-        service->forgotten = service->past[REGISTRY_PAST - 1].revision;
-        for (uint32_t i = 0; i < REGISTRY_PAST; i++)
+    uint32_t kept = service->options.past ? service->options.past : REGISTRY_PAST;
+    if (service->past_count == 2 * kept) {
+        service->forgotten = service->past[kept - 1].revision;
+        for (uint32_t i = 0; i < kept; i++)
             entry_free(&service->past[i]);
-        memmove(service->past, service->past + REGISTRY_PAST,
-                REGISTRY_PAST * sizeof *service->past);
-        service->past_count = REGISTRY_PAST;
+        memmove(service->past, service->past + kept, kept * sizeof *service->past);
+        service->past_count = kept;
     }
     service->past =
         grow(service->past, service->past_count, &service->past_room, sizeof *service->past);
@@ -171,6 +171,14 @@ static void expiry_later(struct connection *c)
     env->ops->timer_start(env, &c->expiry, c->registry.lease_ns);
 }
 
+static void committed(struct sim_registry *service, const struct registry_write *writes,
+                      size_t count)
+{
+    if (service->options.commits)
+        service->options.commits(service->options.ctx, writes, count);
+    watches_wake(service);
+}
+
 enum err service_change(struct sim_registry *service, struct call *call)
 {
     for (size_t i = 0; i < call->condition_count; i++)
@@ -182,8 +190,17 @@ enum err service_change(struct sim_registry *service, struct call *call)
         if (call->writes[i].leased && !call->connection->expiry.impl)
             expiry_later(call->connection);
     }
-    watches_wake(service);
+    committed(service, call->writes, call->write_count);
     return OK;
+}
+
+void sim_registry_put(struct sim_registry *service, const struct registry_write *writes,
+                      size_t count)
+{
+    service->revision++;
+    for (size_t i = 0; i < count; i++)
+        write_one(service, &writes[i], NULL);
+    committed(service, writes, count);
 }
 
 /* --- leases --- */

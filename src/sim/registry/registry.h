@@ -33,6 +33,11 @@ struct sim_registry_options {
     uint64_t least_ns, mean_ns;     /* of each direction; both 0: 100 us + 300 us on the average */
     unsigned late_per_million;      /* of the requests: take up to two deadlines */
     unsigned lost_per_million;      /* of the requests, and of the answers */
+    uint64_t watch_mean_ns; /* a watch lags by so much more; it then tells all that is new */
+    uint32_t past;          /* changes that are kept for watches; 0: 128 */
+    /* Sees the writes of each change as it commits. May be NULL. */
+    void (*commits)(void *ctx, const struct registry_write *writes, size_t count);
+    void *ctx;
 };
 
 /* A service in this world, empty. */
@@ -57,6 +62,9 @@ void sim_registry_break(struct sim_registry *service, uint32_t number);
 
 /* --- for tests: behind everybody's back --- */
 
+/* Commits these writes at once; none is leased. */
+void sim_registry_put(struct sim_registry *service, const struct registry_write *writes,
+                      size_t count);
 /* The value as the service has it; false: there is no such key. Valid until the next step. */
 bool sim_registry_peek(const struct sim_registry *service, const char *key, struct bytes *value,
                        uint64_t *revision);

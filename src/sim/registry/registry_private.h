@@ -54,6 +54,7 @@ struct watching {
     struct env_timer pump; /* at the process: one call of the watcher each time */
     bool begun;            /* the first snapshot is no loss */
     bool inside, gone;     /* its watcher is being called / has let go of it */
+    bool backlog;          /* it is telling what came while it lagged */
     enum watch_step step;
     uint64_t position; /* has seen all up to this revision */
     struct arena arena;

@@ -13,8 +13,12 @@
 static void pump_later(struct watching *w)
 {
     struct connection *c = w->connection;
-    if (!w->pump.impl)
-        c->env->ops->timer_start(c->env, &w->pump, service_delay(c->service));
+    uint64_t lag = c->service->options.watch_mean_ns;
+    if (w->pump.impl)
+        return;
+    bool lags = lag && w->step == WATCH_LIVE && !w->backlog;
+    lag = lags ? c->env->ops->random(c->env) % (2 * lag) : 0;
+    c->env->ops->timer_start(c->env, &w->pump, service_delay(c->service) + lag);
 }
 
 static void watching_free(struct watching *w)
@@ -29,14 +33,27 @@ static void watching_free(struct watching *w)
 
 /* --- what comes next --- */
 
+/* The index of the first change that is kept, and is later than this revision. */
+static uint32_t past_after(const struct sim_registry *service, uint64_t revision)
+{
+    uint32_t low = 0, high = service->past_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (service->past[middle].revision <= revision)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 /* The next change that it has not seen; *lost: it is not kept any more. */
 static const struct entry *next_change(const struct watching *w, bool *lost)
 {
     const struct sim_registry *service = w->connection->service;
     *lost = w->position < service->forgotten;
-    for (uint32_t i = 0; i < service->past_count; i++)
-        if (service->past[i].revision > w->position &&
-            has_prefix(service->past[i].key, w->watch->prefix))
+    for (uint32_t i = past_after(service, w->position); i < service->past_count; i++)
+        if (has_prefix(service->past[i].key, w->watch->prefix))
             return &service->past[i];
     return NULL;
 }
@@ -57,11 +74,12 @@ static void tell_changes(struct watching *w, const struct entry *first)
     struct sim_registry *service = w->connection->service;
     uint64_t revision = first->revision;
     arena_reset(&w->arena);
-    struct registry_item *items = ARENA_ARRAY(&w->arena, struct registry_item, service->past_count);
+    uint32_t begin = past_after(service, revision - 1), end = past_after(service, revision);
+    struct registry_item *items = ARENA_ARRAY(&w->arena, struct registry_item, end - begin);
     size_t count = 0;
-    for (uint32_t i = 0; i < service->past_count; i++) {
+    for (uint32_t i = begin; i < end; i++) {
         const struct entry *entry = &service->past[i];
-        if (entry->revision != revision || !has_prefix(entry->key, w->watch->prefix))
+        if (!has_prefix(entry->key, w->watch->prefix))
             continue;
         struct registry_item *item = &items[count++];
         item->key = arena_copy(&w->arena, entry->key, strlen(entry->key));
@@ -83,10 +101,13 @@ static void live(struct watching *w)
         w->step = WATCH_LOST;
         pump_later(w);
     } else if (entry) {
+        w->backlog = true;
         pump_later(w);
         tell_changes(w, entry);
-    } else if (w->connection->service->revision > w->position) {
-        w->position = w->connection->service->revision; /* nothing of it concerns this watch */
+    } else {
+        w->backlog = false;
+        if (w->connection->service->revision > w->position)
+            w->position = w->connection->service->revision; /* nothing of it concerns this watch */
     }
 }
 

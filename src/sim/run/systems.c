@@ -2,11 +2,13 @@
  *
  * systems.c: the systems that can be run. A new protocol joins here: a row in each of two tables.
  */
+#include "sim/control/control.h"
 #include "sim/run/system.h"
 
 const struct system_ops *const systems[] = {
-    &system_volume,    &system_primary, &system_volumes, &system_cells,  &system_cast,
-    &system_byzantine, &system_abd,     &system_memory,  &system_caches, NULL,
+    &system_volume, &system_primary,   &system_volumes, &system_cells,  &system_control,
+    &system_cast,   &system_byzantine, &system_abd,     &system_memory, &system_caches,
+    NULL,
 };
 
 /* As in their tables of functions. */
@@ -15,6 +17,7 @@ static const struct run_system words[] = {
     {"primary", "a replicated volume: agents, replica managers with a primary, stores, a registry"},
     {"volumes", "several replicated volumes, and transactions over all of them"},
     {"cells", "a replicated volume that moves from cell to cell"},
+    {"control", "the control plane of a cell: administrators' commands, placement and balance"},
     {"cast", "copies in memory that are told of every change by multicast"},
     {"byzantine", "a replicated volume of which some replicas lie"},
     {"abd", "registers on a majority of nodes, for trying the simulator itself"},

@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * control.h: the system "control": every machine runs the control plane of core/cell, as a node
+ * does, while administrators give commands. The replicas are a model (replicas.c), so that a cell
+ * can have thousands. An oracle reads each change of the registry as it commits.
+ *
+ * A scenario's node is a rack of `rack-size` machines, and a fault strikes the whole rack.
+ */
+#ifndef PACTFS_SIM_CONTROL_CONTROL_H
+#define PACTFS_SIM_CONTROL_CONTROL_H
+
+#include "core/base/assert.h"
+#include "core/cell/barrier.h"
+#include "core/cell/command.h"
+#include "sim/registry/registry.h"
+#include "sim/run/system.h"
+
+#define SECOND      (1000 * CELL_MS)
+#define NUMBERS_MAX 1024u /* of nodes that have ever joined */
+#define ADMINS_MAX  16u
+#define DISK_BYTES  (UINT64_C(1) << 40)
+
+struct world;
+
+struct machine {
+    struct world *world;
+    uint32_t rack;
+    uint32_t number; /* 0: it has not joined */
+    bool lost;       /* it stays down until it is removed; then another takes its place */
+    uint64_t read_only_until;
+    struct keys saved; /* its catalog, when it last stopped */
+    /* of its process */
+    struct plane *plane; /* NULL: it is down */
+    struct env *env;
+    struct registry *connection;
+    struct env_timer tick, replicas_tick, retire;
+    bool announcing;
+    uint64_t announced_bytes;
+    struct host *hosts;
+};
+
+/* The oracle's own reading of the registry, and the replicas' disks. */
+struct volume_state {
+    bool exists;
+    struct record_volume record; /* without its contract */
+    struct contract contract;
+    struct view view;
+    struct placement_on on;
+    bool by_labels;
+    int32_t chosen; /* -1: no administrator has placed it */
+    uint64_t deleted_ns;
+    uint64_t copy_ns; /* that a new replica takes */
+    struct copy {
+        uint32_t node;
+        uint64_t done_ns, advanced_ns;
+    } copies[GROUP_MAX];
+};
+
+struct node_state {
+    bool exists, leaving;
+    struct machine *machine;
+    uint32_t replicas;
+};
+
+struct admin {
+    struct world *world;
+    uint32_t index;
+    struct chance chance;
+    struct env_timer timer;
+    struct machine *at; /* NULL: it has no request under way */
+    struct barrier barrier;
+    uint32_t serial; /* of its present request */
+    enum command_kind kind;
+    char name[RECORD_NAME_MAX], contract[160];
+    /* Since the request began: the volumes that have had the name, and whether none had. */
+    uint32_t owners[16], owner_count;
+    bool was_free;
+    uint32_t commits;
+    uint32_t refused_serial; /* the last request that was told that it had no effect */
+    uint32_t awaited;        /* a node whose departure it waits for */
+};
+
+/* A client of the workload: it writes a register by a command, and reads it behind a barrier. */
+struct register_client {
+    struct world *world;
+    uint32_t txn;
+    struct machine *at;
+    struct barrier barrier;
+};
+
+struct world {
+    struct system system;
+    struct env *env; /* of the administrators and the oracle */
+    struct sim_registry *registry;
+    struct env_timer watchdog;
+    uint32_t machine_count, rack_size, replicas_max, names;
+    struct machine *machines;
+    struct sim_disk *disks[SCENARIO_NODES_MAX];
+    bool rack_down[SCENARIO_NODES_MAX];
+
+    struct node_state nodes[NUMBERS_MAX];
+    uint32_t last_number;
+    struct volume_state *volumes;
+    uint32_t volume_count, volume_room;
+    uint64_t healed_ns;
+    uint32_t settled_s; /* for so long the controllers have had nothing to do */
+
+    uint32_t admin_count;
+    struct admin admins[ADMINS_MAX];
+    struct register_client clients[SCENARIO_CLIENTS_MAX];
+};
+
+static inline uint64_t world_now(const struct world *world)
+{
+    return sim_now(world->system.run->sim);
+}
+
+static inline uint64_t world_option(const struct world *world, const char *key, uint64_t otherwise)
+{
+    return scenario_option_number(world->system.run->scenario, key, otherwise);
+}
+
+/* A volume's UUID begins with its index. */
+static inline struct volume_state *volume_state(const struct world *world, const uint8_t uuid[16])
+{
+    uint32_t index;
+    memcpy(&index, uuid, sizeof index);
+    INVARIANT(index < world->volume_count);
+    return &world->volumes[index];
+}
+
+extern const struct system_ops system_control;
+
+/* --- machine.c --- */
+
+/* Gives it a new number, and registers it in the rack. */
+void machine_join(struct machine *machine);
+void machine_start(struct machine *machine);
+void machine_stop(struct machine *machine, bool orderly);
+bool machine_runs(const struct machine *machine); /* and is not paused; it may be NULL */
+bool machine_has_space(const struct machine *machine);
+struct machine *machine_of(const struct plane *plane);
+/* A running machine; NULL: a few tries found none. */
+struct machine *machine_any(struct world *world, struct chance *chance);
+
+/* --- replicas.c --- */
+
+void replicas_follow(void *ctx, struct cell_volume *volume, struct volume_change change);
+void replicas_tick(struct env_timer *timer);
+void replicas_free(struct machine *machine);
+bool replicas_status(struct plane *plane, const struct cell_volume *volume, struct rm_status *out);
+void replicas_hand_over(struct plane *plane, struct cell_volume *volume, uint32_t to,
+                        enum successor_history successor);
+
+/* --- admins.c --- */
+
+void admins_begin(struct world *world);
+/* Creates so many volumes, one after the other. */
+void admins_fill(struct world *world, uint32_t count);
+/* The machine has died with their requests. */
+void admins_lose(struct world *world, const struct machine *machine);
+bool admins_idle(const struct world *world);
+
+/* --- registers.c --- */
+
+void registers_submit(struct system *system, uint32_t client, uint32_t txn, bool durable);
+/* Ends the operations at that machine, or with NULL at all, with an unknown outcome. */
+void registers_lose(struct world *world, const struct machine *machine);
+
+/* --- oracle.c --- */
+
+/* As sim_registry_options.commits */
+void oracle_commits(void *ctx, const struct registry_write *writes, size_t count);
+/* Notes who has the name of the administrator's request now. */
+void oracle_note_name(const struct world *world, struct admin *admin);
+/* The nodes that stay, and that the volume's pins allow. */
+uint32_t oracle_staying(const struct world *world, const struct volume_state *volume);
+
+/* --- settled.c --- */
+
+/* False: `why` says what the controllers have yet to do. */
+bool world_is_settled(const struct world *world, struct store_error *why);
+
+#endif

@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * machine.c: a machine's process: a control plane with the facts and effects of this world.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "core/cell/departure.h"
+#include "core/wire/features.h"
+#include "sim/control/control.h"
+#include "sim/disk.h"
+
+#define DAY_FACTOR 1440 /* the calendar's day takes a minute, so that deleted volumes expire */
+
+/* The plane passes its `cell` on unseen. */
+struct machine *machine_of(const struct plane *plane)
+{
+    return (struct machine *)(void *)plane->cell;
+}
+
+bool machine_runs(const struct machine *machine)
+{
+    return machine && machine->plane && !sim_paused(machine->env);
+}
+
+static bool is_read_only(const struct machine *machine)
+{
+    return world_now(machine->world) < machine->read_only_until;
+}
+
+bool machine_has_space(const struct machine *machine)
+{
+    return !machine->world->disks[machine->rack]->full && !is_read_only(machine);
+}
+
+struct machine *machine_any(struct world *world, struct chance *chance)
+{
+    for (uint32_t i = 0; i < 8; i++) {
+        struct machine *machine = &world->machines[chance_below(chance, world->machine_count)];
+        if (machine_runs(machine))
+            return machine;
+    }
+    return NULL;
+}
+
+/* --- facts and effects --- */
+
+static void log_line(struct plane *plane, enum plane_level level, const char *line)
+{
+    char who[24];
+    (void)level;
+    (void)snprintf(who, sizeof who, "n%u", plane->catalog.self);
+    run_say(machine_of(plane)->world->system.run, who, "%s", line);
+}
+
+static void complain(void *ctx, const char *line)
+{
+    log_line(((struct machine *)ctx)->plane, PLANE_ERROR, line);
+}
+
+static int64_t calendar(const struct plane *plane)
+{
+    return 1 + (int64_t)world_now(machine_of(plane)->world) * DAY_FACTOR;
+}
+
+static uint64_t live_bytes(struct plane *plane, const struct cell_volume *volume)
+{
+    return volume_state(machine_of(plane)->world, volume->record.identity.uuid)->copy_ns;
+}
+
+/* This world has no clients that hold a move up, and no other cells, S3 stores or chunks. */
+static bool is_held_up(struct plane *plane, const struct cell_volume *volume,
+                       struct store_error *what)
+{
+    (void)plane, (void)volume, (void)what;
+    return false;
+}
+
+static enum export_state export_state(const struct plane *plane, const uint8_t uuid[16])
+{
+    (void)plane, (void)uuid;
+    return EXPORT_NONE;
+}
+
+static enum err check_store(struct plane *plane, const char *name, struct store_error *why)
+{
+    (void)plane;
+    return err_say(why, ERR_NOENT, "There is no S3 store '%s'.", name);
+}
+
+static void purge_objects(struct edit *edit, const struct cell_volume *volume, bool requested)
+{
+    (void)edit, (void)volume, (void)requested;
+}
+
+static enum err may_drain(struct plane *plane, uint32_t node, struct store_error *why)
+{
+    (void)plane, (void)node, (void)why;
+    return OK;
+}
+
+static struct node_chunks chunks_on(struct plane *plane, uint32_t node)
+{
+    (void)plane, (void)node;
+    return (struct node_chunks){.empty = true, .counted = true};
+}
+
+/* A node's certificate has its number for a serial. */
+static void retired(struct env_timer *timer)
+{
+    struct plane *plane = OWNER(timer, struct machine, retire)->plane;
+    const uint64_t serial = plane->departing;
+    bool fails = plane->env->ops->random(plane->env) % 8 == 0;
+    departure_retired(plane, fails ? ERR_REGISTRY : OK, &serial, 1, false);
+}
+
+static void retire(struct plane *plane, uint32_t node)
+{
+    struct env *env = plane->env;
+    (void)node;
+    env->ops->timer_start(env, &machine_of(plane)->retire, env->ops->random(env) % (2 * SECOND));
+}
+
+/* --- liveness --- */
+
+static struct record_node record_of(const struct machine *machine)
+{
+    struct record_node record = {.number = machine->number,
+                                 .wire_version = wire_version(),
+                                 .disk_total = DISK_BYTES,
+                                 .disk_available = machine_has_space(machine) ? DISK_BYTES : 0,
+                                 .read_only = is_read_only(machine)};
+    (void)snprintf(record.name, sizeof record.name, "n%u", machine->number);
+    (void)snprintf(record.address, sizeof record.address, "n%u:4700", machine->number);
+    return record;
+}
+
+static enum err announce(struct edit *edit)
+{
+    struct machine *machine = machine_of(edit->plane);
+    const struct record_node record = record_of(machine);
+    char key[REGISTRY_KEY_MAX + 1];
+    machine->announced_bytes = record.disk_available;
+    edit_lease(edit, record_key_number(key, "alive", machine->number),
+               record_encode_node(&record, &edit->arena));
+    return OK;
+}
+
+static void announced(struct edit *edit, enum err err)
+{
+    struct machine *machine = machine_of(edit->plane);
+    machine->announcing = false;
+    if (err != OK)
+        machine->announced_bytes = UINT64_MAX;
+    free(edit);
+}
+
+static void tick(struct env_timer *timer)
+{
+    struct machine *machine = OWNER(timer, struct machine, tick);
+    struct plane *plane = machine->plane;
+    const struct cell_node *self = catalog_node(&plane->catalog, machine->number);
+    if (self && plane->catalog.known && !machine->announcing &&
+        (!self->alive_revision || self->available != record_of(machine).disk_available ||
+         machine->announced_bytes != self->available)) {
+        machine->announcing = true;
+        edit_begin(edit_new(sizeof(struct edit), plane, announce, announced));
+    }
+    plane_tick(plane);
+    machine->env->ops->timer_start(machine->env, timer, PLANE_TICK_NS);
+}
+
+/* --- start and stop --- */
+
+void machine_join(struct machine *machine)
+{
+    struct world *world = machine->world;
+    char node[REGISTRY_KEY_MAX + 1], label[REGISTRY_KEY_MAX + 1], rack[32];
+    struct arena arena;
+    INVARIANT(!machine->plane && world->last_number + 1 < NUMBERS_MAX);
+    machine->number = ++world->last_number;
+    machine->lost = false;
+    keys_free(&machine->saved);
+    world->nodes[machine->number].machine = machine;
+    struct record_node record = record_of(machine);
+    record.joined = (int64_t)world->env->ops->wall_ns(world->env);
+    (void)snprintf(rack, sizeof rack, "rack=r%u\nside=%u\n", machine->rack, machine->rack % 2);
+    arena_init(&arena);
+    const struct registry_write writes[] = {
+        {record_key_number(node, "node", machine->number), record_encode_node(&record, &arena),
+         false},
+        {record_key_number(label, "label/node", machine->number), bytes_from(rack), false}};
+    sim_registry_put(world->registry, writes, 2);
+    arena_free(&arena);
+}
+
+void machine_start(struct machine *machine)
+{
+    static const struct plane_ops ops = {.log = log_line,
+                                         .earliest = calendar,
+                                         .latest = calendar,
+                                         .status = replicas_status,
+                                         .live_bytes = live_bytes,
+                                         .is_held_up = is_held_up,
+                                         .hand_over = replicas_hand_over,
+                                         .export_state = export_state,
+                                         .check_store = check_store,
+                                         .purge_objects = purge_objects,
+                                         .may_drain = may_drain,
+                                         .chunks_on = chunks_on,
+                                         .retire = retire};
+    struct world *world = machine->world;
+    INVARIANT(!machine->plane && machine->number && !machine->lost);
+    struct env *env = machine->env = sim_env_add(world->system.run->sim, NULL);
+    machine->connection = sim_registry_open(world->registry, env, machine->rack);
+    machine->plane = zalloc(sizeof *machine->plane);
+    machine->announcing = false;
+    plane_init(machine->plane, &(struct plane_options){.env = env,
+                                                       .registry = machine->connection,
+                                                       .ops = &ops,
+                                                       .events = {.volume_changed = replicas_follow,
+                                                                  .complain = complain,
+                                                                  .ctx = machine},
+                                                       .cell = (struct cell *)(void *)machine,
+                                                       .self = machine->number,
+                                                       .replicas_max = world->replicas_max});
+    for (uint32_t i = 0; i < machine->saved.count; i++) {
+        const struct registry_item item = key_item(&machine->saved.entries[i]);
+        catalog_restore(&machine->plane->catalog, &item);
+    }
+    keys_free(&machine->saved);
+    plane_begin(machine->plane);
+    machine->tick = (struct env_timer){.fire = tick};
+    machine->replicas_tick = (struct env_timer){.fire = replicas_tick};
+    machine->retire = (struct env_timer){.fire = retired};
+    env->ops->timer_start(env, &machine->tick, env->ops->random(env) % PLANE_TICK_NS);
+    env->ops->timer_start(env, &machine->replicas_tick, env->ops->random(env) % PLANE_TICK_NS);
+}
+
+void machine_stop(struct machine *machine, bool orderly)
+{
+    struct plane *plane = machine->plane;
+    if (!plane)
+        return;
+    plane->stopping = true;
+    plane_end(plane);
+    if (orderly)
+        sim_registry_close(machine->connection);
+    sim_stop(machine->env);
+    machine->plane = NULL;
+    admins_lose(machine->world, machine);
+    registers_lose(machine->world, machine);
+    edits_abandon(plane);
+    replicas_free(machine);
+    machine->saved = plane->catalog.keys;
+    plane->catalog.keys = (struct keys){0};
+    catalog_free(&plane->catalog);
+    free(plane);
+}
