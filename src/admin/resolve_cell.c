@@ -15,15 +15,30 @@
 #include "node/discovery/pointer.h"
 #include "node/mount/copy_home.h"
 
-#define BRIEF_MS 1500 /* for a cell's answer, where the command can do without it */
+#define CONFIRMATIONS 2
+#define BRIEF_MS      1500 /* for a cell's answer, where the command can do without it */
 
 /* --- asking --- */
+
+/* A node that cannot reach the registry may have missed a rename. Another one may reach it. */
+static json_t *confirm_name(const struct cell_home *home, const char *key, json_t *answer)
+{
+    for (int i = 0; i < CONFIRMATIONS && json_get_true(answer, "name_unconfirmed"); i++) {
+        json_t *second = cell_ask_others(home, cell_request("resolve", "volume", key), BRIEF_MS);
+        const bool better = answer_ok(second) && !json_get_true(second, "name_unconfirmed");
+        json_decref(better ? answer : second);
+        answer = better ? second : answer;
+    }
+    return answer;
+}
 
 /* This machine's node may know less than the others, as after its start. */
 static json_t *ask(const struct cell_home *home, const char *key, int timeout_ms)
 {
     json_t *answer = cell_ask(home, cell_request("resolve", "volume", key), timeout_ms);
     const enum err code = refusal_code(answer);
+    if (timeout_ms >= CELL_ASK_MS && answer_ok(answer))
+        return confirm_name(home, key, answer);
     if (!home->file.node || timeout_ms < CELL_ASK_MS ||
         (code != ERR_REGISTRY && code != ERR_TIMEOUT && code != ERR_BUSY))
         return answer;

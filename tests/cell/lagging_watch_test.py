@@ -105,6 +105,14 @@ class LaggingWatch(cell.Case):
             self.bad(self.node, 'volume-rename', volume='other', name='w', code='REGISTRY', says=['lags'])
         self.assertEqual([self.good(self.node, 'volume-show', volume=name)['uuid'] for name in ('w', 'other')], [self.uuid, other])
 
+    def test_stale_name_reaches_no_volume(self):
+        """Requests that write no record of the volume must not reach the one that had the name."""
+        with self.proxy.holding():
+            self.rename()
+            for request, words in (('resolve', {}), ('label', {'changes': ['a=b']}), ('volume-move', {'to': 2})):
+                self.bad(self.node, request, volume='v', code='REGISTRY', says=['lags'], **words)
+        self.assertEqual(self.good(self.node, 'labels', volume='w')['labels'], {})
+
 
 if __name__ == '__main__':
     cell.main(verbosity=2)

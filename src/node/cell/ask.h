@@ -34,6 +34,7 @@ struct ask {
     struct env_timer timer; /* while the node does not know enough to answer yet */
     uint64_t began_ns;
     struct barrier barrier;      /* requests.c, RQ3 */
+    bool is_current;             /* it has passed that barrier */
     char caller[ASK_CALLER_MAX]; /* of a command, whose outcome is logged; otherwise "" */
     struct ask *next, **link;
 };

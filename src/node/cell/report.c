@@ -472,6 +472,8 @@ void request_resolve(struct ask *ask)
                                                "name", cell->catalog->nodes[i].record.name,
                                                "address", cell->catalog->nodes[i].record.address));
     json_object_set_new(answer, "nodes", nodes);
+    if (!ask->is_current && strcmp(volume->record.name, name) == 0)
+        json_object_set_new(answer, "name_unconfirmed", json_true());
     json_object_set_new(answer, "ok", json_true());
     ask_finish(ask, answer);
 }

@@ -434,24 +434,29 @@ static bool awaits_watch(const struct ask *ask)
     return lags && cell_now(cell) - ask->began_ns < patience_of(ask);
 }
 
-/* RQ3. Without the registry, a request goes on with what is known. */
-static bool needs_barrier(const struct ask *ask, const struct row *row)
+/* RQ3: how long to wait at the barrier; 0: there is none. Without the registry, a request goes on
+ * with what is known. */
+static uint64_t barrier_ns(const struct ask *ask, const struct row *row)
 {
     const char *name = json_get_string(ask->json, "volume");
     const struct cell_volume *volume = name ? volume_named(ask->cell, name) : NULL;
     bool by_name = volume && strcmp(volume->record.name, name) == 0;
+    bool in_trouble = registry_trouble(ask->cell)[0];
     if (!knows(ask->cell))
-        return false;
+        return 0;
     if (row->when == COMMAND)
-        return name || !registry_trouble(ask->cell)[0];
-    return name && !registry_trouble(ask->cell)[0] &&
-           (!volume || (by_name && (volume->record.deleted || row->run == request_resolve)));
+        return !in_trouble ? COMMAND_NS : name ? PATIENCE_NS : 0;
+    if (by_name && row->run == request_resolve)
+        return patience_of(ask);
+    return name && !in_trouble && (!volume || (by_name && volume->record.deleted)) ? PATIENCE_NS
+                                                                                   : 0;
 }
 
 static void barrier_passed(struct barrier *barrier, enum err err)
 {
     struct ask *ask = OWNER(barrier, struct ask, barrier);
     const struct row *row = schema_find(SCHEMA_OF(rows), ask->json);
+    ask->is_current = err == OK;
     if (ask->cell->stopping)
         ask_fail(ask, ERR_BUSY, "PactFS is stopping.");
     else if (err == ERR_CONFLICT)
@@ -473,11 +478,10 @@ static void dispatch(struct ask *ask)
     } else if (waits && awaits_watch(ask)) {
         ask->timer.fire = run_again;
         cell->env->ops->timer_start(cell->env, &ask->timer, AGAIN_NS);
-    } else if (waits && needs_barrier(ask, row)) {
-        bool is_patient = row->when == COMMAND && !registry_trouble(cell)[0];
+    } else if (waits && barrier_ns(ask, row)) {
         ask->barrier = (struct barrier){.plane = &cell->plane,
                                         .name = json_get_string(ask->json, "volume"),
-                                        .timeout_ns = is_patient ? COMMAND_NS : PATIENCE_NS,
+                                        .timeout_ns = barrier_ns(ask, row),
                                         .done = barrier_passed};
         barrier_begin(&ask->barrier);
     } else {
