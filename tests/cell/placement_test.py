@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Contracts that name nodes: these get the replicas, with their votes, and the witness is who it shall be."""
+"""Placement: the nodes that a contract names get its replicas, votes and witness; primaries are spread; nodes leave only if enough stay."""
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
 from harness import cell
 
 
@@ -44,6 +47,26 @@ class Placement(cell.Case):
         self.good(stays, 'leave', node=witness)
         self.wait_for('another witness', lambda: self.replicas('v', stays).get(spare) == ('witness', 1))
         self.assertEqual(len(self.replicas('v', stays)), 3)
+
+    def test_spread_and_departure(self):
+        alpha, beta, gamma, delta = self.nodes
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda i: self.volume(f'v{i}', node=self.nodes[i]), range(4)))
+        volumes = self.good(alpha, 'volume-list')['volumes']
+        self.assertEqual([row['replicas'] for row in self.good(alpha, 'nodes')['nodes']], [3] * 4)
+        self.assertGreaterEqual(len({volume['view']['primary'] for volume in volumes}), 3)
+        self.assertRegex(gamma.log(), r'command volume-create name=v2, by user \d+ on gamma: done')
+
+        delta.end(signal.SIGTERM)  # the successor is away, so a departure cannot finish
+        with ThreadPoolExecutor(2) as pool:
+            asked = {node.name: pool.submit(at.ask, 'leave', node=node.name) for at, node in ((alpha, beta), (beta, gamma))}
+            self.wait_for('a refusal', lambda: any(answer.done() for answer in asked.values()))
+            refused, waiting = sorted(asked, key=lambda name: not asked[name].done())
+            self.assertIn('too few nodes', asked[refused].result()['error'])
+            self.bad(alpha, 'leave-cancel', node=refused, says=['is not leaving'])
+            self.good(gamma, 'leave-cancel', node=waiting)
+            self.assertIn('was cancelled', asked[waiting].result()['error'])
+        self.assertEqual([row['name'] for row in self.good(gamma, 'nodes')['nodes'] if row['leaving']], [])
 
     def test_refused(self):
         for contract, words, says in (('witness = omega', {}, ('omega', 'Alpha', 'delta')), ('votes = omega:2', {}, ('votes', 'omega')),

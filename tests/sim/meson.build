@@ -73,6 +73,7 @@ endif
 test('scenarios_quick', python, suite: ['sim', 'quick', 'computing'], timeout: 300, depends: pactfs, args: [files('scenarios_test.py'), pactfs])
 test('scenarios', python, suite: ['sim', 'computing'], timeout: 2400, depends: pactfs, priority: 1,
   args: [files('scenarios_test.py'), pactfs, pactfs_instrumented])
+test('large_cell', python, suite: ['sim', 'computing'], timeout: 300, depends: pactfs, args: [files('large_cell_test.py'), pactfs])
 test('sim_contracts', python, suite: ['sim', 'computing'], timeout: 300, args: [files('contracts_test.py'), pactfs])
 # What is broken is reported, made smaller, replayed; processes that die, hang, are interrupted.
 test('sim_test', python, suite: 'sim', timeout: 600, args: [files('sim_test.py'), pactfs, pactfs_instrumented])

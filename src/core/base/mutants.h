@@ -9,6 +9,7 @@
 #include "core/base/mutants_cast.h"
 #include "core/base/mutants_chunk.h"
 #include "core/base/mutants_client.h"
+#include "core/base/mutants_control.h"
 #include "core/base/mutants_locks.h"
 #include "core/base/mutants_migration.h"
 
@@ -241,6 +242,7 @@
     X(tolerance_ignores_registry, "a failover is taken to need no majority of the registry")       \
     MUTANT_TABLE_CLIENT(X)                                                                         \
     MUTANT_TABLE_LOCKS(X)                                                                          \
+    MUTANT_TABLE_CONTROL(X)                                                                        \
     MUTANT_TABLE_MIGRATION(X)                                                                      \
     MUTANT_TABLE_CHUNK(X)                                                                          \
     MUTANT_TABLE_APART(X)

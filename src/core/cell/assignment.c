@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "core/base/mark.h"
 #include "core/cell/controllers.h"
 #include "core/cell/edit.h"
 
@@ -62,7 +63,7 @@ static void note_away(const struct plane *plane, struct cell_volume *volume,
         INVARIANT(volume->away_count <= volume->record.replica_count);
     }
     for (uint32_t i = 0; i < volume->away_count; i++)
-        if (makes_progress(catalog, there, &volume->away[i]))
+        if (makes_progress(catalog, there, &volume->away[i]) && !MUTANT(repair_abandoned))
             volume->away[i].stalled_ns = now;
 }
 

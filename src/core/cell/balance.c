@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "core/base/mark.h"
 #include "core/cell/assignment.h"
 #include "core/cell/controllers.h"
 
@@ -77,7 +78,7 @@ static uint32_t better_primary(const struct plane *plane, const struct places_vi
             fewest = led;
         }
     }
-    return fewest + 2 <= own ? best : 0; /* BL1 */
+    return fewest + 2 <= own && !MUTANT(primaries_unbalanced) ? best : 0; /* BL1 */
 }
 
 static bool hand_over(struct plane *plane, struct cell_volume *volume, uint32_t to, const char *why)
@@ -176,7 +177,7 @@ bool balance_step(struct plane *plane, struct cell_volume *volume, const struct 
         plane->ops->export_state(plane, uuid) != EXPORT_NONE)
         return false;
     const struct key_entry *choice = catalog_key(catalog, record_key_uuid(key, "chosen", uuid));
-    if (choice->revision) { /* BL2 */
+    if (choice->revision && !MUTANT(choice_ignored)) { /* BL2 */
         uint32_t chosen = (uint32_t)strtoul((const char *)choice->value.data, NULL, 10);
         return may_take_over(plane, there, chosen) &&
                hand_over(plane, volume, chosen, "as an administrator chose");

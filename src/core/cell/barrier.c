@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "core/base/assert.h"
+#include "core/base/mark.h"
 #include "core/cell/edit.h"
 
 #define POLL_NS   (2 * CELL_MS)
@@ -52,7 +53,7 @@ static void look(struct env_timer *timer)
 {
     struct barrier *barrier = OWNER(timer, struct barrier, timer);
     uint8_t uuid[16];
-    if (!has_arrived(barrier)) {
+    if (!has_arrived(barrier) && !MUTANT(barrier_not_awaited)) {
         if (time_left(barrier))
             after(barrier, POLL_NS, look);
         else

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "core/base/mark.h"
 
 #define AGAIN_NS  (20 * CELL_MS) /* what came first has to arrive here by the watch */
 #define POLL_NS   (2 * CELL_MS)
@@ -87,8 +88,9 @@ static void claim_node(struct edit *edit, uint32_t node)
     char key[REGISTRY_KEY_MAX + 1];
     if (!edit_read(edit, record_key_number(key, "node", node))->revision)
         return;
-    edit_read(edit, record_key_number(key, PLACED_KEY, node));
-    edit_put_text(edit, key, "1");
+    edit_put_text(edit, record_key_number(key, PLACED_KEY, node), "1");
+    if (!MUTANT(placement_unclaimed))
+        edit_read(edit, key);
 }
 
 void edit_put_volume(struct edit *edit, const struct record_volume *record)
@@ -223,8 +225,11 @@ static bool keeps_subject(const struct edit *edit)
 static enum err make_command(struct edit *edit)
 {
     char key[REGISTRY_KEY_MAX + 1];
-    enum err err = !edit->subject.name[0] || keeps_subject(edit) ? edit->make(edit) : ERR_STALE;
-    edit_read(edit, COMMAND_KEY);
+    bool is_stale =
+        edit->subject.name[0] && !keeps_subject(edit) && !MUTANT(command_follows_volume);
+    enum err err = is_stale ? ERR_STALE : edit->make(edit);
+    if (!MUTANT(commands_unordered))
+        edit_read(edit, COMMAND_KEY);
     if (edit->subject.name[0])
         edit_read(edit, record_key_text(key, "name", edit->subject.name));
     if (edit->write_count)

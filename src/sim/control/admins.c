@@ -249,6 +249,8 @@ static void begin_request(struct env_timer *timer)
         return;
     }
     enum command_kind kind = (enum command_kind)kinds[below(admin, sizeof kinds)];
+    if (world_option(admin->world, "departures", 0) && below(admin, 2))
+        kind = COMMAND_LEAVE;
     prepare(admin, kind, below(admin, admin->world->names));
     admin->barrier = (struct barrier){
         .plane = admin->at->plane, .name = admin->name, .timeout_ns = 3 * SECOND, .done = look_up};

@@ -7,6 +7,7 @@
  *   volumes        that exist before the first fault (0)
  *   admins         who give commands at the same time (0)
  *   admin-ms       their mean pause (500)
+ *   departures     1: half of their commands remove a node (0)
  *   names          of volumes that they use (6)
  *   replicas-max   on one node (256)
  *   copy-ms        the longest copy of a volume (2000)

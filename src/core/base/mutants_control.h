@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * mutants_control.h: the deliberate bugs of a cell's commands and controllers. See mutants.h.
+ */
+#ifndef PACTFS_BASE_MUTANTS_CONTROL_H
+#define PACTFS_BASE_MUTANTS_CONTROL_H
+
+#define MUTANT_TABLE_CONTROL(X)                                                              \
+    X(commands_unordered, "a command is conditional only on the records that it changes")    \
+    X(command_follows_volume, "a command acts on a volume that has lost the name meanwhile") \
+    X(barrier_not_awaited, "a name is looked up in a catalog that lags")                     \
+    X(placement_unclaimed, "two primaries give a node replicas without seeing each other")   \
+    X(repair_abandoned, "a copy is given up after `replace`, although it makes progress")    \
+    X(primaries_unbalanced, "the primary role never moves to a node with fewer")             \
+    X(choice_ignored, "balancing moves a primary that an administrator chose")
+
+#endif
