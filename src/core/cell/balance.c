@@ -8,8 +8,8 @@
  *        returns to the node that was chosen.
  *   BL3  Only a volume whose replicas have all been in one view for a while is touched. A volume in
  *        use waits longer, because its clients lose their leases.
- *   BL4  A volume that keeps old versions is not balanced: another replica may lack them. Nor is any
- *        during an upgrade, because older nodes do not record an administrator's choice.
+ *   BL4  A volume that keeps old versions is not balanced: another replica may lack them. Nor is
+ *        any during an upgrade, because older nodes do not record an administrator's choice.
  *   BL5  Balancing moves at most one replica at a time from or to a node.
  */
 #include <stdlib.h>

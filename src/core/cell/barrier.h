@@ -4,8 +4,8 @@
  * watch may lag behind another node's change, but a read of the registry is linearisable.
  *
  * Invariants
- *   BR1  OK means that the catalog has reached COMMAND_KEY, and the key of `name`, as they were read
- *        after the barrier began. The second covers the renames of nodes before release 0.5.
+ *   BR1  OK means that the catalog has reached COMMAND_KEY, and the key of `name`, as they were
+ *        read after the barrier began. The second covers the renames of nodes before release 0.5.
  */
 #ifndef PACTFS_CORE_CELL_BARRIER_H
 #define PACTFS_CORE_CELL_BARRIER_H

@@ -24,7 +24,7 @@
 #include "core/replica/manager.h"
 
 #define PLANE_TICK_NS  (1000 * CELL_MS)
-#define CELL_DELETED_S (24 * 60 * 60) /* a deleted volume can be restored for so long */
+#define CELL_DELETED_S INT64_C(86400) /* a deleted volume can be restored for so long */
 
 struct cell;
 struct edit;

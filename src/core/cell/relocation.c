@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * relocation.c: an administrator moves a replica, or chooses the primary; see command.h. The command
- * only records the move. The volume's primary carries it out (core/membership/move.h).
+ * relocation.c: an administrator moves a replica, or chooses the primary; see command.h. The
+ * command only records the move. The volume's primary carries it out (core/membership/move.h).
  */
 #include <stdio.h>
 
