@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * replicas.c: a model of the replica managers. It has no data and no messages: a replica sees at
- * once whether another machine runs, and a copy only takes time. Views change by compare-and-swap in
- * the registry. Replicas that vote stay in the view while they are away.
+ * once whether another machine runs, and a copy only takes time. Views change by compare-and-swap
+ * in the registry. Replicas that vote stay in the view while they are away.
  */
 #include <stdlib.h>
 
