@@ -19,6 +19,7 @@
 #include "core/cell/keys.h"
 #include "core/contract/contract.h"
 #include "core/contract/traits.h"
+#include "core/membership/away.h"
 #include "core/registry/records.h"
 
 #define CELL_VOLUMES_MAX  4096u
@@ -186,6 +187,12 @@ static inline bool trusts_nobody(const struct cell_volume *volume)
 static inline bool cell_has_chunks(const struct cell_volume *volume)
 {
     return volume->sound && !volume->gone && volume->contract.data == DATA_CHUNKS;
+}
+
+/* Such a volume that is deleted, and not because it has moved to another cell. */
+static inline bool cell_may_restore_chunks(const struct cell_volume *volume)
+{
+    return cell_has_chunks(volume) && volume->record.deleted && !view_is_away(&volume->view);
 }
 
 #endif

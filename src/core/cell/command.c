@@ -4,11 +4,26 @@
  */
 #include "core/cell/command_private.h"
 
+/* CM4 */
+static bool is_barred_by_export(const struct cell_command *command)
+{
+    const struct plane *plane = command->edit.plane;
+    enum command_kind kind = command->kind;
+    return (kind == COMMAND_SET || kind == COMMAND_DELETE || kind == COMMAND_RELOCATE) &&
+           plane->ops->export_state(plane, command->identity.uuid) == EXPORT_COPYING;
+}
+
 static enum err with_volume(struct cell_command *command, volume_apply *apply)
 {
     const struct cell_volume *volume = edit_read_volume(&command->edit, command->identity.uuid);
     if (!volume)
         return err_say(&command->why, ERR_NO_VOLUME, "The volume is gone.");
+    if (is_barred_by_export(command))
+        return err_say(
+            &command->why, ERR_BUSY,
+            "The volume '%s' is moving to another cell. Wait for that, or: pactfs volume "
+            "move %s --cancel",
+            volume->record.name, volume->record.name);
     command->record = volume->record;
     return apply(command, volume);
 }
@@ -28,6 +43,8 @@ static enum err apply(struct cell_command *command)
         return with_volume(command, apply_restore);
     case COMMAND_PURGE:
         return with_volume(command, apply_purge);
+    case COMMAND_RELEASE:
+        return with_volume(command, apply_release);
     case COMMAND_RELOCATE:
         return with_volume(command, apply_relocate);
     case COMMAND_CHOOSE:

@@ -9,7 +9,8 @@
  *        is not deleted: both are written in one change.
  *   CM2  No command gives a node more replicas than it may have.
  *   CM3  No command leaves a node that is leaving without successors for its replicas.
- *   CM4  A volume has at most one move, and is not renamed during one.
+ *   CM4  A volume has at most one move, and is not renamed during one. While it is copied to
+ *        another cell, it is neither changed, renamed, deleted nor moved here.
  *   CM5  chosen/UUID says that an administrator has placed the volume: balancing leaves it alone.
  *        Its value is the node that shall be the primary, or 0.
  */
@@ -26,6 +27,7 @@ enum command_kind {
     COMMAND_DELETE,       /* [uuid] */
     COMMAND_RESTORE,      /* [uuid, name or ""] */
     COMMAND_PURGE,        /* [uuid] */
+    COMMAND_RELEASE,      /* [uuid]: a rescued volume may delete chunks again */
     COMMAND_RELOCATE,     /* [uuid, move, bytes]; with move.cancelled it cancels */
     COMMAND_CHOOSE,       /* [uuid, node]: CM5 */
     COMMAND_LEAVE,        /* [node] */

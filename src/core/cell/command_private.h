@@ -13,8 +13,8 @@ typedef enum err command_apply(struct cell_command *command);
 typedef enum err volume_apply(struct cell_command *command, const struct cell_volume *volume);
 
 command_apply apply_create, apply_leave, apply_cancel_leave;
-volume_apply apply_set, apply_rename, apply_delete, apply_restore, apply_purge, apply_relocate,
-    apply_choose;
+volume_apply apply_set, apply_rename, apply_delete, apply_restore, apply_purge, apply_release,
+    apply_relocate, apply_choose;
 
 /* CM3, for a volume with this record, contract and pins. With a sentence. */
 enum err departure_allows(const struct catalog *catalog, const struct record_volume *record,

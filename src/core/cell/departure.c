@@ -127,6 +127,38 @@ static enum err refuse_held(const struct cell_volume *held, const char *node,
                    name, held->contract.replicas, node, name, held->contract.replicas - 1);
 }
 
+/* Can every volume's chunks have all their copies without this node? */
+static enum err check_chunks(const struct catalog *catalog, uint32_t node, struct store_error *why)
+{
+    for (const struct cell_volume *v = catalog->volumes; v; v = v->next) {
+        if (cell_may_restore_chunks(v) && catalog_alive(catalog, node))
+            return err_say(why, ERR_NO_VIEW,
+                           "The node may have chunks of the deleted volume '%s', which can still "
+                           "be restored. First run pactfs volume restore %s, so that they can "
+                           "move, or pactfs volume purge %s",
+                           v->record.name, v->record.name, v->record.name);
+        if (!cell_has_chunks(v) || v->record.deleted)
+            continue;
+        uint32_t before = places_domains(catalog, &v->contract, &v->on, 0);
+        uint32_t after = places_domains(catalog, &v->contract, &v->on, node);
+        uint32_t fragments = v->contract.cold.data + v->contract.cold.parity;
+        if (after < before && after < fragments)
+            return err_say(why, ERR_NO_VIEW,
+                           "The cold chunks of '%s' have %u fragments, and without this node there "
+                           "are too few failure domains for them. Add a node first, or give the "
+                           "volume a code with fewer fragments.",
+                           v->record.name, fragments);
+        if (after < before && after < v->contract.replicas)
+            return err_say(
+                why, ERR_NO_VIEW,
+                "The chunks of '%s' have %u replicas, and without this node there are too few %s "
+                "for them. Add a node first, or: pactfs volume set %s replicas=%u",
+                v->record.name, v->contract.replicas, v->contract.by_rack ? "racks" : "nodes",
+                v->record.name, after);
+    }
+    return OK;
+}
+
 static const struct cell_node *read_node(struct cell_command *command)
 {
     char key[REGISTRY_KEY_MAX + 1];
@@ -149,8 +181,7 @@ static void put_leaving(struct cell_command *command, const struct cell_node *no
 
 enum err apply_leave(struct cell_command *command)
 {
-    struct plane *plane = command->edit.plane;
-    const struct catalog *catalog = &plane->catalog;
+    const struct catalog *catalog = &command->edit.plane->catalog;
     const struct cell_node *node = read_node(command);
     if (!node)
         return ERR_NOENT;
@@ -163,7 +194,7 @@ enum err apply_leave(struct cell_command *command)
     const struct cell_volume *held = command->unreplaced ? NULL : held_back(catalog, command->node);
     if (held)
         return refuse_held(held, node->record.name, &command->why);
-    if (!command->unreplaced && plane->ops->may_drain(plane, command->node, &command->why) != OK)
+    if (!command->unreplaced && check_chunks(catalog, command->node, &command->why) != OK)
         return ERR_NO_VIEW;
     if (!node->record.leaving)
         put_leaving(command, node, true);

@@ -26,6 +26,10 @@
 #define PLANE_TICK_NS  (1000 * CELL_MS)
 #define CELL_DELETED_S INT64_C(86400) /* a deleted volume can be restored for so long */
 
+/* s3/purge/UUID orders the deletion of a purged volume's S3 objects. Its value is the time of the
+ * volume's deletion if that has expired, and otherwise this. */
+#define PURGE_REQUESTED 1
+
 struct cell;
 struct edit;
 struct plane;
@@ -63,11 +67,7 @@ struct plane_ops {
     enum export_state (*export_state)(const struct plane *plane, const uint8_t uuid[16]);
     /* OK, or with a sentence: there is no such S3 store. */
     enum err (*check_store)(struct plane *plane, const char *name, struct store_error *why);
-    /* Adds the order to delete a purged volume's S3 objects. */
-    void (*purge_objects)(struct edit *edit, const struct cell_volume *volume, bool requested);
 
-    /* OK, or with a sentence: chunks cannot have all their copies without the node. */
-    enum err (*may_drain)(struct plane *plane, uint32_t node, struct store_error *why);
     struct node_chunks (*chunks_on)(struct plane *plane, uint32_t node);
     /* Removes the node's registry member and lists its certificates. Ends with departure_retired
      * (departure.h), later. */

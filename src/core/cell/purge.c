@@ -6,6 +6,7 @@
  *   PU1  Only a deleted volume is purged. It leaves purged/UUID, which lets its data be erased.
  *   PU2  A volume expires only by a clock that errs early, and not in a node's first seconds.
  */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/cell/command_private.h"
@@ -23,7 +24,7 @@ struct expiry {
 
 static void purge(struct edit *edit, const struct cell_volume *volume, bool requested)
 {
-    char key[REGISTRY_KEY_MAX + 1];
+    char key[REGISTRY_KEY_MAX + 1], note[24];
     const uint8_t *uuid = volume->record.identity.uuid;
     INVARIANT(volume->record.deleted && edit->condition_count > 0); /* PU1 */
     edit_delete(edit, record_key_uuid(key, "volume", uuid));
@@ -32,7 +33,10 @@ static void purge(struct edit *edit, const struct cell_volume *volume, bool requ
         edit_delete(edit, record_key_uuid(key, "view", uuid));
     edit_delete(edit, record_key_uuid(key, "on", uuid));
     edit_delete(edit, record_key_uuid(key, "chosen", uuid));
-    edit->plane->ops->purge_objects(edit, volume, requested);
+    (void)snprintf(note, sizeof note, "%lld",
+                   requested ? PURGE_REQUESTED : (long long)volume->record.deleted);
+    if (volume->sound && volume->contract.data == DATA_CHUNKS)
+        edit_put_text(edit, record_key_uuid(key, "s3/purge", uuid), note);
 }
 
 enum err apply_purge(struct cell_command *command, const struct cell_volume *volume)

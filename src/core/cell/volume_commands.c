@@ -319,3 +319,17 @@ enum err apply_restore(struct cell_command *command, const struct cell_volume *v
     take_name(command);
     return OK;
 }
+
+/* --- release --- */
+
+enum err apply_release(struct cell_command *command, const struct cell_volume *volume)
+{
+    if (!volume->record.chunks_held)
+        return err_say(
+            &command->why, ERR_INVAL,
+            "'%s' has no chunks to release: only a volume with data = chunks has, after a rescue.",
+            volume->record.name);
+    command->record.chunks_held = false;
+    edit_put_volume(&command->edit, &command->record);
+    return OK;
+}

@@ -100,11 +100,6 @@ static enum err check_store(struct plane *plane, const char *name, struct store_
     return cell_s3_check(plane->cell, name, why);
 }
 
-static enum err may_drain(struct plane *plane, uint32_t node, struct store_error *why)
-{
-    return drain_possible(plane->cell, node, why);
-}
-
 static struct node_chunks chunks_on(struct plane *plane, uint32_t node)
 {
     struct drained drained = drain_look(plane->cell, node, DRAIN_NODE);
@@ -164,8 +159,6 @@ void plane_host_open(struct cell *cell)
                                          .hand_over = hand_over,
                                          .export_state = export_state,
                                          .check_store = check_store,
-                                         .purge_objects = cell_s3_purge,
-                                         .may_drain = may_drain,
                                          .chunks_on = chunks_on,
                                          .retire = leave_retire};
     plane_init(&cell->plane, &(struct plane_options){.env = cell->env,

@@ -19,7 +19,6 @@
 #include "node/cell/cell_private.h"
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/drain.h"
-#include "node/cell/chunks/hold.h"
 #include "node/cell/chunks/scrub.h"
 #include "node/cell/commands.h"
 #include "node/cell/corrupt.h"

@@ -42,6 +42,7 @@ void request_volume_create(struct ask *ask);
 void request_volume_rename(struct ask *ask);
 void request_volume_set(struct ask *ask);
 void request_volume_delete(struct ask *ask);
+void request_volume_release(struct ask *ask);
 void request_volume_purge(struct ask *ask);
 void request_volume_restore(struct ask *ask);
 

@@ -13,8 +13,9 @@
 
 #define POLL_NS (300 * CELL_MS)
 
-static const char *const kind_words[COMMAND_KINDS] = {
-    "create", "set", "rename", "delete", "restore", "purge", "relocate", "choose", "leave", "stay"};
+static const char *const kind_words[COMMAND_KINDS] = {"create",  "set",   "rename",  "delete",
+                                                      "restore", "purge", "release", "relocate",
+                                                      "choose",  "leave", "stay"};
 
 struct request {
     struct cell_command command; /* first */
@@ -108,6 +109,7 @@ static uint32_t any_node(struct admin *admin)
 static void draw_contract(struct admin *admin, const struct cell_volume *volume)
 {
     bool votes = volume ? contract_traits(&volume->contract)->quorum : below(admin, 4) == 0;
+    bool chunks = volume ? volume->contract.preset == PRESET_LARGE : below(admin, 4) == 0;
     bool by_rack = below(admin, 4) == 0;
     unsigned replace_s = 8 + below(admin, 8);
     char witness[RECORD_NAME_MAX];
@@ -120,8 +122,8 @@ static void draw_contract(struct admin *admin, const struct cell_volume *volume)
                        "preset = mirror\nwitness = %s\nreplace = %us", witness, replace_s);
     else
         (void)snprintf(admin->contract, sizeof admin->contract,
-                       "preset = strong\nreplicas = %u\nreplace = %us\n%s", 2 + below(admin, 3),
-                       replace_s, by_rack ? "domain = rack\n" : "");
+                       "preset = %s\nreplicas = %u\nreplace = %us\n%s", chunks ? "large" : "strong",
+                       2 + below(admin, 3), replace_s, by_rack ? "domain = rack\n" : "");
 }
 
 static void draw_pins(struct admin *admin, struct cell_command *command)

@@ -88,17 +88,6 @@ static enum err check_store(struct plane *plane, const char *name, struct store_
     return err_say(why, ERR_NOENT, "There is no S3 store '%s'.", name);
 }
 
-static void purge_objects(struct edit *edit, const struct cell_volume *volume, bool requested)
-{
-    (void)edit, (void)volume, (void)requested;
-}
-
-static enum err may_drain(struct plane *plane, uint32_t node, struct store_error *why)
-{
-    (void)plane, (void)node, (void)why;
-    return OK;
-}
-
 static struct node_chunks chunks_on(struct plane *plane, uint32_t node)
 {
     (void)plane, (void)node;
@@ -205,8 +194,6 @@ void machine_start(struct machine *machine)
                                          .hand_over = replicas_hand_over,
                                          .export_state = export_state,
                                          .check_store = check_store,
-                                         .purge_objects = purge_objects,
-                                         .may_drain = may_drain,
                                          .chunks_on = chunks_on,
                                          .retire = retire};
     struct world *world = machine->world;

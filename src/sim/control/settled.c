@@ -118,7 +118,7 @@ static bool is_balanced(const struct judgement *j)
 static bool volume_is_settled(const struct judgement *j)
 {
     const struct volume_state *volume = j->volume;
-    uint32_t wanted = volume->contract.replicas, fit = 0, spare = 0,
+    uint32_t wanted = volume->contract.replicas, fit = 0, dead = 0, spare = 0,
              count = volume->record.replica_count;
     if (volume->on.count && volume->on.count < wanted)
         wanted = volume->on.count;
@@ -127,13 +127,14 @@ static bool volume_is_settled(const struct judgement *j)
         if (runs(j->world, node) && !view_has(&volume->view, node))
             return fails(j, "has a replica outside its view", node);
         fit += is_fit(j, node);
+        dead += !runs(j->world, node);
     }
     for (uint32_t n = 1; !spare && n <= j->world->last_number; n++)
         spare = is_spare(j, n) ? n : 0;
     if (fit < wanted)
         return !spare || fails(j, "lacks a replica, although there is a spare", spare);
-    if (volume->record.move.to)
-        return fails(j, "is still moving", volume->record.move.to);
+    if (volume->record.move.to) /* it may wait for a dead replica that has no successor */
+        return (dead && !spare) || fails(j, "is still moving", volume->record.move.to);
     if (count > wanted)
         return fails(j, "has a surplus replica", volume->record.replicas[count - 1]);
     return is_balanced(j);

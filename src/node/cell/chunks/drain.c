@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/cell/presence.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/chunks/report.h"
@@ -176,37 +175,6 @@ json_t *drain_progress(const struct drained *drained)
                      json_number(drained->bytes_most - drained->bytes), "bytes_total",
                      json_number(drained->bytes_most), "waits_for",
                      drained->waits_for[0] ? drained->waits_for : NULL);
-}
-
-enum err drain_possible(struct cell *cell, uint32_t node, struct store_error *why)
-{
-    for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next) {
-        if (cell_may_restore_chunks(v) && node_alive(cell, node))
-            return err_say(why, ERR_NO_VIEW,
-                           "The node may have chunks of the deleted volume '%s', which can still "
-                           "be restored. First run pactfs volume restore %s, so that they can "
-                           "move, or pactfs volume purge %s",
-                           v->record.name, v->record.name, v->record.name);
-        if (!cell_has_chunks(v) || v->record.deleted)
-            continue;
-        uint32_t before = places_domains(cell->catalog, &v->contract, &v->on, 0);
-        uint32_t after = places_domains(cell->catalog, &v->contract, &v->on, node);
-        uint32_t fragments = v->contract.cold.data + v->contract.cold.parity;
-        if (after < before && after < fragments)
-            return err_say(why, ERR_NO_VIEW,
-                           "The cold chunks of '%s' have %u fragments, and without this node there "
-                           "are too few failure domains for them. Add a node first, or give the "
-                           "volume a code with fewer fragments.",
-                           v->record.name, fragments);
-        if (after < before && after < v->contract.replicas)
-            return err_say(
-                why, ERR_NO_VIEW,
-                "The chunks of '%s' have %u replicas, and without this node there are too few %s "
-                "for them. Add a node first, or: pactfs volume set %s replicas=%u",
-                v->record.name, v->contract.replicas, v->contract.by_rack ? "racks" : "nodes",
-                v->record.name, after);
-    }
-    return OK;
 }
 
 /* --- at a primary --- */

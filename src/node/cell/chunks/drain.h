@@ -30,9 +30,6 @@ void drain_forget(struct cell *cell, uint32_t node, uint32_t disk);
 /* {"text", "bytes_done", "bytes_total", "waits_for"?} */
 json_t *drain_progress(const struct drained *drained);
 
-/* Can every volume's chunks have all their copies without this node? With a sentence. */
-enum err drain_possible(struct cell *cell, uint32_t node, struct store_error *why);
-
 /* "chunks-on" {volume, node, disk?}, at the volume's primary. */
 void request_chunks_on(struct ask *ask);
 

@@ -16,7 +16,4 @@
 /* Of a volume whose replica manager runs here. */
 bool hold_applies(struct cell *cell, struct cell_volume *volume);
 
-/* "volume-release" {volume} */
-void request_volume_release(struct ask *ask);
-
 #endif

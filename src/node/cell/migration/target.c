@@ -173,8 +173,7 @@ static void put_volume(struct admission *admission)
     volume.move = (struct replica_move){0};
     volume.replica_count = admission->record.count;
     memcpy(volume.replicas, admission->record.replicas, sizeof volume.replicas);
-    edit_expect(edit, record_key_uuid(key, "volume", uuid), old ? old->revision : 0);
-    edit_put(edit, key, record_encode_volume(&volume, &edit->arena));
+    edit_put_volume(edit, &volume);
     edit_put(edit, record_key_uuid(key, "view", uuid), record_encode_view(&away, &edit->arena));
     edit_delete(edit, record_key_uuid(key, "purged", uuid)); /* it may have been here before */
     if (old && old->revision && !old->record.deleted)

@@ -2,7 +2,7 @@
  *
  * purge.c: the cell's leader deletes the objects of volumes that are deleted for good. The note in
  * the registry stays until every store has been listed to its end and all deletions have succeeded.
- * It has the time of the deletion if the volume has expired, and REQUESTED otherwise.
+ * It has the time of the deletion if the volume has expired, and PURGE_REQUESTED otherwise.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,9 +14,7 @@
 #include "node/cell/s3/private.h"
 #include "node/quarantine.h"
 
-#define AGAIN_NS  (60000 * CELL_MS)
-#define REQUESTED 1
-#define NOTE_MAX  24u
+#define AGAIN_NS (60000 * CELL_MS)
 
 /* Moves `key` to the next one with this prefix; "" is before the first. False: there is none. */
 static bool next_key(const struct catalog *catalog, const char *prefix,
@@ -32,14 +30,6 @@ static bool next_key(const struct catalog *catalog, const char *prefix,
     }
     key[0] = '\0';
     return false;
-}
-
-void cell_s3_purge(struct edit *edit, const struct cell_volume *volume, bool requested)
-{
-    char key[REGISTRY_KEY_MAX + 1], *note = arena_alloc(&edit->arena, NOTE_MAX);
-    snprintf(note, NOTE_MAX, "%lld", requested ? REQUESTED : (long long)volume->record.deleted);
-    if (volume->sound && volume->contract.data == DATA_CHUNKS)
-        edit_put_text(edit, record_key_uuid(key, "s3/purge", volume->record.identity.uuid), note);
 }
 
 bool cell_s3_purges(struct cell *cell, struct edit *edit, const uint8_t volume[16])
@@ -114,7 +104,7 @@ static bool is_used_elsewhere(struct cell_s3 *s3, struct chunk_name name)
         return false;
     uint64_t deleted = strtoull((const char *)entry->value.data, NULL, 10),
              used = stamp_wall_ns((struct stamp){.time = name.copy});
-    return deleted > REQUESTED && used > deleted + CELL_TIME_TOLERANCE &&
+    return deleted > PURGE_REQUESTED && used > deleted + CELL_TIME_TOLERANCE &&
            used + QUARANTINE_S * CELL_TIME_SECOND > (uint64_t)cell_clock_earliest(s3->cell);
 }
 

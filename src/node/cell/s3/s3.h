@@ -37,8 +37,6 @@ void cell_s3_end(struct cell *cell);
 
 /* OK, or why a contract cannot name this store. */
 enum err cell_s3_check(struct cell *cell, const char *name, struct store_error *why);
-/* Into the edit that forgets a deleted volume: its objects are to go. */
-void cell_s3_purge(struct edit *edit, const struct cell_volume *volume, bool requested);
 /* Have they yet to go? Into the edit, unless that is NULL: it has to stay false. */
 bool cell_s3_purges(struct cell *cell, struct edit *edit, const uint8_t volume[16]);
 

@@ -42,11 +42,6 @@ void cell_chunks_purge(struct cell *cell, const struct cell_volume *volume)
     disks_purge(cell, volume->record.identity.uuid);
 }
 
-bool cell_may_restore_chunks(const struct cell_volume *volume)
-{
-    return cell_has_chunks(volume) && volume->record.deleted && !view_is_away(&volume->view);
-}
-
 struct listing {
     const struct host *host;
     struct chunk_servers *out;

@@ -21,7 +21,4 @@ void cell_chunks_purge(struct cell *cell, const struct cell_volume *volume);
 /* For the host's replica manager. It follows the volume's contract without a restart. */
 struct chunk_site cell_chunks_site(struct host *host);
 
-/* Such a volume that is deleted, and not because it has moved to another cell. */
-bool cell_may_restore_chunks(const struct cell_volume *volume);
-
 #endif

@@ -160,8 +160,7 @@ static enum err amending_make(struct edit *edit)
     record.replica_count = on.count;
     for (uint32_t i = 0; i < on.count; i++)
         record.replicas[i] = on.nodes[i] = amending->charter.members[i].node;
-    edit_expect(edit, record_key_uuid(key, "volume", amending->uuid), volume->revision);
-    edit_put(edit, key, record_encode_volume(&record, &edit->arena));
+    edit_put_volume(edit, &record);
     edit_put(edit, record_key_uuid(key, "on", amending->uuid), volume_on_print(&on, &edit->arena));
     return OK;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * volume_requests.c: the requests that change, rename, delete, restore and purge a volume.
+ * volume_requests.c: the requests that change, rename, delete, restore, purge and release a volume.
  */
 #include <stdio.h>
 
@@ -26,6 +26,8 @@ static json_t *answer_of(const struct cell_command *command)
                          (json_int_t)(command->record.deleted / 1000000000) + CELL_DELETED_S);
     case COMMAND_RESTORE:
         return json_pack("{s:b, s:s}", "ok", 1, "name", command->record.name);
+    case COMMAND_RELEASE:
+        return json_pack("{s:b}", "ok", 1);
     default:
         INVARIANT(command->kind == COMMAND_PURGE);
         return json_pack("{s:b, s:s}", "ok", 1, "uuid", uuid);
@@ -96,4 +98,9 @@ void request_volume_restore(struct ask *ask)
 void request_volume_purge(struct ask *ask)
 {
     run(ask, COMMAND_PURGE, ask_deleted_volume(ask));
+}
+
+void request_volume_release(struct ask *ask)
+{
+    run(ask, COMMAND_RELEASE, ask_volume(ask));
 }
