@@ -44,7 +44,7 @@ static void print_time(uint64_t s)
 
 static void print_status(const json_t *status)
 {
-    char a[32], b[32], c[32];
+    char a[32], b[32], c[32], held[256];
     const json_t *store = json_object_get(status, "store");
     const char *mount = json_get_string(status, "mount");
     const char *home = answer_text(status, "home");
@@ -64,8 +64,9 @@ static void print_status(const json_t *status)
            bytes(status, "cache_bytes", b));
     printf("data      %s in a log of %s; index %s\n", bytes(store, "live_bytes", a),
            bytes(store, "log_bytes", b), bytes(store, "index_bytes", c));
-    printf("disk      %s free of %s\n", bytes(store, "disk_available", a),
-           bytes(store, "disk_total", b));
+    printf("disk      %s free of %s%s\n", bytes(store, "disk_available", a),
+           bytes(store, "disk_total", b),
+           space_use_words(json_object_get(store, "disk_use"), held));
     if (json_get_true(store, "failed"))
         printf("state     STOPPED after a disk error: nothing more is written; see the log\n");
     else if (json_get_true(store, "full"))

@@ -156,7 +156,7 @@ static void check_local_volume(struct findings *f, const json_t *home)
         find(f, CRITICAL, "disk-full", "the volume is full");
     if (replica_damage(store))
         find(f, CRITICAL, "volume-damaged", "the volume is damaged");
-    check_space(f, home, NULL);
+    check_space(f, home, json_object_get(store, "disk_use"));
 }
 
 static void check_unused(struct findings *f, const json_t *home)

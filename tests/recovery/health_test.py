@@ -114,6 +114,21 @@ class Health(site.Case):
         self.assertTrue(second.is_running())
         self.assertIn('warning: this can stop the volume v', second.run('down', second.home, '--dry-run').stderr)
 
+    def test_what_fills_a_disk(self):
+        disk, node, local = self.disk('disk'), self.machine('node'), self.machine('local')
+        node.home, local.home = f'{disk}/node', f'{disk}/local'
+        node.init()
+        node.create('gone', 'replicas=1')
+        where = node.mount('gone')
+        site.write(f'{where}/file', os.urandom(40 << 20))
+        node.umount(where)
+        node.run('volume', 'delete', 'gone', '--yes')
+        local.up('--mount', self.path('mount'))
+        space = os.statvfs(disk)
+        subprocess.run(['fallocate', '-l', str(space.f_bavail * space.f_frsize - (10 << 20)), f'{disk}/other'], check=True)
+        until('doctor names the holders', lambda: re.search('free; held by other data.*deleted volumes', node.run('doctor', code=None).stdout))
+        self.assertIn('held by other data', local.run('status').stdout)
+
     def test_local_volume(self):
         machine, where = self.machine('local'), self.path('mount')
         machine.up('--mount', where)

@@ -108,6 +108,14 @@ void space_add_volume(struct space_use *use, struct store *store, const struct c
     use->bytes[HOLDER_CHUNKS] += unsplit;
 }
 
+void space_add_store(struct space_use *use, struct store *store, const struct contract *contract)
+{
+    struct store_status status;
+    store_status(store, &status);
+    space_add_volume(use, store, contract, 0);
+    use->bytes[HOLDER_LOG] += status.log_bytes - smaller(status.log_bytes, status.live_bytes);
+}
+
 void space_add_rest(struct space_use *use, uint64_t used)
 {
     INVARIANT(use->bytes[HOLDER_OTHER] == 0);

@@ -41,6 +41,8 @@ bool space_size_reached(const struct store *store, const struct contract *contra
  * to a thousand deleted files, so call it only when space is short. */
 void space_add_volume(struct space_use *use, struct store *store, const struct contract *contract,
                       uint64_t chunk_bytes);
+/* The same, of what the store takes on its own disk. */
+void space_add_store(struct space_use *use, struct store *store, const struct contract *contract);
 /* Whatever of `used` bytes has no holder yet is other data. */
 void space_add_rest(struct space_use *use, uint64_t used);
 /* Adds "; held by snapshots (80 MiB), files (20 MiB)", the largest first; nothing if not known. */

@@ -21,6 +21,7 @@
 #include "node/metrics/top.h"
 #include "node/metrics/volume.h"
 #include "node/service.h"
+#include "node/volume_health.h"
 
 #define PROGRESS_NS 50000000u
 
@@ -40,11 +41,12 @@ static void succeed(struct control_peer *peer)
     control_finish(peer, "{\"ok\":true}");
 }
 
-static json_t *store_json(struct store *store)
+static json_t *store_json(struct store *store, const struct contract *contract)
 {
     struct store_status s;
+    struct space_use use = {{0}};
     store_status(store, &s);
-    return json_pack(
+    json_t *json = json_pack(
         "{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, "
         "s:b, s:b, s:b}",
         "live_bytes", json_number(s.live_bytes), "log_bytes", json_number(s.log_bytes),
@@ -56,6 +58,12 @@ static json_t *store_json(struct store *store)
         json_number(s.problems), "unrepaired", json_number(s.unrepaired), "replayed_records",
         json_number(s.replayed_records), "full", s.full, "failed", s.failed, "cleaning", s.cleaning,
         "checkpointing", s.checkpointing);
+    if (s.full || space_is_scarce(s.disk_total, s.disk_available)) {
+        space_add_store(&use, store, contract);
+        space_add_rest(&use, s.disk_total - s.disk_available);
+        json_object_set_new(json, "disk_use", space_use_json(&use));
+    }
+    return json;
 }
 
 static json_t *service_json(struct node *node)
@@ -92,7 +100,7 @@ static void request_status(struct node *node, struct control_peer *peer, const s
         "home", json_name(node->home.path), "uuid", uuid, "mount",
         node->mount ? json_name(mount_dir(node->mount)) : NULL, "preset", "local", "resident_bytes",
         json_number(resident_bytes()), "cache_bytes", json_number(node->cache), "store",
-        store_json(node->store), "service", service_json(node));
+        store_json(node->store, &node->contract), "service", service_json(node));
     if (node->for_backup)
         json_object_set_new(status, "backup_pid", json_integer(getppid()));
     control_finish_json(peer, status);

@@ -228,7 +228,7 @@ static void add_storage(const struct cluster_node *leader, struct health_facts *
     f->full = store.full;
     f->size_reached = space_size_reached(leader->store, &f->contract);
     space_add_volume(&f->volume_use, leader->store, &f->contract, o.counts.bytes);
-    f->disk_use = f->volume_use;
+    space_add_store(&f->disk_use, leader->store, &f->contract);
     space_add_rest(&f->disk_use, sim_disk_used(leader->disk));
 }
 

@@ -51,17 +51,13 @@ static void add_volume(const struct cell *cell, struct count *count,
                        const struct cell_volume *volume)
 {
     struct store *store = host_store(volume);
-    struct store_status status;
     char uuid[33], dir[HOME_PATH_MAX + 64];
     if (volume->record.deleted && count->dir_count < CELL_VOLUMES_MAX) {
         record_uuid_print(volume->record.identity.uuid, uuid);
         snprintf(dir, sizeof dir, "%s/volumes/%s", cell->home.path, uuid);
         count->dirs[count->dir_count++] = allocated(strdup(dir));
     } else if (store) {
-        store_status(store, &status);
-        space_add_volume(&count->use, store, &volume->contract, 0);
-        if (status.log_bytes > status.live_bytes)
-            count->use.bytes[HOLDER_LOG] += status.log_bytes - status.live_bytes;
+        space_add_store(&count->use, store, &volume->contract);
     }
 }
 
