@@ -118,7 +118,7 @@ class Health(site.Case):
         disk, node, local = self.disk('disk'), self.machine('node'), self.machine('local')
         node.home, local.home = f'{disk}/node', f'{disk}/local'
         node.init()
-        node.create('gone', 'replicas=1')
+        node.run('volume', 'create', 'gone', 'replicas=2')
         where = node.mount('gone')
         site.write(f'{where}/file', os.urandom(40 << 20))
         node.umount(where)

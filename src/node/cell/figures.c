@@ -142,7 +142,7 @@ static void add_registry(const struct cell *cell, struct figures *figures)
     figures_add(figures, &registry_reachable, NULL, registry_trouble(cell)[0] == '\0');
     figures_add(figures, &registry_members, NULL, facts.count);
     figures_add(figures, &registry_running, NULL, tolerance_working_members(&facts));
-    if (facts.count)
+    if (cell->file.registry != CELL_REGISTRY_EXTERNAL)
         figures_add(figures, &registry_tolerated, NULL, tolerance_of_registry(&facts).failures);
     figures_add(figures, &registry_failed, NULL, (double)status->failed);
     figures_add_histogram(figures, &registry_took, reads.list, &status->reads);
