@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "admin/dry_run.h"
 #include "admin/hint.h"
@@ -26,6 +25,14 @@ static json_t *ask_certificates(const struct cell_home *home)
     return cell_ask(home, cell_request("certificates", NULL, NULL), CELL_ASK_MS);
 }
 
+/* As the node reads it, with leading zeros or 0x. */
+static bool has_serial(const json_t *row, const char *word)
+{
+    char *end;
+    const unsigned long long serial = strtoull(word, &end, 16);
+    return serial && !*end && serial == strtoull(answer_text(row, "serial"), NULL, 16);
+}
+
 static struct matches match(const json_t *answer, const char *word)
 {
     struct matches matches = {.valid = json_array()};
@@ -34,7 +41,7 @@ static struct matches match(const json_t *answer, const char *word)
         const json_t *one = json_array_get(all, i);
         const bool named = strcmp(answer_text(one, "name"), word) == 0;
         const bool valid = !json_get_true(one, "revoked"), of_node = answer_number(one, "node");
-        matches.serial |= strcasecmp(answer_text(one, "serial"), word) == 0;
+        matches.serial |= has_serial(one, word);
         matches.node |= named && of_node && valid;
         matches.machine |= named && !of_node;
         if (named && !of_node && valid)
@@ -114,6 +121,27 @@ static int revoke_named(const struct arguments *arguments, const struct cell_hom
     return EXIT_DONE;
 }
 
+/* The cell has no record of a guest, and knows one only while it is connected. */
+static bool is_connected_guest(const struct cell_home *home, const char *serial)
+{
+    json_t *answer = cell_ask(home, cell_request("guests", NULL, NULL), CELL_ASK_MS);
+    const json_t *guests = json_object_get(answer, "guests");
+    bool found = false;
+    for (size_t i = 0; i < json_array_size(guests); i++)
+        found |= has_serial(json_array_get(guests, i), serial);
+    json_decref(answer);
+    return found;
+}
+
+static int refuse_unlisted(const char *serial)
+{
+    return complain(
+        "no listed certificate and no connected guest has the serial %s, so nothing was "
+        "revoked; see: pactfs certificates. For a guest that is away, or a certificate "
+        "that a rescued registry lacks, add --force",
+        serial);
+}
+
 bool revoke_machine(const struct arguments *arguments, const struct cell_home *home,
                     const char *word, int *code)
 {
@@ -124,9 +152,14 @@ bool revoke_machine(const struct arguments *arguments, const struct cell_home *h
         return true;
     }
     struct matches matches = match(answer, word);
-    const bool is_serial = matches.serial || (hexadecimal && !matches.machine && !matches.node);
+    const bool unlisted = hexadecimal && !matches.serial && !matches.machine && !matches.node;
+    const bool is_serial =
+        matches.serial ||
+        (unlisted && (option_given(arguments, "--force") || is_connected_guest(home, word)));
     if (is_serial)
         *code = EXIT_DONE;
+    else if (unlisted)
+        *code = refuse_unlisted(word);
     else if (matches.machine)
         *code = revoke_named(arguments, home, word, &matches);
     else if (matches.node)

@@ -42,7 +42,9 @@ static const struct verb verbs[] = {
          "This cannot be undone. A name revokes all certificates of the clients and administrators "
          "that have it. The serial of a guest code revokes all guests that joined "
          "with it.",
-     .flags = FLAGS(DRY_RUN),
+     .flags =
+         FLAGS(FLAG("--force", NULL, "also a serial that is not listed, such as an absent guest's"),
+               DRY_RUN),
      .examples = "pactfs certificate revoke laptop",
      .as = "certificates --revoke=$1"},
     {.name = NULL},
