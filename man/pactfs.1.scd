@@ -171,6 +171,8 @@ See _docs/reference/security.md_.
 
 	Also spelled: certificate delete.
 
+	*--force*
+		also a serial that is not listed, such as an absent guest's
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -593,13 +595,15 @@ See _docs/guides/chunks.md_.
 	List the disks of all nodes.
 
 *pactfs disk add* _DIR_
-	Make this node store chunks on another disk too. DIR is a directory on a file system of its own. The command also adopts the disk of a lost node with its chunks, and accepts a disk that is ahead of a restored home.
+	Make this node store chunks on another disk too. DIR is a directory on a file system of its own. The command also replaces a failed disk at that path, adopts the disk of a lost node with its chunks, and accepts a disk that is ahead of a restored home.
 
 	Also spelled: disk create.
 
 *pactfs disk delete* _DIR_
-	Move a disk's chunks elsewhere, and stop using it. This also works for a disk that has failed. It continues if the command is interrupted; pactfs disk add stops it.
+	Move a disk's chunks elsewhere, and stop using it. This also works for a disk that has failed. It continues if the command is interrupted.
 
+	*--cancel*
+		stop the removal, and keep the disk
 	*--dry-run*
 		show what would happen, and change nothing
 

@@ -88,6 +88,8 @@ static int add(const struct arguments *arguments, const struct cell_home *home, 
         return print_answer(answer);
     if (answer_number(answer, "adopted_from"))
         printf("adopted from node %llu, with its chunks\n", answer_number(answer, "adopted_from"));
+    if (json_get_true(answer, "replaced"))
+        printf("it replaces the unavailable disk at that path, whose chunks are being repaired\n");
     if (json_get_true(answer, "accepted"))
         printf("the disk was ahead of this home; deletions on it are final again\n");
     json_decref(answer);
@@ -111,13 +113,25 @@ static int drain(const struct arguments *arguments, const struct cell_home *home
     }
     if (json || !answer_ok(answer))
         return print_answer(answer);
-    if (json_get_true(answer, "keeps_data"))
+    if (json_get_true(answer, "replaced"))
+        printf("%s was replaced by a new disk meanwhile, which stays\n", path);
+    else if (json_get_true(answer, "keeps_data"))
         printf("%s is removed, and can be unmounted. It keeps chunks that no volume lists; adding "
                "it again brings them back\n",
                path);
     else
         printf("%s is removed: its chunks are elsewhere, and it can be unmounted\n", path);
     json_decref(answer);
+    return EXIT_DONE;
+}
+
+static int keep(const struct arguments *arguments, const struct cell_home *home, const char *path)
+{
+    json_t *answer = ask_node(home, cell_request("disk-keep", "path", path));
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    json_decref(answer);
+    printf("the removal is cancelled; %s stays a disk of this node\n", path);
     return EXIT_DONE;
 }
 
@@ -153,6 +167,8 @@ static int change(const struct arguments *arguments, const struct cell_home *hom
     if (!text)
         return complain("the name %s is not UTF-8; mount the disk elsewhere", path);
     json_decref(text);
+    if (option_given(arguments, "--cancel"))
+        return keep(arguments, home, path);
     if (dry_run(arguments))
         return try_removal(arguments, home, path);
     return adds ? add(arguments, home, path) : drain(arguments, home, path);
@@ -171,6 +187,11 @@ int command_disk(const struct arguments *arguments)
     }
     if (dry_run(arguments) && strcmp(verb, "remove") != 0)
         return dry_run_unsupported(lists ? "disk list" : "disk add");
+    if (option_given(arguments, "--cancel") &&
+        (dry_run(arguments) || strcmp(verb, "remove") != 0)) {
+        complain("usage: pactfs disk delete --cancel DIR");
+        return EXIT_USAGE;
+    }
     struct cell_home *home = cell_home_find(arguments, NULL);
     int code = !home ? EXIT_FAILED : lists ? list(arguments, home) : change(arguments, home);
     free(home);

@@ -63,6 +63,22 @@ class Invitations(site.Case):
         self.assertIn("'other'", self.node.run('certificate', 'revoke', 'othre', code=1).stderr)
         self.assertIn('is a node', self.node.run('certificate', 'revoke', 'n1', code=1).stderr)
 
+    def test_an_unknown_serial_is_revoked_only_by_force(self):
+        laptop = self.joined('laptop', self.node.invite('--client'))
+        serial, = (row['serial'] for row in self.node.json('certificates')['certificates'] if row['name'] == 'laptop')
+        for words in ('certificates', '--revoke', serial[:-1]), ('certificate', 'revoke', f'{serial[1:]}0', '--dry-run'):
+            self.assertIn('nothing was revoked', self.node.run(*words, code=1).stderr)
+        self.node.run('certificate', 'revoke', serial[:-1], '--force')
+        laptop.run('volume', 'list')
+        self.node.run('certificate', 'revoke', serial.upper())
+        until('the laptop is refused', lambda: not laptop.succeeds('volume', 'list'))
+
+    def test_deletions_fail_on_unknown_names(self):
+        for words in (('invitation', 'delete', 'abc123'), ('grant', 'delete', 'abc123'), ('machine', 'delete', 'none'),
+                      ('s3', 'delete', 'none'), ('s3', 'delete', 'none', '--force'), ('quarantine', 'delete', 'none'),
+                      ('disk', 'delete', self.top), ('disk', 'delete', '--cancel', self.top)):
+            self.node.run(*words, code=1)
+
 
 if __name__ == '__main__':
     harness.main()

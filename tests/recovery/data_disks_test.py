@@ -3,6 +3,7 @@
 """Data disks outlive the homes and the nodes that they belong to."""
 import os
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import harness
 from harness import site, until
@@ -116,6 +117,31 @@ class DataDisks(site.Case):
         self.assert_reads(node, name)
         lost.up()
         until('the last owner drops the disk', lambda: 'adopted by another node' in lost.log())
+        self.assert_reads(node, name)
+
+    def test_a_failed_disk_is_replaced(self):
+        node, _ = self.cell(2, disk='500m')
+        disk = self.add_disk(node, 'disk')
+        node.create('v', 'replicas=2', 'data=chunks')
+        name = self.write(node, disk, disks=3)
+        with open(f'{node.home}/ballast', 'wb') as ballast:  # the home cannot take the chunks
+            space = os.statvfs(node.home)
+            os.posix_fallocate(ballast.fileno(), 0, space.f_bavail * space.f_frsize - (140 << 20))
+        run('umount', '--lazy', disk)
+        until('the disk is missed', lambda: states(node).get(disk) == 'unavailable')
+        self.assertIn('mounted', node.run('disk', 'add', disk, code=1).stderr)
+
+        with ThreadPoolExecutor(1) as pool:
+            removal = pool.submit(node.run, 'disk', 'delete', disk, code=1)
+            until('the removal waits', lambda: states(node).get(disk) == 'draining')
+            node.run('disk', 'delete', '--cancel', disk)
+            self.assertIn('cancelled', removal.result().stderr)
+            removal = pool.submit(node.run, 'disk', 'delete', disk)
+            until('the removal waits', lambda: states(node).get(disk) == 'draining')
+            self.disk('disk', '50g')
+            self.assertTrue(node.json('disk', 'add', disk)['replaced'])
+            self.assertIn('was replaced', removal.result().stdout)
+        until('the new disk has the chunks', lambda: filled(disk))
         self.assert_reads(node, name)
 
     def test_swapped_read_only_and_removed_disks(self):

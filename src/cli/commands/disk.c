@@ -12,16 +12,17 @@ static const struct verb disk_verbs[] = {
     {.name = "add create",
      .words = "DIR",
      .summary = "make this node store chunks on another disk too",
-     .text = "DIR is a directory on a file system of its own. The command also adopts the disk of "
-             "a lost node with its chunks, and accepts a disk that is ahead of a restored home.",
+     .text = "DIR is a directory on a file system of its own. The command also replaces a failed "
+             "disk at that path, adopts the disk of a lost node with its chunks, and accepts a "
+             "disk that is ahead of a restored home.",
      .examples = "pactfs disk add /mnt/disk2",
      .as = "disk add $1"},
     {.name = "delete",
      .words = "DIR",
      .summary = "move a disk's chunks elsewhere, and stop using it",
      .text = "This also works for a disk that has failed. It continues if the command is "
-             "interrupted; pactfs disk add stops it.",
-     .flags = FLAGS(DRY_RUN),
+             "interrupted.",
+     .flags = FLAGS(FLAG("--cancel", NULL, "stop the removal, and keep the disk"), DRY_RUN),
      .examples = "pactfs disk delete /mnt/disk2",
      .as = "disk remove $1"},
     {.name = NULL},

@@ -301,6 +301,8 @@ static const struct row rows[] = {
     {{"disk-remove", SINCE_0_3, REQUEST_REPEATABLE | REQUEST_LOCAL | REQUEST_DRY_RUN,
       {NEEDS(TEXT, "path"), MAY(FLAG, "again")}},
      GATE_NODE, AFTER_REGISTRY, request_disk_remove},
+    {{"disk-keep", SINCE_0_5, REQUEST_LOCAL, {NEEDS(TEXT, "path")}},
+     GATE_NODE, AT_ONCE, request_disk_keep},
     {{"disk-present", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(NUMBER, "number")}},
      GATE_NODE, AT_ONCE, request_disk_present},
     {{"objects-needed", SINCE_0_4, REQUEST_REPEATABLE,

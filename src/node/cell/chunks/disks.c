@@ -33,6 +33,7 @@ struct disk {
     struct cell *cell;
     uint32_t number;
     bool draining, drained, removed;
+    bool successor; /* it has replaced another disk at its path, since the node started */
     struct thread_pool *workers;
     struct env_job look;
     uint64_t looks_ns;        /* since when that job runs; 0: it does not */
@@ -393,6 +394,7 @@ static bool set_draining(struct ask *ask, struct disk *disk, bool draining)
         return false;
     }
     disk->drained &= draining;
+    disk->successor &= !draining;
     if (was != draining)
         drain_forget(ask->cell, ask->cell->file.node, disk->number);
     tell_server(disk);
@@ -404,6 +406,7 @@ struct adding {
     struct ask *ask;
     struct disk_label label;
     bool owner_asked;
+    bool replaced; /* DK6 */
     const char *home;
     struct disk_generation generation;
     enum err err;
@@ -425,30 +428,39 @@ static void label_now(struct env_job *job)
                                          &adding->error);
 }
 
-/* A disk that is mounted elsewhere now keeps its number, and so its copies. */
+/* A disk that is mounted elsewhere now keeps its number, and so its copies. DK6. */
 static enum err list_labelled(struct cell *cell, struct adding *adding)
 {
     struct disk *moved = disk_find(cell, NULL, adding->label.number);
-    if (moved && (moved->seen.present || moved->drained))
+    struct disk *former = disk_find(cell, adding->label.path, 0);
+    if (moved && moved != former && (moved->seen.present || moved->drained))
         return err_say(&adding->error, ERR_EXIST, "That is a copy of the disk %.300s.",
                        moved->path);
+    if (moved && former && moved != former) { /* `former` may be where `moved` was */
+        former->seen.present = false;
+        move_to(former, moved->path);
+        former = NULL;
+    }
+    struct disk *old = moved ? moved : former;
     struct disk *disk = disk_new(cell, adding->label.number, adding->label.path);
-    if (moved)
-        moved->removed = true;
+    if (old)
+        old->removed = true;
     enum err err = save(cell, &adding->error);
     disk->removed = err != OK;
-    if (moved) {
-        moved->removed = err == OK;
-        tell_server(moved);
+    if (old) {
+        old->removed = err == OK;
+        tell_server(old);
     }
     if (err != OK)
         return err;
+    adding->replaced = disk->successor = former && !moved;
     disk->seen = (struct disk_seen){
         .present = true, .device = adding->label.device, .generation = adding->generation};
     drain_forget(cell, cell->file.node, disk->number);
     tell_server(disk);
     look_later(disk);
-    journal("the disk %s is added", disk->path);
+    journal("the disk %s is added%s", disk->path,
+            disk->successor ? ", in place of a failed one" : "");
     return OK;
 }
 
@@ -458,11 +470,11 @@ static void end_adding(struct adding *adding)
     struct cell *cell = adding->ask->cell;
     enum err err = adding->err != OK ? adding->err : list_labelled(cell, adding);
     cell->disks->adds = false;
-    if (err == OK && previous && previous != cell->file.node)
-        ask_finish(adding->ask,
-                   json_pack("{s:b, s:o}", "ok", 1, "adopted_from", json_number(previous)));
-    else if (err == OK)
-        ask_done(adding->ask);
+    bool adopted = previous && previous != cell->file.node;
+    if (err == OK)
+        ask_finish(adding->ask, json_pack("{s:b, s:o*, s:o*}", "ok", 1, "adopted_from",
+                                          adopted ? json_number(previous) : NULL, "replaced",
+                                          adding->replaced ? json_true() : NULL));
     else
         ask_fail(adding->ask, err, "%s", adding->error.text);
     free(adding);
@@ -539,6 +551,7 @@ static void add_new(struct ask *ask, const char *path)
     record_uuid_print(cell->file.uuid, label->cell);
     snprintf(label->path, sizeof label->path, "%s", path);
     label->node = cell->file.node;
+    label->replaces = disk_find(cell, path, 0) != NULL;
     while (!label->number || disk_find(cell, NULL, label->number))
         label->number = (uint32_t)(cell->env->ops->random(cell->env) % DRAIN_NODE);
     fstat(cell->home.fd, &home);
@@ -565,17 +578,29 @@ void request_disk_add(struct ask *ask)
     }
     if (ask->cell->disks->adds || (known && known->drained))
         ask_fail(ask, ERR_BUSY, "Another disk is being added or removed. Try again.");
-    else if (known && !known->seen.present)
-        ask_fail(ask, ERR_EXIST,
-                 "The disk that the node knows at %.200s is not mounted there. Mount it; or, if "
-                 "this one replaces it, first remove the old one with pactfs disk remove.",
-                 path);
-    else if (known && set_draining(ask, known, false))
-        accept_known(ask, known);
     else if (!known && count == CHUNK_DISKS_MAX)
         ask_fail(ask, ERR_LIMIT, "A node has at most %u disks beside its home.", CHUNK_DISKS_MAX);
-    else if (!known)
+    else if (!known || !known->seen.present)
         add_new(ask, path);
+    else if (set_draining(ask, known, false))
+        accept_known(ask, known);
+}
+
+void request_disk_keep(struct ask *ask)
+{
+    const char *path = asked_path(ask);
+    if (!path)
+        return;
+    struct disk *disk = disk_find(ask->cell, path, 0);
+    if (!disk)
+        ask_fail(ask, ERR_NOENT, "%.300s is not a disk of this node. See: pactfs disk list", path);
+    else if (!disk->draining)
+        ask_fail(ask, ERR_INVAL, "%.300s is not being removed. See: pactfs disk list", path);
+    else if (disk->drained)
+        ask_fail(ask, ERR_BUSY,
+                 "The disk is empty already, and its removal is ending. Add it again afterwards.");
+    else if (set_draining(ask, disk, false))
+        ask_done(ask);
 }
 
 static json_t *removal_of(const struct cell *cell, const char *path)
@@ -609,8 +634,11 @@ void request_disk_remove(struct ask *ask)
         ask_finish(ask, removal_of(ask->cell, path));
     } else if (!disk) {
         ask_fail(ask, ERR_NOENT, "%.300s is not a disk of this node. See: pactfs disk list", path);
+    } else if (again && !disk->draining && disk->successor) {
+        ask_finish(ask, json_pack("{s:b, s:b, s:b}", "ok", 1, "removed", 1, "replaced", 1));
     } else if (again && !disk->draining) {
-        ask_fail(ask, ERR_CONFLICT, "The disk was added again meanwhile, and stays.");
+        ask_fail(ask, ERR_CONFLICT,
+                 "The removal was cancelled, or the disk was added again meanwhile. It stays.");
     } else if (restorable) {
         refuse_removal(ask, disk, restorable->record.name);
     } else if (ask->dry_run) {

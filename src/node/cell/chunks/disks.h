@@ -8,10 +8,12 @@
  *        Without it the directory is neither read nor written.
  *   DK2  No two disks share a file system: their space would count twice, and they fail together.
  *   DK3  A disk is taken off the list only when it is drained (drain.h) and has no copy of a volume
- *        that can be restored, or by DK5. That deletes no copy.
+ *        that can be restored, or by DK5 or DK6. That deletes no copy.
  *   DK4  The loop never waits for a disk but the home. Each has its own threads.
  *   DK5  A node adopts a disk of its cell by writing its own number into the label, unless the
  *        last owner answers that it has the disk. A node drops a disk whose label names another.
+ *   DK6  A disk that is added at the path of an unavailable one replaces it, and the primaries
+ *        repair its copies. The old disk keeps its label, so it can be added again with its copies.
  */
 #ifndef PACTFS_NODE_CELL_DISKS_H
 #define PACTFS_NODE_CELL_DISKS_H
@@ -35,10 +37,11 @@ void disks_figures(struct cell *cell, struct figures *figures);
 
 /* "disk-present" {number} -> {present} */
 void request_disk_present(struct ask *ask);
-/* On the control socket. "disk-add" {path} -> {adopted_from?, accepted?}; it ends the draining of a
+/* On the control socket. "disk-add" {path} -> {adopted_from?, accepted?, replaced?}; it ends the draining of a
  * disk, and accepts one that is ahead. "disk-remove" {path, again?} -> {removed, keeps_data,
- * progress}; ask again until it is removed. Its dry run -> {used, present}. */
+ * progress}; ask again until it is removed. Its dry run -> {used, present}. "disk-keep" {path} cancels it. */
 void request_disk_add(struct ask *ask);
 void request_disk_remove(struct ask *ask);
+void request_disk_keep(struct ask *ask);
 
 #endif

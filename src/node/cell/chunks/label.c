@@ -32,7 +32,7 @@ static enum err failed(struct store_error *error, const char *path)
 
 static enum err check_place(struct disk_label *label, struct store_error *error)
 {
-    struct stat st;
+    struct stat st, root;
     struct statfs fs;
     if (stat(label->path, &st) != 0 || statfs(label->path, &fs) != 0)
         return failed(error, label->path);
@@ -53,6 +53,11 @@ static enum err check_place(struct disk_label *label, struct store_error *error)
                            "%.300s is on the same file system as %s, so it adds no space. Is the "
                            "disk mounted?",
                            label->path, i ? "another disk of this node" : "the node's home");
+    if (label->replaces && stat("/", &root) == 0 && root.st_dev == st.st_dev)
+        return err_say(error, ERR_EXIST,
+                       "The disk that the node knows at %.300s is not mounted there. Mount it, or "
+                       "the disk that replaces it.",
+                       label->path);
     label->device = st.st_dev;
     return OK;
 }

@@ -13,6 +13,7 @@ struct disk_label {
     char path[COPY_ROOT_MAX];
     char cell[33]; /* its UUID */
     uint32_t node;
+    bool replaces; /* the node lists an unavailable disk at this path */
     uint32_t
         previous; /* in: the node whose disk may be adopted, or 0; out: the label's node, or 0 */
     dev_t taken[CHUNK_DISKS_MAX + 1]; /* the file systems of the other disks */
