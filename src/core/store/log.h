@@ -117,6 +117,7 @@ struct spare_job {
     struct env_file *files[SPARE_BATCH];
     uint32_t size;                /* of each */
     uint32_t first, wanted, made; /* numbers from `first` on */
+    uint32_t essential;           /* so many are tried even if no space is reported */
     enum err err;
     bool busy;
 };

@@ -13,6 +13,9 @@
  * those held back. So that new data does not use them up, one start after another, the head is
  * closed to it when deletions would get no other, once the index has grown by what was written.
  *
+ * The env may report less space than there is, to keep some for other files. Only the spares of
+ * the cleaner and of one deletion may use that: without them no space could be freed.
+ *
  * The segments of an empty store have limits.first_bytes. Their size doubles as the store grows, or
  * for a record that needs it, up to limits.segment_bytes. The spares are enlarged before the head,
  * so each can take what the cleaner moves out of any segment. That happens on the loop, because a
@@ -27,6 +30,7 @@
 #define AHEAD_FAST 5u /* when the log went through a segment in less than FAST_NS */
 #define FAST_NS    UINT64_C(500000000)
 #define INDEX      1u  /* spares that the next checkpoint may need */
+#define ESSENTIAL  2u  /* spares, for the cleaner and for a deletion */
 #define OUTGROWN   4u  /* segments of one size that a store fills before the size doubles */
 #define ROOMY      12u /* segments of the new size that the disk must have room for then */
 #define RETRY_NS   UINT64_C(1000000000) /* between attempts on a full disk */
@@ -38,6 +42,13 @@ uint32_t spare_count(const struct store *store)
          i > 0 && store->segments.items[i - 1]->state == SEGMENT_SPARE; i--)
         n++;
     return n;
+}
+
+static bool disk_offers(const struct store *store, uint64_t bytes)
+{
+    struct env_space space;
+    return store->env->ops->dir_space(store->env, store->path, &space) != OK || !space.total ||
+           space.available >= bytes;
 }
 
 /* --- the size of segments --- */
@@ -70,9 +81,12 @@ static enum err reserve_all(struct store *store, uint32_t size)
     uint32_t first = first_unsealed(store), at = store->segments.count;
     enum err err = OK;
     INVARIANT(!store->log.head || items[first] == store->log.head);
+    bool grows = size > store->log.segment_size;
     while (at > first && !err)
         if (items[--at]->reserved < size)
-            err = ops->file_reserve(items[at]->file, size);
+            err = grows && !disk_offers(store, size - items[at]->reserved)
+                      ? ERR_NOSPC
+                      : ops->file_reserve(items[at]->file, size);
     for (; at < store->segments.count; at++) {
         if (items[at]->reserved >= size)
             continue;
@@ -147,8 +161,10 @@ void spare_make(struct spare_job *spare)
     spare->made = 0;
     spare->err = OK;
     while (spare->made < spare->wanted && !spare->err) {
-        spare->err =
-            make_one(store, spare->first + spare->made, spare->size, &spare->files[spare->made]);
+        bool allowed = spare->made < spare->essential || disk_offers(store, spare->size);
+        spare->err = !allowed ? ERR_NOSPC
+                              : make_one(store, spare->first + spare->made, spare->size,
+                                         &spare->files[spare->made]);
         spare->made += !spare->err;
     }
     snprintf(seg, sizeof seg, "%s/seg", store->path);
@@ -201,7 +217,8 @@ enum err spare_first(struct store *store)
     struct spare_job spare = {.store = store,
                               .size = store->log.segment_size,
                               .first = store->segments.last_number + 1,
-                              .wanted = 1};
+                              .wanted = 1,
+                              .essential = 1};
     spare_make(&spare);
     take_over(&spare);
     store->full = store->scarce = spare.err == ERR_NOSPC;
@@ -254,6 +271,7 @@ void spare_kick(struct store *store)
     spare->first = store->segments.last_number + 1;
     spare->wanted = wanted - spare_count(store);
     spare->wanted = spare->wanted < SPARE_BATCH ? spare->wanted : SPARE_BATCH;
+    spare->essential = spare_count(store) < ESSENTIAL ? ESSENTIAL - spare_count(store) : 0;
     store->segments.last_number += spare->wanted;
     spare->busy = true;
     store->env->ops->submit(store->env, &spare->job);

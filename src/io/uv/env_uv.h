@@ -44,6 +44,9 @@ void env_uv_wait(struct env *env, struct env_wait *wait);
  * index_lmdb_limit. */
 void env_uv_cache(struct env *env, size_t bytes);
 
+/* From now on dir_space reports so many bytes less as available on the file system of `fd`. */
+void env_uv_reserve(struct env *env, int fd, uint64_t bytes);
+
 /* Whether reads for later go without workers; known after the first of them. */
 bool env_uv_reads_by_ring(const struct env *env);
 /* How many of them the kernel has not answered yet; 0 where workers read. */

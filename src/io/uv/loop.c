@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include "core/base/assert.h"
@@ -40,8 +41,9 @@ struct uv_env {
     uint64_t jobs; /* submitted, not yet done */
     struct alarm *alarms;
     struct reads *reads;
-    struct waits *waits; /* NULL: there was none yet */
-    size_t cache;        /* 0: what an index takes by itself */
+    struct waits *waits;                              /* NULL: there was none yet */
+    size_t cache;                                     /* 0: what an index takes by itself */
+    _Atomic uint64_t reserved_bytes, reserved_device; /* workers read them */
 };
 
 static struct uv_env *uv_env_of(const struct env *env)
@@ -242,6 +244,26 @@ void env_uv_cache(struct env *env, size_t bytes)
 
 /* --- the table --- */
 
+static enum err dir_space(struct env *env, const char *path, struct env_space *out)
+{
+    const struct uv_env *uv = uv_env_of(env);
+    uint64_t reserved = uv->reserved_bytes;
+    struct stat st;
+    enum err err = posix_dir_space(env, path, out);
+    if (err == OK && reserved && stat(path, &st) == 0 && st.st_dev == uv->reserved_device)
+        out->available -= out->available < reserved ? out->available : reserved;
+    return err;
+}
+
+void env_uv_reserve(struct env *env, int fd, uint64_t bytes)
+{
+    struct stat st;
+    if (fstat(fd, &st) != 0)
+        return;
+    uv_env_of(env)->reserved_device = st.st_dev;
+    uv_env_of(env)->reserved_bytes = bytes;
+}
+
 static const struct env_ops uv_ops = {
     .wall_ns = wall_ns,
     .expiry_ns = expiry_ns,
@@ -264,7 +286,7 @@ static const struct env_ops uv_ops = {
     .dir_make = posix_dir_make,
     .dir_sync = posix_dir_sync,
     .dir_list = posix_dir_list,
-    .dir_space = posix_dir_space,
+    .dir_space = dir_space,
     .file_remove = posix_file_remove,
     .file_rename = posix_file_rename,
     .index_open = index_open,

@@ -325,6 +325,12 @@ static enum err index_open(struct env *env, const char *path, struct env_index *
     return main->ops->index_open(main, path, out);
 }
 
+static enum err dir_space(struct env *env, const char *path, struct env_space *out)
+{
+    struct env *main = ((struct strand *)env)->main;
+    return main->ops->dir_space(main, path, out);
+}
+
 /* --- to the main loop --- */
 
 struct main_call {
@@ -456,6 +462,7 @@ struct strand *strand_new(struct env *main, uint32_t workers)
     s->ops.timer_stop = timer_stop;
     s->ops.file_read_later = read_later;
     s->ops.index_open = index_open;
+    s->ops.dir_space = dir_space;
     s->env.ops = &s->ops;
     s->main = main;
     s->main_thread = pthread_self();
