@@ -236,6 +236,9 @@ static void print_registry(const json_t *registry)
     else if (i == 2)
         printf(": both are needed until a third node joins");
     putchar('\n');
+    if (tolerance_working_members(&quorum) < quorum.wanted)
+        json_array_foreach(json_object_get(registry, "faults"), i, member)
+            printf("warning   %s: %s\n", answer_text(member, "name"), answer_text(member, "text"));
 }
 
 static void print_refused(const json_t *refused)

@@ -23,9 +23,9 @@
 #include "cli/volume_migrate.h"
 #include "core/base/assert.h"
 #include "core/base/settings.h"
+#include "core/cell/members.h"
 #include "core/discovery/srv.h"
 #include "core/registry/invitation.h"
-#include "core/registry/membership.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/machines/discovery.h"
@@ -211,6 +211,8 @@ static int check_code(const struct arguments *arguments, const char *code)
 struct joining_state {
     bool known; /* the registry knows that the node runs: from then on it gets replicas */
     unsigned nodes, running, members;
+    unsigned unfit;     /* running nodes whose etcd is missing or too old */
+    char obstacle[320]; /* the last of them, and why */
 };
 
 static struct joining_state joining_state(const struct cell_home *home)
@@ -227,6 +229,12 @@ static struct joining_state joining_state(const struct cell_home *home)
         state.nodes++;
         state.running += alive;
         state.members += json_get_true(node, "registry");
+        for (enum member_fault f = MEMBER_FAULT_NO_ETCD; alive && f <= MEMBER_FAULT_OLD_ETCD; f++)
+            if (strcmp(answer_text(node, "member_fault"), member_fault_name(f)) == 0) {
+                state.unfit++;
+                snprintf(state.obstacle, sizeof state.obstacle, "%.64s: %s",
+                         answer_text(node, "name"), member_fault_text(f));
+            }
     }
     json_decref(answer);
     return state;
@@ -251,6 +259,10 @@ static int wait_until_joined(const struct cell_home *home)
         uint64_t now = uv_hrtime();
         if (state.known && !registry_grows(home, &state))
             return EXIT_DONE;
+        if (state.known && state.unfit && state.nodes - state.unfit < REGISTRY_MEMBERS)
+            return complain("the node has joined and is running, but the registry cannot grow to "
+                            "three members, so no node may fail yet. Node %s",
+                            state.obstacle);
         if (state.known + state.running + state.members > best) {
             best = state.known + state.running + state.members;
             wait_heard(&wait);
@@ -310,6 +322,8 @@ static int joined(const struct arguments *arguments, const char *home,
                made->cell, home);
     if (!json)
         warn_of_name(home);
+    if (made->warning[0])
+        complain("%s", made->warning);
     if (!made->node && made->role != ROLE_GUEST)
         learn_ring(home);
     if (made->node && !option_given(arguments, "--no-start"))

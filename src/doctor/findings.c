@@ -225,6 +225,11 @@ static void check_members(struct findings *f)
     if (quorum.count < quorum.wanted)
         find(f, WARNING, "registry-incomplete", "the registry has only %u of %u members%s",
              quorum.count, quorum.wanted, effect);
+    if (tolerance_working_members(&quorum) >= quorum.wanted)
+        return;
+    EACH (fault, json_object_get(status_of(current_node(f->facts)), "registry"), "faults")
+        find(f, WARNING, "registry-member-fault", "%s: %s", answer_text(fault, "name"),
+             answer_text(fault, "text"));
 }
 
 static void check_cell(struct findings *f)

@@ -367,6 +367,10 @@ json_t *plan_members(const json_t *facts)
                             quorum.members[i].name);
     if (quorum.count >= quorum.wanted)
         return NULL;
+    EACH (fault, json_object_get(status_of(current_node(facts)), "registry"), "faults")
+        if (text_is(fault, "fault", "old-etcd") || text_is(fault, "fault", "no-etcd"))
+            return step_new("install-etcd", "Install the cell's version of etcd on %s.",
+                            answer_text(fault, "name"));
     return step_new("wait", "Wait a minute while the registry gets its members. Then read the "
                             "log and HOME/registry/etcd.log of a node without one.");
 }

@@ -1,16 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Nodes keep what they need without the registry, and clear etcd's space alarm."""
+"""Nodes keep what they need without the registry, and look after its members and their space."""
 import base64
 import http.client
 import json
 import os
 import pathlib
+import shutil
 import ssl
 import unittest
 
 import harness
 from harness import site, until
+from harness.processes import run
 
 
 def etcd(node, path, **request):
@@ -106,6 +108,50 @@ class SpaceAlarm(site.Case):
         until('the alarm is cleared', lambda: 'alarm is cleared' in node.log())
         until('the registry takes changes', lambda: node.succeeds('invite'))
         self.assertLess(int(etcd(node, 'maintenance/status')['dbSize']), 32 << 20)
+
+
+def members(node):
+    return {row['name'] for row in node.json('nodes', code=None).get('nodes', ()) if row['registry']}
+
+
+class Members(site.Case):
+    def test_an_older_etcd_is_named_until_it_is_upgraded(self):
+        first, _ = self.cell(2)
+        program, older = shutil.which('etcd'), pathlib.Path(self.path('older'))
+        older.write_text('#!/bin/sh\necho etcd Version: 3.1.0\n', encoding='utf-8')
+        older.chmod(0o755)
+        third = self.machine('third')
+        words = [third.program, 'join', first.invite(), third.home, '--listen', third.address, '--name', third.name]
+        script = 'mount --bind "$0" "$1" && shift && exec "$@"'
+        said = third.execute(['unshare', '--mount', 'sh', '-c', script, str(older), program, *words], code=1).stderr
+        third.adopt()
+        self.assertIn('etcd version 3.1 is older', said)
+        self.assertIn('cannot grow', said)
+        for command in 'status', 'doctor':
+            until(f'{command} names the cause', lambda command=command: 'upgrade etcd' in first.run(command, code=None).stdout)
+        run('nsenter', f'--mount=/proc/{third.pid}/ns/mnt', 'umount', program)
+        until('the registry has grown', lambda: len(members(first)) == 3)
+
+    def test_a_full_volume_leaves_room_for_a_member(self):
+        node, _ = self.cell(2, disk='400m')
+        node.create('v', 'replicas=2')
+        where = node.mount('v')
+        self.assertIn('No space', node.execute(['dd', 'if=/dev/zero', f'of={where}/all', 'bs=1M', 'oflag=sync'], code=1).stderr)
+        self.assertGreater(shutil.disk_usage(node.home).free, 64_000_000)  # one of etcd's logs
+        os.remove(f'{where}/all')
+        until('the space is free again', lambda: node.execute(
+            ['dd', 'if=/dev/zero', f'of={where}/new', 'bs=1M', 'count=20', 'conv=fsync'], code=None).returncode == 0)
+
+    @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'takes a minute: PACTFS_SOAK=1')
+    def test_a_spare_replaces_a_dead_member(self):
+        dead, second, _, spare = self.cell(4)
+        dead.kill()
+        until('the spare has a member', lambda: members(spare) == {'n2', 'n3', 'n4'})
+        dead.up()
+        until('the old data is erased', lambda: not os.path.exists(f'{dead.home}/registry/etcd/member'))
+        self.assertEqual(dead.json('quarantine', 'list')['entries'], [])
+        second.kill()
+        until('the registry takes changes', lambda: spare.succeeds('invite'))
 
 
 if __name__ == '__main__':

@@ -226,6 +226,8 @@
     X(step_left_out, "the second step of a large commit changes nothing")                          \
     X(joint_commits_unprepared, "the first commits though another has not prepared")               \
     X(probe_not_sent, "nobody looks for deadlocks over several volumes")                           \
+    /* the registry's members */                                                                   \
+    X(members_remove_unchecked, "a voter is removed although the others are no majority")          \
     /* limits for users and directories */                                                         \
     X(quota_unchecked, "a limit can be exceeded")                                                  \
     X(quota_never_shrinks, "what is removed still counts for its owner and directory")             \

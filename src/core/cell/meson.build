@@ -13,6 +13,7 @@ core_sources += files(
   'health_space.c',
   'health_watch.c',
   'keys.c',
+  'members.c',
   'places.c',
   'plane.c',
   'presence.c',

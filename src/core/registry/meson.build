@@ -1,1 +1,1 @@
-core_sources += files('invitation.c', 'membership.c', 'records.c')
+core_sources += files('invitation.c', 'records.c')

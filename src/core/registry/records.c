@@ -208,6 +208,7 @@ struct bytes record_encode_node(const struct record_node *node, struct arena *ar
     m.wire_version = node->wire_version;
     m.release = data_of_text(node->release);
     m.registry = node->registry;
+    m.member_fault = node->member_fault;
     m.leaving = node->leaving;
     m.read_only = node->read_only;
     m.joined = node->joined;
@@ -223,6 +224,7 @@ static bool node_of(const Pactfs__NodeRecord *m, struct record_node *out)
     out->wire_version = m->wire_version;
     out->release[0] = '\0';
     out->registry = m->registry;
+    out->member_fault = m->member_fault;
     out->leaving = m->leaving;
     out->read_only = m->read_only;
     out->joined = m->joined;

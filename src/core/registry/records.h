@@ -56,6 +56,7 @@ struct record_node {
     uint32_t wire_version;
     char release[RECORD_NAME_MAX]; /* of its program; empty before 0.4.0 */
     bool registry;                 /* runs a member of the registry */
+    uint32_t member_fault;         /* of that member, or why it has none: core/cell/members.h */
     bool leaving;                  /* gets no replicas any more */
     bool read_only;                /* in alive/N: the disk of its home refuses writes */
     int64_t joined;

@@ -158,6 +158,16 @@ static bool read_members(const struct reading *r, const json_t *members, const j
     return true;
 }
 
+uint32_t etcd_version_read(const char *text)
+{
+    if (!text)
+        return 0;
+    char *end;
+    unsigned long major = strtoul(text + strcspn(text, "0123456789"), &end, 10);
+    unsigned long minor = *end == '.' ? strtoul(end + 1, NULL, 10) : 100;
+    return major > 0 && major < 100 && minor < 100 ? (uint32_t)(100 * major + minor) : 0;
+}
+
 /* --- alarms --- */
 
 static bool says_no_space(const json_t *value)
@@ -207,7 +217,9 @@ static bool read_object(const struct reading *r, const json_t *object)
     out->succeeded = json_is_true(json_object_get(object, "succeeded"));
     out->created = json_is_true(json_object_get(object, "created"));
     out->canceled = json_is_true(json_object_get(object, "canceled"));
+    out->version = etcd_version_read(json_string_value(json_object_get(object, "etcdcluster")));
     return read_number(json_object_get(object, "header"), "revision", &out->revision) &&
+           read_number(json_object_get(object, "header"), "member_id", &out->responder) &&
            read_range(r, json_object_get(object, "kvs")) &&
            read_events(r, json_object_get(object, "events")) &&
            read_number(object, "ID", &out->lease) && read_number(object, "TTL", &out->ttl) &&

@@ -7,9 +7,6 @@
  *       that one said that it did not make the change.
  *   A2  TIMEOUT when it may have been received, REGISTRY when not.
  *   A3  An endpoint that failed is left, for all asks; the one that answered last is stayed with.
- *   A4  The deadline doubles, BACKOFF_MOST times at most, while tries keep timing out, and halves
- *       when they have stopped. A timeout closes the connection, and each retry costs a slow etcd
- *       another TLS handshake: with a fixed deadline it would never catch up.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,10 +24,6 @@
 #define CODE_UNIMPLEMENTED    12
 #define CODE_UNAUTHENTICATED  16
 
-#define BACKOFF_MOST  2u
-#define BACKOFF_AFTER 3u  /* deadlines: longer than etcd takes to elect a leader */
-#define BACKOFF_CALM  10u /* likewise, without a timeout */
-
 static void ask_try(struct ask *ask);
 static bool ready(const struct ask *ask);
 static void set_again(struct client *client);
@@ -39,39 +32,6 @@ static uint64_t time_left(const struct ask *ask)
 {
     uint64_t now = uv_hrtime();
     return ask->until > now ? ask->until - now : 0;
-}
-
-/* --- A4 --- */
-
-static void note_timeout(struct client *client)
-{
-    uint64_t now = uv_hrtime(), deadline = client->registry.deadline_ns;
-    if (now - client->backoff.last > 2 * deadline)
-        client->backoff.since = now;
-    client->backoff.last = now;
-    if (now - client->backoff.since < BACKOFF_AFTER * deadline ||
-        client->backoff.doublings == BACKOFF_MOST)
-        return;
-    client->backoff.doublings++;
-    client->backoff.since = now;
-    client->registry.deadline_ns *= 2;
-}
-
-static void note_answer(struct client *client)
-{
-    uint64_t now = uv_hrtime();
-    if (!client->backoff.doublings ||
-        now - client->backoff.last < BACKOFF_CALM * client->registry.deadline_ns)
-        return;
-    client->backoff.doublings--;
-    client->backoff.since = client->backoff.last = now;
-    client->registry.deadline_ns /= 2;
-}
-
-void client_reset_backoff(struct client *client)
-{
-    client->registry.deadline_ns >>= client->backoff.doublings;
-    client->backoff.doublings = 0;
 }
 
 /* --- endpoints --- */
@@ -99,10 +59,12 @@ void client_rotate(struct client *client, size_t from, const char *why)
 
 static void client_good(struct client *client, size_t at)
 {
-    if (at < client->url_count)
+    if (at < client->url_count) {
         client->current = at;
+        client->endpoints[at].failed = 0;
+    }
     client->trouble[0] = 0;
-    note_answer(client);
+    backoff_note_answer(client);
 }
 
 /* --- asks --- */
@@ -120,6 +82,7 @@ static void release(struct ask *ask)
 {
     text_free(&ask->url);
     text_free(&ask->body);
+    free(ask->direct);
     free(ask);
 }
 
@@ -202,17 +165,23 @@ static void refused(struct ask *ask, const struct etcd_answer *answer)
 }
 
 /* The last try has what is left of the time: when that was little, an earlier one knows more. */
+static bool hardly_tried(const struct ask *ask)
+{
+    return ask->call.late && ask->call.timeout_ms < client_share_ms(ask->client);
+}
+
 static const char *reason(const struct ask *ask)
 {
-    bool hardly_tried = ask->call.late && ask->call.timeout_ms < client_share_ms(ask->client);
-    return hardly_tried && ask->client->trouble[0] ? NULL : ask->call.why;
+    return hardly_tried(ask) && ask->client->trouble[0] ? NULL : ask->call.why;
 }
 
 static void not_answered(struct ask *ask)
 {
     client_rotate(ask->client, ask->at, reason(ask));
+    if (!hardly_tried(ask))
+        backoff_suspend(ask->client, ask->at);
     if (ask->call.late)
-        note_timeout(ask->client);
+        backoff_note_timeout(ask->client);
     if (ask->call.outcome != HTTP_NOT_SENT)
         ask->maybe = true;
     if (ask->maybe && ask->kind->once)
@@ -248,7 +217,10 @@ static void on_done(struct http_call *call)
         snprintf(call->why, sizeof call->why, "sends an answer that is not etcd's (HTTP %ld)",
                  call->status);
     }
-    if (call->outcome != HTTP_ANSWERED) {
+    if (ask->direct) {
+        bool good = call->outcome == HTTP_ANSWERED && !answer.error;
+        finish(ask, good ? OK : ERR_TIMEOUT, good ? &answer : NULL);
+    } else if (call->outcome != HTTP_ANSWERED) {
         not_answered(ask);
     } else if (answer.error) {
         refused(ask, &answer);
@@ -272,7 +244,7 @@ static bool ready(const struct ask *ask)
         client_want_lease(client);
         return false;
     }
-    return true;
+    return ask->pinned != NO_PIN || backoff_choose(client);
 }
 
 static void ask_try(struct ask *ask)
@@ -283,14 +255,14 @@ static void ask_try(struct ask *ask)
     ask->tries++;
     text_clear(&ask->url);
     text_clear(&ask->body);
-    text_add(&ask->url, "%s%s", client->urls[ask->at], ask->kind->path);
+    text_add(&ask->url, "%s%s", ask->direct ? ask->direct : client->urls[ask->at], ask->kind->path);
     ask->kind->build(ask, &ask->body);
     bool all = ask->kind->once || ask->pinned != NO_PIN; /* its time at one endpoint */
     ask->call = (struct http_call){
         .url = text_string(&ask->url),
         .body = text_string(&ask->body),
         .once = ask->kind->once,
-        .connect_ms = share < left ? share : left,
+        .connect_ms = share < left && ask->pinned == NO_PIN ? share : left,
         .timeout_ms = all || left < share ? left : share,
         .done = on_done,
         .ctx = ask,
@@ -308,6 +280,7 @@ static bool look_at_one(struct client *client, uint64_t now)
         if (ask->verdict) {
             finish(ask, ask->verdict, NULL);
         } else if (ask->until <= now) {
+            backoff_note_expiry(client);
             finish(ask, ask->maybe ? ERR_TIMEOUT : ERR_REGISTRY, NULL);
         } else if (ready(ask)) {
             ask_try(ask);
@@ -348,7 +321,7 @@ static void set_again(struct client *client)
 void asks_kick(struct client *client)
 {
     for (struct ask *ask = client->asks; ask; ask = ask->next)
-        if (!ask->under_way && (ask->kind->needs_base || ask->kind->needs_lease))
+        if (!ask->under_way && ask->pinned == NO_PIN)
             ask->held_until = 0;
     set_again(client);
 }
@@ -393,5 +366,14 @@ struct ask *ask_pinned(struct client *client, const struct ask_kind *kind, size_
     struct ask *ask = ask_new(client, kind, NULL, deadline_ns);
     ask->pinned = (int)at;
     hold(ask, 0);
+    return ask;
+}
+
+struct ask *ask_direct(struct client *client, const struct ask_kind *kind, void *ctx,
+                       const char *url)
+{
+    struct ask *ask = ask_pinned(client, kind, 0, client->registry.deadline_ns);
+    ask->ctx = ctx;
+    ask->direct = allocated(strdup(url));
     return ask;
 }

@@ -254,16 +254,16 @@ static void on_log(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 static char any_source_34[] = "ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION=true";
 static char any_source_36[] = "ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION=true";
 
-/* Is `program` etcd 3.6 or later, by its "etcd Version: 3.6.4"? The child asks before each start:
- * the loop must not wait for it, and etcd may be upgraded while a node runs. */
-static bool knows_new_option(const char *program, char *const *environment)
+/* By its "etcd Version: 3.6.4". The child asks before each start: the loop must not wait for it,
+ * and etcd may be upgraded while a node runs. */
+static uint32_t version_of(const char *program, char *const *environment)
 {
     static char name[] = "etcd", option[] = "--version";
     char *const arguments[] = {name, option, NULL};
     char said[256] = "";
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0)
-        return false;
+        return 0;
     pid_t pid = _Fork(); /* libuv's handler of fork would close these descriptors as its own */
     if (pid == 0) {
         dup2(ends[1], 1);
@@ -277,9 +277,7 @@ static bool knows_new_option(const char *program, char *const *environment)
     close(ends[0]);
     if (pid > 0)
         process_wait(pid);
-    char *dot = said + strcspn(said, "0123456789");
-    long major = strtol(dot, &dot, 10), minor = *dot == '.' ? strtol(dot + 1, NULL, 10) : 0;
-    return major > 3 || (major == 3 && minor >= 6);
+    return etcd_version_read(said);
 }
 
 /* Between fork and exec: only what is safe there. */
@@ -289,7 +287,7 @@ static _Noreturn void become(struct etcd_child *child)
     char *environment[] = {
         path, memory, NULL, child->proxy[0] ? child->proxy : NULL, child->no_proxy, NULL};
     process_isolate((struct streams){PROCESS_NULL, child->pipe_end, child->pipe_end});
-    environment[2] = knows_new_option(child->program, environment) ? any_source_36 : any_source_34;
+    environment[2] = version_of(child->program, environment) >= 306 ? any_source_36 : any_source_34;
     execve(child->program, child->arguments, environment);
     _exit(127);
 }
@@ -423,6 +421,19 @@ static bool find_program(const char *name, char out[PATH_MOST])
             return true;
     }
     return false;
+}
+
+void etcd_installed_check(struct etcd_installed *installed)
+{
+    char program[PATH_MOST], *const environment[] = {NULL};
+    struct stat st;
+    if (!find_program("etcd", program) || stat(program, &st) != 0) {
+        *installed = (struct etcd_installed){0};
+        return;
+    }
+    if (!installed->version || installed->inode != st.st_ino || installed->changed != st.st_ctime)
+        *installed =
+            (struct etcd_installed){version_of(program, environment), st.st_ino, st.st_ctime};
 }
 
 static enum err prepare(struct etcd_child *child, struct store_error *error)

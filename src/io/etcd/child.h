@@ -59,6 +59,15 @@ bool etcd_child_cut(const struct etcd_child *child);
 /* Ends it at once, without a word; it is started again as when it dies. */
 void etcd_child_kill(struct etcd_child *child);
 
+/* Zero it at first. */
+struct etcd_installed {
+    uint32_t version; /* as etcd_version_read gives it; 0: there is no etcd that runs */
+    ino_t inode;
+    time_t changed;
+};
+/* Blocks. It runs the program only if that has changed since the last call. */
+void etcd_installed_check(struct etcd_installed *installed);
+
 /* Has a member left its data in `dir` (options->dir)? Where there is none, etcd would begin a new
  * life, whatever it is told. */
 bool etcd_data_there(const char *dir);

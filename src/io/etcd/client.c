@@ -24,6 +24,11 @@ static void read_build(struct ask *ask, struct text *body)
     etcd_ask_range(body, ask->client->prefix, read ? read->key : "!", read && read->prefix);
 }
 
+void client_build_probe(struct ask *ask, struct text *body)
+{
+    etcd_ask_probe(body, ask->client->prefix);
+}
+
 static size_t bytes_of(const struct etcd_answer *answer)
 {
     size_t bytes = 0;
@@ -319,7 +324,8 @@ enum err registry_etcd_urls(struct registry *registry, const char *urls, struct 
     memcpy(client->urls, fresh, count * sizeof *fresh);
     client->url_count = count;
     client->current = 0;
-    client_reset_backoff(client);
+    backoff_reset(client);
+    asks_kick(client);
     watching_moved(client);
     return OK;
 }
@@ -407,16 +413,6 @@ static void http_closed(void *ctx)
         uv_close(handles[i], handle_closed);
 }
 
-static void revoke_answered(struct ask *ask, enum err err, const struct etcd_answer *answer)
-{
-    (void)err; /* without an answer it ends by itself */
-    (void)answer;
-    http_close(ask->client->http, http_closed, ask->client);
-}
-
-static const struct ask_kind revoke_kind = {
-    .path = "/v3/lease/revoke", .build = lease_build, .answered = revoke_answered};
-
 static void drop_asks(struct client *client)
 {
     while (client->asks) {
@@ -427,6 +423,17 @@ static void drop_asks(struct client *client)
         ask_free(ask);
     }
 }
+
+static void revoke_answered(struct ask *ask, enum err err, const struct etcd_answer *answer)
+{
+    (void)err; /* without an answer it ends by itself */
+    (void)answer;
+    drop_asks(ask->client); /* trials */
+    http_close(ask->client->http, http_closed, ask->client);
+}
+
+static const struct ask_kind revoke_kind = {
+    .path = "/v3/lease/revoke", .build = lease_build, .answered = revoke_answered};
 
 void registry_etcd_close(struct registry *registry, void (*done)(void *ctx), void *ctx)
 {

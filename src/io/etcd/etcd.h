@@ -15,7 +15,8 @@
  *   E3  The members of our own etcd change as soon as they can: etcd would wait until all have been
  *       in touch for 5 s, in which the loss of one of two stops the registry. What that guards
  *       against is for who changes them: members are added as learners, which etcd lets vote only
- *       when they have caught up, and none is removed that the others need for a majority.
+ *       when they have caught up, and none is removed that the others need for a majority
+ *       (core/cell/members.h).
  */
 #ifndef PACTFS_IO_ETCD_ETCD_H
 #define PACTFS_IO_ETCD_ETCD_H
@@ -81,10 +82,15 @@ struct etcd_member {
     char name[64]; /* "": has not started yet */
     char peer_url[288], client_url[288];
     bool learner; /* gets the log, does not vote yet */
+    bool works;   /* after ETCD_MEMBERS_PROBE: it answered a linearisable read */
 };
 
+/* 100 * major + minor of the first version in the text, such as "3.4.23"; 0: none, or NULL. */
+uint32_t etcd_version_read(const char *text);
+
 enum etcd_members_what {
-    ETCD_MEMBERS_LIST,
+    ETCD_MEMBERS_LIST,    /* as one member knows them, and the cluster's version */
+    ETCD_MEMBERS_PROBE,   /* likewise, but reads from each voter, and lists at one that works */
     ETCD_MEMBERS_ADD,     /* peer_url, as a learner; CONFLICT: another learner is there still;
                              AGAIN: not all members have been in touch for five seconds */
     ETCD_MEMBERS_UPDATE,  /* id, peer_url: it is elsewhere now */
@@ -103,7 +109,9 @@ struct etcd_members {
     struct store_error error;
     struct etcd_member members[ETCD_MEMBERS_MAX]; /* after it */
     size_t count;
-    void *impl;
+    uint32_t version; /* of the cluster, as etcd_version_read gives it; 0: not known */
+    /* private */
+    size_t awaited;
 };
 void registry_etcd_members(struct registry *registry, struct etcd_members *call);
 

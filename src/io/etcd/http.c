@@ -118,6 +118,8 @@ static void set_tls(const struct http *http, CURL *easy)
 static void set_post(const struct http *http, struct talk *talk)
 {
     talk->body = bytes_from(talk->call->body);
+    if (!talk->body.len)
+        return;
     curl_easy_setopt(talk->easy, CURLOPT_POST, 1L);
     curl_easy_setopt(talk->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)talk->body.len);
     curl_easy_setopt(talk->easy, CURLOPT_HTTPHEADER, http->headers);

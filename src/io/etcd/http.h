@@ -34,7 +34,8 @@ struct http_call {
     const char *url, *body;          /* must live until done */
     uint32_t timeout_ms, connect_ms; /* timeout_ms 0: no end */
     bool once;
-    /* NULL: `body` is posted as JSON, and the next four are not used. They live until done. */
+    /* NULL: `body` is posted as JSON (GET if it is empty), and the next four are not used. They
+     * live until done. */
     const char *method;
     struct bytes payload;       /* of a PUT */
     const char *const *headers; /* ended by NULL */

@@ -39,6 +39,7 @@ void etcd_ask_member(struct text *out, uint64_t id); /* promote, or remove */
 /* All kinds of answers in one; what an answer has not is zero. Memory is the arena's. */
 struct etcd_answer {
     uint64_t revision;           /* of the registry; etcd's */
+    uint64_t responder;          /* the member that answered */
     bool succeeded;              /* a change's conditions held */
     struct registry_item *items; /* of a range, or the events of a watch; etcd's revisions */
     size_t count;
@@ -51,6 +52,7 @@ struct etcd_answer {
     uint64_t member;      /* that was added */
     bool space_alarm;     /* in a status, or a list of alarms */
     uint64_t full_member; /* in a list of alarms: one that is out of space */
+    uint32_t version;     /* of the cluster, as etcd_version_read gives it */
     const char *error;    /* NULL: none */
     int code;             /* gRPC's */
 };

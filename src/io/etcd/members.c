@@ -11,7 +11,7 @@
 static void build(struct ask *ask, struct text *body)
 {
     const struct etcd_members *call = ask->ctx;
-    if (call->what == ETCD_MEMBERS_LIST)
+    if (call->what == ETCD_MEMBERS_LIST || call->what == ETCD_MEMBERS_PROBE)
         text_add(body, "{}");
     else if (call->what == ETCD_MEMBERS_ADD)
         etcd_ask_member_add(body, call->peer_url);
@@ -38,6 +38,80 @@ static enum err meaning(enum etcd_members_what what, enum err err, const char *e
     return err;
 }
 
+/* --- what follows a list --- */
+
+static void build_nothing(struct ask *ask, struct text *body)
+{
+    (void)ask, (void)body;
+}
+
+static void version_answered(struct ask *ask, enum err err, const struct etcd_answer *answer)
+{
+    struct etcd_members *call = ask->ctx;
+    call->version = err == OK ? answer->version : 0;
+    call->done(call);
+}
+
+static const struct ask_kind version_kind = {
+    .path = "/version", .build = build_nothing, .answered = version_answered};
+
+/* The first list may have come from a member that lags. Without a second one nothing is proven. */
+static void listed_again(struct ask *ask, enum err err, const struct etcd_answer *answer)
+{
+    struct etcd_members *call = ask->ctx;
+    struct etcd_member members[ETCD_MEMBERS_MAX];
+    size_t count = err == OK ? answer->member_count : call->count;
+    memcpy(members, err == OK ? answer->members : call->members, sizeof members);
+    for (size_t i = 0; i < count; i++) {
+        members[i].works = false;
+        for (size_t k = 0; k < call->count && err == OK; k++)
+            members[i].works |= call->members[k].id == members[i].id && call->members[k].works;
+    }
+    memcpy(call->members, members, sizeof members);
+    call->count = count;
+    ask_direct(ask->client, &version_kind, call, ask->direct);
+}
+
+static const struct ask_kind list_again_kind = {
+    .path = "/v3/cluster/member/list", .build = build, .answered = listed_again};
+
+static void probes_over(struct client *client, struct etcd_members *call)
+{
+    for (size_t i = 0; i < call->count; i++)
+        if (call->members[i].works) {
+            ask_direct(client, &list_again_kind, call, call->members[i].client_url);
+            return;
+        }
+    call->done(call);
+}
+
+static void probe_answered(struct ask *ask, enum err err, const struct etcd_answer *answer)
+{
+    struct etcd_members *call = ask->ctx;
+    INVARIANT(call->awaited > 0);
+    for (size_t i = 0; i < call->count && err == OK; i++) /* another may have taken its address */
+        call->members[i].works |= call->members[i].id == answer->responder;
+    if (--call->awaited == 0)
+        probes_over(ask->client, call);
+}
+
+static const struct ask_kind probe_kind = {
+    .path = "/v3/kv/range", .build = client_build_probe, .answered = probe_answered};
+
+static void probe_all(struct client *client, struct etcd_members *call)
+{
+    call->awaited = 0;
+    for (const struct etcd_member *m = call->members; m < call->members + call->count; m++)
+        if (!m->learner && m->client_url[0]) {
+            ask_direct(client, &probe_kind, call, m->client_url);
+            call->awaited++;
+        }
+    if (!call->awaited)
+        probes_over(client, call);
+}
+
+/* --- calls --- */
+
 static void answered(struct ask *ask, enum err err, const struct etcd_answer *answer)
 {
     struct etcd_members *call = ask->ctx;
@@ -54,11 +128,19 @@ static void answered(struct ask *ask, enum err err, const struct etcd_answer *an
         if (call->what == ETCD_MEMBERS_ADD)
             call->id = answer->member;
     }
-    call->done(call);
+    if (!err && call->what == ETCD_MEMBERS_PROBE)
+        probe_all(ask->client, call);
+    else if (!err && call->what == ETCD_MEMBERS_LIST)
+        ask_begin(ask->client, &version_kind, call, ask->client->registry.deadline_ns);
+    else
+        call->done(call);
 }
 
 static const struct ask_kind kinds[] = {
     [ETCD_MEMBERS_LIST] = {.path = "/v3/cluster/member/list", .build = build, .answered = answered},
+    [ETCD_MEMBERS_PROBE] = {.path = "/v3/cluster/member/list",
+                            .build = build,
+                            .answered = answered},
     [ETCD_MEMBERS_ADD] = {.path = "/v3/cluster/member/add",
                           .once = true,
                           .build = build,

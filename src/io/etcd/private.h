@@ -7,6 +7,8 @@
  *   held      an ask that waits: for the base, for a lease, or to be tried again
  *   current   the endpoint that is tried first: where the last answer came from
  *   pinned    an ask that is meant for one endpoint, and is not tried anywhere else
+ *   direct    a pinned ask with a URL of its own; its outcome says nothing about the endpoints
+ *   suspended an endpoint that failed, and gets no asks until it has answered a trial (backoff.c)
  *   stream    the one watch over all keys
  *   mirror    all keys as of the stream
  */
@@ -48,6 +50,7 @@ struct ask {
     bool under_way; /* at an endpoint */
     size_t at;      /* which */
     int pinned;     /* NO_PIN, or where */
+    char *direct;   /* or NULL */
     unsigned tries;
     uint64_t until, held_until; /* uv_hrtime */
     enum err verdict;           /* not OK: is the answer, soon */
@@ -89,18 +92,25 @@ struct watching {
     uv_timer_t tick, soon;
 };
 
+struct endpoint {
+    uint64_t failed; /* uv_hrtime of the failure that suspended it; 0: it is not */
+    uint64_t tried;  /* when its last trial began; 0: there was none */
+    bool on_trial;
+};
+
 struct client {
     struct registry registry; /* first */
     uv_loop_t *loop;
     struct http *http;
     char *prefix;
     char *urls[ETCD_URLS_MAX];
+    struct endpoint endpoints[ETCD_URLS_MAX];
     size_t url_count, current;
     struct ask *asks, **asks_end; /* in the order in which they were begun */
     uv_timer_t again, keep;
     uint64_t base, lease;
     bool base_known, base_asked, lease_asked;
-    struct {                /* ask.c, A4 */
+    struct {                /* backoff.c, BO3 */
         unsigned doublings; /* of registry.deadline_ns */
         uint64_t since;     /* tries have been timing out since then */
         uint64_t last;      /* the latest timeout, or the latest halving */
@@ -128,15 +138,30 @@ struct ask *ask_refuse(struct client *client, const struct ask_kind *kind, void 
                        enum err verdict);
 struct ask *ask_pinned(struct client *client, const struct ask_kind *kind, size_t at,
                        uint64_t deadline_ns);
+struct ask *ask_direct(struct client *client, const struct ask_kind *kind, void *ctx,
+                       const char *url);
 void ask_free(struct ask *ask);
 /* Something that asks waited for is there. */
 void asks_kick(struct client *client);
 /* How long one endpoint may take before the next is tried, in milliseconds. */
 uint32_t client_share_ms(const struct client *client);
-void client_reset_backoff(struct client *client);
 void client_rotate(struct client *client, size_t from, const char *why);
 
+/* --- backoff.c --- */
+
+/* Makes an endpoint current that is not suspended. False: there is none; trials are under way, and
+ * the first that is answered resumes the asks and the stream. */
+bool backoff_choose(struct client *client);
+void backoff_suspend(struct client *client, size_t at);
+void backoff_note_timeout(struct client *client);
+void backoff_note_expiry(struct client *client); /* of an ask that was held */
+void backoff_note_answer(struct client *client);
+void backoff_reset(struct client *client);
+
 /* --- client.c --- */
+
+/* The smallest read that needs the leader. */
+void client_build_probe(struct ask *ask, struct text *body);
 
 void client_want_base(struct client *client);
 void client_want_lease(struct client *client);
@@ -147,7 +172,8 @@ void watching_open(struct client *client);
 /* Ends the stream; with it, all that would call anybody. */
 void watching_stop(struct client *client);
 void watching_free(struct client *client);
-void watching_moved(struct client *client); /* the endpoints are others */
+void watching_resume(struct client *client); /* an endpoint is no longer suspended */
+void watching_moved(struct client *client);  /* the endpoints are others */
 void client_watch(struct registry *registry, struct registry_watch *watch);
 void client_unwatch(struct registry *registry, struct registry_watch *watch);
 

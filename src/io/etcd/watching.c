@@ -228,6 +228,7 @@ static void stream_failed(struct client *client, const char *why)
     struct watching *w = &client->watching;
     stream_drop(client);
     client_rotate(client, w->at, why);
+    backoff_suspend(client, w->at);
     INVARIANT(uv_timer_start(&w->tick, on_tick, AGAIN_MS, tick_ms(client)) == 0);
 }
 
@@ -320,7 +321,7 @@ static void on_end(struct http_call *call)
 static void stream_begin(struct client *client)
 {
     struct watching *w = &client->watching;
-    if (w->streaming || !w->synced)
+    if (w->streaming || !w->synced || !backoff_choose(client))
         return;
     w->at = client->current;
     w->ticks = 0;
@@ -378,11 +379,6 @@ static const struct ask_kind verify_kind = {
 
 /* --- S4 --- */
 
-static void probe_build(struct ask *ask, struct text *body)
-{
-    etcd_ask_probe(body, ask->client->prefix);
-}
-
 static void probe_answered(struct ask *ask, enum err err, const struct etcd_answer *answer)
 {
     struct client *client = ask->client;
@@ -401,7 +397,7 @@ static void probe_answered(struct ask *ask, enum err err, const struct etcd_answ
 }
 
 static const struct ask_kind probe_kind = {
-    .path = "/v3/kv/range", .build = probe_build, .answered = probe_answered};
+    .path = "/v3/kv/range", .build = client_build_probe, .answered = probe_answered};
 
 static void on_tick(uv_timer_t *timer)
 {
@@ -454,6 +450,11 @@ void client_unwatch(struct registry *registry, struct registry_watch *watch)
     watch->impl = NULL;
     if (!w->telling)
         sweep(w);
+}
+
+void watching_resume(struct client *client)
+{
+    stream_begin(client);
 }
 
 void watching_moved(struct client *client)

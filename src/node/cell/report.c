@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/cell/members.h"
 #include "core/cell/presence.h"
 #include "core/contract/pages.h"
 #include "core/contract/traits.h"
@@ -129,6 +130,9 @@ json_t *report_nodes(struct cell *cell)
                       json_number(node->total ? node->available : node->record.disk_available),
                       "replicas", json_number(replicas_of(cell, node->record.number)), "version",
                       release_json(cell, node)));
+        const char *fault = member_fault_name((enum member_fault)node->record.member_fault);
+        if (fault)
+            json_object_set_new(json_array_get(nodes, i), "member_fault", json_string(fault));
         if (is_joining(cell, node))
             json_object_set_new(json_array_get(nodes, i), "joining", json_true());
         if (node_read_only(cell, node->record.number))
@@ -726,10 +730,10 @@ json_t *report_registry(const struct cell *cell)
     if (!trouble[0])
         trouble = registry_trouble(cell);
     const struct registry_facts quorum = vitals_registry(cell);
-    return json_pack("{s:s, s:b, s:s, s:o, s:o, s:b, s:o}", "kind", kinds[cell->file.registry],
+    return json_pack("{s:s, s:b, s:s, s:o, s:o, s:b, s:o, s:o}", "kind", kinds[cell->file.registry],
                      "reachable", trouble[0] == '\0', "trouble", trouble, "members", members,
                      "away", away, "space_alarm", registry_space_alarm(cell), "quorum",
-                     registry_facts_json(&quorum));
+                     registry_facts_json(&quorum), "faults", registry_member_faults(cell));
 }
 
 static json_t *refused_json(const struct cell *cell)

@@ -10,9 +10,9 @@
 #include "core/base/chance.h"
 #include "core/cell/health.h"
 #include "core/cell/health_watch.h"
+#include "core/cell/members.h"
 #include "core/chunk/overview.h"
 #include "core/contract/traits.h"
-#include "core/registry/membership.h"
 #include "core/replica/primary_backup/chunks.h"
 #include "sim/cluster/cluster.h"
 

@@ -110,6 +110,7 @@ extern const struct system_ops system_volumes;   /* several of them: sim/volumes
 extern const struct system_ops system_cells;     /* one that moves: sim/cells */
 extern const struct system_ops system_byzantine; /* likewise, with liars: sim/pbft */
 extern const struct system_ops system_cast;      /* copies in memory, told by multicast */
+extern const struct system_ops system_members;   /* etcd's membership: sim/members */
 extern const struct system_ops system_abd;       /* reference: a replicated register */
 extern const struct system_ops system_memory;    /* reference: transactions in one memory */
 extern const struct system_ops system_caches;    /* reference: caches that locks keep up to date */

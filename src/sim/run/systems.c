@@ -6,9 +6,9 @@
 #include "sim/run/system.h"
 
 const struct system_ops *const systems[] = {
-    &system_volume, &system_primary,   &system_volumes, &system_cells,  &system_control,
-    &system_cast,   &system_byzantine, &system_abd,     &system_memory, &system_caches,
-    NULL,
+    &system_volume,  &system_primary, &system_volumes,   &system_cells,
+    &system_control, &system_cast,    &system_byzantine, &system_abd,
+    &system_memory,  &system_caches,  &system_members,   NULL,
 };
 
 /* As in their tables of functions. */
@@ -23,6 +23,7 @@ static const struct run_system words[] = {
     {"abd", "registers on a majority of nodes, for trying the simulator itself"},
     {"memory", "transactions in one memory, for trying the checkers themselves"},
     {"caches", "registers behind locks and caches, for trying the checkers themselves"},
+    {"members", "the controller of the registry's members, against a model of etcd"},
     {NULL, NULL},
 };
 

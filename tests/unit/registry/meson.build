@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-test('registry_membership',
-  executable('membership_test', 'membership_test.c', dependencies: [core_dep, cmocka]),
+test('registry_members',
+  executable('members_test', 'members_test.c', dependencies: [core_dep, cmocka]),
   suite: 'unit')
 test('records',
   executable('records_test', 'records_test.c', dependencies: [core_dep, cmocka]),

@@ -47,6 +47,8 @@ struct server {
     struct peer *peers;
     enum manner manner;
     unsigned changes; /* requests to change something that arrived whole */
+    unsigned connections;
+    bool stalled; /* it accepts connections, and reads nothing */
     bool closed;
     char url[64], dead_url[64];
 };
@@ -158,7 +160,9 @@ static void on_connection(uv_stream_t *listener, int status)
     server->peers = peer;
     assert_int_equal(uv_tcp_init(&server->w.loop, &peer->tcp), 0);
     assert_int_equal(uv_accept(listener, (uv_stream_t *)&peer->tcp), 0);
-    uv_read_start((uv_stream_t *)&peer->tcp, give_room, on_read);
+    server->connections++;
+    if (!server->stalled)
+        uv_read_start((uv_stream_t *)&peer->tcp, give_room, on_read);
 }
 
 /* --- the test's frame --- */
@@ -301,6 +305,27 @@ static void what_had_no_leader_is_asked_again(void **state)
     assert_int_equal(server->changes, 2);
 }
 
+/* BO1 and BO2 of backoff.c. The deadline is short, so that many changes fail during one trial. */
+static void a_stalled_server_gets_few_connections(void **state)
+{
+    const unsigned changes = 12;
+    struct server *server = *state;
+    assert_int_equal(change_by(server, ANSWER, server->url), OK);
+    server->stalled = true;
+    for (struct peer *peer = server->peers; peer; peer = peer->next)
+        uv_read_stop((uv_stream_t *)&peer->tcp);
+    server->connections = 0;
+    server->w.a->deadline_ns = DEADLINE_NS / 4;
+    for (unsigned i = 0; i < changes; i++)
+        assert_int_not_equal(put(&server->w, server->w.a, "k", "v", NULL), OK);
+    assert_in_range(server->connections, 1, changes / 2);
+
+    server->stalled = false;
+    for (struct peer *peer = server->peers; peer; peer = peer->next)
+        drop(peer);
+    assert_int_equal(change_by(server, ANSWER, server->url), OK);
+}
+
 /* --- name servers --- */
 
 static struct {
@@ -408,6 +433,7 @@ int main(void)
         TEST(also_over_a_connection_that_was_used),
         TEST(what_is_refused_is_not_done),
         TEST(what_had_no_leader_is_asked_again),
+        TEST(a_stalled_server_gets_few_connections),
         TEST(a_slow_name_server_holds_nobody_up),
         TEST(addresses_have_a_form),
     };

@@ -10,7 +10,7 @@
 
 #include "core/cell/edit.h"
 #include "core/cell/health_watch.h"
-#include "core/registry/membership.h"
+#include "core/cell/members.h"
 #include "io/etcd/etcd.h"
 #include "io/json.h"
 #include "node/cell/health/disk_use.h"

@@ -94,6 +94,8 @@ static void answer(struct enrolling *e)
         json_object_set_new(json_object_get(json, "registry"), "urls", json_array());
     if (number > 0 && cell->file.registry == CELL_REGISTRY_EXTERNAL)
         json_object_set_new(json, "registry_tls", external_json(cell->home.path));
+    if (number > 0)
+        json_object_set_new(json, "etcd_version", json_number(registry_cluster_version(cell)));
     if (number > 0 && number <= (json_int_t)CELL_FIRST_KEYS)
         json_object_set_new(json, "ca_key", json_string(key));
     OPENSSL_cleanse(key, strlen(key));

@@ -20,7 +20,9 @@
 #include <uv.h>
 
 #include "core/base/assert.h"
+#include "core/cell/members.h"
 #include "core/registry/invitation.h"
+#include "io/etcd/child.h"
 #include "io/json.h"
 #include "io/tls/transport.h"
 #include "io/whole_file.h"
@@ -44,6 +46,7 @@ struct joining {
     bool unsure;   /* a try may have used the invitation up */
     bool any_name; /* none was asked for: the cell may number the machine's */
     int held;      /* listens where the node will, so that the cell can try it; -1: nothing does */
+    uint32_t cluster_version; /* of the etcd that the nodes manage; 0: none, or not known */
 };
 
 /* --- the requests, the same each time --- */
@@ -195,6 +198,7 @@ static enum err take_answer(struct joining *joining, const json_t *answer,
     if (own && record_name_sound(own))
         snprintf(file->self, sizeof file->self, "%s", own);
     file->node = (uint32_t)number;
+    joining->cluster_version = (uint32_t)json_get_integer(answer, "etcd_version");
     file->client_port = file->peer_port = 0; /* this machine's are chosen when it needs them */
     struct cell_place self = {.number = file->node};
     memcpy(self.name, file->self, sizeof self.name);
@@ -456,6 +460,23 @@ static enum err run_again(const struct setup_join *options, struct joining *join
     return err;
 }
 
+/* The node is admitted all the same: it can store replicas, and etcd can be upgraded later. */
+static void check_etcd(uint32_t cluster, struct setup_made *made)
+{
+    struct etcd_installed installed = {0};
+    etcd_installed_check(&installed);
+    if (!installed.version)
+        snprintf(made->warning, sizeof made->warning,
+                 "etcd is not installed here, so this node cannot run a registry member; install "
+                 "version %u.%u or the next (Debian: etcd-server)",
+                 cluster / 100, cluster % 100);
+    else if (members_too_old(installed.version, cluster))
+        snprintf(made->warning, sizeof made->warning,
+                 "this machine's etcd version %u.%u is older than the cell's %u.%u, so this node "
+                 "cannot run a registry member; upgrade etcd here",
+                 installed.version / 100, installed.version % 100, cluster / 100, cluster % 100);
+}
+
 static enum err
 join_by(enum err (*way)(const struct setup_join *, struct joining *, struct store_error *),
         const struct setup_join *options, struct setup_made *made, struct store_error *error)
@@ -468,6 +489,8 @@ join_by(enum err (*way)(const struct setup_join *, struct joining *, struct stor
         err = way(options, &joining, error);
     if (err == OK)
         error->text[0] = '\0';
+    if (err == OK && joining.cluster_version > MEMBERS_VERSION_MISSING)
+        check_etcd(joining.cluster_version, made);
     setup_tell(joining.file, made);
     memcpy(made->fingerprint, joining.invitation.fingerprint, sizeof made->fingerprint);
     free(joining.file);

@@ -42,6 +42,7 @@ struct setup_made {
     uint32_t node; /* its number; 0: not a node */
     char cell[RECORD_NAME_MAX], name[RECORD_NAME_MAX], listen[RECORD_ADDR_MAX];
     uint8_t fingerprint[32]; /* of the cell's authority */
+    char warning[256];       /* a sentence: why the new node cannot run a registry member; or "" */
 };
 
 #define SETUP_PORT 4700u

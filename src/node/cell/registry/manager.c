@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * manager.c: see manager.h for the law. Adding members is in members.c.
+ * manager.c: see manager.h for the law. etcd's membership is in members.c.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,16 +9,20 @@
 #include <unistd.h>
 
 #include "core/cell/edit.h"
+#include "io/uv/env_uv.h"
 #include "node/cell/ports.h"
 #include "node/cell/registry/manager_private.h"
 #include "node/cell/registry/moved.h"
 
-#define READY_MS     20000u  /* for an etcd that was just started */
-#define SLOW_MS      120000u /* while it keeps running: it may be short of processor time */
-#define READY_STEP   (100 * CELL_MS)
-#define CHILD_END_MS 3000u
-#define SPACE_NS     (5000 * CELL_MS)  /* between two looks for the space alarm */
-#define RECLAIM_NS   (30000 * CELL_MS) /* after one was found: defragmentation blocks a member */
+#define READY_MS   20000u  /* for an etcd that was just started */
+#define SLOW_MS    120000u /* while it keeps running: it may be short of processor time */
+#define READY_STEP (100 * CELL_MS)
+#define SPACE_NS   (5000 * CELL_MS)  /* between two looks for the space alarm */
+#define RECLAIM_NS (30000 * CELL_MS) /* after one was found: defragmentation blocks a member */
+
+/* etcd allocates two logs of 64 MB at its start, and one more before it deletes the oldest. */
+#define RESERVE_ETCD  (UINT64_C(192) << 20)
+#define RESERVE_OTHER (UINT64_C(16) << 20) /* the embedded registry, and the saved copy */
 
 /* --- ports --- */
 
@@ -42,7 +46,7 @@ void member_ports(struct cell_file *file)
 static void child_changed(void *ctx, bool up, const char *why)
 {
     struct cell *cell = ctx;
-    member_changed(cell->registry_manager, up);
+    members_note_process(&cell->registry_manager->controller, up, cell_now(cell));
     if (!up)
         journal_error("etcd exited (%s); restarting it", why);
 }
@@ -120,6 +124,18 @@ const char *registry_trouble(const struct cell *cell)
                : "";
 }
 
+/* --- K5 --- */
+
+/* A spare may become a member at any time, so it keeps as much as a member. */
+static void reserve_space(struct cell *cell)
+{
+    struct env_space disk = {0, 0};
+    bool managed = cell->file.registry == CELL_REGISTRY_ETCD;
+    (void)cell->env->ops->dir_space(cell->env, cell->home.path, &disk);
+    uint64_t most = managed ? RESERVE_ETCD : RESERVE_OTHER, share = disk.total / (managed ? 4 : 32);
+    env_uv_reserve(cell->env, cell->home.fd, share < most ? share : most);
+}
+
 /* --- start --- */
 
 static enum err open_embedded(struct cell *cell, struct store_error *error)
@@ -158,6 +174,7 @@ enum err registry_open(struct cell *cell, struct store_error *error)
     enum err err = OK;
     if (cell->file.registry == CELL_REGISTRY_EMBEDDED)
         err = open_embedded(cell, error);
+    reserve_space(cell);
     if (err == OK && has_member(cell))
         err = member_start(cell, NULL, error);
     if (err == OK && cell->file.registry != CELL_REGISTRY_EMBEDDED)
@@ -229,6 +246,7 @@ static void grown(struct registry_growth *growth)
     manager->embedded = NULL;
     cell->file.registry = CELL_REGISTRY_ETCD; /* not before: cell.json may be written any time */
     cell_changed(cell);
+    reserve_space(cell);
     registry_embedded_close(embedded, embedded_closed, manager);
     tell(manager, OK, &manager->error);
 }
@@ -246,7 +264,8 @@ static void looked(struct registry_read *read)
             .board = manager->board, .etcd = manager->etcd, .done = grown, .ctx = manager};
         registry_grow(&manager->growth);
     } else if (cell_now(cell) <
-               manager->until_ns + (manager->falls ? 0 : (SLOW_MS - READY_MS) * CELL_MS)) {
+               manager->until_ns +
+                   (manager->controller.crashes ? 0 : (SLOW_MS - READY_MS) * CELL_MS)) {
         manager->timer.fire = look_whether_ready;
         cell->env->ops->timer_start(cell->env, &manager->timer, READY_STEP);
     } else {
@@ -269,6 +288,7 @@ static void grow_registry(struct registry_manager *manager)
     struct cell *cell = manager->cell;
     manager->growing = true;
     manager->error.text[0] = '\0';
+    members_check_version(manager);
     member_forget_data(manager); /* the embedded registry is the cell's */
     member_ports(&cell->file);
     enum err err = cell_file_save(cell->home.path, &cell->file, &manager->error);

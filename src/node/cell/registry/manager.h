@@ -6,11 +6,12 @@
  *
  * Law
  *   K1  The registry is handed to a second node only when it is one that both can reach.
- *   K2  A member is added as one that does not vote, and votes when it has caught up: a machine
- *       that fails on the way costs no majority.
+ *   K2  The members of etcd change only as core/cell/members.h decides.
  *   K3  The node starts, and serves the volumes whose views stand, also when no registry is in
  *       reach.
  *   K4  The nodes clear the space alarm of their own etcd, and never that of an external one.
+ *   K5  Volumes leave part of the home's disk free, because the registry must be able to restart
+ *       before anybody can free their space.
  */
 #ifndef PACTFS_NODE_CELL_REGISTRY_MANAGER_H
 #define PACTFS_NODE_CELL_REGISTRY_MANAGER_H
@@ -40,6 +41,10 @@ enum err registry_client_open(uv_loop_t *loop, const char *home, const struct ce
 
 /* Why the registry is not in reach; "" when it is, as far as is known. */
 const char *registry_trouble(const struct cell *cell);
+/* The version of the nodes' own etcd cluster, as in core/cell/members.h; 0: none, or not known. */
+uint32_t registry_cluster_version(const struct cell *cell);
+/* Why running nodes have no member that works: [{"name", "fault", "text"}]. The caller's. */
+json_t *registry_member_faults(const struct cell *cell);
 /* This node has found etcd's space alarm, and not cleared it yet. */
 bool registry_space_alarm(const struct cell *cell);
 

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT
  *
- * manager_private.h: what manager.c, members.c and member_repair.c share.
+ * manager_private.h: what manager.c, members.c and crl.c share.
  */
 #ifndef PACTFS_NODE_CELL_REGISTRY_MANAGER_PRIVATE_H
 #define PACTFS_NODE_CELL_REGISTRY_MANAGER_PRIVATE_H
 
+#include "core/cell/members.h"
 #include "io/etcd/child.h"
 #include "io/etcd/etcd.h"
 #include "io/registry/embedded.h"
@@ -12,6 +13,7 @@
 #include "node/cell/registry/manager.h"
 
 #define REGISTRY_WAITERS 16u
+#define CHILD_END_MS     3000u
 
 struct registry_waiter {
     void (*done)(void *ctx, enum err err, const struct store_error *error);
@@ -31,26 +33,19 @@ struct registry_manager {
     struct store_error error;
     struct registry_waiter waiters[REGISTRY_WAITERS];
     uint32_t waiter_count;
-    /* members: one question to etcd at a time */
-    struct etcd_members members;
-    bool asking, marking;
-    uint64_t own_id; /* of this node's member, once it is known */
-    uint64_t listed_ns;
-    uint64_t listed_revision; /* members_revision() when the list was last asked for */
-    uint64_t place_ns; /* since when a place is free for this node (membership.h); 0: none is */
+    /* members.c */
+    struct members_state controller;
+    struct members_action action; /* the last */
+    bool acting;                  /* it is under way */
+    struct etcd_members call, listed;
     char peer_url[CELL_URL_MAX];
-    uint32_t moves; /* that etcd was told this member's address */
     uint32_t expelled;
-    uint64_t expelled_id; /* of its member, when that is being removed */
     struct registry_waiter expeller;
-    /* mending (member_repair.c) */
-    uint64_t child_ns;    /* when the child was started last */
-    unsigned falls;       /* of the child, in a row */
-    bool ending;          /* the child is ended, then its data goes */
-    uint64_t gone_ns;     /* since when etcd does not know this node's member; 0: it does */
-    uint64_t replaced_ns; /* when a member that fell and fell was taken out last; 0: never */
-    uint64_t blocker;     /* a member that keeps this node's out, and since when */
-    uint64_t blocker_ns;
+    struct env_job version_job;
+    struct etcd_installed installed; /* the job's */
+    bool checking_version;
+    uint32_t installed_version, cluster_version;
+    /* crl.c */
     int64_t revocations; /* of those that are known, on the list that etcd reads; -1: not looked */
     uint64_t list_tried_ns;
     struct moved *moved; /* moved.h */
@@ -70,23 +65,14 @@ void registry_new_urls(struct cell *cell);
 
 /* --- members.c --- */
 void members_tick(struct cell *cell);
-void members_ask(struct registry_manager *manager, enum etcd_members_what what, uint64_t id);
-/* Without the member of `node`, do most of the others run (E3 of etcd.h)? */
-bool members_suffice_without(const struct registry_manager *manager, uint32_t node);
+/* Learns which etcd is installed, in the background. */
+void members_check_version(struct registry_manager *manager);
 /* The node whose member it is; 0: not known. */
 uint32_t member_owner(const struct registry_manager *manager, const struct etcd_member *member);
-
-/* --- member_repair.c --- */
-void member_changed(struct registry_manager *manager, bool up);
-/* Does the child stay up, as far as is known? */
-bool member_stays(const struct registry_manager *manager);
-/* Looks at this node's member in the list (NULL: there is none). True: it is being made anew, or
- * the registry has not said yet who is in the cell; everything else waits. */
-bool member_repair(struct registry_manager *manager, const struct etcd_member *own);
-/* Another one's member that does not come keeps this node's out; it is taken out in the end. */
-bool member_blocked(struct registry_manager *manager);
 /* What an unfinished try has left in etcd's directory goes. */
 void member_forget_data(struct registry_manager *manager);
+
+/* --- crl.c --- */
 /* etcd has a list of revoked certificates from its start, and the newest later. */
 void revoked_list_begin(struct registry_manager *manager);
 void revoked_list_tick(struct registry_manager *manager);

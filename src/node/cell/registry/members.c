@@ -1,88 +1,24 @@
 /* SPDX-License-Identifier: MIT
  *
- * members.c: the members of etcd follow the nodes of the cell: three of them have one each
- * as soon as there are three (membership.h); everybody knows where they are.
- *
- * Each tick asks etcd for its members and takes the one step that is missing here:
- *
- *     not among them          -> add this node's, which does not vote yet
- *     added, never started    -> start it
- *     started, does not vote  -> let it vote, when it has caught up
- *     of no use any more      -> take it out, and begin anew (member_repair.c)
- *
- * While steps are missing they follow each other at once: with two members the registry needs both,
- * so that is to be over soon.
+ * members.c: gathers the facts for the controller of etcd's membership (core/cell/members.h), and
+ * carries out its actions, one at a time.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/cell/edit.h"
-#include "core/registry/membership.h"
-#include "node/cell/machines/certificates.h"
 #include "node/cell/ports.h"
 #include "node/cell/registry/manager_private.h"
 #include "node/cell/registry/moved.h"
+#include "node/cell/registry/writeback.h"
+#include "node/quarantine.h"
 
-#define MOVES_MOST    100u /* tries */
-#define STEP_NS       (200 * CELL_MS)
-#define PLACE_NS      (60000 * CELL_MS)
-#define LIST_EVERY_NS (15000 * CELL_MS) /* once everything is as it shall be */
+_Static_assert(MEMBERS_MAX == ETCD_MEMBERS_MAX, "the controller sees etcd's whole list");
 
-/* A node that the registry does not know has no member: it has left, or knows another cell's. */
-static bool shall_have_member(const struct cell *cell)
-{
-    struct membership_node nodes[CELL_NODES_MAX];
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
-        const struct record_node *node = &cell->catalog->nodes[i].record;
-        if (!node->leaving && cell->catalog->nodes[i].revision)
-            nodes[count++] = (struct membership_node){node->number, node->registry,
-                                                      node_alive(cell, node->number)};
-    }
-    return cell->file.registry == CELL_REGISTRY_ETCD && cell->catalog->known &&
-           membership_for(cell->file.node, nodes, count);
-}
+static void step(struct registry_manager *manager, enum members_evidence evidence);
 
-/* --- this node's record says whether it runs a member --- */
-
-struct marking {
-    struct edit edit;
-    bool runs;
-};
-
-static enum err mark_make(struct edit *edit)
-{
-    const struct cell_node *self = cell_node(edit->cell, edit->cell->file.node);
-    bool runs = ((struct marking *)edit)->runs;
-    if (!self || self->record.registry == runs || !self->revision)
-        return OK;
-    struct record_node record = self->record;
-    record.registry = runs;
-    edit_put_node(edit, &record, self->revision);
-    return OK;
-}
-
-static void marked(struct edit *edit, enum err err)
-{
-    (void)err; /* the next list shows whether it is so */
-    edit->cell->registry_manager->marking = false;
-    free(edit);
-}
-
-static void mark(struct cell *cell, bool runs)
-{
-    const struct cell_node *self = cell_node(cell, cell->file.node);
-    if (!self || !self->revision || self->record.registry == runs ||
-        cell->registry_manager->marking)
-        return;
-    struct marking *marking = edit_new(sizeof *marking, &cell->plane, mark_make, marked);
-    marking->runs = runs;
-    cell->registry_manager->marking = true;
-    edit_begin(&marking->edit);
-}
-
-/* --- the steps --- */
+/* --- facts --- */
 
 static void own_url(struct registry_manager *manager)
 {
@@ -93,78 +29,14 @@ static void own_url(struct registry_manager *manager)
                  manager->cell->file.peer_port);
 }
 
-static void add_self(struct registry_manager *manager)
-{
-    struct cell *cell = manager->cell;
-    struct store_error error = {""};
-    if (!port_free(cell->file.client_port) || !port_free(cell->file.peer_port))
-        cell->file.client_port = cell->file.peer_port = 0; /* somebody has taken them since */
-    member_ports(&cell->file);
-    if (cell_file_save(cell->home.path, &cell->file, &error) != OK) {
-        journal_error("cannot join the registry: %s", error.text);
-        return;
-    }
-    own_url(manager);
-    members_ask(manager, ETCD_MEMBERS_ADD, 0);
-}
-
-static void start_self(struct registry_manager *manager)
-{
-    struct store_error error = {""};
-    char name[32];
-    snprintf(name, sizeof name, "node-%u", manager->cell->file.node);
-    char *cluster = etcd_cluster(manager->members.members, manager->members.count, name);
-    if (cluster && member_start(manager->cell, cluster, &error) == OK)
-        journal("this node is a member of the registry");
-    else
-        journal_error("cannot start etcd: %s", error.text);
-    free(cluster);
-}
-
-static void next_step(struct env_timer *timer)
-{
-    struct registry_manager *manager = OWNER(timer, struct registry_manager, timer);
-    members_tick(manager->cell);
-}
-
-static void go_on_soon(struct registry_manager *manager)
-{
-    struct env *env = manager->cell->env;
-    manager->timer.fire = next_step;
-    env->ops->timer_start(env, &manager->timer, STEP_NS);
-}
-
-/* Who listens where, for the next start and for this client; this node's own first. */
-static void take_urls(struct registry_manager *manager)
-{
-    struct cell_file *file = &manager->cell->file;
-    uint32_t count = 0;
-    bool changed = false;
-    for (int own = 1; own >= 0; own--)
-        for (size_t i = 0; i < manager->members.count && count < CELL_URLS_MAX; i++) {
-            const struct etcd_member *member = &manager->members.members[i];
-            if ((member->id == manager->own_id) != (own == 1) || member->learner ||
-                !member->client_url[0] || strlen(member->client_url) >= CELL_URL_MAX)
-                continue;
-            changed = changed || count >= file->url_count ||
-                      strcmp(file->urls[count], member->client_url) != 0;
-            snprintf(file->urls[count++], CELL_URL_MAX, "%s", member->client_url);
-        }
-    if (count == 0 || (!changed && count == file->url_count))
-        return;
-    file->url_count = count;
-    cell_changed(manager->cell);
-    registry_new_urls(manager->cell);
-}
-
 uint32_t member_owner(const struct registry_manager *manager, const struct etcd_member *member)
 {
     const struct cell *cell = manager->cell;
     char url[CELL_URL_MAX];
     if (strncmp(member->name, "node-", 5) == 0)
         return (uint32_t)strtoul(member->name + 5, NULL, 10);
-    for (uint32_t i = 0; i < cell->catalog->node_count;
-         i++) { /* it has no name before it has started */
+    /* It has no name before it has started. */
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
         const struct record_node *node = &cell->catalog->nodes[i].record;
         const char *colon = strrchr(node->address, ':');
         unsigned long port = colon ? strtoul(colon + 1, NULL, 10) : 0;
@@ -180,8 +52,8 @@ static const struct etcd_member *own_member(const struct registry_manager *manag
 {
     char name[32];
     snprintf(name, sizeof name, "node-%u", manager->cell->file.node);
-    for (size_t i = 0; i < manager->members.count; i++) {
-        const struct etcd_member *member = &manager->members.members[i];
+    for (size_t i = 0; i < manager->listed.count; i++) {
+        const struct etcd_member *member = &manager->listed.members[i];
         bool nameless = !member->name[0] && manager->peer_url[0];
         if (strcmp(member->name, name) == 0 ||
             (nameless && strcmp(member->peer_url, manager->peer_url) == 0))
@@ -190,149 +62,358 @@ static const struct etcd_member *own_member(const struct registry_manager *manag
     return NULL;
 }
 
-/* Whoever is not one of the first three waits before it takes a place: its owner may be about to
- * begin anew. */
-static bool place_stays_free(struct registry_manager *manager, bool free)
+static void data_path(const struct registry_manager *manager, const char *rest,
+                      char out[HOME_PATH_MAX + 32])
 {
-    uint64_t now = cell_now(manager->cell);
-    if (!free || !manager->place_ns)
-        manager->place_ns = free ? now : 0;
-    return free && (certificate_key_holder(manager->cell, manager->cell->file.node) ||
-                    now - manager->place_ns > PLACE_NS);
+    snprintf(out, HOME_PATH_MAX + 32, "%s/registry%s", manager->cell->home.path, rest);
 }
 
-static void listed(struct registry_manager *manager)
+static void gather_nodes(struct cell *cell, struct members_facts *facts,
+                         struct members_node nodes[CELL_NODES_MAX])
+{
+    const struct catalog *catalog = cell->catalog;
+    const struct cell_node *self = catalog_node(catalog, cell->file.node);
+    facts->nodes = nodes;
+    if (!catalog_is_own(catalog) || !self)
+        return;
+    for (const struct cell_node *n = catalog->nodes; n < catalog->nodes + catalog->node_count;
+         n++) {
+        if (!n->revision && n != self)
+            continue;
+        nodes[facts->node_count++] =
+            (struct members_node){.number = n->record.number,
+                                  .alive = node_alive(cell, n->record.number),
+                                  .leaving = n->record.leaving,
+                                  .claims = n->record.registry,
+                                  .fault = (enum member_fault)n->record.member_fault};
+        facts->claims_revision += n->record.registry ? n->revision : 0;
+    }
+}
+
+static void gather_members(const struct registry_manager *manager, struct members_facts *facts)
 {
     const struct etcd_member *own = own_member(manager);
-    bool shall = shall_have_member(manager->cell), stays = member_stays(manager);
-    bool moved = own && own->name[0] && manager->peer_url[0] &&
-                 strcmp(own->peer_url, manager->peer_url) != 0 && manager->moves < MOVES_MOST;
-    bool settled = own ? !own->learner && own->name[0] && stays && !moved : !shall;
-    manager->own_id = own ? own->id : 0;
-    take_urls(manager);
-    moved_listed(manager->moved, &manager->members);
-    manager->listed_ns = settled ? cell_now(manager->cell) : 0; /* 0: look again */
-    if (settled || !stays)
-        mark(manager->cell, settled && own);
-    if (member_repair(manager, own))
+    char dir[HOME_PATH_MAX + 32];
+    for (; facts->count < manager->listed.count; facts->count++) {
+        const struct etcd_member *member = &manager->listed.members[facts->count];
+        uint32_t owner = member_owner(manager, member);
+        facts->list[facts->count] =
+            (struct members_entry){.id = member->id,
+                                   .node = member == own          ? facts->self
+                                           : owner == facts->self ? 0
+                                                                  : owner,
+                                   .learner = member->learner,
+                                   .started = member->name[0] != '\0',
+                                   .works = member->works && !member->learner};
+    }
+    data_path(manager, "", dir);
+    facts->has_data = etcd_data_there(dir);
+    facts->supervised = manager->child != NULL;
+    facts->moved = own && manager->peer_url[0] && strcmp(own->peer_url, manager->peer_url) != 0;
+}
+
+static void check_installed(struct env_job *job)
+{
+    etcd_installed_check(&OWNER(job, struct registry_manager, version_job)->installed);
+}
+
+static void installed_checked(struct env_job *job)
+{
+    struct registry_manager *manager = OWNER(job, struct registry_manager, version_job);
+    uint32_t version = manager->installed.version;
+    manager->checking_version = false;
+    manager->installed_version = version ? version : MEMBERS_VERSION_MISSING;
+}
+
+/* The package may be installed or upgraded while the node runs. */
+void members_check_version(struct registry_manager *manager)
+{
+    if (manager->checking_version)
         return;
-    bool add = place_stays_free(manager, !own && shall);
-    if (!settled && (manager->child || add))
-        go_on_soon(manager);
-    if (own && !manager->child)
-        start_self(manager);
-    else if (moved && ++manager->moves) /* the machine has another address (readdress.c) */
-        members_ask(manager, ETCD_MEMBERS_UPDATE, own->id);
-    else if (own && own->learner)
-        members_ask(manager, ETCD_MEMBERS_PROMOTE, own->id);
-    else if (add && !member_blocked(manager))
-        add_self(manager);
+    manager->checking_version = true;
+    manager->version_job = (struct env_job){.run = check_installed, .done = installed_checked};
+    manager->cell->env->ops->submit(manager->cell->env, &manager->version_job);
+}
+
+/* --- the end of an action --- */
+
+static void next_step(struct env_timer *timer)
+{
+    step(OWNER(timer, struct registry_manager, timer), MEMBERS_CACHED);
+}
+
+static void action_over(struct registry_manager *manager)
+{
+    struct env *env = manager->cell->env;
+    manager->acting = false;
+    if (manager->cell->stopping)
+        return;
+    manager->timer.fire = next_step;
+    env->ops->timer_start(env, &manager->timer, MEMBERS_STEP_NS);
 }
 
 static void expelled(struct registry_manager *manager, enum err err,
                      const struct store_error *error)
 {
+    INVARIANT(manager->expelled);
     manager->expelled = 0;
-    manager->expelled_id = 0;
     manager->expeller.done(manager->expeller.ctx, err, error);
 }
 
-bool members_suffice_without(const struct registry_manager *manager, uint32_t node)
+/* --- a node's record --- */
+
+struct recording {
+    struct edit edit;
+    struct members_action action;
+    uint64_t revision; /* of the record that the controller saw */
+};
+
+static enum err record_make(struct edit *edit)
 {
-    struct cell *cell = manager->cell;
-    uint32_t others = 0, run = 0;
-    for (size_t i = 0; i < manager->members.count; i++) {
-        const struct etcd_member *member = &manager->members.members[i];
-        uint32_t owner = member_owner(manager, member);
-        if (owner == node || member->learner)
-            continue;
-        const struct cell_node *row = cell_node(cell, owner);
-        others++;
-        run += row && row->record.registry && node_alive(cell, owner);
-    }
-    return run > others / 2;
+    const struct recording *recording = (struct recording *)edit;
+    const struct cell_node *node = cell_node(edit->cell, recording->action.node);
+    if (!node || !node->revision || node->revision != recording->revision)
+        return OK;
+    struct record_node record = node->record;
+    record.registry = recording->action.claims;
+    record.member_fault = recording->action.fault;
+    edit_put_node(edit, &record, node->revision);
+    return OK;
 }
 
-static void expel(struct registry_manager *manager)
+static void recorded(struct edit *edit, enum err err)
 {
-    static const struct store_error needed = {"the registry needs it while other members are down"};
-    for (size_t i = 0; i < manager->members.count; i++) {
-        const struct etcd_member *member = &manager->members.members[i];
-        if (member_owner(manager, member) != manager->expelled)
-            continue;
-        if (member->learner || !node_alive(manager->cell, manager->expelled) ||
-            members_suffice_without(manager, manager->expelled)) {
-            manager->expelled_id = member->id;
-            members_ask(manager, ETCD_MEMBERS_REMOVE, member->id);
-        } else {
-            expelled(manager, ERR_BUSY, &needed);
-            listed(manager); /* the leave may be waiting for this node's own member */
+    (void)err;
+    action_over(edit->cell->registry_manager);
+    free(edit);
+}
+
+static void write_record(struct cell *cell, const struct members_action *action)
+{
+    struct recording *recording = edit_new(sizeof *recording, &cell->plane, record_make, recorded);
+    recording->action = *action;
+    recording->revision = cell_node(cell, action->node)->revision;
+    edit_begin(&recording->edit);
+}
+
+/* --- this node's process and data --- */
+
+static void start_self(struct registry_manager *manager)
+{
+    struct store_error error = {""};
+    char name[32];
+    snprintf(name, sizeof name, "node-%u", manager->cell->file.node);
+    char *cluster = etcd_cluster(manager->listed.members, manager->listed.count, name);
+    if (member_start(manager->cell, cluster, &error) == OK)
+        journal("this node is a member of the registry");
+    else
+        journal_error("cannot start etcd: %s", error.text);
+    free(cluster);
+    action_over(manager);
+}
+
+void member_forget_data(struct registry_manager *manager)
+{
+    char path[HOME_PATH_MAX + 32];
+    data_path(manager, "/etcd/member", path);
+    quarantine_erase(path, ERASE_UNFINISHED);
+}
+
+static void discard_data(void *ctx)
+{
+    const struct quarantine_item item = {.kind = QUARANTINE_REGISTRY,
+                                         .reason = "the registry no longer knows this member"};
+    struct registry_manager *manager = ctx;
+    struct store_error error;
+    char path[HOME_PATH_MAX + 32];
+    data_path(manager, "/etcd/member", path);
+    if (manager->action.verb == MEMBERS_ERASE)
+        quarantine_erase(path, ERASE_REDUNDANT);
+    else if (quarantine_put(manager->cell->home.path, &item, path, "etcd/member", &error) != OK)
+        journal_error("%s", error.text);
+    action_over(manager);
+}
+
+static void retire_self(struct registry_manager *manager)
+{
+    struct etcd_child *child = manager->child;
+    if (manager->action.verb == MEMBERS_ERASE)
+        journal("this node's member of the registry was removed; its data is erased");
+    else
+        journal_error(
+            "etcd does not know this node's member any more; its data goes into quarantine");
+    manager->child = NULL;
+    if (child)
+        etcd_child_stop(child, CHILD_END_MS, discard_data, manager);
+    else
+        discard_data(manager);
+}
+
+/* --- calls to etcd --- */
+
+/* Who listens where, for the next start and for this client; this node's own first. */
+static void take_urls(struct registry_manager *manager)
+{
+    struct cell_file *file = &manager->cell->file;
+    uint32_t count = 0;
+    bool changed = false;
+    for (int own = 1; own >= 0; own--)
+        for (size_t i = 0; i < manager->listed.count && count < CELL_URLS_MAX; i++) {
+            const struct etcd_member *member = &manager->listed.members[i];
+            if ((member == own_member(manager)) != (own == 1) || member->learner ||
+                !member->client_url[0] || strlen(member->client_url) >= CELL_URL_MAX)
+                continue;
+            changed = changed || count >= file->url_count ||
+                      strcmp(file->urls[count], member->client_url) != 0;
+            snprintf(file->urls[count++], CELL_URL_MAX, "%s", member->client_url);
         }
+    if (count == 0 || (!changed && count == file->url_count))
         return;
-    }
-    expelled(manager, OK, &manager->error);
+    file->url_count = count;
+    cell_changed(manager->cell);
+    registry_new_urls(manager->cell);
 }
 
-static void answered(struct etcd_members *members)
+static void take_list(struct registry_manager *manager, const struct etcd_members *call)
 {
-    struct registry_manager *manager = members->ctx;
-    manager->asking = false;
+    manager->listed = *call;
+    manager->cluster_version = call->version ? call->version : manager->cluster_version;
+    take_urls(manager);
+    moved_listed(manager->moved, call);
+}
+
+static void answered(struct etcd_members *call)
+{
+    struct registry_manager *manager = call->ctx;
+    bool lists = call->what == ETCD_MEMBERS_LIST || call->what == ETCD_MEMBERS_PROBE;
+    bool expels = call->what == ETCD_MEMBERS_REMOVE && manager->action.node == manager->expelled;
+    action_over(manager);
     if (manager->cell->stopping)
         return;
-    bool removed = members->what == ETCD_MEMBERS_REMOVE && members->id == manager->expelled_id;
-    bool of_leaving = manager->expelled && (removed || members->what == ETCD_MEMBERS_LIST);
-    if (of_leaving && (removed || members->err != OK)) {
-        expelled(manager, members->err, &members->error);
-    } else if (of_leaving) {
-        expel(manager);
-    } else if (members->err == OK && members->what == ETCD_MEMBERS_LIST) {
-        listed(manager);
-    } else if (members->err == OK && members->what == ETCD_MEMBERS_ADD) {
-        manager->gone_ns = 0;
-        start_self(manager);
-        go_on_soon(manager);
-    } else if (members->err == OK) {
-        members_ask(manager, ETCD_MEMBERS_LIST, 0); /* what is next */
-    } else if (members->what != ETCD_MEMBERS_LIST) {
-        go_on_soon(manager); /* another one is on its way, or it has not caught up */
+    if (lists && call->err == OK) {
+        take_list(manager, call);
+        step(manager, call->what == ETCD_MEMBERS_PROBE ? MEMBERS_PROBED : MEMBERS_LISTED);
+    } else if (manager->expelled && (lists || expels)) {
+        expelled(manager, call->err, &call->error);
+    } else if (call->err == OK) {
+        step(manager, MEMBERS_CACHED);
     }
 }
 
-void members_ask(struct registry_manager *manager, enum etcd_members_what what, uint64_t id)
+static void call_etcd(struct registry_manager *manager, enum etcd_members_what what)
 {
-    INVARIANT(!manager->asking);
-    manager->asking = true;
-    manager->members = (struct etcd_members){
-        .what = what, .id = id, .peer_url = manager->peer_url, .done = answered, .ctx = manager};
-    registry_etcd_members(manager->etcd, &manager->members);
+    manager->call = (struct etcd_members){.what = what,
+                                          .id = manager->action.id,
+                                          .peer_url = manager->peer_url,
+                                          .done = answered,
+                                          .ctx = manager};
+    registry_etcd_members(manager->etcd, &manager->call);
 }
 
-/* Grows when a node announces its member. Until the next list, cell.json lacks that member. */
-static uint64_t members_revision(const struct cell *cell)
+static void add_self(struct registry_manager *manager)
 {
-    uint64_t newest = 0;
-    for (uint32_t i = 0; i < cell->catalog->node_count; i++)
-        if (cell->catalog->nodes[i].record.registry && cell->catalog->nodes[i].revision > newest)
-            newest = cell->catalog->nodes[i].revision;
-    return newest;
+    struct cell *cell = manager->cell;
+    struct store_error error = {""};
+    if (!port_free(cell->file.client_port) || !port_free(cell->file.peer_port))
+        cell->file.client_port = cell->file.peer_port = 0; /* somebody has taken them since */
+    member_ports(&cell->file);
+    if (cell_file_save(cell->home.path, &cell->file, &error) != OK) {
+        journal_error("cannot join the registry: %s", error.text);
+        action_over(manager);
+        return;
+    }
+    own_url(manager);
+    call_etcd(manager, ETCD_MEMBERS_ADD);
+}
+
+/* --- the controller --- */
+
+static void answer_expeller(struct registry_manager *manager)
+{
+    static const struct store_error needed = {"the registry needs it while other members are down"};
+    bool gone = manager->action.verb == MEMBERS_EXPELLED;
+    action_over(manager);
+    expelled(manager, gone ? OK : ERR_BUSY, gone ? &manager->error : &needed);
+    step(manager, MEMBERS_PROBED); /* the leave may be waiting for this node's own member */
+}
+
+static void carry_out(struct registry_manager *manager)
+{
+    const struct members_action *action = &manager->action;
+    switch (action->verb) {
+    case MEMBERS_WAIT:
+        break;
+    case MEMBERS_LIST:
+        call_etcd(manager, ETCD_MEMBERS_LIST);
+        break;
+    case MEMBERS_PROBE:
+        call_etcd(manager, ETCD_MEMBERS_PROBE);
+        break;
+    case MEMBERS_ADD:
+        add_self(manager);
+        break;
+    case MEMBERS_START:
+        start_self(manager);
+        break;
+    case MEMBERS_UPDATE:
+        call_etcd(manager, ETCD_MEMBERS_UPDATE);
+        break;
+    case MEMBERS_PROMOTE:
+        call_etcd(manager, ETCD_MEMBERS_PROMOTE);
+        break;
+    case MEMBERS_REMOVE:
+        journal("removing the registry member of node %u: %s", action->node, action->why);
+        call_etcd(manager, ETCD_MEMBERS_REMOVE);
+        break;
+    case MEMBERS_RECORD:
+        write_record(manager->cell, action);
+        break;
+    case MEMBERS_QUARANTINE:
+    case MEMBERS_ERASE:
+        retire_self(manager);
+        break;
+    case MEMBERS_EXPELLED:
+    case MEMBERS_NEEDED:
+        answer_expeller(manager);
+        break;
+    }
+}
+
+static bool is_managed(const struct registry_manager *manager)
+{
+    return manager->etcd && !manager->growing && !manager->cell->stopping &&
+           manager->cell->file.registry == CELL_REGISTRY_ETCD;
+}
+
+static void step(struct registry_manager *manager, enum members_evidence evidence)
+{
+    struct cell *cell = manager->cell;
+    struct members_node nodes[CELL_NODES_MAX];
+    if (manager->acting || !is_managed(manager))
+        return;
+    struct members_facts facts = {.now_ns = cell_now(cell),
+                                  .self = cell->file.node,
+                                  .rescued = writeback_was_rescued(cell),
+                                  .expel = manager->expelled,
+                                  .evidence = evidence,
+                                  .cluster_version = manager->cluster_version,
+                                  .installed_version = manager->installed_version};
+    own_url(manager);
+    gather_nodes(cell, &facts, nodes);
+    gather_members(manager, &facts);
+    manager->action = members_decide(&manager->controller, &facts);
+    manager->acting = manager->action.verb != MEMBERS_WAIT;
+    carry_out(manager);
 }
 
 void members_tick(struct cell *cell)
 {
     struct registry_manager *manager = cell->registry_manager;
-    if (!manager->etcd || manager->growing || manager->asking || cell->stopping ||
-        manager->ending || cell->file.registry != CELL_REGISTRY_ETCD)
+    if (!is_managed(manager))
         return;
     revoked_list_tick(manager);
-    own_url(manager);
-    if (manager->listed_revision != members_revision(cell)) {
-        manager->listed_revision = members_revision(cell);
-        manager->listed_ns = 0;
-    }
-    bool settled = manager->listed_ns && cell_now(cell) - manager->listed_ns < LIST_EVERY_NS &&
-                   (!shall_have_member(cell) || member_stays(manager));
-    if (!settled || manager->expelled)
-        members_ask(manager, ETCD_MEMBERS_LIST, 0);
+    members_check_version(manager);
+    step(manager, MEMBERS_CACHED);
 }
 
 void registry_expel(struct cell *cell, uint32_t node,
@@ -351,5 +432,33 @@ void registry_expel(struct cell *cell, uint32_t node,
     }
     manager->expelled = node;
     manager->expeller = (struct registry_waiter){done, ctx};
-    members_tick(cell);
+    step(manager, MEMBERS_CACHED);
+}
+
+/* --- for reports --- */
+
+uint32_t registry_cluster_version(const struct cell *cell)
+{
+    const struct registry_manager *manager = cell->registry_manager;
+    if (cell->file.registry != CELL_REGISTRY_ETCD)
+        return 0;
+    /* The first member is not listed yet when the second node joins. */
+    return manager->cluster_version || !manager->child ? manager->cluster_version
+                                                       : manager->installed_version;
+}
+
+json_t *registry_member_faults(const struct cell *cell)
+{
+    const struct catalog *catalog = cell->catalog;
+    json_t *faults = json_array();
+    for (const struct cell_node *n = catalog->nodes; n < catalog->nodes + catalog->node_count;
+         n++) {
+        enum member_fault fault = (enum member_fault)n->record.member_fault;
+        if (member_fault_name(fault) && fault != MEMBER_FAULT_REPLACED && !n->record.leaving &&
+            node_alive(cell, n->record.number))
+            json_array_append_new(faults, json_pack("{s:s, s:s, s:s}", "name", n->record.name,
+                                                    "fault", member_fault_name(fault), "text",
+                                                    member_fault_text(fault)));
+    }
+    return faults;
 }

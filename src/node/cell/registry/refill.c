@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/cell/members.h"
 #include "core/wire/message.h"
 #include "io/etcd/etcd.h"
 #include "io/registry/copy.h"
@@ -112,6 +113,7 @@ static void put_node(struct batch *batch, struct record_node node)
     const struct cell_file *file = batch->refill->file;
     char key[REGISTRY_KEY_MAX + 1];
     node.registry = file->registry == CELL_REGISTRY_ETCD && node.number == file->node;
+    node.member_fault = MEMBER_FAULT_NONE;
     put(batch, record_key_number(key, "node", node.number),
         record_encode_node(&node, batch->refill->arena));
 }
