@@ -247,7 +247,7 @@ static uint32_t holds(void *ctx, uint64_t *inos, uint32_t count)
     return kept;
 }
 
-void machine_start(struct machine *m)
+void machine_turn_on(struct machine *m)
 {
     static const uint32_t nodes[NODES] = {1, 2, 3};
     if (m->env)
@@ -468,10 +468,10 @@ void journey_begin(struct journey *j, uint64_t seed)
         m->disk = m->travels ? sim_disk_new() : NULL;
         arena_init(&m->arena);
     }
-    machine_start(&j->machines[TRAVELLERS]);
+    machine_turn_on(&j->machines[TRAVELLERS]);
     make_rooms(j);
     for (uint32_t i = 0; i < TRAVELLERS; i++)
-        machine_start(&j->machines[i]);
+        machine_turn_on(&j->machines[i]);
     journey_wait(j, all_members, "all nodes have a replica");
     journey_wait(j, all_together, "all machines have a copy");
     for (uint32_t i = 0; i < MACHINES; i++)

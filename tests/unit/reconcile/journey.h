@@ -144,7 +144,7 @@ void journey_begin(struct journey *j, uint64_t seed);
 void journey_end(struct journey *j);
 void replica_on(struct node *node);
 void replica_off(struct node *node, bool power);
-void machine_start(struct machine *m);
+void machine_turn_on(struct machine *m);
 void machine_kill(struct machine *m, bool power);
 void machine_cut(struct machine *m, bool cut);
 enum apart_state machine_state(const struct machine *m);

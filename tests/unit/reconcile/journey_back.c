@@ -315,7 +315,7 @@ void stopped_while_it_rejoins(void **state)
         for (uint32_t steps = chance_below(&j->chance, 60); steps > 0; steps--)
             sim_step(j->sim);
         machine_kill(m, i % 2);
-        machine_start(m);
+        machine_turn_on(m);
     }
     journey_over(j);
 }
@@ -340,7 +340,7 @@ void stopped_and_unplugged(void **state)
             sim_step(j->sim);
         machine_cut(m, true);
         machine_kill(m, false);
-        machine_start(m);
+        machine_turn_on(m);
         sim_advance(j->sim, SECOND);
         apart_status(m->apart, &status);
         if (status.ready)
@@ -392,7 +392,7 @@ void copy_of_an_earlier_version(void **state)
     assert_int_equal(store_set_note(m->store, (struct bytes){kept, sizeof kept}), OK);
     sim_advance(j->sim, 2 * SECOND); /* it is on the disk */
     machine_kill(m, false);
-    machine_start(m);
+    machine_turn_on(m);
     assert_int_equal(machine_state(m), APART_ALONE);
     machine_expect(m, note, "mine");
     machine_cut(m, false);
@@ -430,8 +430,8 @@ void two_clones(void **state)
     machine_kill(clone, false);
     sim_disk_free(clone->disk);
     clone->disk = sim_disk_clone(m->disk);
-    machine_start(m);
-    machine_start(clone);
+    machine_turn_on(m);
+    machine_turn_on(clone);
     machine_put(m, note, 0, "first");
     machine_put(clone, note, 0, "second");
     machine_put(clone, note, 6, " twice");
@@ -446,7 +446,7 @@ void two_clones(void **state)
     machine_kill(clone, false);
     sim_disk_lose(clone->disk);
     clone->formatted = false;
-    machine_start(clone);
+    machine_turn_on(clone);
     journey_over(j);
 }
 

@@ -136,7 +136,7 @@ void emptied_in_part(void **state)
     machine_put(m, note, 0, "mine");
     sim_advance(j->sim, 2 * SECOND);
     machine_kill(m, false);
-    machine_start(m);
+    machine_turn_on(m);
     machine_cut(m, false);
     journey_wait(j, all_together, "it is back");
     machine_expect(other, note, "mine");
@@ -402,7 +402,7 @@ void part_from_earlier_versions(void **state)
     sim_disk_free(m->disk);
     m->disk = sim_disk_new();
     m->formatted = false;
-    machine_start(m);
+    machine_turn_on(m);
     assert_true(follower_lacks(m->follower, note)); /* there is no copy yet */
     journey_wait(j, all_together, "it has another copy");
     cut_until_alone(j, 0);

@@ -72,7 +72,7 @@ static void started_anew_alone(void **state)
     for (uint32_t i = 0; i < 3; i++) {
         sim_advance(j->sim, 5 * SECOND);
         machine_kill(&j->machines[0], i == 2);
-        machine_start(&j->machines[0]);
+        machine_turn_on(&j->machines[0]);
         assert_int_equal(machine_state(&j->machines[0]), APART_ALONE);
     }
     machine_cut(&j->machines[0], false);
@@ -566,7 +566,7 @@ static void stop(struct machine *m)
     machine_kill(m, !together && chance_coin(&m->j->chance));
     if (together) /* what it asked for last may wait until its leases have ended */
         sim_advance(m->j->sim, 2 * m->j->contract.failover_ns);
-    machine_start(m);
+    machine_turn_on(m);
     for (uint32_t i = 0; together && i < 60 && !is_ready(m); i++)
         sim_advance(m->j->sim, SECOND);
     assert_true(!together || is_ready(m));
@@ -639,7 +639,7 @@ static void heal(struct journey *j)
     for (uint32_t i = 0; i < NODES; i++)
         replica_on(&j->nodes[i]);
     for (uint32_t i = 0; i < TRAVELLERS; i++) {
-        machine_start(&j->machines[i]);
+        machine_turn_on(&j->machines[i]);
         machine_cut(&j->machines[i], false);
     }
 }
