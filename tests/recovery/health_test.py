@@ -125,8 +125,8 @@ class Health(site.Case):
         node.run('volume', 'delete', 'gone', '--yes')
         local.up('--mount', self.path('mount'))
         space = os.statvfs(disk)
-        subprocess.run(['fallocate', '-l', str(space.f_bavail * space.f_frsize - (10 << 20)), f'{disk}/other'], check=True)
-        until('doctor names the holders', lambda: re.search('free; held by other data.*deleted volumes', node.run('doctor', code=None).stdout))
+        subprocess.run(['fallocate', '-l', str(space.f_bavail * space.f_frsize - (20 << 20)), f'{disk}/other'], check=True)
+        until('doctor names the holders', lambda: re.search('held by other data.*deleted volumes.*reserve', node.run('doctor', code=None).stdout))
         self.assertIn('held by other data', local.run('status').stdout)
 
     def test_local_volume(self):

@@ -160,7 +160,6 @@ void maintenance_end(struct cell *cell)
 {
     cell->env->ops->timer_stop(cell->env, &cell->maintenance->timer);
     cell_clock_end(cell);
-    vitals_end(cell);
     announce_end(cell->announce);
     ldap_sync_end(cell->ldap);
     writeback_end(cell);

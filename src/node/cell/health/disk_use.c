@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "io/json.h"
 #include "node/cell/quarantined.h"
@@ -61,6 +62,14 @@ static void add_volume(const struct cell *cell, struct count *count,
     }
 }
 
+/* What the env hides of the free space. */
+static uint64_t reserved_bytes(const struct cell *cell, uint64_t available)
+{
+    struct statvfs fs;
+    uint64_t unused = fstatvfs(cell->home.fd, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize : 0;
+    return unused > available ? unused - available : 0;
+}
+
 void disk_use_tick(struct cell *cell, struct disk_use *disk, bool full)
 {
     struct env_space space = {0, 0};
@@ -76,6 +85,7 @@ void disk_use_tick(struct cell *cell, struct disk_use *disk, bool full)
     count->used = space.total - space.available;
     count->use.bytes[HOLDER_QUARANTINE] = (uint64_t)json_get_integer(quarantine, "bytes");
     json_decref(quarantine);
+    count->use.bytes[HOLDER_RESERVE] = reserved_bytes(cell, space.available);
     for (const struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
         add_volume(cell, count, v);
     disk->counts = true;

@@ -4,39 +4,21 @@
  */
 #include "node/cell/health/vitals.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "core/cell/edit.h"
 #include "core/cell/health_watch.h"
 #include "core/cell/members.h"
-#include "io/etcd/etcd.h"
 #include "io/json.h"
 #include "node/cell/health/disk_use.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/volumes/host.h"
 #include "node/volume_health.h"
 
-#define OUT_KEY        "member-out"
-#define PROBE_EVERY_NS (2000 * CELL_MS)
-#define PROBE_NS       (4000 * CELL_MS) /* generous: a member that is merely slow takes part */
-
 struct vitals {
-    struct cell *cell;
     struct link {
         uint32_t node;
         struct condition down;
     } links[CELL_NODES_MAX]; /* in the order of the cell's nodes */
     struct condition registry_lost;
     struct disk_use disk;
-    /* this node's member of the registry */
-    struct registry *member; /* a client of it alone; NULL: there is none */
-    char member_url[CELL_URL_MAX];
-    struct registry_read probe;
-    bool probes, publishes;
-    uint64_t probed_ns;
-    struct condition member_fails;
 };
 
 /* --- replicas and links --- */
@@ -86,95 +68,7 @@ static bool link_is_cut(const struct cell *cell, uint32_t at)
            condition_lasts(&link->down, cell_now(cell));
 }
 
-/* --- this node's member of the registry --- */
-
-static bool is_out(const struct vitals *vitals, uint32_t node)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    return catalog_key(vitals->cell->catalog, record_key_number(key, OUT_KEY, node))->revision != 0;
-}
-
-static bool own_member_fails(const struct vitals *vitals)
-{
-    return condition_lasts(&vitals->member_fails, cell_now(vitals->cell));
-}
-
-static void probed(struct registry_read *read)
-{
-    struct vitals *vitals = read->ctx;
-    INVARIANT(vitals->probes);
-    vitals->probes = false;
-    condition_note(&vitals->member_fails, read->err != OK, vitals->probed_ns);
-    vitals->probed_ns = cell_now(vitals->cell);
-}
-
-static void closed(void *ctx)
-{
-    (void)ctx;
-}
-
-static void forget_member(struct vitals *vitals)
-{
-    if (vitals->member)
-        registry_etcd_close(vitals->member, closed, NULL);
-    vitals->member = NULL;
-    vitals->probes = false;
-    vitals->member_fails = (struct condition){.holds = false};
-}
-
-static void probe_member(struct cell *cell)
-{
-    struct vitals *vitals = cell->vitals;
-    const struct cell_node *self = cell_node(cell, cell->file.node);
-    struct store_error error;
-    char host[RECORD_ADDR_MAX], url[CELL_URL_MAX] = "";
-    cell_address_url_host(cell->file.listen, host);
-    if (cell->file.registry == CELL_REGISTRY_ETCD && self && self->record.registry)
-        snprintf(url, sizeof url, "https://%s:%u", host, cell->file.client_port);
-    if (strcmp(url, vitals->member_url) != 0)
-        forget_member(vitals);
-    memcpy(vitals->member_url, url, sizeof url);
-    if (!url[0] || vitals->probes || cell_now(cell) - vitals->probed_ns < PROBE_EVERY_NS)
-        return;
-    const struct registry_etcd_options options = {
-        .loop = &cell->loop, .urls = url, .dir = cell->tls, .prefix = "", .deadline_ns = PROBE_NS};
-    if (!vitals->member && registry_etcd_open(&options, &vitals->member, &error) != OK)
-        return; /* the node's own client fails likewise, and says why */
-    vitals->probes = true;
-    vitals->probed_ns = cell_now(cell);
-    vitals->probe = (struct registry_read){.key = "cell", .done = probed, .ctx = vitals};
-    vitals->member->ops->read(vitals->member, &vitals->probe);
-}
-
-static enum err publish(struct edit *edit)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    record_key_number(key, OUT_KEY, edit->cell->file.node);
-    if (own_member_fails(edit->cell->vitals))
-        edit_lease(edit, key, bytes_from("1"));
-    else
-        edit_delete(edit, key);
-    return OK;
-}
-
-static void published(struct edit *edit, enum err err)
-{
-    (void)err; /* the next tick looks again */
-    edit->cell->vitals->publishes = false;
-    free(edit);
-}
-
-static void publish_member(struct cell *cell)
-{
-    struct vitals *vitals = cell->vitals;
-    if (vitals->publishes || !cell->catalog->known || registry_trouble(cell)[0] ||
-        is_out(vitals, cell->file.node) == own_member_fails(vitals))
-        return;
-    vitals->publishes = true;
-    edit_begin(edit_new(sizeof(struct edit), &cell->plane, publish, published));
-}
-
-/* --- the whole registry --- */
+/* --- the registry --- */
 
 static enum voter_state voter_state(const struct cell *cell, uint32_t at)
 {
@@ -183,7 +77,9 @@ static enum voter_state voter_state(const struct cell *cell, uint32_t at)
     bool just_lost = transport_trouble(cell->transport, node)[0] && !link_is_cut(cell, at);
     if (node != cell->file.node && (just_lost || (cell->catalog->known && !node_alive(cell, node))))
         return VOTER_DOWN;
-    return is_out(cell->vitals, node) ? VOTER_OUT : VOTER_WORKS;
+    uint32_t fault = cell->catalog->nodes[at].record.member_fault;
+    bool out = fault == MEMBER_FAULT_UNREACHABLE || fault == MEMBER_FAULT_CRASHES;
+    return out ? VOTER_OUT : VOTER_WORKS;
 }
 
 struct registry_facts vitals_registry(const struct cell *cell)
@@ -240,17 +136,9 @@ void vitals_tick(struct cell *cell)
     disk_use_tick(cell, &vitals->disk, watch_replicas(cell));
     watch_links(cell);
     condition_note(&vitals->registry_lost, registry_trouble(cell)[0], cell_now(cell));
-    probe_member(cell);
-    publish_member(cell);
 }
 
 void vitals_begin(struct cell *cell)
 {
     cell->vitals = zalloc(sizeof *cell->vitals);
-    cell->vitals->cell = cell;
-}
-
-void vitals_end(struct cell *cell)
-{
-    forget_member(cell->vitals);
 }

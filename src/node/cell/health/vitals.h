@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * vitals.h: what a node watches about itself, as facts for core/cell/health.h: its replicas' lag
- * and disks, its links to the other nodes, and its member of the registry.
- *
- * A member takes part if it answers a linearisable read. While a node's own does not, the node
- * keeps the leased key member-out/NODE in the registry, which it writes through another member.
+ * and disks, and its links to the other nodes. Whether a member of the registry takes part is in
+ * its node's record (core/cell/members.h).
  */
 #ifndef PACTFS_NODE_CELL_HEALTH_VITALS_H
 #define PACTFS_NODE_CELL_HEALTH_VITALS_H
@@ -14,7 +12,6 @@
 
 void vitals_begin(struct cell *cell);
 void vitals_tick(struct cell *cell); /* once a second */
-void vitals_end(struct cell *cell);
 
 /* Valid until control returns to the loop. */
 struct registry_facts vitals_registry(const struct cell *cell);
