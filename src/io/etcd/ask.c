@@ -51,7 +51,8 @@ static void note_trouble(struct client *client, size_t at, const char *why)
 /* A3. */
 void client_rotate(struct client *client, size_t from, const char *why)
 {
-    if (why)
+    bool another_answers = !client->trouble[0] && client->current != from;
+    if (why && !another_answers)
         note_trouble(client, from, why);
     if (client->current == from || client->current >= client->url_count)
         client->current = (from + 1) % client->url_count;
