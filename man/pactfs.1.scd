@@ -680,6 +680,9 @@ See _docs/guides/disaster-recovery.md_.
 *pactfs quarantine acknowledge* _ID_...
 	Let a held replica expire. pactfs doctor stops warning, and the node deletes the replica when it has run for another week.
 
+	*--dry-run*
+		show what would happen, and change nothing
+
 *pactfs quarantine delete* _ID_...
 	Delete quarantined data permanently.
 

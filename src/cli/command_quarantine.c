@@ -135,6 +135,9 @@ static int acknowledge(const struct quarantine *q)
     for (unsigned i = 1; i < arguments->word_count; i++)
         if (!find_entry(q, arguments->words[i]))
             return EXIT_FAILED;
+    if (dry_run(arguments))
+        return dry_run_report(arguments, NULL, "let %u of this node's entries expire",
+                              arguments->word_count - 1);
     for (unsigned i = 1; i < arguments->word_count; i++) {
         const char *id = arguments->words[i];
         const json_t *entry = find_entry(q, id);
@@ -206,9 +209,7 @@ int command_quarantine(const struct arguments *arguments)
         complain("wrong number of arguments for '%s'; see: pactfs quarantine --help", verb);
         return EXIT_USAGE;
     }
-    if (dry_run(arguments) && !purges)
-        return dry_run_unsupported(lists    ? "quarantine list"
-                                   : mounts ? "quarantine mount"
-                                            : "quarantine acknowledge");
+    if (dry_run(arguments) && (lists || mounts))
+        return dry_run_unsupported(lists ? "quarantine list" : "quarantine mount");
     return run(arguments, lists ? list : mounts ? mount_entry : purges ? purge : acknowledge);
 }

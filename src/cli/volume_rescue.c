@@ -42,6 +42,7 @@ static const char *state_text(const json_t *row)
                                            {"incomplete", "lost, or not complete"},
                                            {"whole", "whole"},
                                            {"fenced", "its clone may have more"},
+                                           {"old-home", "an old copy of its home"},
                                            {"witness", "witness: no data"}};
     const char *state = answer_text(row, "state"), *trouble = answer_text(row, "trouble");
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
@@ -106,9 +107,13 @@ static void print_loss(const json_t *seen, char *chosen, size_t size)
             last_text(row, last, sizeof last);
         }
         bool cloned = strcmp(answer_text(row, "state"), "fenced") == 0;
-        if ((cloned || json_get_true(row, "member")) && len < sizeof sentence)
+        bool old = strcmp(answer_text(row, "state"), "old-home") == 0;
+        if ((cloned || old || json_get_true(row, "member")) && len < sizeof sentence)
             len += (size_t)snprintf(sentence + len, sizeof sentence - len, "%s%s%s",
-                                    len ? ", " : "", name, cloned ? "'s clone" : "");
+                                    len ? ", " : "", name,
+                                    cloned ? "'s clone"
+                                    : old  ? "'s newer home"
+                                           : "");
     }
     printf("\n"
            "The volume can continue from the replica on %s. Changes made after %s, which are only "

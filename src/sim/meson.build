@@ -20,6 +20,7 @@ sim_sources += files('cluster/append_watch.c', 'cluster/cluster_appenders.c', 'c
   'cluster/cluster_node.c', 'cluster/cluster_past.c', 'cluster/cluster_places.c', 'cluster/cluster_rot.c', 'cluster/cluster_sole.c', 'cluster/cluster_transaction.c', 'cluster/cluster_turns.c',
   'cluster/cluster_view.c', 'cluster/system_primary.c')
 sim_sources += files('cluster/cluster_tolerance.c')
+sim_sources += files('cluster/cluster_accidents.c', 'cluster/home.c')
 # the machines that mount it
 sim_sources += files('cluster/cluster_absence.c', 'cluster/cluster_agent.c', 'cluster/cluster_grants.c', 'cluster/cluster_receipts.c',
   'mount/journal.c', 'mount/kernel.c', 'mount/notifications.c', 'mount/process.c', 'mount/requests.c', 'mount/syscalls.c')

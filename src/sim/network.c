@@ -300,8 +300,16 @@ struct net *sim_net(struct env *env, uint32_t number)
 
 void network_leave(struct node *node)
 {
-    if (node->port)
+    if (node->port && node->sim->network->ports[node->port->net.self] == node->port)
         node->sim->network->ports[node->port->net.self] = NULL;
+}
+
+void sim_net_yield(struct env *env, bool yields)
+{
+    struct node *node = node_of(env);
+    struct net_port **port = &node->sim->network->ports[node->port->net.self];
+    INVARIANT(!node->dead && *port == (yields ? node->port : NULL));
+    *port = yields ? NULL : node->port;
 }
 
 static bool any(const struct event *event, const void *ctx)

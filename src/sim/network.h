@@ -42,6 +42,9 @@ struct sim_link sim_link_default(void);
  * when its env has crashed or was stopped: a node that is started anew takes its own again. */
 struct net *sim_net(struct env *env, uint32_t number);
 
+/* While it yields, another env may take its number, as a clone of a machine does. */
+void sim_net_yield(struct env *env, bool yields);
+
 /* What links do that were not set on their own / what this link does from now on (NULL: as those);
  * what is under way goes on as it was. */
 void sim_net_all(struct sim *sim, const struct sim_link *link);

@@ -4,6 +4,7 @@
 import glob
 import os
 import shutil
+import signal
 import subprocess
 import unittest
 
@@ -159,6 +160,30 @@ class OldImage(Case):
         new.run('quarantine', 'acknowledge', *quarantined(new, 'forked'))
         until('the warning ends', lambda: not is_warned())
 
+    def test_restored_home_does_not_serve_alone(self):
+        """The image is of a running node, and the only member of its view."""
+        n1, n2, n3 = self.cell(3)
+        until('three members', lambda: len(n1.json('status')['registry']['members']) == 3)
+        n1.create('v', 'replicas=2', '--on', 'n2,n3')
+        os.kill(n2.pid, signal.SIGSTOP)  # its etcd member goes on
+        until('n3 is alone', lambda: members(n1, 'v') == [3])
+        put(n1, 'v', 'old')
+        n3.pause()
+        subprocess.run(['cp', '-a', '--sparse=always', n3.home, f'{n3.home}.image'], check=True)
+        n3.resume()
+        put(n1, 'v', 'new')
+        taken = site.read(f'{n3.home}.image/incarnation')
+        until('the registry has a later incarnation',
+              lambda: (now := site.read(f'{n3.home}/incarnation')) != taken and now[16:32] in site.read(f'{n1.home}/registry.saved'))
+        n3.kill()
+        shutil.rmtree(n3.home)
+        os.rename(f'{n3.home}.image', n3.home)
+        n3.up()
+        until('the cause is named', lambda: 'n3 runs from an old copy of its home' in n1.run('volume', 'show', 'v', code=None).stdout)
+        self.assertIn("n3's newer home", n1.run('volume', 'rescue', 'v', '--yes').stdout)
+        n2.resume()
+        self.assertEqual(files(n1, 'v'), {'old'})
+
     def roll_back_all_but_one(self, count, *contract):
         *old, new = nodes = self.cell(count)
         old[0].create('v', '--contract', *contract)
@@ -204,6 +229,18 @@ class OldImage(Case):
 
 
 class Routine(Case):
+    def test_last_node_to_stop_may_stay_off(self):
+        n1, n2, n3 = self.cell(3)
+        until('three members', lambda: len(n1.json('status')['registry']['members']) == 3)
+        n1.create('v', 'replicas=2', '--on', 'n2,n3')
+        put(n1, 'v', 'file')
+        n2.down()
+        until('n3 is alone', lambda: members(n1, 'v') == [3])
+        n3.down()
+        n2.up()
+        until('n2 serves', lambda: n1.json('volume', 'show', 'v', code=None).get('writes'))
+        self.assertEqual(files_in(n1.mount('v')), {'file'})
+
     @soak
     def test_failovers_leave_no_quarantine(self):
         nodes = self.cell(3)

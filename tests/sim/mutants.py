@@ -38,6 +38,15 @@ REPLICA = (
 )
 # Of a replicated volume: its own scenarios, in a run of their own.
 PRIMARY = (
+    'old_home_unnoticed',
+    'old_member_trusted',
+    'incarnation_not_durable',
+    'fenced_serves_alone',
+    'overwritten_unpreserved',
+    'stop_shrinks_view',
+    'stale_replica_readmitted',
+    'stop_leaves_successor_alone',
+    'stop_forgets_last_change',
     'move_thaws_in_doubt',
     'move_serves_on_vote',
     'move_without_votes',

@@ -53,6 +53,7 @@ static const struct verb quarantine_verbs[] = {
      .summary = "let a held replica expire",
      .text = "pactfs doctor stops warning, and the node deletes the replica when it has run for "
              "another week.",
+     .flags = FLAGS(DRY_RUN),
      .examples = "pactfs quarantine acknowledge 5f0c91ab",
      .as = "quarantine acknowledge $*"},
     {.name = "delete purge",

@@ -10,6 +10,7 @@
 #include "core/base/mutants_chunk.h"
 #include "core/base/mutants_client.h"
 #include "core/base/mutants_control.h"
+#include "core/base/mutants_homes.h"
 #include "core/base/mutants_locks.h"
 #include "core/base/mutants_migration.h"
 
@@ -243,6 +244,7 @@
     X(tolerance_ignores_lag, "a replica that lags counts as able to take over")                    \
     X(tolerance_ignores_registry, "a failover is taken to need no majority of the registry")       \
     MUTANT_TABLE_CLIENT(X)                                                                         \
+    MUTANT_TABLE_HOMES(X)                                                                          \
     MUTANT_TABLE_LOCKS(X)                                                                          \
     MUTANT_TABLE_CONTROL(X)                                                                        \
     MUTANT_TABLE_MIGRATION(X)                                                                      \

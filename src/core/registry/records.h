@@ -5,6 +5,7 @@
  *     cell                    the cell: uuid, name, version in use
  *     node/N                  a node: name, address, role, version
  *     alive/N                 leased: the node runs
+ *     incarnation/N           of its home (core/cell/incarnation.h)
  *     next/node               the next number of a node
  *     volume/UUID             a volume: name, contract, replicas, identity of its store
  *     view/UUID               its current view
@@ -60,7 +61,7 @@ struct record_node {
     bool leaving;                  /* gets no replicas any more */
     bool read_only;                /* in alive/N: the disk of its home refuses writes */
     int64_t joined;
-    int64_t started_ms;                  /* of its last process, since 1970; 0 before 0.4.0 */
+    int64_t started_ms;                  /* only nodes of 0.4 write and read it */
     uint64_t disk_total, disk_available; /* as of its last start or change */
 };
 

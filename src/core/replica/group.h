@@ -13,6 +13,7 @@
 #include "core/env/net.h"
 #include "core/membership/view.h"
 #include "core/registry/registry.h"
+#include "core/replica/guarded.h"
 #include "core/store/store.h"
 #include "core/wire/message.h"
 
@@ -77,9 +78,9 @@ struct group {
     struct net *net;
     struct store_identity identity; /* of the volume */
     void (*say)(void *ctx, const char *line);
-    bool (*may_overwrite)(void *ctx); /* see rm_options */
     void *ctx;
-    struct arena arena; /* of the message that is being sent */
+    struct rm_guard *guard; /* NULL only for a hoard, or a copy that arrives from another cell */
+    struct arena arena;     /* of the message that is being sent */
 
     struct view view;
     uint32_t wanted;            /* so many replicas the volume shall have; 0: not known */
@@ -91,12 +92,13 @@ struct group {
     bool whole;            /* the store is the volume as it was at its last stamp */
     bool yields, yielded;  /* another replica is to lead; it has been proposed */
     bool stopping;
+    bool rescued; /* this reign continues from a replica that had left the view */
     bool exports; /* the volume is being copied to another cell */
 };
 
 static inline bool group_may_overwrite(const struct group *group)
 {
-    return !group->whole || !group->may_overwrite || group->may_overwrite(group->ctx);
+    return !group->whole || !group->guard || group->guard->may_overwrite(group->guard);
 }
 
 /* A line for the log of the node. */

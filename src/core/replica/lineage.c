@@ -6,6 +6,7 @@
 #include "core/replica/lineage.h"
 
 #include "core/base/assert.h"
+#include "core/base/mark.h"
 #include "core/replica/group.h"
 #include "core/store/own.h"
 
@@ -178,7 +179,13 @@ void lineage_recorded(struct lineage *lineage, const struct store_record *record
         lineage->history_unsaved = true;
     }
     lineage->last = record->stamp;
-    lineage->changed = lineage->changed || store_record_changes_files(record);
+    if (!record->payload_len && !store_record_changes_files(record))
+        return;
+    const struct tenure *tenure = newest_tenure(lineage);
+    lineage->changed = true;
+    lineage->written = tenure && tenure->state == TENURE_OPEN
+                           ? position_of(lineage)
+                           : (struct log_position){.last = record->stamp};
 }
 
 void lineage_replayed(struct lineage *lineage, const struct store_record *record)
@@ -215,6 +222,9 @@ void lineage_follow(struct lineage *lineage, const struct view *view)
         memmove(lineage->tenures, lineage->tenures + 1, --lineage->tenure_count * sizeof *tenure);
     lineage->view = *view;
     lineage->tenures[lineage->tenure_count++] = (struct tenure){position_of(lineage), TENURE_OPEN};
+    /* This view may be the first to acknowledge it. */
+    if (!lineage->written.view || stamp_less(lineage->committed, lineage->written.last))
+        lineage->written = position_of(lineage);
     lineage->history_unsaved = true;
 }
 
@@ -231,8 +241,11 @@ void lineage_confirm(struct lineage *lineage, struct stamp committed)
 void lineage_clear(struct lineage *lineage, struct stamp last)
 {
     bool unsaved = lineage->history_unsaved || lineage->tenure_count || lineage->gap_count;
-    *lineage = (struct lineage){
-        .last = last, .changed = true, .history_unsaved = unsaved, .saved_last = last};
+    *lineage = (struct lineage){.last = last,
+                                .written.last = last,
+                                .changed = true,
+                                .history_unsaved = unsaved,
+                                .saved_last = last};
 }
 
 /* --- LN1 --- */
@@ -261,6 +274,7 @@ void lineage_load(struct lineage *lineage, struct store *store)
         tenure->end.last = last;
     if (!unchanged)
         lineage->start = position_of(lineage);
+    lineage->written = lineage->start;
     lineage->changed = lineage->current = false; /* LN2 */
     begin_gap(lineage);
 }
@@ -273,6 +287,18 @@ static bool save_part(const struct lineage *l, struct store *store, uint64_t pla
     write(&c, l);
     INVARIANT(!c.bad);
     return store_set_own(store, place, (struct bytes){bytes, sizeof bytes - cursor_left(&c)}) == OK;
+}
+
+/* LN5: as if it had started right after that change. */
+void lineage_save_last(const struct lineage *lineage, struct store *store)
+{
+    if (!lineage->changed || !lineage->written.view || lineage->history_unsaved ||
+        MUTANT(stop_forgets_last_change))
+        return;
+    struct lineage last = *lineage;
+    last.start = lineage->written;
+    last.changed = false;
+    (void)save_part(&last, store, PLACE_PROGRESS, write_progress); /* else it is as after a crash */
 }
 
 void lineage_save(struct lineage *lineage, struct store *store, uint64_t now_ns)

@@ -18,6 +18,7 @@
  *   LN2  A replica is not current when it starts: any start may be from an old image.
  *   LN3  A store that is not whole has no lineage.
  *   LN4  Missing or forgotten history never makes a replica cover another.
+ *   LN5  After an orderly stop, records since the last change of files need not be covered.
  */
 #ifndef PACTFS_REPLICA_LINEAGE_H
 #define PACTFS_REPLICA_LINEAGE_H
@@ -54,6 +55,8 @@ struct lineage {
     struct stamp committed;    /* a record here that was committed; may lag by a second of work */
     struct log_position start; /* of the first start after which no file has changed, */
     bool changed;              /* unless one has since the last start */
+    /* Not encoded. No file has changed after it; its view is 0 if that is not known. */
+    struct log_position written;
     bool current;
     bool replayed; /* a record since the last start is older than that start */
     bool diverged; /* it is proven to have a change that the others lack */
@@ -78,6 +81,8 @@ void lineage_confirm(struct lineage *lineage, struct stamp committed);
 void lineage_clear(struct lineage *lineage, struct stamp last); /* LN3 */
 /* Appends what is due to the log. After a failure, the next call tries again. */
 void lineage_save(struct lineage *lineage, struct store *store, uint64_t now_ns);
+/* LN5: the replica stops. */
+void lineage_save_last(const struct lineage *lineage, struct store *store);
 
 /* --- comparing --- */
 

@@ -21,5 +21,6 @@ enum err rm_new(const struct rm_options *options, struct store *store, struct re
 {
     unsigned scheme = options->contract->replicate;
     INVARIANT(scheme < sizeof schemes / sizeof *schemes && schemes[scheme]);
+    INVARIANT(options->guard && options->guard->lineage);
     return schemes[scheme]->make(options, store, out);
 }

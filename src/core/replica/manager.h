@@ -13,12 +13,12 @@
 #include "core/contract/contract.h"
 #include "core/metrics/waits.h"
 #include "core/registry/registry.h"
+#include "core/replica/guarded.h"
 #include "core/store/store.h"
 #include "core/wire/message.h"
 
 struct activity_event;
 struct chunk_site; /* core/chunk/keeper.h */
-struct lineage;    /* lineage.h */
 struct replica_manager;
 struct repair;
 struct signer; /* core/env/sign.h */
@@ -43,21 +43,12 @@ struct rm_options {
     void (*served)(void *ctx, const struct activity_event *event);
     /* The name of the machine at the other end of a connection. May be NULL. */
     void (*machine)(void *ctx, uint32_t peer, char name[RM_MACHINE_NAME]);
-    /* A state transfer is about to replace a whole store. False: not yet; the replica manager asks
-     * again. NULL: it always may. */
-    bool (*may_overwrite)(void *ctx);
     /* PBFT: the replica has executed a batch. The node keeps that outside the store, and sets
      * `was_used` from then on. May be NULL. */
     void (*used)(void *ctx);
     bool was_used;
     void *ctx;
-    /* When the node's process started, as it writes into node/N. 0: clones are not looked for. */
-    int64_t started_ms;
-    /* The node stores whether the replica is fenced (primary_backup/fence.h), and sets `was_fenced`
-     * from that. False: it could not. May be NULL. */
-    bool (*keep_fenced)(void *ctx, bool fenced);
-    bool was_fenced;
-    struct lineage *lineage;     /* loaded from the store, and kept up to date; may be NULL */
+    struct rm_guard *guard;      /* never NULL; must outlive the replica manager */
     uint64_t repair_bytes_per_s; /* that this node sends to one that joins; 0: no bound */
     /* A transaction that changes more takes effect in steps; one that takes so much more memory
      * writes ahead what it has made. 0: 3 and 8 MiB */
@@ -107,7 +98,8 @@ struct rm_status {
     bool writes;                           /* `least` members are there */
     struct stamp committed, last, durable; /* durable: on the disk here */
     bool whole;                            /* the store is the volume as it was at `last` */
-    bool fenced;                           /* a clone of its node may have acknowledged more */
+    enum fence_cause fenced;               /* and it does not lead */
+    bool doubts_view;                      /* it waits for all members: guarded.h */
     bool limits;                           /* somebody has one (fs/quota.h); only who leads knows */
     uint64_t view_changes, requests, repeated, refused, ignored; /* since start */
     uint64_t records_sent, records_received;
@@ -178,6 +170,8 @@ struct rm_ops {
     /* Which nodes shall have a replica: as the registry says, now and at each change. A member that
      * is not among them is taken out of the view, as soon as there are `least` others. */
     void (*assigned)(struct replica_manager *rm, const struct rm_place *places, uint32_t count);
+    /* The guard's `standing` has changed, or `cause` fences the replica. May be NULL. */
+    void (*stands)(struct replica_manager *rm, enum fence_cause cause);
     /* Its special part, where it has one, goes to member `to` (0: any) without an error to clients.
      * OK when a later view stands with another in that part; NOTSUP: it has none; INVAL: `to` is no
      * member; BUSY; TIMEOUT. */
@@ -189,7 +183,7 @@ struct rm_ops {
     void (*check)(const struct replica_manager *rm); /* asserts its invariants; slow */
     /* Hands over, answers nothing any more, lets requests end. done once; then free. It serves on
      * before that, for half of `failover` at most, until what it has promised to agents has ended;
-     * then two heartbeats' time suffice. Changes that wait for space are sent elsewhere. */
+     * then `failover`, or two seconds, suffice. Changes that wait for space are sent elsewhere. */
     void (*stop)(struct replica_manager *rm, void (*done)(void *ctx), void *ctx);
     void (*free)(struct replica_manager *rm);
     /* As if the process had died, after the env dropped all jobs; the store is then abandoned by
@@ -225,6 +219,12 @@ static inline void rm_assigned(struct replica_manager *rm, const struct rm_place
                                uint32_t count)
 {
     rm->ops->assigned(rm, places, count);
+}
+
+static inline void rm_stands(struct replica_manager *rm, enum fence_cause cause)
+{
+    if (rm->ops->stands)
+        rm->ops->stands(rm, cause);
 }
 
 static inline void rm_hand_over(struct replica_manager *rm, uint32_t to, rm_done *done, void *ctx)

@@ -101,6 +101,8 @@ static bool unpack_common(const Pactfs__Wire__Message *head, struct wire_head *o
     out->last = unpack_stamp(head->last);
     out->after = unpack_stamp(head->after);
     out->reached = unpack_stamp(head->reached);
+    out->stops_with = unpack_stamp(head->stops_with);
+    out->fenced = head->fenced != 0;
     out->overflow = head->overflow;
     return unpack_volume(head->volume, out->volume) && unpack_key(head->from, &out->from) &&
            unpack_key(head->to, &out->to) && unpack_view(head->view, &out->view);

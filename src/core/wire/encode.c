@@ -14,7 +14,7 @@ struct packing {
     Pactfs__Wire__Op op;
     Pactfs__Wire__Result result;
     Pactfs__Wire__Space space;
-    Pactfs__Wire__Stamp stamps[5];
+    Pactfs__Wire__Stamp stamps[6];
     Pactfs__Wire__Key keys[2];
     Pactfs__Wire__View view;
 #if WIRE_VERSION > WIRE_CURRENT
@@ -97,6 +97,8 @@ static void pack_common(const struct wire_head *message, struct packing *p)
     head->last = pack_stamp(message->last, &p->stamps[2]);
     head->after = pack_stamp(message->after, &p->stamps[3]);
     head->reached = pack_stamp(message->reached, &p->stamps[4]);
+    head->stops_with = pack_stamp(message->stops_with, &p->stamps[5]);
+    head->fenced = message->fenced;
     head->overflow = message->overflow;
     head->from = pack_key(&message->from, &p->keys[0]);
     head->to = pack_key(&message->to, &p->keys[1]);

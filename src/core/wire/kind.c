@@ -78,9 +78,9 @@ LAYOUT(record, SAME(session), SAME(slot), SAME(serial), SAME(payload), AS(record
        AS(record.durable, durable), AS(record.later, end));
 LAYOUT(flush, AS(flush.last, last), AS(flush.forgot, forgot), AS(flush.gapless, whole),
        AS(flush.pre_vote, end), AS(flush.newest_view, serial), AS(flush.life, life),
-       AS(flush.leases_ns, lease.left_ns));
+       AS(flush.leases_ns, lease.left_ns), AS(flush.fenced, fenced));
 LAYOUT(resign, AS(resign.leases_ns, lease.left_ns), AS(resign.sent_ns, serial),
-       AS(resign.successor, count));
+       AS(resign.successor, count), AS(resign.stops_with, stops_with));
 LAYOUT(take_over, AS(take_over.view, view), AS(take_over.leases_ended, whole));
 LAYOUT(sync, CLIENT, AS(sync.stamp, stamp));
 LAYOUT(witness, SAME(body), AS(witness.last, stamp), AS(witness.committed, last));

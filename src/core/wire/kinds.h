@@ -298,6 +298,7 @@ struct message_record {
 struct message_flush {
     struct stamp last; /* the sender's newest record */
     bool forgot;       /* it may lack what it had acknowledged */
+    bool fenced;       /* FLUSHED: also what it had on its disk */
     bool gapless;      /* FLUSHED: it has sent all that the candidate lacks */
     bool pre_vote;
     uint64_t newest_view; /* voting: that of `last`; in a refusal, the one that it has promised */
@@ -306,9 +307,10 @@ struct message_flush {
 };
 
 struct message_resign {
-    uint64_t leases_ns; /* so long client leases may last */
-    uint64_t sent_ns;   /* voting: the primary's clock, if it grants leases */
-    uint32_t successor; /* voting: the preferred one, or 0 */
+    uint64_t leases_ns;      /* so long client leases may last */
+    uint64_t sent_ns;        /* voting: the primary's clock, if it grants leases */
+    uint32_t successor;      /* voting: the preferred one, or 0 */
+    struct stamp stops_with; /* it stops, and its whole log is durable up to there; else ZERO */
 };
 
 struct message_take_over {

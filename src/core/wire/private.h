@@ -41,9 +41,9 @@ struct wire_head {
     enum err err;
     uint64_t number, session, serial, life;
     uint32_t slot, count, overflow;
-    bool whole, end, durable, parted, caches, forgot;
+    bool whole, end, durable, parted, caches, forgot, fenced;
     struct view view;
-    struct stamp stamp, before, last, after, reached;
+    struct stamp stamp, before, last, after, reached, stops_with;
     struct object_key from, to;
     union {
         struct fs_result result;

@@ -48,7 +48,6 @@ struct maintenance {
 static bool current(const struct cell *cell, const struct cell_node *self)
 {
     return self->record.wire_version == wire_version() &&
-           self->record.started_ms == clones_started_ms(cell) &&
            strcmp(self->record.release, PACTFS_VERSION) == 0 &&
            strcmp(self->record.address, cell->file.listen) == 0;
 }
@@ -61,7 +60,6 @@ static enum err refresh_make(struct edit *edit)
         return OK;
     struct record_node record = self->record;
     record.wire_version = wire_version();
-    record.started_ms = clones_started_ms(cell);
     memcpy(record.release, PACTFS_VERSION, sizeof PACTFS_VERSION);
     memcpy(record.address, cell->file.listen, sizeof record.address);
     edit_put_node(edit, &record, self->revision);
@@ -160,6 +158,7 @@ void maintenance_end(struct cell *cell)
 {
     cell->env->ops->timer_stop(cell->env, &cell->maintenance->timer);
     cell_clock_end(cell);
+    clones_leave(cell);
     announce_end(cell->announce);
     ldap_sync_end(cell->ldap);
     writeback_end(cell);

@@ -590,6 +590,10 @@ static void add_live(json_t *json, const struct rm_status *status, struct store 
     json_object_set_new(live, "whole", json_boolean(status->whole));
     if (status->fenced)
         json_object_set_new(live, "fenced", json_true());
+    if (status->fenced == FENCE_OLD_HOME)
+        json_object_set_new(live, "old_home", json_true());
+    if (status->doubts_view)
+        json_object_set_new(live, "doubts_view", json_true());
     json_object_set_new(live, "recovers", json_true()); /* release 0.3 asks for it */
     if (status->liar_count)
         json_object_set_new(live, "liars", liars_json(status));

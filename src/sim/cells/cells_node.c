@@ -74,6 +74,7 @@ static void start_inner(struct cell_host *host, uint64_t founded)
     struct rm_options options = host->options;
     struct rm_place places[GROUP_MAX];
     options.net = &host->net;
+    options.guard = guard_attach(host->node->home.guard, host->store);
     enum err err = rm_new(&options, host->store, &host->inner);
     INVARIANT(err == OK || sim_crashed(options.env));
     if (err != OK)
@@ -303,6 +304,12 @@ static void assigned(struct replica_manager *rm, const struct rm_place *places, 
         rm_assigned(host_of(rm)->inner, places, count);
 }
 
+static void stands(struct replica_manager *rm, enum fence_cause cause)
+{
+    if (host_of(rm)->inner)
+        rm_stands(host_of(rm)->inner, cause);
+}
+
 static void hand_over(struct replica_manager *rm, uint32_t to, rm_done *done, void *ctx)
 {
     rm_hand_over(host_of(rm)->inner, to, done, ctx); /* only the primary is asked */
@@ -364,6 +371,7 @@ const struct rm_ops cells_node = {
     .deliver = deliver,
     .lost = lost,
     .assigned = assigned,
+    .stands = stands,
     .hand_over = hand_over,
     .scrub = scrub,
     .status = status,

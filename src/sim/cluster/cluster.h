@@ -28,11 +28,13 @@
 #include "core/replica/manager.h"
 #include "sim/acts/acts.h"
 #include "sim/acts/share.h"
+#include "sim/cluster/cluster_accidents.h"
 #include "sim/cluster/cluster_chunks.h"
 #include "sim/cluster/cluster_hoard.h"
 #include "sim/cluster/cluster_mounts.h"
 #include "sim/cluster/cluster_rot.h"
 #include "sim/cluster/cluster_turns.h"
+#include "sim/cluster/home.h"
 #include "sim/mount/journal.h"
 #include "sim/mount/mount.h"
 #include "sim/registry/registry.h"
@@ -50,15 +52,18 @@ struct cluster_node {
     struct env *env;             /* of the living process, or NULL */
     struct store *store;
     struct replica_manager *manager;
-    struct registry *registry;
+    struct sim_home home;
     struct store_options options;
     struct arena arena;  /* of the message that is delivered */
     bool up;             /* everything is open */
     bool held;           /* a fault keeps it down; its end starts it again */
+    bool in_accident;    /* an accident keeps it down, or paused */
     bool formatted;      /* the disk has a store */
     bool lost;           /* it has lost what it stored, and has not been seen whole again */
     bool restart;        /* the process is to die: its store has failed */
     bool ending, closed; /* an orderly end is under way; has closed the store */
+    bool retires;        /* that end is the replica's; the process stays */
+    bool disposed;       /* its guard has let the replica go */
     bool disk_erred;     /* since the last power cut */
     struct env_timer start_timer, tend_timer; /* start: of the clients' env */
     uint32_t registry_fault, registry_cut;    /* bits: 1: the way there, 2: back */
@@ -145,6 +150,7 @@ struct cluster {
     uint64_t inos, isolated;    /* numbers given to trees; transactions of several acts so far */
     const char *unrest;         /* why it was not at rest, when that was asked last */
     const bool *own_over;       /* see cluster_do */
+    struct sim_homes homes;
     struct cluster_turns turns;
     struct cluster_places places;
     struct cluster_away away;
@@ -154,6 +160,7 @@ struct cluster {
     struct cluster_chunks *chunks;       /* see cluster_chunks.h, likewise */
     struct cluster_limits *limits;       /* see cluster_limits.c, likewise */
     struct cluster_tolerance *tolerance; /* see cluster_tolerance.h, likewise */
+    struct cluster_accidents *accidents; /* likewise */
 };
 
 static inline struct cluster *cluster_of(struct system *system)
@@ -176,7 +183,10 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place);
 
 /* --- cluster_node.c: the life of a node --- */
 
+extern const struct home_ops node_home_ops;
 void node_begin(struct cluster *cluster, uint32_t index);
+/* `copy` gets the number and a copy of the disk, and is down. */
+void node_copy(const struct cluster_node *node, struct cluster_node *copy);
 void node_free(struct cluster_node *node);
 /* Starts the node, unless it is up; when it cannot now, it tries again by itself. */
 void node_start(struct cluster_node *node);
@@ -205,6 +215,7 @@ struct cluster_node *cluster_primary(struct cluster *cluster);
 /* All nodes are in the view, have the same last record, and nothing is under way. Else a sentence
  * says why not. */
 const char *cluster_unrest(struct cluster *cluster);
+const char *cluster_replicas_unrest(struct cluster *cluster); /* whatever the agents do */
 /* A line of the transcript for a message that arrives, under the option `messages`. */
 void cluster_trace(const struct cluster *cluster, uint32_t to, uint32_t from,
                    const struct message *message);

@@ -286,7 +286,8 @@ static bool is_listed(void *ctx, const char *path, uint64_t size)
     struct chunk_name name;
     struct chunk_record record;
     (void)size;
-    if (!copy_name_parse(strrchr(path, '/') + 1, &name))
+    const char *slash = strrchr(path, '/');
+    if (!slash || !copy_name_parse(slash + 1, &name))
         return true;
     if (chunk_record_get(l->store, name.chunk, &record) == OK)
         for (uint32_t i = 0; i < record.copy_count; i++)

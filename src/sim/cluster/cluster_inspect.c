@@ -352,6 +352,7 @@ void cluster_inspect(struct system *system)
             sim_mount_close_files(cluster->agents[i].mount);
     receipts_inspect(cluster);
     granted_inspect(cluster);
+    accidents_inspect(cluster);
     if (!last_change(cluster) || ((inspect & INSPECT_STRUCTURE) && !let_go(cluster)) ||
         (cluster->ever_rotted && !cluster_heal(cluster)) || !cluster_chunks_inspect(cluster) ||
         !rest(cluster) || !compare(cluster, &digest))

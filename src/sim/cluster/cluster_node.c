@@ -4,6 +4,7 @@
  * disk and starts again.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "sim/cluster/cluster.h"
 
@@ -74,6 +75,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
 void node_bury(struct cluster_node *node)
 {
     node->up = node->restart = node->upkeep_busy = node->ending = node->closed = false;
+    node->retires = node->disposed = false;
     node_rot_abandon(node);
     if (!node->env)
         return;
@@ -84,9 +86,9 @@ void node_bury(struct cluster_node *node)
         rm_abandon(node->manager);
     if (node->store)
         store_abandon(node->store);
+    home_bury(&node->home);
     node->manager = NULL;
     node->store = NULL;
-    node->registry = NULL; /* its leases end by themselves */
     node->env = NULL;
 }
 
@@ -112,6 +114,7 @@ void node_lose(struct cluster_node *node, const char *why)
     node_bury(node);
     cluster_chunks_lost(node);
     sim_disk_lose(node->disk);
+    home_renew(&node->home);
     node->formatted = false;
     node->lost = true;
     node->rotten = false;
@@ -121,6 +124,15 @@ void node_lose(struct cluster_node *node, const char *why)
 void node_stepped(struct cluster_node *node)
 {
     struct run *run = run_of(node);
+    if (node->disposed) {
+        places_removed(node);
+        return;
+    }
+    if (node->closed && node->retires) {
+        node->store = NULL;
+        node->up = node->ending = node->closed = node->upkeep_busy = false;
+        say(node, "has closed its replica");
+    }
     if (node->closed) {
         node->store = NULL;
         node_bury(node);
@@ -132,7 +144,7 @@ void node_stepped(struct cluster_node *node)
     if (!node->env || !(node->restart || sim_crashed(node->env)))
         return;
     bool cut = sim_crashed(node->env) || run_below(run, 2); /* C3 */
-    node_die(node, cut, node->restart ? "its store has failed: it is ended" : "no power");
+    node_die(node, cut, node->restart ? "it is ended, and starts anew" : "no power");
     if (!node->held)
         start_later(node, RETRY_MS + run_below(run, RETRY_MS));
 }
@@ -152,7 +164,6 @@ static void on_stopped(void *ctx)
     struct cluster_node *node = ctx;
     rm_free(node->manager);
     node->manager = NULL;
-    sim_registry_close(node->registry);
     store_close(node->store, on_closed, node);
 }
 
@@ -161,10 +172,55 @@ void node_end(struct cluster_node *node)
     if (!node->up || node->ending)
         return;
     say(node, "ends");
+    home_closes(&node->home);
     node->ending = true;
     node->env->ops->timer_stop(node->env, &node->tend_timer);
     rm_stop(node->manager, on_stopped, node);
 }
+
+/* --- for its home --- */
+
+static struct cluster_node *node_of_home(struct sim_home *home)
+{
+    return OWNER(home, struct cluster_node, home);
+}
+
+static void look_at_replica(struct sim_home *home, struct guard_facts *facts)
+{
+    const struct cluster_node *node = node_of_home(home);
+    struct rm_status status = {.part = "closed"};
+    if (node->manager && node->cluster->place.manager)
+        rm_status(node->manager, &status);
+    bool runs = node->up && !node->ending && strcmp(status.part, "arriving") != 0;
+    facts->state = runs ? REPLICA_OPEN : node->store ? REPLICA_CHANGING : REPLICA_CLOSED;
+    facts->store = runs ? node->store : NULL;
+    facts->manager = node->manager;
+    facts->stopping = node->ending && !node->retires;
+}
+
+static struct sim_disk *disk_of_home(struct sim_home *home)
+{
+    return node_of_home(home)->disk;
+}
+
+static void restart_process(struct sim_home *home)
+{
+    node_of_home(home)->restart = true;
+}
+
+static void close_replica(struct sim_home *home)
+{
+    node_of_home(home)->retires = true;
+    node_end(node_of_home(home));
+}
+
+static void dispose_replica(struct sim_home *home)
+{
+    node_of_home(home)->disposed = true;
+}
+
+const struct home_ops node_home_ops = {look_at_replica, disk_of_home, restart_process,
+                                       close_replica, dispose_replica};
 
 /* --- looking after the store --- */
 
@@ -258,11 +314,12 @@ static enum err open_all(struct cluster_node *node, struct store_error *error)
     if (err)
         return err;
     struct net *net = hoard_net(node, sim_net(node->env, node->number));
-    node->registry = sim_registry_open(cluster->registry, node->env, node->number);
+    struct rm_guard *guard = home_start(&node->home, node->env, node->store);
     const struct rm_options options = {
         .env = node->env,
         .net = net,
-        .registry = node->registry,
+        .registry = node->home.registry,
+        .guard = guard,
         .identity = &cluster->identity,
         .contract = &cluster->contract,
         .say = on_line,
@@ -312,7 +369,7 @@ void node_start(struct cluster_node *node)
     struct store_error error = {""};
     struct env *clients = cluster_env(node->cluster);
     clients->ops->timer_stop(clients, &node->start_timer);
-    if (node->env || node->held || run_of(node)->result->broken)
+    if (node->env || node->held || node->in_accident || run_of(node)->result->broken)
         return;
     enum err err = open_all(node, &error);
     if (err) {
@@ -344,6 +401,21 @@ void node_begin(struct cluster *cluster, uint32_t index)
     node->options.identity = &cluster->identity;
     arena_init(&node->arena);
     node_start(node);
+}
+
+void node_copy(const struct cluster_node *node, struct cluster_node *copy)
+{
+    *copy = (struct cluster_node){.cluster = node->cluster,
+                                  .number = node->number,
+                                  .disk = sim_disk_clone(node->disk),
+                                  .home = {.homes = node->home.homes, .number = node->number},
+                                  .options = node->options,
+                                  .formatted = true,
+                                  .witness = node->witness,
+                                  .start_timer.fire = start_due,
+                                  .tend_timer.fire = tend};
+    memcpy(copy->home.saved, node->home.saved, sizeof copy->home.saved);
+    arena_init(&copy->arena);
 }
 
 void node_free(struct cluster_node *node)

@@ -47,6 +47,9 @@ void places_tell(struct cluster_node *node)
 
 static void shall_be_without(struct cluster *cluster, uint32_t number)
 {
+    if (cluster->places.unassigned)
+        homes_assign(&cluster->homes, 0);
+    cluster->places.unassigned = false;
     cluster->places.without = number;
     for (uint32_t i = 0; i < cluster->node_count; i++)
         if (cluster->nodes[i].up && cluster->nodes[i].manager)
@@ -63,6 +66,16 @@ static void choose_another(struct cluster *cluster)
     shall_be_without(cluster, number);
 }
 
+void places_removed(struct cluster_node *node)
+{
+    struct cluster *cluster = node->cluster;
+    node_lose(node, "deletes its replica");
+    node->lost = false; /* nobody counts on it */
+    node_start(node);
+    if (cluster->places.least_ns)
+        choose_another(cluster);
+}
+
 /* The primary hands over before it can be taken out. */
 static void leave(struct cluster *cluster, struct cluster_node *node)
 {
@@ -71,10 +84,12 @@ static void leave(struct cluster *cluster, struct cluster_node *node)
         rm_hand_over(node->manager, 0, ignore, NULL);
     if (!cluster_view(cluster, &view) || view_has(&view, node->number) || !node->up || node->ending)
         return;
-    node_lose(node, "deletes its replica");
-    node->lost = false; /* nobody counts on it */
-    node_start(node);
-    choose_another(cluster);
+    if (!scenario_option_number(cluster_run(cluster)->scenario, "guarded", 0)) {
+        places_removed(node);
+    } else if (!cluster->places.unassigned) {
+        cluster->places.unassigned = true;
+        homes_assign(&cluster->homes, node->number);
+    }
 }
 
 static void due(struct env_timer *timer)

@@ -22,6 +22,7 @@ struct cluster_places {
     struct env_timer timer; /* of the clients' env */
     uint64_t least_ns;      /* 0: they stay */
     uint32_t without;       /* a node's number: it shall have no replica; 0: all have one */
+    bool unassigned;        /* the volume's record says so, too */
 };
 
 struct cluster_away {
@@ -47,7 +48,8 @@ void turns_end(struct cluster *cluster);
 /* The place of the node with this index. Nodes that the contract names are the last ones. */
 struct rm_place places_at(const struct cluster *cluster, uint32_t index);
 void places_begin(struct cluster *cluster);
-void places_tell(struct cluster_node *node); /* one that has started: who shall have a replica */
-void places_end(struct cluster *cluster);    /* all shall */
+void places_tell(struct cluster_node *node);    /* one that has started: who shall have a replica */
+void places_removed(struct cluster_node *node); /* its replica is to be deleted now */
+void places_end(struct cluster *cluster);       /* all shall */
 
 #endif

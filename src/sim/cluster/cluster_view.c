@@ -25,10 +25,12 @@ bool cluster_view(const struct cluster *cluster, struct view *view)
 static void look_at_lost(struct cluster_node *node, const struct view *view)
 {
     struct rm_status status;
-    if (!node->lost || !node->up || !node->manager || !view_has(view, node->number))
+    if (!node->lost || !node->up || node->in_accident || !node->manager ||
+        !view_has(view, node->number))
         return;
     rm_status(node->manager, &status);
-    if (status.member && !status.leads && status.view.number == view->number)
+    if (status.member && !status.leads && status.view.number == view->number &&
+        !home_is_fenced(node->disk))
         node->lost = false;
 }
 
@@ -84,15 +86,13 @@ static bool has_latest(struct cluster *cluster, const struct cluster_node *but)
 bool cluster_has_other(struct cluster *cluster, const struct cluster_node *node)
 {
     struct view view;
-    if (!has_latest(cluster, node))
-        return false;
     if (!cluster_view(cluster, &view))
         return false;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         look_at_lost(&cluster->nodes[i], &view);
         cluster_note_proposal(&cluster->nodes[i]);
     }
-    bool found = has_whole(cluster, &view, node);
+    bool found = has_latest(cluster, node) && has_whole(cluster, &view, node);
     for (uint32_t i = 0; i < cluster->node_count && found; i++) {
         const struct cluster_node *other = &cluster->nodes[i];
         found = other->proposed.number <= view.number || has_whole(cluster, &other->proposed, node);
@@ -185,13 +185,10 @@ static const char *agents_unrest(const struct cluster *cluster)
     return NULL;
 }
 
-const char *cluster_unrest(struct cluster *cluster)
+const char *cluster_replicas_unrest(struct cluster *cluster)
 {
     struct rm_status status;
     struct view view;
-    const char *unsent = agents_unrest(cluster);
-    if (cluster_is_lazy(cluster))
-        return unsent ? unsent : cluster_lazy_unrest(cluster);
     const struct cluster_node *primary = cluster_primary(cluster);
     if (!primary)
         return "no node serves";
@@ -200,14 +197,21 @@ const char *cluster_unrest(struct cluster *cluster)
         return "the view has not all nodes";
     if (!status.writes)
         return "the primary takes no writes";
-    if (unsent)
-        return unsent;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         const char *why = node_unrest(&cluster->nodes[i], &view, status.last);
         if (why)
             return why;
     }
     return NULL;
+}
+
+const char *cluster_unrest(struct cluster *cluster)
+{
+    const char *unsent = agents_unrest(cluster);
+    if (cluster_is_lazy(cluster))
+        return unsent ? unsent : cluster_lazy_unrest(cluster);
+    const char *why = cluster_replicas_unrest(cluster);
+    return why ? why : unsent;
 }
 
 void cluster_trace(const struct cluster *cluster, uint32_t to, uint32_t from,

@@ -19,6 +19,7 @@
  *          mean-latency-ms on the average they do not; 0: no bound
  *          turns-ms        one node after another is away for so long or twice that; 0: none is
  *          places-ms       one node after another loses its replica, so seldom; 0: none
+ *          guarded         1: it keeps that replica until its guard lets it go
  *          away-ms         one agent after another is in trouble for so long or twice that; 0: none
  *          hoards          0: no agent hoards, although the contract lets it; 1 by default
  *          detour          1: its trouble is that it reaches every replica but the primary
@@ -105,7 +106,7 @@ static const char *const option_keys[] = {
     "cells",          "moves-ms",        "step-faults",  "appenders",       "sharing",
     "chunks",         "chunks-after-ms", "chunks-least", "chunk-faults-ms", "cold-data",
     "cold-s3",        "data-nodes",      "racks",        "distance-ms",     "restricted",
-    "grace-ms",       "no-journal",      "tolerance",
+    "grace-ms",       "no-journal",      "tolerance",    "guarded",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -160,6 +161,7 @@ static const char *refuses(const struct scenario *s)
     if (s->workload == WORKLOAD_TREE && option(s, "patience-ms", 0))
         return "of what was given up in a tree nobody knows the numbers: patience-ms = 0";
     const char *why = absence_refuses(s);
+    why = why ? why : accidents_refuse(s);
     return why ? why : cluster_chunks_refuses(s);
 }
 
@@ -266,12 +268,27 @@ static enum err make_file(void *ctx, struct request *request)
     return cluster_do(cluster, request);
 }
 
+static void begin_homes(struct cluster *cluster)
+{
+    cluster->homes = (struct sim_homes){.ops = &node_home_ops,
+                                        .run = cluster_run(cluster),
+                                        .registry = cluster->registry,
+                                        .contract = &cluster->contract,
+                                        .first = cluster->place.first,
+                                        .count = cluster->node_count,
+                                        .have_members = cluster->inside};
+    for (uint32_t i = 0; i < cluster->node_count; i++)
+        cluster->homes.of[i] = &cluster->nodes[i].home;
+    homes_begin(&cluster->homes, &cluster->identity);
+}
+
 /* All nodes start; the first makes the volume, the others join. */
 static bool begin(struct cluster *cluster)
 {
     struct run *run = cluster_run(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         cluster->assigned[i] = cluster->place.first + i;
+    begin_homes(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_begin(cluster, i);
     if (run->result->broken || cluster->place.awaits)
@@ -304,6 +321,7 @@ static bool begin(struct cluster *cluster)
 static void cluster_free(struct system *system)
 {
     struct cluster *cluster = cluster_of(system);
+    accidents_end(cluster);
     turns_end(cluster);
     places_end(cluster);
     away_end(cluster);
@@ -319,6 +337,7 @@ static void cluster_free(struct system *system)
             agent_end(&cluster->agents[i]);
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++)
         deed_free(&cluster->clients[i].deed);
+    homes_end(&cluster->homes);
     text_free(&cluster->mounts.scopes);
     hash_free(&cluster->mounts.receipts);
     acts_end(&cluster->acts);
@@ -468,6 +487,12 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
         else
             node_end(node);
         break;
+    case FAULT_RESTORE:
+    case FAULT_CLONE:
+    case FAULT_REGISTRY_RESTORE:
+    case FAULT_SHUTDOWN:
+        accident_fault(node, kind, begins);
+        break;
     case FAULT_DISK_ERROR:
         node->disk_erred = cluster->ever_erred = true;
         sim_io_error_at(node->env, 1 + strength % ERROR_WITHIN);
@@ -493,7 +518,7 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
 static struct env *node_env(struct system *system, uint32_t node)
 {
     const struct cluster_node *n = &cluster_of(system)->nodes[node];
-    return n->up ? n->env : NULL;
+    return n->up && !n->in_accident ? n->env : NULL;
 }
 
 static struct sim_disk *node_disk(struct system *system, uint32_t node)
@@ -506,6 +531,7 @@ static void stepped(struct system *system)
     struct cluster *cluster = cluster_of(system);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_stepped(&cluster->nodes[i]);
+    accidents_stepped(cluster);
     if (cluster->inside)
         cluster_registry_cuts(cluster);
     if (system->run->healed && cluster->turns.least_ns)
@@ -549,7 +575,8 @@ const struct system_ops system_primary = {
               BIT(CLOCK_DRIFT) | BIT(PARTITION) | BIT(CUT) | BIT(CLOG) | BIT(SILENT) | BIT(LOSSY) |
               BIT(SLOW_LINKS) | BIT(REGISTRY_OUTAGE) | BIT(REGISTRY_CUT) | BIT(HAND_OVER) |
               BIT(RESTART) | BIT(SLOW_CPU) | BIT(LOW_BANDWIDTH) | BIT(CLOCK_YEAR) |
-              BIT(CLIENT_OUTAGE) | BIT(CLIENT_KILL) | BIT(CLIENT_DEATH) | BIT(CLIENT_CLOCK),
+              BIT(CLIENT_OUTAGE) | BIT(CLIENT_KILL) | BIT(CLIENT_DEATH) | BIT(CLIENT_CLOCK) |
+              BIT(RESTORE) | BIT(CLONE) | BIT(REGISTRY_RESTORE) | BIT(SHUTDOWN),
     .locks = true,
     .net_first = CLUSTER_FIRST,
     .fault = fault,

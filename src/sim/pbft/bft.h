@@ -22,6 +22,7 @@
 #include "core/replica/pbft/liar.h"
 #include "sim/acts/acts.h"
 #include "sim/acts/share.h"
+#include "sim/cluster/home.h"
 #include "sim/registry/registry.h"
 #include "sim/run/system.h"
 
@@ -37,6 +38,7 @@ struct bft_node {
     struct env *env; /* NULL: it is down */
     struct store *store;
     struct replica_manager *manager;
+    struct sim_home home;
     struct signer *signer;
     struct net *liar; /* or NULL */
     struct arena arena;
@@ -71,6 +73,7 @@ struct bft {
     uint32_t liars, lies;
     uint32_t node_count, client_count;
     struct bft_node nodes[GROUP_MAX];
+    struct sim_homes homes;
     struct bft_client clients[SCENARIO_CLIENTS_MAX];
     uint64_t inos;   /* numbers given to trees */
     uint64_t newest; /* the last stamp that all had */
@@ -89,6 +92,8 @@ static inline struct env *bft_env(const struct bft *bft)
 }
 
 /* --- bft_node.c --- */
+void bft_homes_begin(struct bft *bft); /* before the nodes */
+void bft_homes_end(struct bft *bft);   /* after them */
 void bft_node_begin(struct bft *bft, uint32_t index);
 void bft_node_start(struct bft_node *node);
 void bft_node_die(struct bft_node *node, bool cut, const char *why);

@@ -53,6 +53,7 @@ static void bury(struct bft_node *node)
         rm_abandon(node->manager);
     if (node->store)
         store_abandon(node->store);
+    home_bury(&node->home);
     liar_free(node->liar);
     node->liar = NULL;
     node->manager = NULL;
@@ -80,6 +81,7 @@ void bft_node_lose(struct bft_node *node)
 {
     bury(node);
     sim_disk_lose(node->disk);
+    home_renew(&node->home);
     node->formatted = false;
     node->lost = true;
     on_line(node, "loses its disk");
@@ -106,6 +108,7 @@ void bft_node_end(struct bft_node *node)
     if (!node->env || node->ending)
         return;
     on_line(node, "ends");
+    home_closes(&node->home);
     node->ending = true;
     rm_stop(node->manager, on_stopped, node);
 }
@@ -122,6 +125,51 @@ void bft_node_stepped(struct bft_node *node)
         if (!node->held)
             start_later(node, RETRY_MS);
     }
+}
+
+/* --- for its home --- */
+
+static void look_at_replica(struct sim_home *home, struct guard_facts *facts)
+{
+    const struct bft_node *node = OWNER(home, struct bft_node, home);
+    facts->state = node->manager && !node->ending ? REPLICA_OPEN : REPLICA_CHANGING;
+    facts->store = facts->state == REPLICA_OPEN ? node->store : NULL;
+    facts->manager = node->manager;
+    facts->stopping = node->ending;
+}
+
+static struct sim_disk *disk_of_home(struct sim_home *home)
+{
+    return OWNER(home, struct bft_node, home)->disk;
+}
+
+static void restart_process(struct sim_home *home)
+{
+    OWNER(home, struct bft_node, home)->restart = true;
+}
+
+void bft_homes_begin(struct bft *bft)
+{
+    static const struct home_ops ops = {look_at_replica, disk_of_home, restart_process, NULL, NULL};
+    const struct sim_registry_options options = {.deadline_ns = 0};
+    bft->homes = (struct sim_homes){.ops = &ops,
+                                    .run = bft_run(bft),
+                                    .registry = sim_registry_new(bft_run(bft)->sim, &options),
+                                    .contract = &bft->contract,
+                                    .charter = {.number = 1, .primary = BFT_FIRST},
+                                    .first = BFT_FIRST,
+                                    .count = bft->node_count};
+    for (uint32_t i = 0; i < bft->node_count; i++) {
+        bft->homes.of[i] = &bft->nodes[i].home;
+        view_add(&bft->homes.charter, BFT_FIRST + i);
+    }
+    homes_begin(&bft->homes, &bft->identity);
+}
+
+void bft_homes_end(struct bft *bft)
+{
+    homes_end(&bft->homes);
+    sim_registry_free(bft->homes.registry);
 }
 
 /* --- starting --- */
@@ -172,6 +220,7 @@ static enum err open_all(struct bft_node *node, struct store_error *error)
         .say = on_line,
         .failed = on_failed,
         .ctx = node,
+        .guard = home_start(&node->home, node->env, node->store),
         .signer = node->signer,
         .charter = bft->record_bytes,
     };

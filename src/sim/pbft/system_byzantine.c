@@ -119,6 +119,7 @@ static void free_all(struct system *system)
     for (uint32_t i = 0; i < bft->client_count; i++)
         bft_client_end(&bft->clients[i]);
     acts_end(&bft->acts);
+    bft_homes_end(bft);
     free(bft);
 }
 
@@ -150,6 +151,7 @@ static struct system *make(struct run *run)
     bft->acts.no_atime = true;
     bft->acts.renumbers = s->workload == WORKLOAD_TREE;
     make_charter(bft);
+    bft_homes_begin(bft);
     for (uint32_t i = 0; i < bft->node_count; i++) {
         set_limits(&bft->nodes[i].options.limits, s);
         bft_node_begin(bft, i);

@@ -69,4 +69,11 @@ void sim_registry_put(struct sim_registry *service, const struct registry_write 
 bool sim_registry_peek(const struct sim_registry *service, const char *key, struct bytes *value,
                        uint64_t *revision);
 
+/* sim_registry_put of one key; data NULL deletes it. */
+static inline void sim_registry_set(struct sim_registry *service, const char *key,
+                                    struct bytes value)
+{
+    sim_registry_put(service, &(struct registry_write){key, value, false}, 1);
+}
+
 #endif

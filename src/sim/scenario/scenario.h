@@ -40,7 +40,7 @@
 #include "core/base/text.h"
 #include "workload/workload.h"
 
-#define SCENARIO_FAULTS_MAX   32u
+#define SCENARIO_FAULTS_MAX   40u
 #define SCENARIO_OPTIONS_MAX  24u
 #define SCENARIO_WORD_MAX     64u
 #define SCENARIO_NODES_MAX    63u
@@ -48,35 +48,39 @@
 #define SCENARIO_CONTRACT_MAX 2400u /* holds any contract, printed in full */
 
 /* X(code, word, has a duration, what it does) */
-#define FAULT_TABLE(X)                                                                         \
-    X(POWER_CUT, "power-cut", true, "a node's power fails; it starts again afterwards")        \
-    X(KILL, "kill", true, "a node's process is killed; it starts again afterwards")            \
-    X(PAUSE, "pause", true, "a node's process stands still")                                   \
-    X(SLOW, "slow", true, "a node does everything 10 to 100 times as slowly")                  \
-    X(DISK_STALL, "disk-stall", true, "a node's disk does not answer")                         \
-    X(DISK_FULL, "disk-full", true, "a node's disk is full")                                   \
-    X(DISK_ERROR, "disk-error", false, "one disk operation of a node fails")                   \
-    X(ROT, "rot", false, "a bit of what a node stored flips")                                  \
-    X(DISK_LOST, "disk-lost", false, "a node's disk is lost; it starts with an empty one")     \
-    X(CLOCK_JUMP, "clock-jump", false, "a node's wall clock jumps by up to a minute")          \
-    X(CLOCK_DRIFT, "clock-drift", true, "a node's clocks run too fast or too slowly")          \
-    X(PARTITION, "partition", true, "the nodes are in two halves that do not hear each other") \
-    X(CUT, "cut", true, "one direction between two nodes is cut")                              \
-    X(CLOG, "clog", true, "one direction between two nodes holds back its messages")           \
-    X(SILENT, "silent", true, "nothing comes from or gets to one node")                        \
-    X(LOSSY, "lossy", true, "messages are lost, doubled and reordered everywhere")             \
-    X(SLOW_LINKS, "slow-links", true, "messages of one node take 10 to 100 times as long")     \
-    X(REGISTRY_OUTAGE, "registry-outage", true, "the registry answers nobody")                 \
-    X(REGISTRY_CUT, "registry-cut", true, "one node and the registry do not hear each other")  \
-    X(HAND_OVER, "hand-over", false, "the primary's part is moved to another node")            \
-    X(RESTART, "restart", true, "a node ends in order; it starts again afterwards")            \
-    X(CLOCK_YEAR, "clock-year", false, "a node's wall clock jumps by a year, mostly ahead")    \
-    X(SLOW_CPU, "slow-cpu", true, "each event takes a node's processor 0.1 to 2 ms")           \
-    X(LOW_BANDWIDTH, "low-bandwidth", true, "the links of one node carry 1 to 20 Mbit/s")      \
-    X(CLIENT_OUTAGE, "client-outage", true, "a client's machine has no network")               \
-    X(CLIENT_KILL, "client-kill", true, "a mount's process is killed; it starts again")        \
-    X(CLIENT_DEATH, "client-death", true, "a mount ends for good; a new one takes its place")  \
-    X(CLIENT_CLOCK, "client-clock", false, "a client's wall clock steps by up to 20 seconds")
+#define FAULT_TABLE(X)                                                                            \
+    X(POWER_CUT, "power-cut", true, "a node's power fails; it starts again afterwards")           \
+    X(KILL, "kill", true, "a node's process is killed; it starts again afterwards")               \
+    X(PAUSE, "pause", true, "a node's process stands still")                                      \
+    X(SLOW, "slow", true, "a node does everything 10 to 100 times as slowly")                     \
+    X(DISK_STALL, "disk-stall", true, "a node's disk does not answer")                            \
+    X(DISK_FULL, "disk-full", true, "a node's disk is full")                                      \
+    X(DISK_ERROR, "disk-error", false, "one disk operation of a node fails")                      \
+    X(ROT, "rot", false, "a bit of what a node stored flips")                                     \
+    X(DISK_LOST, "disk-lost", false, "a node's disk is lost; it starts with an empty one")        \
+    X(CLOCK_JUMP, "clock-jump", false, "a node's wall clock jumps by up to a minute")             \
+    X(CLOCK_DRIFT, "clock-drift", true, "a node's clocks run too fast or too slowly")             \
+    X(PARTITION, "partition", true, "the nodes are in two halves that do not hear each other")    \
+    X(CUT, "cut", true, "one direction between two nodes is cut")                                 \
+    X(CLOG, "clog", true, "one direction between two nodes holds back its messages")              \
+    X(SILENT, "silent", true, "nothing comes from or gets to one node")                           \
+    X(LOSSY, "lossy", true, "messages are lost, doubled and reordered everywhere")                \
+    X(SLOW_LINKS, "slow-links", true, "messages of one node take 10 to 100 times as long")        \
+    X(REGISTRY_OUTAGE, "registry-outage", true, "the registry answers nobody")                    \
+    X(REGISTRY_CUT, "registry-cut", true, "one node and the registry do not hear each other")     \
+    X(HAND_OVER, "hand-over", false, "the primary's part is moved to another node")               \
+    X(RESTART, "restart", true, "a node ends in order; it starts again afterwards")               \
+    X(CLOCK_YEAR, "clock-year", false, "a node's wall clock jumps by a year, mostly ahead")       \
+    X(SLOW_CPU, "slow-cpu", true, "each event takes a node's processor 0.1 to 2 ms")              \
+    X(LOW_BANDWIDTH, "low-bandwidth", true, "the links of one node carry 1 to 20 Mbit/s")         \
+    X(CLIENT_OUTAGE, "client-outage", true, "a client's machine has no network")                  \
+    X(CLIENT_KILL, "client-kill", true, "a mount's process is killed; it starts again")           \
+    X(CLIENT_DEATH, "client-death", true, "a mount ends for good; a new one takes its place")     \
+    X(CLIENT_CLOCK, "client-clock", false, "a client's wall clock steps by up to 20 seconds")     \
+    X(RESTORE, "restore", true, "the power fails; a node starts first, from an old image")        \
+    X(CLONE, "clone", true, "a node stands still, and a clone of it runs meanwhile")              \
+    X(REGISTRY_RESTORE, "registry-restore", true, "a stale node starts first, with its registry") \
+    X(SHUTDOWN, "shutdown", true, "all nodes stop in order; all but one start again")
 
 enum fault_kind {
 #define X(code, word, lasts, text) FAULT_##code,

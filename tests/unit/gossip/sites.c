@@ -55,6 +55,7 @@ static void start_site(struct site *site, uint32_t number)
         .registry = sim_registry_open(cell.registry, site->env, number),
         .identity = &cell.identity,
         .contract = &cell.contract,
+        .guard = lone_guard_attach(&site->guard, site->store),
     };
     assert_int_equal(rm_new(&options, site->store, &site->manager), OK);
     options.net->ops->listen(options.net, to_site, site);

@@ -6,6 +6,7 @@
 #ifndef PACTFS_TESTS_GOSSIP_SITES_H
 #define PACTFS_TESTS_GOSSIP_SITES_H
 
+#include "../lone_guard.h"
 #include "core/client/options.h"
 #include "core/replica/manager.h"
 #include "sim/network.h"
@@ -19,6 +20,7 @@ struct site {
     struct env *env;
     struct store *store;
     struct replica_manager *manager;
+    struct lone_guard guard;
 };
 
 extern struct cell {

@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "../lone_guard.h"
 #include "core/client/options.h"
 #include "core/fs/inode.h"
 #include "core/fs/snapshots.h"
@@ -32,6 +33,7 @@ struct site {
     struct env *env, *client_env;
     struct store *store;
     struct replica_manager *manager;
+    struct lone_guard guard;
     struct remote *client;
     bool failed;
 };
@@ -118,6 +120,7 @@ static void start(struct site *site)
                                            sim_registry_open(cell.registry, site->env, site->node),
                                        .identity = &cell.identity,
                                        .contract = &cell.contract,
+                                       .guard = lone_guard_attach(&site->guard, site->store),
                                        .say = say,
                                        .failed = fails,
                                        .ctx = site};

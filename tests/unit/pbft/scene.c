@@ -61,6 +61,7 @@ static void start(struct scene *s)
                                  .net = s->net,
                                  .identity = &s->identity,
                                  .contract = &s->contract,
+                                 .guard = lone_guard_attach(&s->guard, s->store),
                                  .signer = s->signers[s->self],
                                  .charter = s->record_bytes};
     assert_int_equal(byzantine_scheme.make(&options, s->store, &s->rm), OK);

@@ -15,6 +15,7 @@
 
 #include <cmocka.h>
 
+#include "../lone_guard.h"
 #include "../mutants.h"
 #include "core/replica/pbft/batch.h"
 #include "core/replica/pbft/byzantine.h"
@@ -47,6 +48,7 @@ struct scene {
     struct net *net;
     struct store *store;
     struct replica_manager *rm;
+    struct lone_guard guard;
     struct charter charter;
     struct signer *signers[MEMBERS], *administrator, *client;
     struct pass pass;

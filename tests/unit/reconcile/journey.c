@@ -140,6 +140,7 @@ void replica_on(struct node *node)
                                            sim_registry_open(j->registry, node->env, node->number),
                                        .identity = &j->identity,
                                        .contract = &j->contract,
+                                       .guard = lone_guard_attach(&node->guard, node->store),
                                        .say = node_says,
                                        .ctx = node};
     assert_int_equal(rm_new(&manager, node->store, &node->manager), OK);

@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "../lone_guard.h"
 #include "core/base/chance.h"
 #include "core/client/offline/apart.h"
 #include "core/replica/manager.h"
@@ -50,6 +51,7 @@ struct node {
     struct env *env; /* NULL: it is down */
     struct store *store;
     struct replica_manager *manager;
+    struct lone_guard guard;
     struct far_net net;
     struct arena arena;
     bool formatted, founded;

@@ -13,15 +13,13 @@
 
 #define ALL       (1u << SELF | 1u << 2 | 1u << 3)
 #define HEARTBEAT (FAILOVER / 10)
-#define STARTED   INT64_C(1000)
-#define CLONE     (STARTED + 1)
 
-/* The replica is alone in its view, and the primary. It has not seen node/1 yet. */
+/* The replica is alone in its view, and the primary. */
 static int set_up(void **state)
 {
     static struct manager m;
     manager_new(&m);
-    m.started_ms = STARTED;
+    m.has_clone = true;
     manager_restart(&m);
     manager_pass(&m, 2 * FAILOVER);
     assert_int_equal(primary_part(m.manager), PART_PRIMARY);
@@ -38,7 +36,7 @@ static int tear_down(void **state)
 /* Node 2 is the primary, and silent unless the test speaks for it. */
 static void become_backup(struct manager *m)
 {
-    manager_node_record(m, STARTED);
+    manager_incarnation(m, FENCE_NONE);
     manager_view(m, m->view.number + 1, 2, ALL);
 }
 
@@ -69,8 +67,8 @@ static void fenced_backup_waits_until_it_has_caught_up(void **state)
     struct manager *m = *state;
     struct stamp last = store_last_stamp(m->store);
     become_backup(m);
-    manager_node_record(m, CLONE);
-    manager_node_record(m, STARTED);
+    manager_incarnation(m, FENCE_CLONE);
+    manager_incarnation(m, FENCE_NONE);
     assert_false(takes_over(m));
     uint64_t life = hear_primary(m, 0, last); /* sent before the clone started */
     assert_false(takes_over(m));
@@ -84,7 +82,7 @@ static void fenced_backup_takes_over_with_a_member(void **state)
 {
     struct manager *m = *state;
     become_backup(m);
-    manager_node_record(m, CLONE);
+    manager_incarnation(m, FENCE_CLONE);
     assert_false(takes_over(m));
     manager_give(m, 3,
                  &(struct message){.kind = MESSAGE_FLUSHED,
@@ -102,27 +100,27 @@ static void restart_does_not_lift_the_fence(void **state)
     struct manager *m = *state;
     struct stamp last = store_last_stamp(m->store);
     become_backup(m);
-    m->disk_refuses = true;
-    manager_node_record(m, CLONE);
-    m->disk_refuses = false;
+    m->guard.disk_refuses = true;
+    manager_incarnation(m, FENCE_CLONE);
+    m->guard.disk_refuses = false;
     manager_pass(m, HEARTBEAT);
     manager_restart(m);
-    manager_node_record(m, STARTED);
+    manager_incarnation(m, FENCE_NONE);
     assert_false(takes_over(m));
     hear_primary(m, hear_primary(m, 0, last), last);
     manager_pass(m, HEARTBEAT);
-    assert_false(m->kept_fenced);
+    assert_false(m->guard.face.fenced);
 }
 
 /* FC4: the clone has formed no view, so it has acknowledged nothing. */
 static void primary_restarts_without_the_fence(void **state)
 {
     struct manager *m = *state;
-    manager_node_record(m, STARTED);
-    manager_node_record(m, CLONE);
+    manager_incarnation(m, FENCE_NONE);
+    manager_incarnation(m, FENCE_CLONE);
     manager_pass(m, FAILOVER);
     manager_restart(m);
-    manager_node_record(m, STARTED);
+    manager_incarnation(m, FENCE_NONE);
     assert_true(takes_over(m));
 }
 
@@ -134,27 +132,39 @@ static void late_watch_lets_no_proposal_through(void **state)
     m->node_revision++;
     assert_false(takes_over(m));
     assert_int_equal(m->proposed.primary, SELF);
-    manager_node_record(m, CLONE);
+    manager_incarnation(m, FENCE_CLONE);
     assert_false(takes_over(m));
 }
 
-/* FC2 */
-static void predecessors_fence_nothing(void **state)
+static void own_incarnations_fence_nothing(void **state)
 {
     struct manager *m = *state;
-    manager_node_record(m, STARTED + 5);
-    manager_node_record(m, STARTED + 5);
     become_backup(m);
-    manager_node_record(m, 0);
-    manager_node_record(m, STARTED - 5);
+    manager_incarnation(m, FENCE_NONE);
     assert_true(takes_over(m));
+}
+
+/* M7 */
+static void fenced_replicas_form_no_view_together(void **state)
+{
+    struct manager *m = *state;
+    become_backup(m);
+    manager_incarnation(m, FENCE_OLD_HOME);
+    assert_false(takes_over(m));
+    const struct message flushed = {
+        .kind = MESSAGE_FLUSHED,
+        .flush = {
+            .gapless = true, .forgot = true, .fenced = true, .last = store_last_stamp(m->store)}};
+    for (uint32_t node = 2; node <= 3; node++)
+        manager_give(m, node, &(struct message){.kind = flushed.kind, .flush = flushed.flush});
+    assert_false(takes_over(m));
 }
 
 static void primary_serves_until_the_clone_has_a_view(void **state)
 {
     struct manager *m = *state;
-    manager_node_record(m, STARTED);
-    manager_node_record(m, CLONE);
+    manager_incarnation(m, FENCE_NONE);
+    manager_incarnation(m, FENCE_CLONE);
     manager_pass(m, FAILOVER);
     assert_int_equal(primary_part(m->manager), PART_PRIMARY);
     manager_view(m, m->view.number + 1, SELF, 1u << SELF);
@@ -165,8 +175,8 @@ static void primary_serves_until_the_clone_has_a_view(void **state)
 static void deposed_primary_is_still_fenced(void **state)
 {
     struct manager *m = *state;
-    manager_node_record(m, STARTED);
-    manager_node_record(m, CLONE);
+    manager_incarnation(m, FENCE_NONE);
+    manager_incarnation(m, FENCE_CLONE);
     become_backup(m);
     assert_false(takes_over(m));
 }
@@ -218,7 +228,8 @@ int fence_run(void)
         TEST(restart_does_not_lift_the_fence),
         TEST(primary_restarts_without_the_fence),
         TEST(late_watch_lets_no_proposal_through),
-        TEST(predecessors_fence_nothing),
+        TEST(own_incarnations_fence_nothing),
+        TEST(fenced_replicas_form_no_view_together),
         TEST(primary_serves_until_the_clone_has_a_view),
         TEST(deposed_primary_is_still_fenced),
         TEST(backup_does_not_serve_in_the_view_of_its_clone),

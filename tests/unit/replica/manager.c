@@ -10,6 +10,8 @@
 
 #include <cmocka.h>
 
+#include "core/replica/primary_backup/private.h"
+
 #define STEP (5 * MS)
 
 /* --- what it sends --- */
@@ -96,7 +98,7 @@ static void read_due(struct env_timer *timer)
     struct registry_read *read = m->read;
     m->read = NULL;
     read->err = m->away ? ERR_REGISTRY : OK;
-    read->count = m->view.number > 0 && !m->away;
+    read->count = m->view.number > 0 && !m->away && strcmp(read->key, m->key) == 0;
     read->items = read->count ? item(m) : NULL;
     read->revision = m->revision;
     read->done(read);
@@ -141,20 +143,15 @@ static void registry_change(struct registry *registry, struct registry_change *c
     m->env->ops->timer_start(m->env, &m->change_timer, 1);
 }
 
-static struct registry_watch **watch_slot(struct registry *registry, const char *prefix)
-{
-    struct manager *m = of_registry(registry);
-    return strcmp(prefix, "node/1") == 0 ? &m->node_watch : &m->watch;
-}
-
 static void registry_watch(struct registry *registry, struct registry_watch *watch)
 {
-    *watch_slot(registry, watch->prefix) = watch;
+    of_registry(registry)->watch = watch;
 }
 
 static void registry_unwatch(struct registry *registry, struct registry_watch *watch)
 {
-    *watch_slot(registry, watch->prefix) = NULL;
+    (void)watch;
+    of_registry(registry)->watch = NULL;
 }
 
 static void registry_forget(struct registry *registry, const void *ctx)
@@ -178,17 +175,19 @@ void manager_view(struct manager *m, uint64_t number, uint32_t primary, uint32_t
             view_add(&m->view, node);
     m->revision++;
     assert_true(view_sound(&m->view));
+    struct primary *p = primary_of(m->manager);
+    if (!m->has_clone && !p->votes && p->part == PART_PRIMARY && primary == SELF) {
+        p->proposal.active = true; /* else the view would be a clone's: fence.h, FC3 */
+        p->proposal.view = m->view;
+    }
     if (m->watch)
         m->watch->changed(m->watch, item(m));
 }
 
-void manager_node_record(struct manager *m, int64_t started_ms)
+void manager_incarnation(struct manager *m, enum fence_cause cause)
 {
-    const struct record_node node = {
-        .number = SELF, .name = "a", .address = "a:1", .wire_version = 1, .started_ms = started_ms};
-    const struct registry_item changed = {"node/1", record_encode_node(&node, &m->item_arena),
-                                          ++m->node_revision};
-    m->node_watch->changed(m->node_watch, &changed);
+    m->guard.face.standing.revision = ++m->node_revision;
+    rm_stands(m->manager, cause);
 }
 
 /* --- time, and the other nodes --- */
@@ -301,14 +300,6 @@ static void said(void *ctx, const char *line)
     m->complaints += strstr(line, " cannot be ") != NULL;
 }
 
-static bool keep_fenced(void *ctx, bool fenced)
-{
-    struct manager *m = ctx;
-    if (!m->disk_refuses)
-        m->kept_fenced = fenced;
-    return !m->disk_refuses;
-}
-
 static void start(struct manager *m)
 {
     struct store_options options = options_of(m);
@@ -323,9 +314,7 @@ static void start(struct manager *m)
         .record_bytes = m->record_bytes,
         .answers = m->answers,
         .leases = m->leases,
-        .started_ms = m->started_ms,
-        .keep_fenced = keep_fenced,
-        .was_fenced = m->kept_fenced,
+        .guard = lone_guard_attach(&m->guard, m->store),
         .transaction_bytes = m->record_bytes ? 32u << 20 : 5u << 19,
         .say = said,
         .ctx = m,

@@ -6,6 +6,7 @@
 #ifndef PACTFS_TESTS_UNIT_REPLICA_MANAGER_H
 #define PACTFS_TESTS_UNIT_REPLICA_MANAGER_H
 
+#include "../lone_guard.h"
 #include "core/registry/records.h"
 #include "core/replica/primary_backup/primary.h"
 #include "sim/sim.h"
@@ -34,8 +35,8 @@ struct manager {
     struct store_identity identity;
     struct contract contract;
     uint32_t record_bytes, answers, leases; /* see rm_options */
-    bool kept_fenced, disk_refuses;         /* rm_options.keep_fenced */
-    int64_t started_ms;                     /* likewise */
+    struct lone_guard guard;
+    bool has_clone; /* else the primary has proposed the views of manager_view that name it */
     struct net net;
     struct arena arena;
     struct sent *sent;
@@ -51,20 +52,20 @@ struct manager {
     enum store_space space[NODES]; /* on its disk */
     struct env_space disks[NODES];
 
-    /* the registry: the view, and node/1 if started_ms is set */
+    /* the registry: the view, and the revision of incarnation/1 */
     struct registry registry;
     char key[REGISTRY_KEY_MAX + 1];
     struct view view; /* number 0: none */
     uint64_t revision;
     struct registry_item item;
     struct arena item_arena;
-    struct registry_watch *watch, *node_watch;
+    struct registry_watch *watch;
     uint64_t node_revision;
     struct registry_read *read;
     struct registry_change *change;
     struct env_timer read_timer, change_timer;
     struct view proposed;     /* the last that was asked for; number 0: none */
-    bool conditional, fenced; /* it depends on the view; on node/1 */
+    bool conditional, fenced; /* it depends on the view; on incarnation/1 */
     uint64_t condition, node_condition;
     bool holds;          /* changes are not answered, and not made */
     bool away;           /* it cannot be read */
@@ -106,8 +107,8 @@ void manager_restart(struct manager *m);
 void manager_pass(struct manager *m, uint64_t ns);
 /* This view stands in the registry from now on, and the node has heard of it. */
 void manager_view(struct manager *m, uint64_t number, uint32_t primary, uint32_t members);
-/* The same for node/1 with this start time. */
-void manager_node_record(struct manager *m, int64_t started_ms);
+/* incarnation/1 changes, and the node says so. */
+void manager_incarnation(struct manager *m, enum fence_cause cause);
 
 /* A message to the node, of its view and volume; number is set when it is 0. */
 void manager_give(struct manager *m, uint32_t from, struct message *message);

@@ -259,15 +259,11 @@ static void no_vote_while_the_primary_has_a_lease(void **state)
 
 /* --- clones: abstain.c --- */
 
-#define STARTED INT64_C(1000)
-
 static void new_with_fence(struct manager *m)
 {
     manager_new_voting(m);
-    m->started_ms = STARTED;
     manager_restart(m);
     manager_pass(m, 2 * FAILOVER);
-    manager_node_record(m, STARTED);
 }
 
 static int set_up_fence(void **state)
@@ -293,7 +289,7 @@ static void fenced_replica_takes_no_part_in_elections(void **state)
     follow_2(m, 5);
     manager_pass(m, FAILOVER / 8);
     assert_true(would_vote(m));
-    manager_node_record(m, STARTED + 1);
+    manager_incarnation(m, FENCE_CLONE);
     follow_2(m, 5); /* its log lacks the first record of that view */
     manager_forget(m);
     manager_pass(m, 5 * FAILOVER);
@@ -305,7 +301,7 @@ static void fenced_replica_takes_no_part_in_elections(void **state)
 static void confirmed_primary_is_not_fenced(void **state)
 {
     struct manager *m = *state;
-    manager_node_record(m, STARTED + 1);
+    manager_incarnation(m, FENCE_CLONE);
     manager_pass(m, 2 * FAILOVER);
     follow_2(m, 5);
     manager_pass(m, FAILOVER / 8);

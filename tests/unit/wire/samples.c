@@ -91,6 +91,8 @@ static const struct wire_head whole = {
     .before = {1234566, 0},
     .after = {1234560, 2},
     .reached = {1234561, 3},
+    .stops_with = {1234562, 4},
+    .fenced = true,
     .overflow = 1,
     .last = {UINT64_MAX, UINT32_MAX},
     .from = {OBJECT_BLOCK, 5, 3},
@@ -362,6 +364,7 @@ static bool same_head(const struct wire_head *a, const struct wire_head *b)
            a->end == b->end && a->err == b->err && view_equal(&a->view, &b->view) &&
            same_stamp(a->stamp, b->stamp) && same_stamp(a->before, b->before) &&
            same_stamp(a->after, b->after) && same_stamp(a->reached, b->reached) &&
+           same_stamp(a->stops_with, b->stops_with) && a->fenced == b->fenced &&
            a->overflow == b->overflow && same_stamp(a->last, b->last) &&
            object_key_equal(&a->from, &b->from) && object_key_equal(&a->to, &b->to) &&
            a->caches == b->caches && same_lease(&a->lease, &b->lease) &&

@@ -11,6 +11,7 @@
  *        changes. Each primary counts from zero.
  *   GP3  After a failover it covers the session's footprint (footprint.h). A session without a
  *        recorded one has no grace period until its client is back, because all calls would wait.
+ *        Nor has any after a rescue: it may have ended in the changes that were given up.
  *   GP4  When it ends, a session with exclusive leases is suspended, so no later primary waits.
  *   GP5  It ends early if an administrator evicts the client, or an OPEN names the session as its
  *        predecessor, as after a reboot. A client that responds has its whole period again, so a
@@ -36,8 +37,9 @@ static uint64_t time_left(const struct clients *c, const struct session *session
 bool grace_protects(const struct clients *c, const struct session *session)
 {
     const bool back = session->write_back.presence == PRESENT && !locks_unclaimed(session);
+    const bool covered = session->footprint.is_kept && !c->group->rescued;
     return time_left(c, session) && !suspension_in_force(session) && !session->write_back.cut_off &&
-           (back || session->footprint.is_kept) && !MUTANT(no_grace_period); /* GP3 */
+           (back || covered) && !MUTANT(no_grace_period); /* GP3 */
 }
 
 /* A client that is heard may still be deaf: it then returns no lease, and finds no new primary. */

@@ -447,7 +447,7 @@ static enum err make(const struct rm_options *options, struct store *store,
                               .net = options->net,
                               .identity = *options->identity,
                               .say = options->say,
-                              .may_overwrite = options->may_overwrite,
+                              .guard = options->guard,
                               .ctx = options->ctx,
                               .reign_from = 1};
     l->durable = l->group.committed = l->group.stable = store_last_stamp(store);

@@ -109,8 +109,8 @@ static void tick(struct env_timer *timer)
         return;
     if (!b->carrying.sheet && !b->copying)
         b->tidies = orphan_due(b, (int64_t)b->env->ops->wall_ns(b->env)) != 0;
-    if (b->options.lineage && b->options.lineage->history_unsaved)
-        lineage_save(b->options.lineage, b->store, now_ns(b));
+    if (b->options.guard->lineage->history_unsaved)
+        lineage_save(b->options.guard->lineage, b->store, now_ns(b));
     progress_tick(b);
     pool_tire(b);
     keep_go_on(b);
@@ -210,9 +210,9 @@ static void recorded(void *ctx, const struct store_record *record)
 {
     const struct byzantine *b = ctx;
     if (stamp_wall_ns(record->stamp) < b->started_wall_ns)
-        lineage_replayed(b->options.lineage, record);
+        lineage_replayed(b->options.guard->lineage, record);
     else
-        lineage_recorded(b->options.lineage, record);
+        lineage_recorded(b->options.guard->lineage, record);
 }
 
 static enum err make(const struct rm_options *options, struct store *store,
@@ -237,11 +237,9 @@ static enum err make(const struct rm_options *options, struct store *store,
         free(b);
         return err;
     }
-    if (options->lineage) {
-        lineage_load(options->lineage, store); /* an empty store has got its first record */
-        b->started_wall_ns = b->env->ops->wall_ns(b->env);
-        store_on_record(store, recorded, b);
-    }
+    lineage_load(options->guard->lineage, store); /* an empty store has got its first record */
+    b->started_wall_ns = b->env->ops->wall_ns(b->env);
+    store_on_record(store, recorded, b);
     b->env->ops->timer_start(b->env, &b->tick, 0);
     *out = &b->face;
     return OK;

@@ -672,8 +672,7 @@ void carry_out(struct byzantine *b, struct sheet *sheet, const struct certificat
         return;
     }
     if (!b->head.done && memcmp(c->batch.chain, b->head.chain, SIGN_DIGEST) != 0) {
-        if (b->options.lineage)
-            b->options.lineage->diverged = true;
+        b->options.guard->lineage->diverged = true;
         copy_begin(b, "the others have another volume");
         return;
     }

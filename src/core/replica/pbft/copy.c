@@ -155,9 +155,8 @@ static uint64_t choose(const struct copying *c)
 /* BC2 */
 static bool begin_overwriting(struct byzantine *b)
 {
-    const struct rm_options *options = &b->options;
-    bool may = !options->may_overwrite || !b->head.height || copy_was_torn(b) ||
-               options->may_overwrite(options->ctx);
+    struct rm_guard *guard = b->options.guard;
+    bool may = !b->head.height || copy_was_torn(b) || guard->may_overwrite(guard);
     return may && copy_mark(b, true) == OK;
 }
 
@@ -216,8 +215,7 @@ static void finish(struct copying *c)
     if (b->forgot && (b->fresh_from == FORGETFUL || b->fresh_from <= c->target))
         b->fresh_from = b->copied_to; /* BC3 */
     b->was_empty = false;
-    if (b->options.lineage)
-        lineage_clear(b->options.lineage, store_last_stamp(b->store));
+    lineage_clear(b->options.guard->lineage, store_last_stamp(b->store));
     replica_catch_up(b->replica);
     locks_forget(b);
     copying_free(b);

@@ -26,10 +26,12 @@
  *       the next record for which somebody does, and LATER behind the first of its kind at the
  *       latest.
  *   M7  A fenced replica (fence.h) begins a new life and has forgotten; a primary does so when
- *       its term ends. It proposes no view alone, however long it has waited, because it may lack
- *       synced records.
+ *       its term ends. No view is proposed of fenced replicas alone, however long they have
+ *       waited, because they may lack synced records.
+ *   M8  A replica that is not current when its node doubts the registry has forgotten, too. It
+ *       waits for every member: an absent one may know a later view.
  *
- * With `answered` a life has number 0 and nothing is forgotten, unless there was a clone.
+ * With `answered` a life has number 0 and nothing is forgotten, except by M7 and M8.
  *
  * Sources: Liskov, Ghemawat, Gruber, Johnson, Shrira and Williams, "Replication in the Harp File
  * System" (1991), sections 3 and 4: records in the memory of several machines; Liskov and Cowling,
@@ -111,13 +113,24 @@ void durability_forget(struct primary *p)
     p->durability.forgot = true;
 }
 
+void durability_doubt(struct primary *p)
+{
+    INVARIANT(p->part != PART_PRIMARY);
+    if (p->durability.doubts)
+        return;
+    p->durability.doubts = true;
+    durability_forget(p);
+    p->proposal.active = false; /* if it was accepted, L6 applies as after a restart */
+}
+
 void durability_recovered(struct primary *p)
 {
     if (p->durability.fenced) {
-        tell(&p->group, "this replica has caught up, and no longer waits for its clone");
+        tell(&p->group, "this replica has caught up, and no longer waits for %s",
+             p->fence.cause == FENCE_CLONE ? "its clone" : "the others");
         p->fence.caught_up = store_last_stamp(p->store);
     }
-    p->durability.forgot = p->durability.fenced = false;
+    p->durability.forgot = p->durability.fenced = p->durability.doubts = false;
     p->durability.awaited_in = 0;
 }
 
@@ -145,27 +158,34 @@ bool durability_goes_first(const struct primary *p, uint32_t from, const struct 
 
 void durability_tell_waiting(struct primary *p)
 {
-    INVARIANT(p->durability.fenced);
+    const char *why = "the registry may have gone back in time with another node's home";
+    INVARIANT(p->durability.fenced || p->durability.doubts);
     fence_keep(p); /* before the log makes a person restart the node */
+    if (p->durability.fenced)
+        why = p->fence.cause == FENCE_CLONE
+                  ? "a clone of this node may have acknowledged changes that this replica lacks"
+                  : "this home is an old copy, so this replica may lack acknowledged changes";
     if (p->durability.awaited_in != p->group.view.number)
-        tell(&p->group,
-             "a clone of this node may have acknowledged changes that this replica lacks: "
-             "waiting for another member. If none comes, run: pactfs doctor");
+        tell(&p->group, "%s: waiting for another member. If none comes, run: pactfs doctor", why);
     p->durability.awaited_in = p->group.view.number;
 }
 
 bool durability_suffices(struct primary *p, struct view *next)
 {
-    bool remembers = !p->durability.forgot;
+    bool remembers = !p->durability.forgot, all_fenced = p->durability.fenced;
     INVARIANT(!remembers || !p->durability.fenced); /* M7 */
-    for (uint32_t i = 0; i < p->peer_count; i++)
-        remembers |= view_has(next, p->peers[i].node) && !p->peers[i].forgot;
-    if (remembers || MUTANT(proposed_without_memory))
-        return true;
-    if (p->durability.fenced && next->count == 1) { /* M7 */
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++) {
+        remembers |= view_has(next, peer->node) && !peer->forgot;
+        all_fenced &= !view_has(next, peer->node) || peer->fenced;
+    }
+    if ((all_fenced && !MUTANT(fenced_serves_alone)) ||
+        (p->durability.doubts && next->count < p->group.view.count)) { /* M7, M8 */
+        MARK(view_withheld);
         durability_tell_waiting(p);
         return false;
     }
+    if (remembers || (p->durability.doubts && !by_memory(p)) || MUTANT(proposed_without_memory))
+        return true;
     if (next->count < p->group.view.count && now_ns(p) - p->heard < p->timing.lapse)
         return false;
     MARK(lapse);

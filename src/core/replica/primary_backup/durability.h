@@ -20,8 +20,9 @@ struct view;
 struct durability {
     uint64_t life; /* 0: always the same */
     bool forgot;
-    bool fenced;            /* a clone may have acknowledged more (M7) */
-    uint64_t awaited_in;    /* the last view in which it logged that it waits for that reason */
+    bool fenced;            /* another copy of its home may have acknowledged more (M7) */
+    bool doubts;            /* the registry's view may be an old one (M8) */
+    uint64_t awaited_in;    /* the last view in which it logged that it waits for either reason */
     struct stamp wanted;    /* somebody waits until it is on the disk here */
     uint64_t unsynced;      /* bytes since the last sync began */
     struct env_timer later; /* runs when there are records that nobody waits for */
@@ -39,7 +40,9 @@ bool durability_has_all(const struct primary *p, const struct peer *peer);
 struct stamp durability_held_here(const struct primary *p);
 /* Begins a new life, which may lack what this node has acknowledged. */
 void durability_forget(struct primary *p);
-/* Logs, once in a view, that this fenced replica waits. */
+/* M8 */
+void durability_doubt(struct primary *p);
+/* Logs, once in a view, that the replica waits for M7 or M8. */
 void durability_tell_waiting(struct primary *p);
 /* It is known to hold all that was acknowledged. */
 void durability_recovered(struct primary *p);

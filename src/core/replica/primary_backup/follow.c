@@ -97,7 +97,7 @@ void follow_answer(struct primary *p, uint32_t from, const struct message *m)
     committed_up_to(p, m->heartbeat.committed);
     clients_release(p->clients);
     durability_told(p, m);
-    if (p->resigned || p->broken || p->group.stopping)
+    if (p->resigned || p->broken || (p->group.stopping && !p->votes)) /* shutdown.h, SD4 */
         return;
     if (!m->heartbeat.sent_ns) /* lease_tell */
         return;

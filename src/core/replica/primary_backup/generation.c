@@ -30,9 +30,12 @@ static void follow_view(struct primary *p)
 /* GN1 */
 void generation_note(struct primary *p)
 {
-    if (!p->lineage || p->broken)
+    if (p->broken)
         return;
-    p->lineage->last = store_last_stamp(p->store); /* a state transfer ends without a record */
+    if (!stamp_equal(p->lineage->last, store_last_stamp(p->store))) {
+        p->lineage->last = store_last_stamp(p->store); /* a state transfer ends without a record */
+        p->lineage->written = (struct log_position){.last = p->lineage->last};
+    }
     if (!has_data(p))
         lineage_clear(p->lineage, p->lineage->last);
     else if (p->part != PART_LOOKING)
@@ -42,7 +45,7 @@ void generation_note(struct primary *p)
 
 void generation_confirm(struct primary *p, struct stamp committed)
 {
-    if (!p->lineage || !has_data(p) || p->part != PART_BACKUP)
+    if (!has_data(p) || p->part != PART_BACKUP)
         return;
     follow_view(p);
     lineage_confirm(p->lineage, committed);
@@ -51,8 +54,7 @@ void generation_confirm(struct primary *p, struct stamp committed)
 /* GN2 */
 bool generation_refuses(const struct primary *p, const struct view *view)
 {
-    return p->lineage && p->part == PART_LOOKING && p->group.whole &&
-           lineage_is_ahead(p->lineage, view);
+    return p->part == PART_LOOKING && p->group.whole && lineage_is_ahead(p->lineage, view);
 }
 
 /* GN3: this store may come from an old disk image. The other member may not reach the registry,
@@ -60,8 +62,7 @@ bool generation_refuses(const struct primary *p, const struct view *view)
 bool generation_defers(struct primary *p)
 {
     INVARIANT(p->part == PART_CANDIDATE);
-    if (!p->lineage || p->lineage->current || p->proposal.active ||
-        p->deferred_in == p->group.view.number)
+    if (p->lineage->current || p->proposal.active || p->deferred_in == p->group.view.number)
         return false;
     p->deferred_in = p->group.view.number;
     return true;

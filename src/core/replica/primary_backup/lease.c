@@ -4,6 +4,7 @@
  * 3.2; Gray and Cheriton 1989).
  */
 #include "core/replica/primary_backup/private.h"
+#include "core/replica/primary_backup/shutdown.h"
 
 bool lease_held(const struct primary *p)
 {
@@ -173,7 +174,7 @@ static void take_out(struct primary *p)
         if (view_has(&next, p->peers[i].node) && !is_assigned(p, p->peers[i].node) &&
             next.count > p->contract.least && !reader_lasts(p, &p->peers[i]))
             view_remove(&next, p->peers[i].node);
-    if (next.count == p->group.view.count || detector_steps_down(p))
+    if (next.count == p->group.view.count || shutdown_defers(p, &next) || detector_steps_down(p))
         return;
     /* With too few left, those that are cut off from here may do better among themselves: they go
      * first. A view in between would have them begin to wait anew. */

@@ -4,6 +4,7 @@ core_sources += files(
   'durability.c',
   'export.c',
   'fence.c',
+  'shutdown.c',
   'follow.c',
   'generation.c',
   'join.c',

@@ -15,8 +15,9 @@
  * Law
  *   L1  There is one sequence of views: each replaces the one with the number before it, by
  *       compare-and-swap. The members of a view are members of the one before it that were in
- *       touch with its primary, or joined with all records. Only a person may begin one with a
- *       whole replica from outside: when they are lost for good (node/cell/volumes/rescue.c).
+ *       touch with its primary, or joined or stopped (shutdown.h) with all records. Only a person
+ *       may begin one with a whole replica from outside: when they are lost for good
+ *       (node/cell/volumes/rescue.c).
  *   L2  A change of view whose outcome is not known counts as made and as not made: whoever it
  *       would add has to have every record before it is acknowledged, and holds back the lease;
  *       whoever proposed itself stands still.
@@ -57,6 +58,7 @@
 #include "core/replica/primary_backup/active/aftermath.h"
 #include "core/replica/primary_backup/active/hosted.h"
 #include "core/replica/primary_backup/private.h"
+#include "core/replica/primary_backup/shutdown.h"
 
 /* --- what all parts use --- */
 
@@ -177,8 +179,7 @@ static void recorded(void *ctx, const struct store_record *record)
     p->durability.unsynced += record->head.len + record->payload_len;
     if (p->export.throttled)
         p->export.allowance -= (int64_t)(record->head.len + record->payload_len);
-    if (p->lineage)
-        lineage_recorded(p->lineage, record);
+    lineage_recorded(p->lineage, record);
     window_add(p, record);
 }
 
@@ -239,8 +240,10 @@ static void stop_tick(struct primary *p)
         return;
     if (stops_late(p))
         p->group.yields = false;
-    if (!may_stop(p))
+    if (!may_stop(p) || shutdown_lingers(p))
         return;
+    if (!p->broken)
+        lineage_save_last(p->lineage, p->store);
     if (p->part == PART_PRIMARY || (p->part == PART_BACKUP && !p->resigned))
         resign(p);
     clients_turn_away(p->clients);
@@ -360,8 +363,10 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
         !p->contract.apart && !p->group.exports)
         return;
     struct peer *peer = peer_find(p, from);
-    if (peer)
+    if (peer) {
         peer->version = m->version;
+        shutdown_hear(p, peer, m);
+    }
     detector_received(p, peer, m);
     room_received(p, peer, m);
     if (p->agreement->hears)
@@ -430,11 +435,8 @@ static enum err make(const struct rm_options *options, struct store *store,
     p->uid = options->uid;
     p->gid = options->gid;
     p->group.say = options->say;
-    p->group.may_overwrite = options->may_overwrite;
-    p->lineage = options->lineage;
-    p->fence.started_ms = options->started_ms;
-    p->fence.keep = options->keep_fenced;
-    p->fence.kept = options->was_fenced;
+    p->group.guard = options->guard;
+    p->lineage = options->guard->lineage;
     p->failed = options->failed;
     p->group.ctx = options->ctx;
     p->part = PART_LOOKING;
@@ -538,6 +540,11 @@ static void assigned(struct replica_manager *rm, const struct rm_place *places, 
     p->group.wanted = count;
 }
 
+static void stands(struct replica_manager *rm, enum fence_cause cause)
+{
+    fence_stands(primary_of(rm), cause);
+}
+
 static void hand_over(struct replica_manager *rm, uint32_t to, rm_done *done, void *ctx)
 {
     struct primary *p = primary_of(rm);
@@ -590,7 +597,8 @@ static void end(struct replica_manager *rm)
     p->env->ops->timer_stop(p->env, &p->tick);
     durability_end(p);
     view_unwatch(p);
-    p->agreement->end(p);
+    if (p->agreement->end)
+        p->agreement->end(p);
     store_on_record(p->store, NULL, NULL);
     store_on_room(p->store, NULL, NULL);
     for (uint32_t i = 0; i < p->peer_count; i++)
@@ -608,7 +616,8 @@ static void abandon(struct replica_manager *rm)
     p->env->ops->timer_stop(p->env, &p->tick);
     durability_end(p);
     view_unwatch(p);
-    p->agreement->end(p);
+    if (p->agreement->end)
+        p->agreement->end(p);
     for (uint32_t i = 0; i < p->peer_count; i++)
         free(p->peers[i].stream);
     chunks_end(p);
@@ -629,6 +638,7 @@ const struct rm_ops primary_scheme = {
     .deliver = deliver,
     .lost = lost,
     .assigned = assigned,
+    .stands = stands,
     .hand_over = hand_over,
     .scrub = scrub,
     .status = primary_status,

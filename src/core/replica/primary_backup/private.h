@@ -26,12 +26,12 @@
  * keeps (view_change.c, lease.c), or by votes (core/replica/primary_backup/quorum). */
 struct agreement {
     void (*begin)(struct primary *p); /* the replica manager has been made */
-    void (*end)(struct primary *p);
+    void (*end)(struct primary *p);   /* or NULL */
     void (*tick)(struct primary *p);
     bool (*busy)(const struct primary *p); /* the store is working for it; NULL: never */
     /* The registry says so, or another replica; revision 0: another replica. */
     void (*learn)(struct primary *p, const struct view *view, uint64_t revision);
-    void (*fenced)(struct primary *p); /* a clone of this node has started: fence.h */
+    void (*fenced)(struct primary *p); /* fence.h */
     bool (*serves)(const struct primary *p);
     uint64_t (*serves_for)(const struct primary *p);
     bool (*confirms)(struct primary *p, uint64_t since); /* see group_ops */
@@ -93,6 +93,7 @@ struct primary {
     uint64_t revision; /* of the view's key; 0: not known */
     char view_key[REGISTRY_KEY_MAX + 1];
     struct registry_watch watch;
+    bool rescued;             /* its next reign will be: see struct group */
     bool watching, view_read; /* the registry has been read once */
     bool registry_fresh;      /* by this candidate */
     struct proposal proposal;
@@ -111,7 +112,7 @@ struct primary {
     struct record *own_unacked; /* the first that is not durable here */
     struct stamp durable;
     struct durability durability;
-    struct lineage *lineage; /* or NULL */
+    struct lineage *lineage; /* the guard's */
     struct store_sync sync;
     struct stamp sync_stamp;
     uint64_t sync_began;

@@ -7,7 +7,9 @@
 
 #include "core/membership/away.h"
 #include "core/replica/clients/planned_move.h"
+#include "core/replica/lineage.h"
 #include "core/replica/primary_backup/private.h"
+#include "core/replica/primary_backup/shutdown.h"
 
 /* --- the part that a view gives --- */
 
@@ -73,6 +75,8 @@ void become_primary(struct primary *p)
     p->part = PART_PRIMARY;
     durability_recovered(p);
     p->group.reign++;
+    p->group.rescued = p->rescued;
+    p->rescued = false;
     p->group.reign_from = p->group.view.number;
     p->reign_began = now_ns(p);
     p->settle = store_last_stamp(p->store);
@@ -100,6 +104,7 @@ void become_follower(struct primary *p, bool member)
     p->part = member && (p->group.whole || MUTANT(torn_takes_part)) ? PART_BACKUP : PART_JOINING;
     p->next_join = 0;
     view_members(p);
+    shutdown_follow(p);
 }
 
 /* The primary's own change: it goes on. */
@@ -137,6 +142,8 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
         durability_forget(p);
         reigns = false;
     }
+    bool rescues = view->lapse == view->number && !own && p->lineage->view.number < view->number;
+    p->rescued = view->primary == p->self && (p->rescued || rescues);
     p->group.view = *view;
     p->revision = revision;
     p->proposal.active = false;
@@ -282,15 +289,15 @@ static void send_proposal(struct primary *p)
 {
     INVARIANT(p->part != PART_PRIMARY || counts_all(p, &p->proposal.view) ||
               MUTANT(join_before_has_all));
-    struct registry_condition conditions[2] = {{p->view_key, p->revision}};
-    size_t count = fence_condition(p, &conditions[1]) ? 2 : 1;
+    const struct registry_condition conditions[] = {{p->view_key, p->revision}, fence_condition(p)};
+    p->proposal.fence_revision = conditions[1].revision;
     arena_reset(&p->group.arena);
     struct registry_write write = {p->view_key,
                                    record_encode_view(&p->proposal.view, &p->group.arena), false};
     p->proposal.sending = true;
     p->proposal.change =
         (struct registry_change){.conditions = conditions,
-                                 .condition_count = MUTANT(view_without_condition) ? 0 : count,
+                                 .condition_count = MUTANT(view_without_condition) ? 0 : 2,
                                  .writes = &write,
                                  .write_count = 1,
                                  .done = change_done,
@@ -314,7 +321,7 @@ void view_propose(struct primary *p, const struct view *view)
             read_view(p);
         return;
     }
-    if (p->proposal.sending || p->proposal.reading)
+    if (p->proposal.sending || p->proposal.reading || !p->fence.standing.compared)
         return;
     p->proposal.active = true;
     p->proposal.unsure = false;
@@ -324,8 +331,9 @@ void view_propose(struct primary *p, const struct view *view)
     uint64_t now = now_ns(p);
     for (uint32_t i = 0; i < view->count; i++) {
         struct peer *peer = view->members[i] == p->self ? NULL : peer_need(p, view->members[i]);
-        INVARIANT(view_has(&p->group.view, view->members[i]) || (peer && peer->joining)); /* L1 */
-        INVARIANT(p->part != PART_CANDIDATE || !peer || peer->flushed);                   /* L5 */
+        INVARIANT(view_has(&p->group.view, view->members[i]) ||
+                  (peer && (peer->joining || shutdown_is_complete(p, peer)))); /* L1 */
+        INVARIANT(p->part != PART_CANDIDATE || !peer || peer->flushed);        /* L5 */
         if (peer && !peer->member && p->part == PART_PRIMARY && !MUTANT(join_before_has_all)) {
             peer->member = true;
             if (peer->lease < now)
@@ -337,7 +345,10 @@ void view_propose(struct primary *p, const struct view *view)
 
 void view_tick(struct primary *p)
 {
-    if (p->proposal.sending || p->proposal.reading || now_ns(p) < p->proposal.next_try)
+    /* The node's own next incarnation may have overtaken it. */
+    bool overtaken = p->proposal.active && p->proposal.fence_revision != p->fence.standing.revision;
+    if (p->proposal.sending || p->proposal.reading ||
+        (now_ns(p) < p->proposal.next_try && !overtaken))
         return;
     if (p->proposal.active)
         send_proposal(p); /* the same again: whichever wins, the revision moves on */
@@ -484,6 +495,7 @@ void candidate_flush(struct primary *p, uint32_t from, const struct message *m)
     p->frozen_until = now + p->timing.suspect;
     struct message answer = message_new(&p->group, MESSAGE_FLUSHED);
     answer.flush.forgot = p->durability.forgot;
+    answer.flush.fenced = p->durability.fenced;
     send_behind(p, from, m->flush.last, &answer.flush.gapless);
     answer.flush.last = store_last_stamp(p->store);
     send_message(&p->group, from, &answer);
@@ -501,6 +513,7 @@ void candidate_flushed(struct primary *p, uint32_t from, const struct message *m
         return; /* records were lost on the way: the next FLUSH asks again */
     peer->flushed = true;
     peer->forgot = m->flush.forgot;
+    peer->fenced = m->flush.fenced;
     candidate_tick(p);
 }
 
@@ -512,6 +525,9 @@ void resign(struct primary *p)
     uint64_t now = now_ns(p);
     uint64_t until = clients_leased_until(p->clients);
     m.resign.leases_ns = until > now ? until - now : 0;
+    if (p->group.stopping && p->group.whole && !p->broken && !p->durability.forgot &&
+        stamp_equal(p->durable, store_last_stamp(p->store)))
+        m.resign.stops_with = p->durable; /* SD1 */
     for (uint32_t i = 0; i < p->peer_count; i++)
         send_message(&p->group, p->peers[i].node, &m);
     if (p->part == PART_PRIMARY) {
@@ -539,7 +555,7 @@ static uint32_t successor(const struct primary *p)
 {
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
-        if (view_has(&p->group.view, peer->node) && !peer->witness &&
+        if (view_has(&p->group.view, peer->node) && !peer->witness && !shutdown_has_stopped(peer) &&
             (!p->handing.to || p->handing.to == peer->node) &&
             stamp_equal(durability_held(p, peer), store_last_stamp(p->store)))
             return peer->node;
@@ -658,7 +674,6 @@ static bool deliver(struct primary *p, uint32_t from, const struct message *m)
 
 const struct agreement by_views = {
     .begin = fence_begin,
-    .end = fence_end,
     .tick = tick,
     .learn = view_learn,
     .fenced = fenced,

@@ -18,6 +18,7 @@ struct proposal {
     bool reading;
     bool unsure; /* an attempt may have happened */
     struct view view;
+    uint64_t fence_revision; /* on which it depended last */
     struct registry_change change;
     struct registry_read read;
     uint64_t next_try;

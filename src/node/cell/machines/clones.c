@@ -8,12 +8,15 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "core/base/hex.h"
 #include "io/json.h"
 #include "io/whole_file.h"
 #include "node/cell/ask.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/machines/former.h"
+#include "node/cell/machines/hello.h"
+#include "node/cell/registry/local_copy.h"
 
 #define PROBE_MS   2000u /* for the original to answer a node */
 #define CHECK_MS   3000u /* for that node to answer the one that starts */
@@ -24,6 +27,7 @@
 
 struct clones {
     int64_t id, started_ms; /* of this process */
+    struct incarnation *incarnation;
     struct clone_note {
         uint32_t node;
         uint64_t at_ns;
@@ -104,20 +108,107 @@ enum err clone_check(const char *home, const struct cell_file *file, struct stor
     return err == OK ? ask_cell(home, file, others, error) : err;
 }
 
-/* --- naming it --- */
+/* --- CL5 --- */
+
+static struct incarnation_cell look_at_cell(void *ctx)
+{
+    const struct cell *cell = ctx;
+    struct incarnation_cell seen = {.nodes = cell->catalog->node_count};
+    for (const struct cell_node *n = cell->catalog->nodes;
+         n < cell->catalog->nodes + cell->catalog->node_count; n++)
+        if (n->record.number == cell->file.node)
+            seen.has_member = n->record.registry;
+        else if (n->record.registry && !hello_address(cell, n->record.number))
+            seen.member_absent = true;
+    return seen;
+}
+
+static void say(void *ctx, const char *line)
+{
+    (void)ctx;
+    journal_error("%s", line);
+}
 
 struct clones *clones_new(struct cell *cell)
 {
     struct clones *clones = zalloc(sizeof *clones);
     clones->id = (int64_t)(cell->env->ops->random(cell->env) >> 1 | 1);
     clones->started_ms = cell_wall(cell) / (int64_t)CELL_MS;
+    clones->incarnation = incarnation_new(&(struct incarnation_options){.env = cell->env,
+                                                                        .registry = cell->registry,
+                                                                        .node = cell->file.node,
+                                                                        .home = cell->home.path,
+                                                                        .look = look_at_cell,
+                                                                        .say = say,
+                                                                        .ctx = cell});
     return clones;
 }
 
-int64_t clones_started_ms(const struct cell *cell)
+void clones_leave(struct cell *cell)
 {
-    return cell->clones->started_ms;
+    incarnation_stop(cell->clones->incarnation);
 }
+
+struct incarnation *clones_incarnation(const struct cell *cell)
+{
+    return cell->clones->incarnation;
+}
+
+struct lookup {
+    char key[REGISTRY_KEY_MAX + 1];
+    struct incarnation_id found;
+};
+
+static void look_up(void *ctx, const struct registry_item *item)
+{
+    struct lookup *lookup = ctx;
+    if (strcmp(item->key, lookup->key) == 0)
+        lookup->found = incarnation_decode(item->value);
+}
+
+struct incarnation_id clones_registered(struct cell *cell, uint32_t node)
+{
+    struct lookup lookup = {.found = {0, 0}};
+    local_copy_restore(cell, record_key_number(lookup.key, "incarnation", node), look_up, &lookup);
+    return lookup.found;
+}
+
+static void put_hex(json_t *json, const char *name, struct bytes bytes)
+{
+    char text[2 * INCARNATION_HOME_BYTES + 1];
+    json_object_set_new(json, name, json_string(hex_print(bytes.data, bytes.len, text)));
+}
+
+static bool get_hex(const json_t *json, const char *name, uint8_t *bytes, size_t len)
+{
+    const char *text = json_get_string(json, name);
+    return text && hex_read(text, bytes, len);
+}
+
+void clones_answer(struct cell *cell, uint32_t node, json_t *answer)
+{
+    uint8_t bytes[INCARNATION_HOME_BYTES];
+    const struct incarnation_home home = incarnation_home(cell->clones->incarnation);
+    put_hex(answer, "home", incarnation_home_encode(&home, bytes));
+    put_hex(answer, "your_incarnation", incarnation_encode(clones_registered(cell, node), bytes));
+}
+
+void clones_compare(struct cell *cell, uint32_t node, struct incarnation_id registered,
+                    const json_t *answer)
+{
+    uint8_t bytes[INCARNATION_HOME_BYTES];
+    struct incarnation *own = cell->clones->incarnation;
+    const struct cell_node *row = cell_node(cell, node);
+    if (get_hex(answer, "your_incarnation", bytes, INCARNATION_BYTES))
+        incarnation_hear(own, incarnation_decode((struct bytes){bytes, INCARNATION_BYTES}));
+    if (row && row->record.registry && get_hex(answer, "home", bytes, sizeof bytes)) {
+        const struct incarnation_home home =
+            incarnation_home_decode((struct bytes){bytes, sizeof bytes});
+        incarnation_meet_member(own, &home, registered);
+    }
+}
+
+/* --- naming it --- */
 
 static void note(struct cell *cell, const struct cell_node *node, const char *address)
 {

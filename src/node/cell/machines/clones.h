@@ -10,12 +10,13 @@
  *        that started later is the clone, for every observer, and is told to stop.
  *   CL4  A clone stays refused, by the file HOME/clone, until a person starts it. Otherwise its
  *        service manager would let it take over at the original's next restart.
- *   CL5  A process keeps its start time in node/N, so that the original's replicas learn of a clone
- *        even after it has stopped (core/replica/primary_backup/fence.h).
+ *   CL5  The home's incarnation (core/cell/incarnation.h) tells of a clone that has stopped, and of
+ *        a restore. Nodes compare incarnations directly, too: the registry may have gone back.
  */
 #ifndef PACTFS_NODE_CELL_MACHINES_CLONES_H
 #define PACTFS_NODE_CELL_MACHINES_CLONES_H
 
+#include "core/cell/incarnation.h"
 #include "node/cell_file.h"
 
 #define CLONE_FILE "clone"
@@ -41,8 +42,16 @@ enum err clone_check(const char *home, const struct cell_file *file, struct stor
 void clone_forget(const char *home);
 
 struct clones *clones_new(struct cell *cell);
+void clones_leave(struct cell *cell);
 /* CL5 */
-int64_t clones_started_ms(const struct cell *cell);
+struct incarnation *clones_incarnation(const struct cell *cell);
+/* The last incarnation of a node that this one has seen in the registry. */
+struct incarnation_id clones_registered(struct cell *cell, uint32_t node);
+/* Adds to the answer to a hello of `node` / reads that of `node`, to which the hello was sent when
+ * it had the incarnation `registered`. */
+void clones_answer(struct cell *cell, uint32_t node, json_t *answer);
+void clones_compare(struct cell *cell, uint32_t node, struct incarnation_id registered,
+                    const json_t *answer);
 /* This process, for node_process_read. */
 json_t *clones_self(const struct cell *cell);
 bool node_process_read(const json_t *json, struct node_process *out);

@@ -25,6 +25,7 @@ struct neighbour {
     bool calling;
     bool answered; /* on the present connection */
     struct sightings sightings;
+    struct incarnation_id registered; /* when the hello was sent */
 };
 
 struct hellos {
@@ -88,12 +89,13 @@ static json_t *connected_nodes(const struct cell *cell)
 
 void request_hello(struct ask *ask)
 {
-    const struct cell *cell = ask->cell;
+    struct cell *cell = ask->cell;
     json_t *answer = json_pack("{s:b, s:o, s:o, s:i, s:o}", "ok", 1, "process", clones_self(cell),
                                "former", former_json(moved_from(cell)), "peer_port",
                                (int)cell->file.peer_port, "connected", connected_nodes(cell));
     if (json_get_integer(ask->json, "revoked_digest") != revoked_digest(cell))
         json_object_set_new(answer, "revoked", revoked_list(cell));
+    clones_answer(cell, ask->peer, answer);
     ask_finish(ask, answer);
 }
 
@@ -128,6 +130,7 @@ static void answered(void *ctx, enum err err, json_t *answer)
         return;
     if (clones_observe(cell, from->node, &from->sightings, &process))
         return;
+    clones_compare(cell, from->node, from->registered, answer);
     take_addresses(from, json_object_get(answer, "connected"));
     former_read(json_object_get(answer, "former"), &former);
     moved_peer(cell, &former, process.address, (uint16_t)json_get_integer(answer, "peer_port"));
@@ -139,6 +142,7 @@ static void send_hello(struct neighbour *to)
     if (to->calling || to->cell->stopping)
         return;
     to->calling = true;
+    to->registered = clones_registered(to->cell, to->node);
     call_node(to->cell, to->node,
               &(struct call_options){.json = json_pack("{s:s, s:I}", "request", "hello",
                                                        "revoked_digest", revoked_digest(to->cell)),

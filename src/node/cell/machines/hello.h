@@ -3,8 +3,8 @@
  * hello.h: what nodes tell each other directly, so that they do not need the registry for it.
  *
  * A node sends "hello" on each new connection, and repeatedly while it has no registry. The answer
- * names the process (clones.h), its present and former addresses (registry/moved.h), the nodes
- * that it is connected to, and its revocations if they differ (revoked.h).
+ * names the process and home (clones.h), its present and former addresses (registry/moved.h), the
+ * nodes that it is connected to, and its revocations if they differ (revoked.h).
  *
  * Invariants
  *   HE1  At most one hello to each node is under way, so its answers are ordered in time.

@@ -110,7 +110,7 @@ static void nodes_caught_up(struct registry_watch *watch)
 {
     struct cell *cell = watch->ctx;
     if (catalog_is_own(cell->catalog) && !cell->stopping)
-        maintenance_refresh(cell); /* clones.h, CL5: until then a clone goes unnoticed */
+        maintenance_refresh(cell);
 }
 
 /* --- alive/N --- */

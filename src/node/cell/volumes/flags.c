@@ -15,13 +15,15 @@
 
 static const char *path_of(const struct host *host, enum replica_flag flag, char out[FLAG_PATH_MAX])
 {
+    static const char *const names[] = {[FLAG_SNAPSHOTS_WHOLE] = "snapshots-whole",
+                                        [FLAG_FENCED] = "fenced",
+                                        [FLAG_OLD_HOME] = "old-home"};
     char uuid[33];
     record_uuid_print(host->identity.uuid, uuid);
     if (flag == FLAG_USED)
         snprintf(out, FLAG_PATH_MAX, "%s/used-%s", host->cell->home.path, uuid);
     else
-        snprintf(out, FLAG_PATH_MAX, "%s/%s", host->dir,
-                 flag == FLAG_FENCED ? "fenced" : "snapshots-whole");
+        snprintf(out, FLAG_PATH_MAX, "%s/%s", host->dir, names[flag]);
     return out;
 }
 

@@ -4,14 +4,15 @@
  *
  *     HOME/used-UUID                      this node's PBFT replica has executed a batch
  *     HOME/volumes/UUID/snapshots-whole   the replica lacks nothing of its snapshots
- *     HOME/volumes/UUID/fenced            a clone of this node may have acknowledged more
+ *     HOME/volumes/UUID/fenced            another copy of the home may have acknowledged more
+ *     HOME/volumes/UUID/old-home          that copy ran before this one started
  */
 #ifndef PACTFS_NODE_CELL_VOLUMES_FLAGS_H
 #define PACTFS_NODE_CELL_VOLUMES_FLAGS_H
 
 #include "node/cell/volumes/host.h"
 
-enum replica_flag { FLAG_USED, FLAG_SNAPSHOTS_WHOLE, FLAG_FENCED };
+enum replica_flag { FLAG_USED, FLAG_SNAPSHOTS_WHOLE, FLAG_FENCED, FLAG_OLD_HOME };
 
 /* Also for the job that opens the store. */
 bool replica_flag(const struct host *host, enum replica_flag flag);

@@ -9,10 +9,10 @@
 #ifndef PACTFS_NODE_CELL_HOST_H
 #define PACTFS_NODE_CELL_HOST_H
 
+#include "core/cell/guard.h"
 #include "core/cell/health_watch.h"
 #include "core/metrics/activity.h"
 #include "core/replica/clients/planned_move.h"
-#include "core/replica/lineage.h"
 #include "core/replica/pbft/charter.h"
 #include "node/cell/cell_private.h"
 
@@ -27,20 +27,6 @@ enum host_state {
     HOST_OPEN,
     HOST_STOPPING,
     HOST_CLOSING
-};
-
-enum host_contents {
-    CONTENTS_UNKNOWN, /* the store could not be opened, or has failed */
-    CONTENTS_PARTIAL, /* of a witness, or of a state transfer */
-    CONTENTS_WHOLE,
-};
-
-enum replica_fate {
-    REPLICA_STAYS,
-    REPLICA_PURGED,     /* erased, with its volume */
-    REPLICA_REDUNDANT,  /* erased: the replicas that replaced it cover it */
-    REPLICA_SUPERSEDED, /* quarantined: they may not */
-    REPLICA_UNKNOWN,    /* quarantined: the registry does not know its volume */
 };
 
 /* What the next opening does about the index. */
@@ -72,17 +58,12 @@ struct host {
     bool founding;
     uint32_t hand_overs;     /* under way */
     uint64_t saved_revision; /* of the record in the directory */
-    uint64_t unwanted_ns;    /* since when */
     /* what may become of its data */
-    struct guard *guard;         /* guard.h */
-    struct lineage lineage;      /* the manager's while there is one: loop.h, VL1 */
-    enum host_contents contents; /* when the manager was stopped */
-    bool examined;               /* this process has tried to open the store */
-    bool was_registered;         /* when this node last saw the registry */
-    struct {
-        bool busy;
-        enum replica_fate fate;
-    } unregistered; /* unregistered.h */
+    struct guard *guard;            /* guard.h */
+    struct lineage lineage;         /* the manager's while there is one: loop.h, VL1 */
+    enum replica_contents contents; /* when the manager was stopped */
+    bool examined;                  /* this process has tried to open the store */
+    bool was_registered;            /* when this node last saw the registry */
     /* rests between tries */
     struct env_timer timer, failure;
     bool resting;
@@ -120,11 +101,10 @@ struct host {
 struct host *host_new(struct cell *cell, struct cell_volume *volume);
 /* The store of an arriving replica has failed: it is closed, and opened again after a while. */
 void host_arrival_failed(struct host *host, enum err err);
-enum host_contents host_contents(const struct host *host); /* of one that has a manager */
 /* planned_hand_over, of a replica that runs. */
 void host_hand_over(struct host *host, uint32_t to, enum successor_history successor, rm_done *done,
                     void *ctx);
-/* Gives up what a clone has acknowledged: the replica starts again, and is not fenced. */
+/* Gives up what another home has acknowledged: the replica starts again, and is not fenced. */
 enum err host_unfence(struct host *host);
 /* clean.c: the cleaner leaves as much of the log as other replicas may ask for. Now and then. */
 void host_keep_log(struct host *host);

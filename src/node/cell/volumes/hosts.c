@@ -10,11 +10,8 @@
  *       the first volumes serve while the last still replay.
  *   H2  A store that cannot be opened, or fails, is tried again after a while that doubles, up to
  *       a minute; the other volumes go on.
- *   H3  A store is removed or overwritten only as guard.h decides. For that it is opened once, even
- *       if it is not wanted.
- *   H4  A damaged store is quarantined and copied anew only when the view does without this node.
- *       Where replicas vote, who is away stays in the view: there, when the others say that they
- *       have enough votes without it. They know the new store for another: its votes are gone.
+ *   H3  A store is removed or overwritten only as core/cell/guard.h decides.
+ *   H4  A damaged store is quarantined and copied anew only as core/cell/guard_facts.h allows.
  *   H5  A witness has a small store. Who becomes one is known only when the others have said so:
  *       then the store is opened once more.
  *   HD1 Once a replica has met damage in its index, clients hear nothing from it, and so ask again.
@@ -43,7 +40,6 @@
 #include "node/cell/cell_private.h"
 #include "node/cell/corrupt.h"
 #include "node/cell/machines/clock.h"
-#include "node/cell/machines/clones.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/volumes/agreement.h"
 #include "node/cell/volumes/chunks.h"
@@ -65,22 +61,6 @@
 #define CACHE_LEAST   (UINT64_C(8) << 20)
 
 static void host_step(struct host *host);
-
-/* Changes that were made here and nobody else has. */
-static bool has_unsent(const struct host *host)
-{
-    struct rm_status status = {.unsent = 0};
-    if (host->state == HOST_OPEN && contract_is_lazy(&host->contract))
-        rm_status(host->manager, &status);
-    return status.unsent > 0;
-}
-
-static bool wanted(const struct host *host)
-{
-    const struct cell_volume *volume = host->volume;
-    return !host->cell->stopping && !volume->gone && !volume->record.deleted && volume->sound &&
-           (volume_names(volume, host->cell->file.node) || has_unsent(host));
-}
 
 /* --- rests --- */
 
@@ -145,20 +125,9 @@ static void manager_stopped(void *ctx)
     close_store(ctx);
 }
 
-enum host_contents host_contents(const struct host *host)
-{
-    struct rm_status status;
-    struct store_status store;
-    rm_status(host->manager, &status);
-    store_status(host->store, &store);
-    if (store.failed)
-        return CONTENTS_UNKNOWN;
-    return status.whole && strcmp(status.part, "witness") != 0 ? CONTENTS_WHOLE : CONTENTS_PARTIAL;
-}
-
 static void stop(struct host *host)
 {
-    host->contents = host_contents(host);
+    host->contents = replica_contents(host->manager, host->store);
     host->state = HOST_STOPPING;
     host->restart = false;
     rm_stop(host->manager, manager_stopped, host);
@@ -185,7 +154,6 @@ struct notice {
     enum err err;
     const char *line;
     const struct activity_event *event;
-    bool fenced;
     uint32_t who;
     char name[ACTIVITY_NAME]; /* of `who` */
 };
@@ -207,19 +175,6 @@ static void manager_failed(void *ctx, enum err err)
     host_call(ctx, note_failure, &(struct notice){.host = ctx, .err = err});
 }
 
-static void ask_guard(void *ctx)
-{
-    struct notice *notice = ctx;
-    notice->err = guard_may_overwrite(notice->host->guard) ? OK : ERR_AGAIN;
-}
-
-static bool may_overwrite(void *ctx)
-{
-    struct notice notice = {.host = ctx};
-    host_call(ctx, ask_guard, &notice);
-    return notice.err == OK;
-}
-
 static void note_use(void *ctx)
 {
     const struct host *host = ctx;
@@ -231,19 +186,6 @@ static void note_use(void *ctx)
 static void manager_used(void *ctx)
 {
     host_call(ctx, note_use, ctx);
-}
-
-static void note_fence(void *ctx)
-{
-    struct notice *notice = ctx;
-    notice->err = replica_flag_set(notice->host, FLAG_FENCED, notice->fenced);
-}
-
-static bool keep_fenced(void *ctx, bool fenced)
-{
-    struct notice notice = {.host = ctx, .fenced = fenced};
-    host_call(ctx, note_fence, &notice);
-    return notice.err == OK;
 }
 
 static void note_index_damage(void *ctx)
@@ -399,7 +341,6 @@ static enum err start_manager(struct host *host)
     if (memcmp(uuid, volume->record.identity.uuid, 16) != 0)
         return err_say(&host->error, ERR_NOT_A_STORE, "%.400s holds a store of another volume",
                        host->dir);
-    lineage_load(&host->lineage, host->store);
     host->keep_log = host->whole_ns = 0;
     host_keep_log(host);
     host->contract = volume->contract;
@@ -415,11 +356,7 @@ static enum err start_manager(struct host *host)
                                  .failed = manager_failed,
                                  .served = served,
                                  .machine = machine,
-                                 .may_overwrite = may_overwrite,
-                                 .started_ms = clones_started_ms(cell),
-                                 .keep_fenced = keep_fenced,
-                                 .was_fenced = replica_flag(host, FLAG_FENCED),
-                                 .lineage = &host->lineage,
+                                 .guard = guard_attach(host->guard, host->store),
                                  .chunks = &chunks,
                                  .ctx = host};
     enum err err = OK;
@@ -510,12 +447,8 @@ static void open_store(struct host *host)
     host->policy = policy_of(&host->volume->contract);
     if (places_witness_here(cell->catalog, host->volume))
         host->small = host->fits = true;
-    /* H4 */
-    host->put_aside =
-        host->damaged && cell->catalog->known && host->volume->view.number &&
-        (!view_has(&host->volume->view, cell->file.node) ||
-         (contract_is_lazy(&host->volume->contract) && host->volume->view.count > 1) ||
-         (contract_traits(&host->volume->contract)->quorum && host->spared));
+    const struct guard_facts facts = host_facts(host);
+    host->put_aside = host->damaged && replica_may_be_replaced(&facts, host->spared); /* H4 */
     host->is_redundant = !contract_is_lazy(&host->volume->contract);
     host->spared = false;
     env_uv_cache(cell->env, (size_t)(cache < CACHE_LEAST ? CACHE_LEAST : cache));
@@ -646,7 +579,7 @@ static bool restart_due(const struct host *host)
 enum err host_unfence(struct host *host)
 {
     host_recall(host);
-    enum err err = replica_flag_set(host, FLAG_FENCED, false);
+    enum err err = guard_unfence(host->guard) ? OK : ERR_IO;
     if (err == OK && host->state == HOST_OPEN)
         stop(host); /* after any start, its lineage allows for records that it lacks */
     return err;
@@ -672,31 +605,21 @@ static void host_free(struct host *host)
     free(host);
 }
 
-/* H3 */
-static bool to_be_examined(const struct host *host)
-{
-    return !host->examined && !host->cell->stopping && host->volume->sound &&
-           !host->volume->record.deleted;
-}
-
 static void host_step(struct host *host)
 {
     host_recall(host);
-    bool want = wanted(host);
+    const struct guard_facts facts = host_facts(host);
+    bool want = replica_is_wanted(&facts);
     const struct arrival *arrival = migration_arrival(host->volume, host->cell);
     if (host->state == HOST_ARRIVING && (!want || host->arrival_failed || arrival != host->arrival))
         end_arrival(host, want);
-    else if (host->state == HOST_CLOSED && (want || to_be_examined(host)) && !host->resting &&
+    else if (host->state == HOST_CLOSED && replica_is_to_open(&facts) && !host->resting &&
              !host->cell->opening && !cell_clock_pending(host->cell))
         open_store(host);
     else if (host->state == HOST_OPEN && (!want || restart_due(host) || arrival))
         stop(host);
     else if (host->state == HOST_OPEN)
         found(host);
-    if (want)
-        host->unwanted_ns = 0;
-    else if (!host->unwanted_ns)
-        host->unwanted_ns = cell_now(host->cell);
 }
 
 struct host *host_new(struct cell *cell, struct cell_volume *volume)
@@ -712,7 +635,7 @@ struct host *host_new(struct cell *cell, struct cell_volume *volume)
     host->activity.name = machine;
     logging_watch(&host->activity, slow, host);
     host->activity.slow_ns = &host->slow_ns;
-    host->guard = guard_new(host);
+    host->guard = host_guard_new(host);
     host_loop_new(host);
     host->next = cell->hosts;
     cell->hosts = host;
@@ -749,6 +672,7 @@ void host_follow(struct cell *cell, struct cell_volume *volume)
             keep_versions(host);
         if (volume->sound && contract_moved(&host->contract, &volume->contract) && !host->restart)
             restart_later(host);
+        guard_follow(host->guard);
     }
     host_step(host);
 }
@@ -816,8 +740,7 @@ void hosts_tidy(struct cell *cell)
         }
         host_step(host);
         enum replica_fate fate = guard_tick(host->guard);
-        if (fate == REPLICA_STAYS || host->state != HOST_CLOSED || wanted(host) ||
-            host_scrubs(host) || guard_busy(host->guard) || !strand_is_idle(host->strand) ||
+        if (fate == REPLICA_STAYS || host_scrubs(host) || !strand_is_idle(host->strand) ||
             !host_dispose(host, fate))
             continue;
         host_free(host);

@@ -32,8 +32,8 @@
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 
-static const char *const state_names[] = {"away",  "opening", "failed", "incomplete",
-                                          "whole", "witness", "fenced"};
+static const char *const state_names[] = {"away",    "opening", "failed",   "incomplete", "whole",
+                                          "witness", "fenced",  "old-home", "whole"};
 
 struct rescue {
     struct edit edit; /* comes first */
@@ -60,7 +60,7 @@ static const char *name_of(const struct rescue *rescue, uint32_t node)
 
 static bool is_complete(const struct copy_row *row)
 {
-    return row->state == COPY_WHOLE || (row->state == COPY_FENCED && !row->witness);
+    return row->state == COPY_WHOLE || (copy_waits(row->state) && !row->witness);
 }
 
 static const struct copy_row *newest(const struct survey *survey, const struct cell_volume *volume)
@@ -219,7 +219,7 @@ static void unfenced(void *ctx, enum err err, json_t *answer)
         const char *why = err == OK ? json_get_string(answer, "error") : NULL;
         err =
             err_say(&rescue->why, ERR_UNREACHABLE,
-                    "The replica of '%s' on %s may still wait for its clone (%s). Run the rescue "
+                    "The replica of '%s' on %s may still be fenced (%s). Run the rescue "
                     "again.",
                     rescue->name, name_of(rescue, rescue->chosen->node), why ? why : err_text(err));
     }
@@ -256,7 +256,7 @@ static void rescued(struct edit *edit, enum err err)
         journal_error(
             "volume %s: rescue: node %u continues alone; the members of view %llu are lost",
             rescue->name, rescue->chosen->node, (unsigned long long)rescue->view.number);
-    if (err == OK && rescue->chosen->state == COPY_FENCED)
+    if (err == OK && copy_waits(rescue->chosen->state) && rescue->chosen->state != COPY_DOUBTS)
         unfence(rescue);
     else
         finish(rescue, err);

@@ -46,7 +46,9 @@ static void read_row(struct copy_row *row, const json_t *answer)
         row->witness = is_here(answer, "witness");
         row->state = !json_is_true(whole) ? COPY_TORN : row->witness ? COPY_WITNESS : COPY_WHOLE;
         if (row->state != COPY_TORN && json_get_true(answer, "fenced"))
-            row->state = COPY_FENCED;
+            row->state = json_get_true(answer, "old_home") ? COPY_OLD_HOME : COPY_FENCED;
+        else if (row->state == COPY_WHOLE && json_get_true(answer, "doubts_view"))
+            row->state = COPY_DOUBTS;
         row->serves = json_get_true(answer, "serves");
         row->writes = json_get_true(answer, "writes");
         row->joins = is_here(answer, "joining");
@@ -176,6 +178,10 @@ static const char *why_missing(enum copy_state state)
         return "cannot open its replica";
     case COPY_FENCED:
         return "may lack changes that its clone acknowledged";
+    case COPY_OLD_HOME:
+        return "runs from an old copy of its home";
+    case COPY_DOUBTS:
+        return "waits for all members, as the registry may have gone back in time";
     default:
         return NULL;
     }
@@ -199,6 +205,14 @@ static const struct copy_row *fenced_member(const struct survey *survey)
         if (row->state == COPY_FENCED && view_has(&survey->view, row->node))
             return row;
     return NULL;
+}
+
+static bool has_waiting(const struct survey *survey)
+{
+    for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++)
+        if (copy_waits(row->state) && !row->witness)
+            return true;
+    return false;
 }
 
 static bool may_strand(const struct cell_volume *volume)
@@ -225,7 +239,7 @@ bool survey_stranded(const struct survey *survey, const struct cell_volume *volu
     if (cloned)
         text_add(&why, ". To keep them, stop %s and run pactfs up on the clone; see: pactfs doctor",
                  name_of(survey, cloned->node));
-    else if (survey_newest(survey, volume))
+    else if (survey_newest(survey, volume) || has_waiting(survey))
         text_add(&why, ". If the missing replicas are permanently lost: pactfs volume rescue %s",
                  volume->record.name);
     else

@@ -17,9 +17,16 @@ enum copy_state {
     COPY_FAILED,
     COPY_TORN, /* or empty */
     COPY_WHOLE,
-    COPY_WITNESS, /* it knows how far the log goes, and has no data */
-    COPY_FENCED,  /* a clone of its node may have acknowledged more */
+    COPY_WITNESS,  /* it knows how far the log goes, and has no data */
+    COPY_FENCED,   /* a clone of its node may have acknowledged more */
+    COPY_OLD_HOME, /* so may a later state of its home */
+    COPY_DOUBTS,   /* it waits for all members, because the registry may have gone back */
 };
+
+static inline bool copy_waits(enum copy_state state)
+{
+    return state == COPY_FENCED || state == COPY_OLD_HOME || state == COPY_DOUBTS;
+}
 
 struct copy_row {
     struct survey *survey;
@@ -53,7 +60,7 @@ bool survey_stranded(const struct survey *survey, const struct cell_volume *volu
                      struct store_error *cause);
 
 /* Answers with `report`, which it consumes; if the volume is stranded, with "cause" added,
- * and "cloned": the number of a node whose replica is fenced.
+ * and "cloned": the number of a node whose replica waits for its clone.
  * `silent`: a node that did not answer just now, or 0. */
 void survey_answer(struct ask *ask, const struct cell_volume *volume, json_t *report,
                    uint32_t silent);

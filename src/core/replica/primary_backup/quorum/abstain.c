@@ -1,21 +1,29 @@
 /* SPDX-License-Identifier: MIT
  *
- * abstain.c: a voter whose node was cloned (primary_backup/fence.h). The clone may have committed
- * records with this replica's vote, so an election must not count on this log.
+ * abstain.c: a voter that is fenced (primary_backup/fence.h). Another copy of its home may have
+ * committed records with its vote, so an election must not count on this log.
  *
- * Elections do not go through the registry. A voter that cannot reach it learns of no clone, and
- * votes like a disk restored from an image.
+ * Elections do not go through the registry. A voter that cannot reach it is fenced only if
+ * another node knows a later incarnation of its home.
  *
  * Invariants
  *   VA1  A fenced replica neither votes nor stands. That ends when it holds the log that a
  *        primary has named since, or when it is the primary and a read quorum has confirmed that.
  *   VA2  After a pause that is long enough for a clone to start, a replica abstains until it has
- *        read node/N, or has tried for CHECK_NS.
+ *        found incarnation/N unchanged, or has tried for CHECK_NS.
+ *   VA3  So it does after its start, until its home has been compared with the registry. That time
+ *        begins anew with each replica that it meets, whose node may complete the registry.
  */
 #include "core/replica/primary_backup/quorum/voting.h"
 
 #define PAUSE_NS UINT64_C(2000000000) /* a starting node waits so long for its original */
 #define CHECK_NS UINT64_C(5000000000)
+
+void abstain_begin(struct primary *p)
+{
+    p->votes->abstention.starts_until = now_ns(p) + CHECK_NS;
+    fence_begin(p);
+}
 
 void abstain_fenced(struct primary *p)
 {
@@ -30,14 +38,30 @@ void abstain_fenced(struct primary *p)
 static bool has_paused(const struct primary *p)
 {
     uint64_t ticked = p->votes->abstention.ticked;
-    return p->fence.started_ms && ticked && now_ns(p) - ticked > PAUSE_NS;
+    return ticked && now_ns(p) - ticked > PAUSE_NS;
 }
 
 bool abstains(struct primary *p)
 {
     if (p->durability.fenced && p->part != PART_PRIMARY)
         durability_tell_waiting(p);
-    return p->durability.fenced || has_paused(p) || now_ns(p) < p->votes->abstention.checks_until;
+    const struct abstention *abstention = &p->votes->abstention;
+    return (p->durability.fenced && !MUTANT(fenced_serves_alone)) || has_paused(p) ||
+           now_ns(p) < abstention->checks_until ||
+           (!p->fence.standing.compared && now_ns(p) < abstention->starts_until);
+}
+
+/* VA3 */
+void abstain_hear(struct primary *p, uint32_t from)
+{
+    struct abstention *abstention = &p->votes->abstention;
+    if (p->fence.standing.compared || abstention->met_count == GROUP_MAX || !peer_find(p, from))
+        return;
+    for (uint32_t i = 0; i < abstention->met_count; i++)
+        if (abstention->met[i] == from)
+            return;
+    abstention->met[abstention->met_count++] = from;
+    abstention->starts_until = now_ns(p) + CHECK_NS;
 }
 
 void abstain_heartbeat(struct primary *p, const struct message *heartbeat)
@@ -62,9 +86,9 @@ static void checked(struct registry_read *read)
     abstention->next_read = now_ns(p) + p->timing.retry;
     if (read->err != OK || abstention->read_for != abstention->checks_until)
         return;
-    abstention->checks_until = 0;
-    if (read->count == 1)
-        fence_see(p, &read->items[0]);
+    if (p->fence.standing.compared &&
+        p->fence.standing.revision == (read->count ? read->items[0].revision : 0))
+        abstention->checks_until = 0;
 }
 
 void abstain_tick(struct primary *p)

@@ -26,7 +26,7 @@ void rescue_note(struct primary *p, const struct view *view, uint64_t revision)
 void rescue_tick(struct primary *p)
 {
     struct votes *v = p->votes;
-    if (!v->rescues || p->durability.fenced) /* the rescue may have been its clone's */
+    if (!v->rescues || p->durability.fenced) /* the rescue may have been another home's */
         return;
     poll_load(p);
     v->rescues = v->poll.view < v->lapse && !v->witness;
@@ -48,6 +48,7 @@ void rescue_tick(struct primary *p)
     v->rescues = false;
     INVARIANT(poll_has_us(p) && v->promise.view == v->poll.view); /* VR1 */
     tell(&p->group, "rescue: this replica continues alone; changes that only others had are lost");
+    p->rescued = true;
     inherit_reign(p);
     become_primary(p);
 }

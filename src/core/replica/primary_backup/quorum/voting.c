@@ -93,7 +93,7 @@ static void begin(struct primary *p)
     promise_follow(&v->promise, v->poll.view);
     v->held_until = now_ns(p) + p->timing.lease;
     inherit_begin(p);
-    fence_begin(p);
+    abstain_begin(p);
     if (!p->group.whole || !poll_has_us(p))
         return; /* the registry says whom to ask */
     p->group.view = poll_view(p, v->poll.view, v->poll.primary);
@@ -108,7 +108,6 @@ static bool busy(const struct primary *p)
 
 static void end(struct primary *p)
 {
-    fence_end(p);
     free(p->votes);
     p->votes = NULL;
 }
@@ -342,6 +341,7 @@ static void wanted(struct primary *p)
  * it has given up its lease. */
 static void hears(struct primary *p, uint32_t from, const struct message *m)
 {
+    abstain_hear(p, from);
     if (m->kind == MESSAGE_RESIGN && from == p->group.view.primary &&
         m->number == p->group.view.number) {
         p->votes->held_until = 0;

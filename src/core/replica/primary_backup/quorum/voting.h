@@ -39,6 +39,8 @@ struct abstention {
     uint64_t checks_until; /* VA2 */
     uint64_t read_for;     /* the value of checks_until when the read began */
     uint64_t next_read;
+    uint64_t starts_until;              /* VA3 */
+    uint32_t met[GROUP_MAX], met_count; /* the nodes that it has heard since it started */
     bool reading;
     struct registry_read read;
 };
@@ -216,8 +218,10 @@ void election_promise(struct primary *p, uint32_t to);
 
 /* abstain.c */
 bool abstains(struct primary *p); /* from elections; logs why */
+void abstain_begin(struct primary *p);
 void abstain_fenced(struct primary *p);
 void abstain_heartbeat(struct primary *p, const struct message *heartbeat); /* of its primary */
+void abstain_hear(struct primary *p, uint32_t from);
 void abstain_tick(struct primary *p);
 
 #endif

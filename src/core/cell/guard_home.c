@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * guard_home.c: the guard as the replica manager sees it (core/replica/guarded.h), and as the
+ * home's incarnation does (incarnation.h).
+ */
+#include "core/cell/guard_private.h"
+#include "core/replica/group.h"
+
+static bool keep(struct guard *guard, enum fence_cause cause)
+{
+    if (!guard->options.ops->keep_fenced(guard->options.ctx, cause))
+        return false;
+    guard->face.fenced = cause;
+    if (cause == FENCE_NONE) /* from now on the other home is the outdated one */
+        incarnation_relied_on(guard->options.incarnation);
+    return true;
+}
+
+bool guard_unfence(struct guard *guard)
+{
+    return keep(guard, FENCE_NONE);
+}
+
+/* --- for the replica manager --- */
+
+struct request_of_manager {
+    struct guard *guard;
+    enum fence_cause cause;
+    bool granted;
+};
+
+static void run_may_overwrite(void *argument)
+{
+    struct request_of_manager *request = argument;
+    request->granted = guard_may_overwrite(request->guard);
+}
+
+static bool may_overwrite(struct rm_guard *face)
+{
+    struct request_of_manager request = {.guard = OWNER(face, struct guard, face)};
+    request.guard->options.ops->enter(request.guard->options.ctx, run_may_overwrite, &request);
+    return request.granted;
+}
+
+static void run_keep_fenced(void *argument)
+{
+    struct request_of_manager *request = argument;
+    request->granted = keep(request->guard, request->cause);
+}
+
+static bool keep_fenced(struct rm_guard *face, enum fence_cause cause)
+{
+    struct request_of_manager request = {OWNER(face, struct guard, face), cause, false};
+    request.guard->options.ops->enter(request.guard->options.ctx, run_keep_fenced, &request);
+    return request.granted;
+}
+
+struct rm_guard *guard_attach(struct guard *guard, struct store *store)
+{
+    lineage_load(guard->face.lineage, store);
+    guard->seen_last = store_last_stamp(store);
+    guard->seen_view = guard->face.lineage->view.number;
+    return &guard->face;
+}
+
+/* --- for the incarnation --- */
+
+static struct rm_status status_of(const struct guard_facts *facts)
+{
+    struct rm_status status = {.leads = false};
+    if (facts->state == REPLICA_OPEN)
+        rm_status(facts->manager, &status);
+    return status;
+}
+
+/* A primary's fence is not kept: fence.h, FC4. */
+static bool hear_standing(struct incarnation_user *user, const struct rm_standing *standing,
+                          enum fence_cause cause)
+{
+    struct guard *guard = OWNER(user, struct guard, user);
+    struct guard_facts facts = guard_recall(guard);
+    cause = has_views(&facts) ? cause : FENCE_NONE;
+    guard->face.standing = *standing;
+    if (facts.manager)
+        rm_stands(facts.manager, cause);
+    if (cause == FENCE_NONE)
+        return true;
+    struct rm_status status = status_of(&facts);
+    guard->seen_last = status.last;
+    guard->seen_view = status.view.number;
+    if (status.leads)
+        return true;
+    if (guard->face.fenced == FENCE_NONE) /* also if the disk refuses it */
+        guard->face.fenced = cause;
+    return keep(guard, guard->face.fenced); /* IC3 */
+}
+
+static bool waits(struct incarnation_user *user)
+{
+    struct guard *guard = OWNER(user, struct guard, user);
+    struct guard_facts facts = guard_look(guard);
+    return guard->face.fenced != FENCE_NONE && replica_is_assigned(&facts, facts.self) &&
+           !facts.gone && !facts.record->deleted;
+}
+
+void guard_note_progress(struct guard *guard, const struct guard_facts *facts)
+{
+    struct rm_status status = status_of(facts);
+    if (!status.member || !has_views(facts))
+        return;
+    if (status.fenced == FENCE_NONE && status.view.number != guard->seen_view)
+        incarnation_relied_on(guard->options.incarnation);
+    else if (status.fenced == FENCE_NONE && !stamp_equal(status.last, guard->seen_last))
+        incarnation_wrote(guard->options.incarnation);
+    guard->seen_last = status.last;
+    guard->seen_view = status.view.number;
+}
+
+static void progress_due(struct env_timer *timer)
+{
+    struct guard *guard = OWNER(timer, struct guard, progress_timer);
+    struct guard_facts facts = guard_recall(guard);
+    guard_note_progress(guard, &facts);
+}
+
+/* The replica manager has a watch of its own, which may be called after the node's. */
+void guard_follow(struct guard *guard)
+{
+    guard->options.env->ops->timer_start(guard->options.env, &guard->progress_timer, 0);
+}
+
+void guard_home_begin(struct guard *guard)
+{
+    guard->progress_timer.fire = progress_due;
+    guard->user = (struct incarnation_user){.tell = hear_standing, .waits = waits};
+    guard->face =
+        (struct rm_guard){.lineage = guard->options.lineage,
+                          .may_overwrite = may_overwrite,
+                          .keep_fenced = keep_fenced,
+                          .fenced = guard->options.fenced,
+                          .standing = incarnation_add(guard->options.incarnation, &guard->user)};
+}
+
+void guard_home_end(struct guard *guard)
+{
+    guard->options.env->ops->timer_stop(guard->options.env, &guard->progress_timer);
+    incarnation_remove(guard->options.incarnation, &guard->user);
+}

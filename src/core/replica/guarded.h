@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * guarded.h: what a replica manager needs of its node, so that a disk or a registry that went back
+ * in time costs no data. core/cell/guard.h provides it, in production and in the simulator.
+ */
+#ifndef PACTFS_REPLICA_GUARDED_H
+#define PACTFS_REPLICA_GUARDED_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct lineage; /* lineage.h */
+
+/* Why a replica may lack changes that its node has acknowledged. */
+enum fence_cause { FENCE_NONE, FENCE_OLD_HOME, FENCE_CLONE };
+
+/* What the node knows of its home: core/cell/incarnation.h. */
+struct rm_standing {
+    bool compared;     /* with the registry; if it is outdated, the replica has been fenced */
+    uint64_t revision; /* of incarnation/N, then */
+    bool doubts_views; /* the registry may have gone back */
+};
+
+struct rm_guard {
+    struct lineage *lineage; /* loaded from the store; the replica manager keeps it up to date */
+    /* A state transfer is about to replace a whole store. False: not yet; ask again. */
+    bool (*may_overwrite)(struct rm_guard *guard);
+    /* Makes `fenced` durable with this value. False: it could not. */
+    bool (*keep_fenced)(struct rm_guard *guard, enum fence_cause cause);
+    /* To be read only in rm_new and rm_stands. */
+    enum fence_cause fenced;
+    struct rm_standing standing;
+};
+
+#endif

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * shutdown.c: see shutdown.h.
+ */
+#include "core/replica/primary_backup/shutdown.h"
+
+#include "core/replica/lineage.h"
+#include "core/replica/primary_backup/quorum/voting.h"
+
+#define DELAY_MOST_NS UINT64_C(2000000000)
+
+/* SD5 */
+static uint64_t delay_most(const struct primary *p)
+{
+    return p->timing.failover < DELAY_MOST_NS ? p->timing.failover : DELAY_MOST_NS;
+}
+
+/* --- who has stopped --- */
+
+void shutdown_hear(const struct primary *p, struct peer *peer, const struct message *m)
+{
+    bool stops = m->kind == MESSAGE_RESIGN && m->number == p->group.view.number &&
+                 view_has(&p->group.view, peer->node) && p->part != PART_JOINING;
+    /* Of two members' logs, the shorter one is a prefix of the other. */
+    bool is_prefix = stops && !stamp_less(store_last_stamp(p->store), m->resign.stops_with);
+    peer->stopped_with = is_prefix ? m->resign.stops_with : STAMP_ZERO;
+}
+
+/* A replica that has been the primary since may have records that no other has. */
+void shutdown_follow(struct primary *p)
+{
+    for (struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
+        if (p->part == PART_JOINING || peer->node == p->group.view.primary)
+            peer->stopped_with = STAMP_ZERO;
+}
+
+bool shutdown_has_stopped(const struct peer *peer)
+{
+    return stamp_less(STAMP_ZERO, peer->stopped_with);
+}
+
+bool shutdown_is_complete(const struct primary *p, const struct peer *peer)
+{
+    struct rm_status status = {.sessions = 0};
+    if (!shutdown_has_stopped(peer) || !is_assigned(p, peer->node))
+        return false;
+    clients_status(p->clients, &status);
+    struct stamp needed = status.sessions || p->contract.server != SERVER_STATEFUL
+                              ? store_last_stamp(p->store)
+                              : p->lineage->written.last;
+    return !stamp_less(peer->stopped_with, needed) || MUTANT(stale_replica_readmitted);
+}
+
+/* --- SD3 --- */
+
+bool shutdown_defers(const struct primary *p, const struct view *next)
+{
+    bool writes = next->count >= p->contract.least;
+    INVARIANT(next->count < p->group.view.count);
+    if (MUTANT(stop_shrinks_view))
+        return false;
+    if (p->group.stopping) /* it needs a smaller view only to hand over */
+        return next->count == 1 || !p->group.yields;
+    if (writes && (next->count > 1 || clients_wait(p->clients)))
+        return false;
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
+        if (view_has(&p->group.view, peer->node) && shutdown_has_stopped(peer) && !peer->lost &&
+            silence_since(p, peer->heard) < delay_most(p))
+            return true;
+    return false;
+}
+
+/* --- the replica's own stop --- */
+
+/* SD2. True: the outcome is not known yet. */
+static bool readmits(struct primary *p)
+{
+    struct view next = p->group.view;
+    if (p->proposal.active)
+        return true;
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
+        if (next.count < GROUP_MAX && shutdown_is_complete(p, peer))
+            view_add(&next, peer->node);
+    if (next.count == p->group.view.count || p->export.stage != EXPORT_SERVING ||
+        MUTANT(stop_shrinks_view))
+        return false;
+    MARK(stopped_replicas_readmitted);
+    p->group.yielded = true;
+    next.number++;
+    view_propose(p, &next);
+    return true;
+}
+
+/* SD4 */
+static bool awaits_successor(const struct primary *p)
+{
+    bool passed = p->votes->passed_at >= p->stop_since;
+    bool follows = p->group.view.primary != p->self && p->agreement->counts(p);
+    return passed && !follows && !MUTANT(stop_leaves_successor_alone);
+}
+
+bool shutdown_lingers(struct primary *p)
+{
+    INVARIANT(p->group.stopping);
+    if (p->broken || !p->group.whole || since_promises(p, p->stop_since) > delay_most(p))
+        return false;
+    if (p->votes)
+        return awaits_successor(p);
+    /* SD1: each tick begins a sync. */
+    return stamp_less(p->durable, store_last_stamp(p->store)) ||
+           (p->part == PART_PRIMARY && readmits(p));
+}

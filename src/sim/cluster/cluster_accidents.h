@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * cluster_accidents.h: the faults restore, clone, registry-restore and shutdown. Each involves
+ * several nodes, so one happens at a time.
+ *
+ * Promises
+ *   alone        A node that runs from an outdated home does not lead while no other node runs.
+ *   preserved    After the registry went back, every name that was committed before is in the
+ *                volume, or in a replica in quarantine. It needs the workload `set`.
+ *   shutdown     After an orderly stop of all nodes of a volume at rest, it serves without any one
+ *                of them, and no replica goes into quarantine.
+ */
+#ifndef PACTFS_SIM_CLUSTER_ACCIDENTS_H
+#define PACTFS_SIM_CLUSTER_ACCIDENTS_H
+
+#include "sim/scenario/scenario.h"
+
+struct cluster;
+struct cluster_node;
+
+static inline bool fault_is_accident(enum fault_kind kind)
+{
+    return kind >= FAULT_RESTORE && kind <= FAULT_SHUTDOWN;
+}
+
+/* NULL, or a sentence: why the scenario cannot have them. */
+const char *accidents_refuse(const struct scenario *scenario);
+void accident_fault(struct cluster_node *node, enum fault_kind kind, bool begins);
+void accidents_stepped(struct cluster *cluster);
+/* At rest. */
+void accidents_inspect(struct cluster *cluster);
+void accidents_end(struct cluster *cluster);
+
+#endif
