@@ -53,8 +53,9 @@ class OnDisks(Mounting):
         return path
 
     def cell_on_disks(self, count, megabytes):
+        """Each home has `megabytes` for volumes. On top comes the registry's reserve: a quarter of the disk, at most 192 MiB."""
         for name in 'abcdefgh'[:count]:
-            self.disk(name, megabytes)
+            self.disk(name, megabytes + min(192, megabytes // 3))
         self.cell_of(count)
 
     def copies(self, *nodes):
