@@ -285,9 +285,10 @@ void model_machine_stop(struct machine *m)
 {
     if (!m->env)
         return;
-    struct env_timer *const timers[] = {&m->tick, &m->step, &m->reply, &m->launch};
-    for (size_t i = 0; i < sizeof timers / sizeof *timers; i++)
-        m->env->ops->timer_stop(m->env, timers[i]);
+    m->env->ops->timer_stop(m->env, &m->tick);
+    m->env->ops->timer_stop(m->env, &m->step);
+    m->env->ops->timer_stop(m->env, &m->reply);
+    m->env->ops->timer_stop(m->env, &m->launch);
     sim_stop(m->env);
     m->env = NULL;
     m->supervised = m->running = false;

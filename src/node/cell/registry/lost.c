@@ -19,6 +19,7 @@
 
 #define PATIENCE_TICKS 5u  /* that a cell may need to start, before anybody complains */
 #define SEEK_TICKS     15u /* at most, from the end of a search to the next */
+#define STALL_TICKS    6u  /* at least, once it has had the registry: that may only be slow */
 #define STEADY_TICKS   10u /* a member that falls again and again answers in between */
 #define CALL_TICKS     5u  /* between two calls of nodes that are away */
 #define CALLED_AT_ONCE 16u
@@ -97,7 +98,8 @@ static void complain(struct lost *lost, const struct seeking *seeking)
 static void search_over(struct lost *lost)
 {
     lost->seeking = false;
-    lost->wait = lost->wait ? 2 * lost->wait : 1;
+    uint32_t first = lost->cell->catalog->filled ? STALL_TICKS : 1;
+    lost->wait = lost->wait ? 2 * lost->wait : first;
     if (lost->wait > SEEK_TICKS)
         lost->wait = SEEK_TICKS;
     lost->next = lost->ticks + lost->wait;
