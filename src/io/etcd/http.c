@@ -22,6 +22,7 @@
 #define IDLE_S       30L /* a connection that was not used for so long is not used again */
 #define CONNECTS_MAX 32L
 #define TO_ONE_MAX   8L /* connections to one host; further calls wait for one */
+#define WAKE_LATE_MS 5L /* libcurl rounds its times */
 
 struct talk { /* a call on its way */
     struct http_call *call;
@@ -146,6 +147,14 @@ static void set_signed(struct talk *talk)
     curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)call->stall_s);
 }
 
+/* libcurl gives the first address of a name half of the time for connecting. Version 7.88 sets no
+ * timer for that, and tries the next address only if something else wakes it. This timer does. */
+static void wake_for_next_address(struct talk *talk)
+{
+    long half_ms = (long)talk->call->connect_ms / 2;
+    curl_easy_setopt(talk->easy, CURLOPT_HAPPY_EYEBALLS_TIMEOUT_MS, half_ms + WAKE_LATE_MS);
+}
+
 static void set_options(struct http *http, struct talk *talk)
 {
     CURL *easy = talk->easy;
@@ -172,6 +181,8 @@ static void set_options(struct http *http, struct talk *talk)
     curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, talk->why);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)call->timeout_ms);
     curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)call->connect_ms);
+    if (!call->method) /* an object store may take so long to connect that IPv4 would wait */
+        wake_for_next_address(talk);
     curl_easy_setopt(easy, CURLOPT_MAXAGE_CONN, IDLE_S);
     const char *address = http_names_find(http->names, call->url);
     talk->address = address ? curl_slist_append(NULL, address) : NULL;
