@@ -14,9 +14,9 @@
 #include "core/base/chance.h"
 #include "core/membership/placement.h"
 
-#define NODE(number, alive, leaving, available, replicas)            \
-    {                                                                \
-        number, alive, leaving, available, replicas, false, false, 0 \
+#define NODE(number, alive, leaving, available, replicas)                   \
+    {                                                                       \
+        number, alive, leaving, available, replicas, false, false, false, 0 \
     }
 
 static const struct placement_node four[] = {
