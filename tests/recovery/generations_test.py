@@ -184,6 +184,31 @@ class OldImage(Case):
         n2.resume()
         self.assertEqual(files(n1, 'v'), {'old'})
 
+    def test_restored_member_makes_an_old_registry_current(self):
+        """Its vote revives a view that still has n3, which lacks a synced file. n3 meets it before the registry answers."""
+        n1, n2, n3 = self.cell(3)
+        until('three members', lambda: len(n1.json('status')['registry']['members']) == 3)
+        n1.create('v', 'replicas=3', 'least=2')
+        put(n1, 'v', 'old')
+        n1.down()
+        subprocess.run(['cp', '-a', '--sparse=always', n1.home, f'{n1.home}.image'], check=True)
+        n1.up()
+        n1.wait_healthy('v')
+        taken = site.read(f'{n1.home}.image/incarnation')
+        until('n3 has saved a later incarnation',
+              lambda: (now := site.read(f'{n1.home}/incarnation')) != taken and now[16:32] in site.read(f'{n3.home}/registry.saved'))
+        n3.kill()
+        until('n3 is out', lambda: members(n1, 'v') == [1, 2])
+        put(n1, 'v', 'synced')
+        self.kill(n1, n2)
+        shutil.rmtree(n1.home)
+        os.rename(f'{n1.home}.image', n1.home)
+        self.up(n1, n3)
+        until('n3 has decided', lambda: 'registry may have gone back' in n3.log() or n3.json('volume', 'show', 'v', code=None).get('serves'))
+        self.assertFalse(n3.json('volume', 'show', 'v', code=None).get('serves'))
+        n2.up()
+        self.assertEqual(files(n2, 'v'), {'old', 'synced'})
+
     def roll_back_all_but_one(self, count, *contract):
         *old, new = nodes = self.cell(count)
         old[0].create('v', '--contract', *contract)

@@ -110,6 +110,16 @@ enum err clone_check(const char *home, const struct cell_file *file, struct stor
 
 /* --- CL5 --- */
 
+/* By the key, which is restored from the local copy: nodes meet before the registry answers. */
+static bool is_member(const struct cell *cell, uint32_t node)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    struct record_node record;
+    const struct key_entry *entry =
+        catalog_key(cell->catalog, record_key_number(key, "node", node));
+    return entry->value.len && record_decode_node(entry->value, &record) == OK && record.registry;
+}
+
 static struct incarnation_cell look_at_cell(void *ctx)
 {
     const struct cell *cell = ctx;
@@ -117,8 +127,8 @@ static struct incarnation_cell look_at_cell(void *ctx)
     for (const struct cell_node *n = cell->catalog->nodes;
          n < cell->catalog->nodes + cell->catalog->node_count; n++)
         if (n->record.number == cell->file.node)
-            seen.has_member = n->record.registry;
-        else if (n->record.registry && !hello_address(cell, n->record.number))
+            seen.has_member = is_member(cell, n->record.number);
+        else if (!hello_address(cell, n->record.number) && is_member(cell, n->record.number))
             seen.member_absent = true;
     return seen;
 }
@@ -198,10 +208,9 @@ void clones_compare(struct cell *cell, uint32_t node, struct incarnation_id regi
 {
     uint8_t bytes[INCARNATION_HOME_BYTES];
     struct incarnation *own = cell->clones->incarnation;
-    const struct cell_node *row = cell_node(cell, node);
     if (get_hex(answer, "your_incarnation", bytes, INCARNATION_BYTES))
         incarnation_hear(own, incarnation_decode((struct bytes){bytes, INCARNATION_BYTES}));
-    if (row && row->record.registry && get_hex(answer, "home", bytes, sizeof bytes)) {
+    if (is_member(cell, node) && get_hex(answer, "home", bytes, sizeof bytes)) {
         const struct incarnation_home home =
             incarnation_home_decode((struct bytes){bytes, sizeof bytes});
         incarnation_meet_member(own, &home, registered);
