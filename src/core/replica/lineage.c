@@ -7,8 +7,11 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/fs/quota.h"
 #include "core/replica/group.h"
+#include "core/store/chunked.h"
 #include "core/store/own.h"
+#include "core/txn/staged.h"
 
 #define PLACE_HISTORY  512u /* between those of replica/pbft */
 #define PLACE_PROGRESS 513u
@@ -171,6 +174,18 @@ static void begin_gap(struct lineage *l)
     l->gaps[l->gap_count++] = (struct log_gap){l->last, STAMP_MAX};
 }
 
+static bool is_of_file(const struct object_key *key)
+{
+    return key->kind != OBJECT_SESSION;
+}
+
+/* The locations of chunks, quotas and prepared transactions are stored among the sessions. */
+static bool outlasts_sessions(const struct object_key *key)
+{
+    uint64_t txn;
+    return is_of_file(key) || object_is_of_chunk(key) || quota_is(key) || staged_is(key, &txn);
+}
+
 void lineage_recorded(struct lineage *lineage, const struct store_record *record)
 {
     struct log_gap *gap = open_gap(lineage);
@@ -179,10 +194,11 @@ void lineage_recorded(struct lineage *lineage, const struct store_record *record
         lineage->history_unsaved = true;
     }
     lineage->last = record->stamp;
-    if (!record->payload_len && !store_record_changes_files(record))
+    if (!record->payload_len && !store_record_writes(record, outlasts_sessions))
         return;
     const struct tenure *tenure = newest_tenure(lineage);
-    lineage->changed = true;
+    lineage->changed =
+        lineage->changed || record->payload_len || store_record_writes(record, is_of_file);
     lineage->written = tenure && tenure->state == TENURE_OPEN
                            ? position_of(lineage)
                            : (struct log_position){.last = record->stamp};

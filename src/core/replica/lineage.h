@@ -18,7 +18,7 @@
  *   LN2  A replica is not current when it starts: any start may be from an old image.
  *   LN3  A store that is not whole has no lineage.
  *   LN4  Missing or forgotten history never makes a replica cover another.
- *   LN5  After an orderly stop, records since the last change of files need not be covered.
+ *   LN5  After an orderly stop, the last records need not be covered if they change only sessions.
  */
 #ifndef PACTFS_REPLICA_LINEAGE_H
 #define PACTFS_REPLICA_LINEAGE_H
@@ -55,7 +55,7 @@ struct lineage {
     struct stamp committed;    /* a record here that was committed; may lag by a second of work */
     struct log_position start; /* of the first start after which no file has changed, */
     bool changed;              /* unless one has since the last start */
-    /* Not encoded. No file has changed after it; its view is 0 if that is not known. */
+    /* Not encoded. Only sessions have changed after it; its view is 0 if that is not known. */
     struct log_position written;
     bool current;
     bool replayed; /* a record since the last start is older than that start */

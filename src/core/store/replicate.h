@@ -37,8 +37,9 @@ struct store_record {
 void store_on_record(struct store *store,
                      void (*each)(void *ctx, const struct store_record *record), void *ctx);
 
-/* False: it writes only sessions, and what a scheme keeps among them. */
-bool store_record_changes_files(const struct store_record *record);
+/* Does it write an object for which `matches` is true? True if it cannot be decoded. */
+bool store_record_writes(const struct store_record *record,
+                         bool (*matches)(const struct object_key *key));
 
 /* Commits a record that another replica made: as store_commit, at the stamp in `head`. DECODE: not
  * a record, or its stamp is not greater than the last; CORRUPT: the payload does not match its

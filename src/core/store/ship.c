@@ -196,20 +196,27 @@ bool store_shipped_deletes(const struct store_shipped *shipped, enum object_kind
     return err == OK && deletion.found;
 }
 
-static void look_for_file(void *ctx, const struct entry *entry)
+struct key_search {
+    bool (*matches)(const struct object_key *key);
+    bool found;
+};
+
+static void look_for_key(void *ctx, const struct entry *entry)
 {
-    *(bool *)ctx |= entry->key.kind != OBJECT_SESSION;
+    struct key_search *search = ctx;
+    search->found = search->found || search->matches(&entry->key);
 }
 
-bool store_record_changes_files(const struct store_record *record)
+bool store_record_writes(const struct store_record *record,
+                         bool (*matches)(const struct object_key *key))
 {
     const struct record_in in = {.frame = {.head_len = (uint32_t)record->head.len,
                                            .payload_len = (uint32_t)record->payload_len},
                                  .head = record->head.data};
-    bool found = false;
+    struct key_search search = {.matches = matches};
     struct arena arena;
     arena_init(&arena);
-    enum err err = record_decode(&in, &arena, look_for_file, &found);
+    enum err err = record_decode(&in, &arena, look_for_key, &search);
     arena_free(&arena);
-    return err != OK || found;
+    return err != OK || search.found;
 }

@@ -7,8 +7,8 @@
  * Invariants
  *   SD1  A replica that stops says how far its log is durable.
  *   SD2  The last primary to stop proposes a view with the replicas that have stopped before it and
- *        lack nothing. It serves no more by then. If no session is left, records that change no
- *        file do not count.
+ *        lack nothing. It serves no more by then. If no session is left, records that change only
+ *        sessions do not count.
  *   SD3  A view too small to survive a loss replaces a member that stops only when its node has
  *        ended, or a change waits. So the registry, which SD2 needs, has outlasted that node.
  *   SD4  Where replicas vote, a primary that has handed over stays until it has the first record of
