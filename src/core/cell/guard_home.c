@@ -68,6 +68,7 @@ struct rm_guard *guard_attach(struct guard *guard, struct store *store)
 static struct rm_status status_of(const struct guard_facts *facts)
 {
     struct rm_status status = {.leads = false};
+    INVARIANT(facts->state != REPLICA_OPEN || facts->manager);
     if (facts->state == REPLICA_OPEN)
         rm_status(facts->manager, &status);
     return status;

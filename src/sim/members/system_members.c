@@ -9,7 +9,7 @@
  *          disk-error    its member's data is corrupt, and etcd exits at every start
  *          registry-cut  a firewall closes its peer port
  *          hand-over     an administrator deletes the node, or cancels that
- * Nothing permanent strikes that would leave fewer than three suitable nodes, or no intact majority.
+ * No permanent fault leaves fewer than three suitable nodes, or no intact majority.
  *
  * Options  unfit   so many nodes after the first have an older etcd, or none; 0
  */

@@ -37,9 +37,10 @@ void disks_figures(struct cell *cell, struct figures *figures);
 
 /* "disk-present" {number} -> {present} */
 void request_disk_present(struct ask *ask);
-/* On the control socket. "disk-add" {path} -> {adopted_from?, accepted?, replaced?}; it ends the draining of a
- * disk, and accepts one that is ahead. "disk-remove" {path, again?} -> {removed, keeps_data,
- * progress}; ask again until it is removed. Its dry run -> {used, present}. "disk-keep" {path} cancels it. */
+/* On the control socket. "disk-add" {path} -> {adopted_from?, accepted?, replaced?}; it ends the
+ * draining of a disk, and accepts one that is ahead. "disk-remove" {path, again?} -> {removed,
+ * keeps_data, progress}; ask again until it is removed. Its dry run -> {used, present}.
+ * "disk-keep" {path} cancels it. */
 void request_disk_add(struct ask *ask);
 void request_disk_remove(struct ask *ask);
 void request_disk_keep(struct ask *ask);
