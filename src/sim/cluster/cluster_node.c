@@ -172,7 +172,7 @@ void node_end(struct cluster_node *node)
     if (!node->up || node->ending)
         return;
     say(node, "ends");
-    home_closes(&node->home);
+    home_closes(&node->home, node->manager, node->store);
     node->ending = true;
     node->env->ops->timer_stop(node->env, &node->tend_timer);
     rm_stop(node->manager, on_stopped, node);

@@ -325,10 +325,9 @@ struct rm_guard *home_start(struct sim_home *home, struct env *env, struct store
     return guard_attach(home->guard, store);
 }
 
-void home_closes(struct sim_home *home)
+void home_closes(struct sim_home *home, const struct replica_manager *manager, struct store *store)
 {
-    struct guard_facts facts = look(home);
-    home->contents = replica_contents(facts.manager, facts.store);
+    home->contents = replica_contents(manager, store);
     guard_reset(home->guard);
 }
 

@@ -78,7 +78,7 @@ void homes_end(struct sim_homes *homes);
 /* A process has opened the store. The result is for rm_options. */
 struct rm_guard *home_start(struct sim_home *home, struct env *env, struct store *store);
 /* Its replica manager is about to stop. */
-void home_closes(struct sim_home *home);
+void home_closes(struct sim_home *home, const struct replica_manager *manager, struct store *store);
 /* The process has died or ended, if there was one. */
 void home_bury(struct sim_home *home);
 /* The store is lost, and the simulated disk with it, but the home is not outdated. */

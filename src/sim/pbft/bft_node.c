@@ -108,7 +108,7 @@ void bft_node_end(struct bft_node *node)
     if (!node->env || node->ending)
         return;
     on_line(node, "ends");
-    home_closes(&node->home);
+    home_closes(&node->home, node->manager, node->store);
     node->ending = true;
     rm_stop(node->manager, on_stopped, node);
 }
