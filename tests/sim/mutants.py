@@ -45,8 +45,6 @@ PRIMARY = (
     'overwritten_unpreserved',
     'stop_shrinks_view',
     'stale_replica_readmitted',
-    'stop_leaves_successor_alone',
-    'stop_forgets_last_change',
     'move_thaws_in_doubt',
     'move_serves_on_vote',
     'move_without_votes',
@@ -130,6 +128,8 @@ PRIMARY = (
 # Of a replica manager, in histories that chance seldom makes: schedules by hand (tests/unit/replica/manager_test.c);
 # and of an agent's locks and leases (tests/unit/client/locks_test.c, leases_test.c), and of commits (tests/unit/txn/commit_test.c).
 BY_HAND = (
+    'stop_leaves_successor_alone',
+    'stop_forgets_last_change',
     'version_is_time',
     'chunk_keeps_log_pages',
     'chunk_cut_forgotten',

@@ -502,9 +502,9 @@ static void stop_first(struct cluster_accidents *a)
 {
     struct cluster *cluster = a->cluster;
     const struct cluster_node *primary = cluster_primary(cluster);
-    a->at_rest = is_only_fault(run_of(a)->scenario) && primary &&
+    a->at_rest = a->cuts_clients && is_only_fault(run_of(a)->scenario) && primary &&
                  !cluster_replicas_unrest(cluster) && has_all_nodes(cluster) &&
-                 cluster->node_count - cluster->contract.witnesses > cluster->contract.least;
+                 cluster->node_count > cluster->contract.least;
     a->last = primary ? store_last_stamp(primary->store) : STAMP_ZERO;
     a->quarantined = cluster->homes.quarantined;
     stop_next(a);
@@ -513,7 +513,7 @@ static void stop_first(struct cluster_accidents *a)
 static bool begin_shutdown(struct cluster_accidents *a)
 {
     a->at_rest = false;
-    cut_clients(a, true);
+    cut_clients(a, run_below(run_of(a), 4) != 0); /* else those that stop first miss writes */
     then(a, stop_first, SETTLE_MS);
     return true;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * stopping_test.c: another member has no room on its disk: a replica manager that is told to stop
- * meanwhile, and one that waits for a cleaner that gets nowhere.
+ * stopping_test.c: a replica manager that is told to stop, also while another member has no room on
+ * its disk; and one that waits for a cleaner that gets nowhere.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "core/replica/group.h"
 #include "manager.h"
 
 #define BACKUP 2u
@@ -85,9 +86,31 @@ static void a_cleaner_is_not_waited_for_without_end(void **state)
     assert_int_equal(reply.err, OK);
 }
 
+/* lineage.h, LN5: no other replica has to have the record of the last session. */
+static void stop_remembers_the_last_change(void **state)
+{
+    struct manager *m = *state;
+    struct lineage loaded;
+    struct asked make = {.slot = 1, .serial = 1, .op = {.code = FS_MKNOD, .ino = FS_ROOT_INO}};
+    make.op.name = (struct bytes){(const uint8_t *)"f", 1};
+    make.op.mode = S_IFREG | 0644;
+    bool stopped = false;
+    assert_int_equal(manager_do(m, &make, NULL), OK);
+    struct stamp changed = store_last_stamp(m->store);
+    (void)manager_open(m, OTHER, false);
+    assert_true(stamp_less(changed, store_last_stamp(m->store)));
+    m->holds = true; /* so that it stops in this view */
+    rm_stop(m->manager, on_stopped, &stopped);
+    manager_pass(m, 2 * FAILOVER);
+    assert_true(stopped);
+    lineage_load(&loaded, m->store);
+    assert_true(stamp_equal(loaded.start.last, changed));
+}
+
 int stopping_run(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(stop_remembers_the_last_change, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_waits_for_room_does_not_delay_the_end, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_cleaner_is_not_waited_for_without_end, set_up, tear_down),

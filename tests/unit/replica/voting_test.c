@@ -147,6 +147,48 @@ static void new_disk_is_not_the_old_one(void **state)
     assert_false(answers(m));
 }
 
+static void on_stopped(void *ctx)
+{
+    *(bool *)ctx = true;
+}
+
+/* shutdown.h, SD4 and SD5. The successor sends no first record. */
+static void stopping_primary_waits_for_its_successor(void **state)
+{
+    struct manager *m = *state;
+    bool stopped = false;
+    manager_forget(m);
+    rm_stop(m->manager, on_stopped, &stopped);
+    manager_pass(m, FAILOVER * 3 / 4);
+    assert_non_null(manager_got(m, 2, MESSAGE_RESIGN));
+    assert_false(stopped);
+    manager_pass(m, FAILOVER);
+    assert_true(stopped);
+}
+
+static void note_outcome(void *ctx, enum err err)
+{
+    *(enum err *)ctx = err;
+}
+
+/* The administrator has chosen the witness, which never has everything. */
+static void stopping_primary_takes_any_successor(void **state)
+{
+    struct manager *m = *state;
+    enum err outcome = OK;
+    bool stopped = false;
+    rm_hand_over(m->manager, 3, note_outcome, &outcome);
+    manager_forget(m);
+    rm_stop(m->manager, on_stopped, &stopped);
+    manager_pass(m, FAILOVER / 10);
+    const struct message *resign = manager_got(m, 2, MESSAGE_RESIGN);
+    assert_non_null(resign);
+    assert_int_equal(resign->resign.successor, 2);
+    assert_int_equal(outcome, ERR_TIMEOUT);
+    manager_pass(m, 2 * FAILOVER);
+    assert_true(stopped);
+}
+
 /* --- VN2: reads --- */
 
 static void read_waits_for_a_word_of_another(void **state)
@@ -679,6 +721,8 @@ int voting_run(void)
     const struct CMUnitTest tests[] = {
         TEST(one_disk_of_three_is_not_enough),
         TEST(new_disk_is_not_the_old_one),
+        TEST(stopping_primary_waits_for_its_successor),
+        WITNESS(stopping_primary_takes_any_successor),
         TEST(read_waits_for_a_word_of_another),
         TEST(old_voters_agree_on_new_ones),
         TEST(assigned_replica_is_told_that_it_is_no_member),

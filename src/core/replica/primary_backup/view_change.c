@@ -563,6 +563,18 @@ static uint32_t successor(const struct primary *p)
     return 0;
 }
 
+/* A primary that stops cannot wait for the chosen successor, so it takes any (shutdown.h, SD4). */
+static void give_up_choice(struct primary *p)
+{
+    void (*done)(void *ctx, enum err err) = p->handing.done;
+    INVARIANT(p->group.stopping && !p->group.yielded);
+    p->handing.to = 0;
+    p->handing.since = now_ns(p);
+    p->handing.done = NULL;
+    if (done)
+        done(p->handing.ctx, ERR_TIMEOUT);
+}
+
 void hand_over_tick(struct primary *p)
 {
     if (!p->group.yields || p->export.stage != EXPORT_SERVING)
@@ -575,6 +587,9 @@ void hand_over_tick(struct primary *p)
         handed(p, OK);
         return;
     }
+    if (p->group.stopping && p->handing.to && !p->group.yielded && !p->proposal.active &&
+        !successor(p))
+        give_up_choice(p);
     if (now_ns(p) < clients_leased_until(p->clients) && !MUTANT(hand_over_within_promises))
         return;
     bool may_wait = !p->proposal.active && !p->group.yielded && !p->group.stopping;
