@@ -62,7 +62,6 @@ PRIMARY = (
     'commit_without_all',
     'answer_before_committed',
     'read_not_waiting',
-    'ack_before_durable',
     'record_over_gap',
     'reply_not_looked_up',
     'reply_not_kept',
@@ -70,7 +69,6 @@ PRIMARY = (
     'copy_trusts_counts',
     'torn_takes_part',
     'empty_is_whole',
-    'received_is_durable',
     'sessions_forgotten',
     'slots_share_replies',
     'copy_ends_early',
@@ -128,6 +126,8 @@ PRIMARY = (
 # Of a replica manager, in histories that chance seldom makes: schedules by hand (tests/unit/replica/manager_test.c);
 # and of an agent's locks and leases (tests/unit/client/locks_test.c, leases_test.c), and of commits (tests/unit/txn/commit_test.c).
 BY_HAND = (
+    'received_is_durable',
+    'ack_before_durable',
     'stop_leaves_successor_alone',
     'stop_forgets_last_change',
     'version_is_time',

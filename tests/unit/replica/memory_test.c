@@ -118,6 +118,27 @@ static void word_of_an_earlier_life(void **state)
     assert_true(manager_reply(m, &asked, &reply));
 }
 
+/* follow.c, F2 */
+static void backup_calls_durable_only_what_its_disk_has(void **state)
+{
+    struct manager *m = *state;
+    struct asked asked = {.serial = 1, .op = {.code = FS_MKDIR, .ino = FS_ROOT_INO, .mode = 0755}};
+    asked.op.name = (struct bytes){(const uint8_t *)"a", 1};
+    manager_pass(m, FAILOVER);
+    struct stamp before = store_last_stamp(m->store);
+    sim_disk_stall(m->env, 4 * HEARTBEAT);
+    manager_ask(m, &asked);
+    manager_view(m, m->view.number + 1, 2, 1u << SELF | 1u << 2);
+    manager_give(m, 2,
+                 &(struct message){
+                     .kind = MESSAGE_HEARTBEAT, .heartbeat.sent_ns = 1, .heartbeat.view = m->view});
+    const struct message *heard = manager_got(m, 2, MESSAGE_HEARD);
+    assert_non_null(heard);
+    assert_true(stamp_compare(heard->position.last, before) > 0);
+    assert_int_equal(stamp_compare(heard->position.durable, before), 0);
+    manager_pass(m, 5 * HEARTBEAT);
+}
+
 /* M1: a change is there when memory has it; who syncs waits for the disk that stands still. */
 static void sync_waits_for_the_disks(void **state)
 {
@@ -262,6 +283,7 @@ int memory_run(void)
         TEST(who_has_forgotten_waits_for_the_others),
         TEST(memory_comes_back),
         TEST(word_of_an_earlier_life),
+        TEST(backup_calls_durable_only_what_its_disk_has),
         TEST(sync_waits_for_the_disks),
         TEST(repeated_sync_waits_for_the_disks),
         TEST(who_has_more_goes_first),
