@@ -194,6 +194,7 @@ class OldImage(Case):
         subprocess.run(['cp', '-a', '--sparse=always', n1.home, f'{n1.home}.image'], check=True)
         n1.up()
         n1.wait_healthy('v')
+        n1.run('volume', 'move', 'v', 'n3')  # so n3 stands first, and logs what it decides
         taken = site.read(f'{n1.home}.image/incarnation')
         until('n3 has saved a later incarnation',
               lambda: (now := site.read(f'{n1.home}/incarnation')) != taken and now[16:32] in site.read(f'{n3.home}/registry.saved'))
