@@ -174,16 +174,12 @@ static void begin_gap(struct lineage *l)
     l->gaps[l->gap_count++] = (struct log_gap){l->last, STAMP_MAX};
 }
 
-static bool is_of_file(const struct object_key *key)
-{
-    return key->kind != OBJECT_SESSION;
-}
-
 /* The locations of chunks, quotas and prepared transactions are stored among the sessions. */
 static bool outlasts_sessions(const struct object_key *key)
 {
     uint64_t txn;
-    return is_of_file(key) || object_is_of_chunk(key) || quota_is(key) || staged_is(key, &txn);
+    return key->kind != OBJECT_SESSION || object_is_of_chunk(key) || quota_is(key) ||
+           staged_is(key, &txn);
 }
 
 void lineage_recorded(struct lineage *lineage, const struct store_record *record)
@@ -197,8 +193,7 @@ void lineage_recorded(struct lineage *lineage, const struct store_record *record
     if (!record->payload_len && !store_record_writes(record, outlasts_sessions))
         return;
     const struct tenure *tenure = newest_tenure(lineage);
-    lineage->changed =
-        lineage->changed || record->payload_len || store_record_writes(record, is_of_file);
+    lineage->changed = true;
     lineage->written = tenure && tenure->state == TENURE_OPEN
                            ? position_of(lineage)
                            : (struct log_position){.last = record->stamp};

@@ -11,7 +11,8 @@
  *   gap         the stamps between the last record before a start and the first after it. If the
  *               store came from an old disk image, the forgotten records lie there. If records
  *               from before the start are replayed first, a second gap follows the last of them
- *   covers      it holds every change of files that the other may have acknowledged
+ *   change      a record that writes more than sessions: files, quotas, the locations of chunks
+ *   covers      it holds every change that the other may have acknowledged
  *
  * Invariants
  *   LN1  The lineage is in the store's log, so a disk image takes both back together.
@@ -53,8 +54,8 @@ struct lineage {
     struct log_gap gaps[LINEAGE_GAPS];      /* likewise */
     struct stamp last;
     struct stamp committed;    /* a record here that was committed; may lag by a second of work */
-    struct log_position start; /* of the first start after which no file has changed, */
-    bool changed;              /* unless one has since the last start */
+    struct log_position start; /* of the first start after which there was no change, */
+    bool changed;              /* unless there was one since the last start */
     /* Not encoded. Only sessions have changed after it; its view is 0 if that is not known. */
     struct log_position written;
     bool current;
@@ -90,7 +91,7 @@ void lineage_save_last(const struct lineage *lineage, struct store *store);
 bool lineage_covers(const struct lineage *holder, const struct lineage *other, uint64_t lapse);
 /* Does this stamp lie in one of its gaps? */
 bool lineage_lacks(const struct lineage *lineage, struct stamp stamp);
-/* A stamp up to which its log has all its changes of files. */
+/* A stamp up to which its log has all its changes. */
 struct stamp lineage_contents(const struct lineage *lineage);
 /* Can `view` be neither its generation nor a successor? */
 bool lineage_is_ahead(const struct lineage *lineage, const struct view *view);

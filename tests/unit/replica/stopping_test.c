@@ -12,6 +12,8 @@
 #include <cmocka.h>
 
 #include "core/replica/group.h"
+#include "core/replica/primary_backup/private.h"
+#include "core/store/chunked.h"
 #include "manager.h"
 
 #define BACKUP 2u
@@ -107,9 +109,25 @@ static void stop_remembers_the_last_change(void **state)
     assert_true(stamp_equal(loaded.start.last, changed));
 }
 
+/* A replica that alone knows where a chunk went must not be overwritten as unchanged. */
+static void location_of_a_chunk_is_a_change(void **state)
+{
+    struct manager *m = *state;
+    struct write moved = {
+        .action = WRITE_PUT, .key = chunk_key(CHUNK_RECORD_INO, 1), .value = bytes_from("disk 2")};
+    struct lineage *lineage = &m->guard.lineage;
+    lineage_load(lineage, m->store);
+    (void)manager_open(m, OTHER, false);
+    assert_true(stamp_less(lineage_contents(lineage), store_last_stamp(m->store)));
+    assert_int_equal(
+        replica_commit(primary_of(m->manager)->replica, &(struct write_set){&moved, 1}, true), OK);
+    assert_true(stamp_equal(lineage_contents(lineage), store_last_stamp(m->store)));
+}
+
 int stopping_run(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(location_of_a_chunk_is_a_change, set_up, tear_down),
         cmocka_unit_test_setup_teardown(stop_remembers_the_last_change, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_waits_for_room_does_not_delay_the_end, set_up,
                                         tear_down),
