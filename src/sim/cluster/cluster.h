@@ -212,6 +212,8 @@ void cluster_note_proposal(struct cluster_node *node);
 bool cluster_has_other(struct cluster *cluster, const struct cluster_node *node);
 /* The node that serves as the primary, or NULL. */
 struct cluster_node *cluster_primary(struct cluster *cluster);
+/* Asks the primary to hand over to that node; to any other, if that is the primary. */
+void cluster_hand_over(struct cluster *cluster, uint32_t to);
 /* All nodes are in the view, have the same last record, and nothing is under way. Else a sentence
  * says why not. */
 const char *cluster_unrest(struct cluster *cluster);

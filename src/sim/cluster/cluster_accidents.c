@@ -20,6 +20,7 @@
 #define SETTLE_MS  800u
 #define CLONE_MS   2100u /* a node that starts waits so long for its original */
 #define POLL_MS    50u
+#define CROSS_MS   8u
 #define RESTART_NS (8000 * MS) /* and twice timing.lapse: then a volume serves after a shutdown */
 #define SAVED_MAX  (GROUP_MAX + 2u)
 
@@ -442,10 +443,11 @@ static void start_all_but_one(struct cluster_accidents *a)
     struct cluster *cluster = a->cluster;
     if (run_below(run_of(a), 2))
         a->stopping = any_node(a);
-    run_say(run_of(a), "fault", "all nodes but %u start", a->stopping->number - CLUSTER_FIRST);
     set_outage(a, false);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         a->at_rest = a->at_rest && is_unchanged(a, &cluster->nodes[i]);
+    run_say(run_of(a), "fault", "all nodes but %u start%s", a->stopping->number - CLUSTER_FIRST,
+            a->at_rest ? ", and must serve" : "");
     for (uint32_t i = 0; i < cluster->node_count; i++)
         if (&cluster->nodes[i] != a->stopping)
             release(&cluster->nodes[i]);
@@ -471,6 +473,20 @@ static void await_stop(struct cluster_accidents *a)
     then(a, stop_next, run_below(run_of(a), 2) ? run_below(run_of(a), APART_MS) : APART_MS);
 }
 
+static void stop_chosen(struct cluster_accidents *a)
+{
+    node_end(a->stopping);
+    await_stop(a);
+}
+
+/* Hand-overs at random times seldom cross a stop. */
+static void begin_stop(struct cluster_accidents *a)
+{
+    if (run_below(run_of(a), 2))
+        cluster_hand_over(a->cluster, a->stopping->number);
+    then(a, stop_chosen, run_below(run_of(a), CROSS_MS));
+}
+
 static void stop_next(struct cluster_accidents *a)
 {
     struct cluster *cluster = a->cluster;
@@ -481,8 +497,7 @@ static void stop_next(struct cluster_accidents *a)
             continue;
         node->in_accident = true;
         a->stopping = node;
-        node_end(node);
-        await_stop(a);
+        begin_stop(a);
         return;
     }
     start_all_but_one(a);
@@ -493,7 +508,7 @@ static bool is_only_fault(const struct scenario *s)
 {
     for (uint32_t i = 0; i < s->fault_count; i++)
         if (!s->faults[i].off && s->faults[i].kind != FAULT_SHUTDOWN &&
-            s->faults[i].kind != FAULT_HAND_OVER)
+            s->faults[i].kind != FAULT_HAND_OVER && s->faults[i].kind != FAULT_SLOW_LINKS)
             return false;
     return true;
 }

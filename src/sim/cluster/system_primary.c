@@ -432,7 +432,7 @@ static void on_handed(void *ctx, enum err err)
 }
 
 /* Who is not the primary, or hands over already, says so. */
-static void hand_over(struct cluster *cluster, uint32_t to)
+void cluster_hand_over(struct cluster *cluster, uint32_t to)
 {
     struct cluster_node *primary = cluster_primary(cluster);
     if (primary && !primary->ending)
@@ -504,7 +504,7 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
         node_rot(node, strength);
         break;
     case FAULT_HAND_OVER:
-        hand_over(cluster, node->number);
+        cluster_hand_over(cluster, node->number);
         break;
     case FAULT_REGISTRY_OUTAGE:
     case FAULT_REGISTRY_CUT:

@@ -19,18 +19,27 @@ static uint64_t delay_most(const struct primary *p)
 
 void shutdown_hear(const struct primary *p, struct peer *peer, const struct message *m)
 {
-    bool stops = m->kind == MESSAGE_RESIGN && m->number == p->group.view.number &&
-                 view_has(&p->group.view, peer->node) && p->part != PART_JOINING;
+    /* A view change may have crossed the message. */
+    bool is_recent = m->number + 1 >= p->group.view.number && m->number <= p->group.view.number + 1;
+    bool stops = m->kind == MESSAGE_RESIGN && is_recent && view_has(&p->group.view, peer->node) &&
+                 p->part != PART_JOINING;
     /* Of two members' logs, the shorter one is a prefix of the other. */
     bool is_prefix = stops && !stamp_less(store_last_stamp(p->store), m->resign.stops_with);
     peer->stopped_with = is_prefix ? m->resign.stops_with : STAMP_ZERO;
+    peer->stopped_in = m->number;
 }
 
-/* A replica that has been the primary since may have records that no other has. */
+/* It may then have records that no other has. If a hand-over crossed its stop, it has not: it
+ * serves only once this member has answered its heartbeat (L3), which shutdown_hear would see. */
+static bool may_have_led(const struct primary *p, const struct peer *peer)
+{
+    return peer->node == p->group.view.primary && p->group.view.number > peer->stopped_in + 1;
+}
+
 void shutdown_follow(struct primary *p)
 {
     for (struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
-        if (p->part == PART_JOINING || peer->node == p->group.view.primary)
+        if (p->part == PART_JOINING || may_have_led(p, peer))
             peer->stopped_with = STAMP_ZERO;
 }
 
@@ -56,8 +65,8 @@ bool shutdown_is_complete(const struct primary *p, const struct peer *peer)
 bool shutdown_defers(const struct primary *p, const struct view *next)
 {
     bool writes = next->count >= p->contract.least;
-    INVARIANT(next->count < p->group.view.count);
-    if (MUTANT(stop_shrinks_view))
+    INVARIANT(next->count <= p->group.view.count);
+    if (next->count == p->group.view.count || MUTANT(stop_shrinks_view))
         return false;
     if (p->group.stopping) /* it needs a smaller view only to hand over */
         return next->count == 1 || !p->group.yields;
@@ -76,8 +85,7 @@ bool shutdown_defers(const struct primary *p, const struct view *next)
 static bool readmits(struct primary *p)
 {
     struct view next = p->group.view;
-    if (p->proposal.active)
-        return true;
+    INVARIANT(p->part == PART_PRIMARY && !p->proposal.active);
     for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
         if (next.count < GROUP_MAX && shutdown_is_complete(p, peer))
             view_add(&next, peer->node);
@@ -91,12 +99,27 @@ static bool readmits(struct primary *p)
     return true;
 }
 
-/* SD4 */
-static bool awaits_successor(const struct primary *p)
+/* Another replica with data that would go on after this one has stopped; 0: none. */
+static uint32_t survivor(const struct primary *p)
 {
-    bool passed = p->votes->passed_at >= p->stop_since;
-    bool follows = p->group.view.primary != p->self && p->agreement->counts(p);
-    return passed && !follows && !MUTANT(stop_leaves_successor_alone);
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
+        if (peer->member && poll_has_copy(p, peer->node) && !peer->disconnected &&
+            !shutdown_has_stopped(peer))
+            return peer->node;
+    return 0;
+}
+
+/* SD4 */
+static bool awaits_successor(struct primary *p)
+{
+    uint32_t to = survivor(p);
+    if (!to || p->votes->witness || MUTANT(stop_leaves_successor_alone))
+        return false;
+    if (p->part == PART_PRIMARY && !p->group.yielded) { /* its hand-over has failed */
+        p->group.yielded = true;
+        p->agreement->pass(p, to);
+    }
+    return p->group.view.primary == p->self || p->primary_resigned || !p->agreement->counts(p);
 }
 
 bool shutdown_lingers(struct primary *p)
@@ -107,6 +130,6 @@ bool shutdown_lingers(struct primary *p)
     if (p->votes)
         return awaits_successor(p);
     /* SD1: each tick begins a sync. */
-    return stamp_less(p->durable, store_last_stamp(p->store)) ||
+    return stamp_less(p->durable, store_last_stamp(p->store)) || p->proposal.active ||
            (p->part == PART_PRIMARY && readmits(p));
 }

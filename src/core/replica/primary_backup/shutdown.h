@@ -11,8 +11,9 @@
  *        sessions do not count.
  *   SD3  A view too small to survive a loss replaces a member that stops only when its node has
  *        ended, or a change waits. So the registry, which SD2 needs, has outlasted that node.
- *   SD4  Where replicas vote, a primary that has handed over stays until it has the first record of
- *        the next view. Else a witness would know of a record that only the successor has.
+ *   SD4  Where replicas vote, one that stops is no candidate. If it is the primary, or an election is
+ *        under way, it stays until it has the first record of the next view. Else a witness would
+ *        know of a record that only the successor has.
  *   SD5  None of this delays a stop for more than `failover`, or two seconds.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_SHUTDOWN_H
@@ -31,7 +32,7 @@ void shutdown_follow(struct primary *p);
 bool shutdown_has_stopped(const struct peer *peer);
 /* SD2: has the peer stopped, and may it be a member? */
 bool shutdown_is_complete(const struct primary *p, const struct peer *peer);
-/* SD3: the primary would propose `next`, with fewer members. */
+/* SD3: the primary or a candidate would propose `next`, which has no new member. */
 bool shutdown_defers(const struct primary *p, const struct view *next);
 /* Each tick of a replica that could stop now. True: it stays for SD1, SD2 or SD4. */
 bool shutdown_lingers(struct primary *p);

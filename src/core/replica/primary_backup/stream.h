@@ -72,6 +72,7 @@ struct peer {
         life_at; /* durability.c; life_at: when the heartbeat was sent that it answered last */
     bool forgot, fenced;       /* as it said to a candidate */
     struct stamp stopped_with; /* shutdown.h, SD1; ZERO: it may run */
+    uint64_t stopped_in;       /* the view in which it said so */
     bool keeps;                /* it has what it has written until that is answered: window.c, W3 */
     struct message_space space; /* as it said last; total 0: it did not */
     uint64_t short_since;       /* room.c: since when it says that it has no room; 0: it has */

@@ -457,7 +457,7 @@ void candidate_tick(struct primary *p)
      * whether the registry is in reach. */
     if (!p->registry_fresh && now >= p->proposal.next_try)
         read_view(p);
-    else if (p->registry_fresh && durability_suffices(p, &next))
+    else if (p->registry_fresh && !shutdown_defers(p, &next) && durability_suffices(p, &next))
         view_propose(p, &next);
 }
 

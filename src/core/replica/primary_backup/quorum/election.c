@@ -126,6 +126,8 @@ void election_stand(struct primary *p)
         poll_load(p);
     if (!poll_has_us(p) || v->syncing || v->witness || abstains(p)) /* VW3, VA1 */
         return;
+    if (p->group.stopping) /* shutdown.h, SD4 */
+        return;
     MARK(election);
     v->stands_for = (last > p->group.view.number ? last : p->group.view.number) + 1;
     v->promised = false;

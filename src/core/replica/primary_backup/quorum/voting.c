@@ -212,6 +212,8 @@ static void answered(struct primary *p, uint32_t from, const struct message *m)
     if (!m->err || m->number <= p->group.view.number ||
         !(view_has(&p->group.view, from) || is_assigned(p, from)))
         return;
+    if (p->group.yielded) /* the promise is to its successor, which it must not depose */
+        return;
     MARK(election_again);
     v->heard_of = m->number;
     become_follower(p, true);
