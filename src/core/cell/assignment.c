@@ -39,6 +39,7 @@ static bool makes_progress(const struct catalog *catalog, const struct places_vi
         return catalog_alive(catalog, away->node);
     if (!peer || !peer->joining || places_is_full(there, away->node))
         return false;
+    INVARIANT(!places_there(there, away->node));
     uint64_t before = away->copied;
     away->copied = peer->repaired_bytes + peer->repaired_objects;
     if (contract_is_lazy(&there->volume->contract))
@@ -150,6 +151,7 @@ void assignment_change(struct plane *plane, struct cell_volume *volume, const st
     assignment->move = *move;
     memcpy(assignment->replicas, p->replicas, sizeof *p->replicas * p->count);
     log_change(plane, volume, p, move);
+    INVARIANT(volume_is_live(volume) && !trusts_nobody(volume) && p->count <= GROUP_MAX);
     volume->moving = true;
     edit_begin(&assignment->edit);
 }
@@ -250,6 +252,7 @@ static bool step(struct plane *plane, struct cell_volume *volume, const struct p
     if (move.to && !move.cancelled && is_given_up(plane, volume))
         move.cancelled = true;
     enum placement_step next = move.to ? move_next(&p, nodes, &move) : placement_next(&p);
+    INVARIANT(next != PLACEMENT_HAND_OVER || view_has(&there->status.view, p.to));
     if (next == PLACEMENT_CHANGE)
         assignment_change(plane, volume, &p, &move);
     else if (next == PLACEMENT_HAND_OVER &&

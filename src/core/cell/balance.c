@@ -158,7 +158,10 @@ static bool move_replica(struct plane *plane, struct cell_volume *volume, const 
         return false;
     struct placement next = *p;
     INVARIANT(!volume->record.move.to && volume_names(volume, move.from));
+    INVARIANT(!catalog_load(&plane->catalog, move.to).moves); /* BL5 */
     next.replicas[next.count++] = move.to;
+    INVARIANT(catalog_load(&plane->catalog, move.to).replicas + 2 <=
+              catalog_load(&plane->catalog, move.from).replicas); /* BL1 */
     plane_log(plane, PLANE_INFO, "volume %s: a replica moves from node %u to node %u, for balance",
               volume->record.name, move.from, move.to);
     assignment_change(plane, volume, &next, &move);

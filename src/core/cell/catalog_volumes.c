@@ -115,6 +115,7 @@ void catalog_volume_drop(struct catalog *catalog, struct cell_volume *volume)
     *link = volume->next;
     catalog->volume_count--;
     hash_remove(&catalog->by_uuid, BY_UUID, volume->record.identity.uuid);
+    INVARIANT(catalog->by_uuid.count == catalog->volume_count);
     free(volume->text);
     free(volume);
 }
@@ -210,6 +211,7 @@ static void adopt(const struct catalog *catalog, struct cell_volume *volume,
     uint8_t *behind = (uint8_t *)text + record->contract.len + 1;
     memcpy(text, record->contract.data, record->contract.len);
     charter = bytes_copy(&behind, charter);
+    INVARIANT(trusted_epoch(charter) >= trusted_epoch(volume->record.charter));
     free(volume->text);
     volume->text = text;
     volume->record = *record;

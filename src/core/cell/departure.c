@@ -175,6 +175,8 @@ static void put_leaving(struct cell_command *command, const struct cell_node *no
 {
     struct record_node record = node->record;
     INVARIANT(record.leaving != leaving);
+    INVARIANT(!leaving || count_staying(&command->edit.plane->catalog, &(struct placement_on){0},
+                                        record.number)); /* DP1 */
     record.leaving = leaving;
     edit_put_node(&command->edit, &record, node->revision);
 }
@@ -274,6 +276,8 @@ void departure_retired(struct plane *plane, enum err err, const uint64_t *serial
 static void begin_removal(struct plane *plane, uint32_t node, bool unreplaced)
 {
     INVARIANT(!plane->departing && is_leaving(&plane->catalog, node));
+    INVARIANT(unreplaced ? !catalog_alive(&plane->catalog, node)
+                         : !catalog_load(&plane->catalog, node).replicas); /* DP2 */
     plane->departing = node;
     plane->departs_unreplaced = unreplaced;
     plane->ops->retire(plane, node);

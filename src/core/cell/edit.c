@@ -60,6 +60,7 @@ static void write_of(struct edit *edit, const char *key, struct bytes value, boo
     INVARIANT(edit->write_count < REGISTRY_CHANGES_MAX);
     if (value.data) /* it may be sent again */
         value.data = (const uint8_t *)arena_copy(&edit->arena, value.data, value.len);
+    INVARIANT(!edit->in_doubt || edit->repeatable); /* ED1 */
     edit->writes[edit->write_count++] =
         (struct registry_write){.key = keep(edit, key), .value = value, .leased = leased};
 }
@@ -77,6 +78,7 @@ void edit_put_text(struct edit *edit, const char *key, const char *text)
 void edit_put_node(struct edit *edit, const struct record_node *record, uint64_t revision)
 {
     char key[REGISTRY_KEY_MAX + 1];
+    INVARIANT(record->number != 0);
     record_key_number(key, "node", record->number);
     edit_expect(edit, key, revision);
     edit_put(edit, key, record_encode_node(record, &edit->arena));
@@ -107,6 +109,7 @@ void edit_put_volume(struct edit *edit, const struct record_volume *record)
 
 void edit_lease(struct edit *edit, const char *key, struct bytes value)
 {
+    INVARIANT(value.data != NULL); /* a deletion has no lease */
     write_of(edit, key, value, true);
 }
 
@@ -227,6 +230,7 @@ static enum err make_command(struct edit *edit)
     char key[REGISTRY_KEY_MAX + 1];
     bool is_stale =
         edit->subject.name[0] && !keeps_subject(edit) && !MUTANT(command_follows_volume);
+    INVARIANT(catalog_is_own(&edit->plane->catalog) && !edit->queued); /* PL1, ED3 */
     enum err err = is_stale ? ERR_STALE : edit->make(edit);
     if (!MUTANT(commands_unordered))
         edit_read(edit, COMMAND_KEY);
@@ -315,6 +319,7 @@ static void verify_next(struct edit *edit);
 static void compare(struct registry_read *read)
 {
     struct edit *edit = read->ctx;
+    INVARIANT(edit->verified < edit->write_count);
     struct bytes wanted = edit->writes[edit->verified++].value;
     bool same = read->err == OK && (read->count > 0) == (wanted.data != NULL);
     if (same && read->count) {
@@ -367,6 +372,7 @@ static bool outlasts_outage(const struct edit *edit)
 static void changed(struct registry_change *change)
 {
     struct edit *edit = change->ctx;
+    INVARIANT(change == &edit->change && !edit->queued);
     edit->revision = change->revision;
     edit->in_doubt |= change->err == ERR_TIMEOUT && edit->write_count > 0;
     bool identical = edit->in_doubt && !edit->repeatable; /* ED1 */

@@ -107,6 +107,7 @@ static enum succession_verdict judge(struct guard *guard, const struct guard_fac
 {
     const struct succession *s = guard->succession;
     bool removal = guard->concern == CONCERN_REMOVAL;
+    INVARIANT(s->own == guard->options.lineage && s->self == facts->self);
     if (guard->outdated || facts->stopping ||
         (guard->concern == CONCERN_OVERWRITE && !is_unchanged(guard, facts)))
         return SUCCESSION_WAIT;
@@ -145,6 +146,7 @@ static void conclude(struct guard *guard)
         guard->fate = REPLICA_REDUNDANT;
     else if (due && verdict == SUCCESSION_PRESERVE)
         guard->fate = REPLICA_SUPERSEDED;
+    INVARIANT(!guard->permits || guard->concern == CONCERN_OVERWRITE); /* GU1 */
     if (guard->permits) /* an earlier failure to preserve it no longer matters */
         end_trouble(guard);
 }
@@ -165,6 +167,7 @@ void guard_answered(struct guard_question *question, struct bytes lineage)
     struct guard *guard = question->guard;
     INVARIANT(guard->state == GUARD_ASKING && guard->waits);
     if (lineage.data) {
+        INVARIANT(question->node != guard->succession->self);
         struct succession_peer *peer = &guard->succession->peers[guard->succession->count++];
         peer->node = question->node;
         lineage_decode(lineage, &peer->lineage);
@@ -216,7 +219,9 @@ static void begin(struct guard *guard, const struct guard_facts *facts, enum con
 {
     if (!may_begin(guard))
         return;
+    INVARIANT(concern != CONCERN_OVERWRITE || facts->state == REPLICA_OPEN); /* GU1 */
     guard->concern = concern;
+    INVARIANT(concern != CONCERN_REMOVAL || !view_has(facts->view, facts->self)); /* GU2 */
     guard->outdated = guard->permits = false;
     if (concern == CONCERN_OVERWRITE)
         guard->last = store_last_stamp(facts->store);
@@ -247,6 +252,7 @@ static bool watch_view(struct guard *guard, const struct guard_facts *facts)
     bool votes = contract_traits(facts->contract)->quorum;
     if (facts->state == REPLICA_OPEN)
         rm_status(facts->manager, &status);
+    INVARIANT(facts->knows_views && facts->revision); /* GU3 */
     bool ahead = !votes && lineage_is_ahead(guard->options.lineage, facts->view);
     bool heard_more = status.view.number > facts->view->number;
     guard->ahead_ticks = ahead || heard_more ? guard->ahead_ticks + 1 : 0;
@@ -320,6 +326,8 @@ enum replica_fate guard_tick(struct guard *guard)
     if (is_byzantine(&facts) && facts.state == REPLICA_OPEN)
         watch_byzantine(guard, &facts);
     fate = facts.knows_views ? watch(guard, &facts, fate) : REPLICA_STAYS;
+    INVARIANT(fate != REPLICA_PURGED || facts.gone); /* GU2 */
+    INVARIANT(fate != REPLICA_REDUNDANT || is_replaced(&facts));
     return facts.state == REPLICA_CLOSED && !wanted && !guard_busy(guard) ? fate : REPLICA_STAYS;
 }
 

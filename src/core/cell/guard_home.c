@@ -58,6 +58,7 @@ static bool keep_fenced(struct rm_guard *face, enum fence_cause cause)
 struct rm_guard *guard_attach(struct guard *guard, struct store *store)
 {
     lineage_load(guard->face.lineage, store);
+    INVARIANT(!guard->face.lineage->current); /* core/replica/lineage.h, LN2 */
     guard->seen_last = store_last_stamp(store);
     guard->seen_view = guard->face.lineage->view.number;
     return &guard->face;

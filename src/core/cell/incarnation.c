@@ -245,6 +245,7 @@ static void home_written(struct env_job *job)
     i->state = INCARNATION_IDLE;
     i->unwritable = i->err != OK;
     if (i->err == OK) {
+        INVARIANT(i->written.next.number > i->home.next.number); /* a home only advances */
         i->home = i->written;
         i->drawn = i->drawn ? i->drawn : i->home.next.number;
         i->swapped_ns = 0;
@@ -259,8 +260,11 @@ static void begin_writing(struct incarnation *i)
     struct env *env = i->options.env;
     struct incarnation_id last = is_outdated(i) ? i->newer : i->home.next;
     uint64_t number = last.number > i->home.next.number ? last.number : i->home.next.number;
+    INVARIANT(i->state == INCARNATION_IDLE && i->known);
     i->written = (struct incarnation_home){last, {number + 1, env->ops->random(env)}};
     INVARIANT(!incarnation_outdates(last, &i->written)); /* IC1 */
+    for (const struct incarnation_user *user = i->users; user; user = user->next)
+        INVARIANT(!user->owed); /* IC3 */
     i->state = INCARNATION_WRITING;
     i->need = NEED_NONE;
     i->wrote_ns = now_ns(i);
@@ -299,6 +303,7 @@ static void begin_swapping(struct incarnation *i)
     const struct registry_condition condition = {i->key, i->revision};
     const struct registry_write write = {i->key, incarnation_encode(i->home.next, bytes), false};
     INVARIANT(!is_outdated(i) && i->registered.number < i->home.next.number); /* IC1 */
+    INVARIANT(i->state == INCARNATION_IDLE && i->known); /* IC1: no write is under way */
     i->state = INCARNATION_SWAPPING;
     i->swapped_ns = now_ns(i);
     i->change = (struct registry_change){.conditions = &condition,

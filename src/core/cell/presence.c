@@ -64,6 +64,7 @@ static bool keeps_votes_only(const struct catalog *catalog, const struct places_
 static void count_needed(struct places_view *view)
 {
     const struct contract *contract = &view->volume->contract;
+    INVARIANT(view->votes_there <= view->votes && view->copies_there <= view->volume->view.count);
     bool complete = view->votes == contract_votes(contract);
     view->write = complete ? contract->write_votes : view->votes / 2 + 1;
     view->read = complete ? contract->read_votes : view->votes - view->write + 1;
@@ -151,6 +152,7 @@ uint32_t places_of(struct plane *plane, const struct cell_volume *volume,
     const struct catalog *catalog = &plane->catalog;
     const struct record_volume *record = &volume->record;
     struct places_view view;
+    INVARIANT(record->replica_count <= GROUP_MAX);
     places_look(plane, volume, &view);
     for (uint32_t i = 0; i < record->replica_count; i++) {
         const struct cell_node *node = catalog_node(catalog, record->replicas[i]);

@@ -114,6 +114,7 @@ static enum err check_space(struct cell_command *command, const struct cell_volu
 {
     const struct cell_node *row = catalog_node(&command->edit.plane->catalog, command->move.to);
     INVARIANT(row != NULL);
+    INVARIANT(!row->record.leaving && !volume_names(volume, command->move.to));
     uint64_t available = places_free_bytes(row), needed = command->bytes + ASSIGNMENT_ROOM_EXTRA;
     if (available >= needed)
         return OK;

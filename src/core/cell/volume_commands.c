@@ -30,6 +30,8 @@ static void free_name(struct cell_command *command, const struct cell_volume *vo
 {
     char key[REGISTRY_KEY_MAX + 1];
     INVARIANT(!volume->record.deleted && command->edit.write_count > 0);
+    INVARIANT(command->record.deleted ||
+              strcmp(command->record.name, volume->record.name) != 0); /* CM1 */
     edit_delete(&command->edit, record_key_text(key, "name", volume->record.name));
 }
 
@@ -78,6 +80,7 @@ enum err command_plan_volume(struct cell_command *command)
         err = admit_volume(plane, &applicant, &replicas, &command->why);
     if (err != OK)
         return err;
+    INVARIANT(replicas.count >= contract.least && replicas.count <= contract.replicas);
     command->record = (struct record_volume){.identity = command->identity,
                                              .contract = bytes_from(command->contract),
                                              .replica_count = replicas.count,
@@ -263,6 +266,7 @@ enum err apply_rename(struct cell_command *command, const struct cell_volume *vo
     enum err err = check_rename(command, volume, &command->why);
     if (err != OK)
         return err;
+    INVARIANT(!volume->record.move.to && !volume->record.deleted); /* CM4 */
     memcpy(command->old_name, volume->record.name, sizeof command->old_name);
     memcpy(command->record.name, command->name, sizeof command->name);
     edit_put_volume(&command->edit, &command->record);
