@@ -13,6 +13,7 @@
 #include <time.h>
 
 #include "admin/wait.h"
+#include "core/cell/registration.h"
 #include "io/json.h"
 #include "kubernetes/commands.h"
 #include "kubernetes/pod.h"

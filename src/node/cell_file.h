@@ -17,10 +17,9 @@
 
 #include "core/registry/records.h"
 
-#define CELL_FILE_NAME  "cell.json"
-#define CELL_URLS_MAX   16u
-#define CELL_URL_MAX    300u
-#define CELL_FIRST_KEYS 3u /* so many nodes hold the authority's key; at first 1 to 3 */
+#define CELL_FILE_NAME "cell.json"
+#define CELL_URLS_MAX  16u
+#define CELL_URL_MAX   300u
 
 enum cell_registry { CELL_REGISTRY_EMBEDDED, CELL_REGISTRY_ETCD, CELL_REGISTRY_EXTERNAL };
 

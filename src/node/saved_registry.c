@@ -130,15 +130,3 @@ enum err saved_registry_load(const char *home, const char *name, struct arena *a
     return err_say(error, err, "cannot read %.300s: %s.", path,
                    err == ERR_DECODE ? "it is damaged" : err_text(err));
 }
-
-static int compare_key(const void *key, const void *item)
-{
-    return strcmp(key, ((const struct registry_item *)item)->key);
-}
-
-const struct registry_item *saved_registry_get(const struct saved_registry *saved, const char *key)
-{
-    if (saved->count == 0)
-        return NULL;
-    return bsearch(key, saved->items, saved->count, sizeof *saved->items, compare_key);
-}

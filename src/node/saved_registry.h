@@ -11,29 +11,17 @@
 #ifndef PACTFS_NODE_SAVED_REGISTRY_H
 #define PACTFS_NODE_SAVED_REGISTRY_H
 
-#include "core/base/arena.h"
-#include "core/registry/registry.h"
+#include "core/cell/registry_rescue.h"
 
 #define SAVED_REGISTRY "registry.saved"
 /* The last copy from before the registry went back in time, as it may in a rescue. */
 #define SAVED_REGISTRY_SUPERSEDED "registry.superseded"
-
-struct saved_registry {
-    uint8_t cell[16];
-    uint64_t revision;           /* of the last change that the copy reflects */
-    int64_t saved_ns;            /* since 1970, by the node's clock; for display only */
-    struct registry_item *items; /* decoded values are followed by a NUL */
-    size_t count;
-};
 
 /* Reads the file `name` in `home` into arena memory. Blocks, takes no lock and changes nothing.
  * NOENT: there is none, as in homes of release 0.3; DECODE: it is damaged; ACCES, IO. After an
  * error, which comes with a sentence, *out is empty. */
 enum err saved_registry_load(const char *home, const char *name, struct arena *arena,
                              struct saved_registry *out, struct store_error *error);
-
-/* NULL: there is no such key. */
-const struct registry_item *saved_registry_get(const struct saved_registry *saved, const char *key);
 
 /* The file's contents. Results lie in arena memory. Decoding returns OK or DECODE. */
 struct bytes saved_registry_encode(const struct saved_registry *saved, struct arena *arena);

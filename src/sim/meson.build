@@ -31,6 +31,7 @@ sim_sources += files('cells/cells_moves.c', 'cells/cells_node.c', 'cells/system_
 # the control plane of a cell
 sim_sources += files('control/admins.c', 'control/machine.c', 'control/oracle.c', 'control/registers.c', 'control/replicas.c',
   'control/settled.c', 'control/system_control.c')
+sim_sources += files('control/joins.c', 'control/rescues.c', 'control/standing.c')
 # the registry's members
 sim_sources += files('members/etcd.c', 'members/machine.c', 'members/system_members.c')
 # replicas that may lie

@@ -8,6 +8,11 @@
 #define MUTANT_TABLE_CONTROL(X)                                                              \
     X(commands_unordered, "a command is conditional only on the records that it changes")    \
     X(command_follows_volume, "a command acts on a volume that has lost the name meanwhile") \
+    X(invitation_reused, "an invitation for one machine admits a second")                    \
+    X(rescue_prefers_older, "a rescue takes the member's data, although the copy is newer")  \
+    X(refill_reuses_number, "a rescued registry gives out a node's number again")            \
+    X(writeback_overwrites, "a saved copy overwrites a change made since the rescue")        \
+    X(writeback_older_wins, "what an older saved copy has put back outlasts a newer one")    \
     X(barrier_not_awaited, "a name is looked up in a catalog that lags")                     \
     X(placement_unclaimed, "two primaries give a node replicas without seeing each other")   \
     X(repair_abandoned, "a copy is given up after `replace`, although it makes progress")    \

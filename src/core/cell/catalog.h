@@ -145,6 +145,10 @@ bool catalog_lags(const struct catalog *catalog);
 /* --- catalog_nodes.c --- */
 
 struct cell_node *catalog_node(const struct catalog *catalog, uint32_t number); /* or NULL */
+/* By its name, or by its number's digits. */
+struct cell_node *catalog_node_named(const struct catalog *catalog, const char *name);
+/* Does it run a member of the registry? By the saved copy, until the registry answers. */
+bool catalog_is_member(const struct catalog *catalog, uint32_t number);
 /* Made if there is room; else NULL. */
 struct cell_node *catalog_node_row(struct catalog *catalog, uint32_t number);
 const char *catalog_node_name(const struct catalog *catalog, uint32_t number);

@@ -2,6 +2,7 @@
  *
  * catalog_nodes.c: the table of nodes, from node/N, alive/N and label/node/N; see catalog.h.
  */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/cell/catalog_private.h"
@@ -25,6 +26,23 @@ struct cell_node *catalog_node(const struct catalog *catalog, uint32_t number)
     uint32_t at = lower_bound(catalog, number);
     bool found = at < catalog->node_count && catalog->nodes[at].record.number == number;
     return found ? (struct cell_node *)&catalog->nodes[at] : NULL;
+}
+
+struct cell_node *catalog_node_named(const struct catalog *catalog, const char *name)
+{
+    char digits[16];
+    for (uint32_t i = 0; i < catalog->node_count; i++) {
+        (void)snprintf(digits, sizeof digits, "%u", catalog->nodes[i].record.number);
+        if (strcmp(catalog->nodes[i].record.name, name) == 0 || strcmp(digits, name) == 0)
+            return (struct cell_node *)&catalog->nodes[i];
+    }
+    return NULL;
+}
+
+bool catalog_is_member(const struct catalog *catalog, uint32_t number)
+{
+    const struct cell_node *node = catalog_node(catalog, number);
+    return node && node->record.registry;
 }
 
 const char *catalog_node_name(const struct catalog *catalog, uint32_t number)

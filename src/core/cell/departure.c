@@ -239,8 +239,10 @@ static enum err removal_make(struct edit *edit)
     if (!removal->more)
         edit_delete(edit, key);
     edit_expect(edit, record_key_number(key, "node", plane->departing), node->revision);
-    if (!removal->more) /* DP3 */
+    if (!removal->more) { /* DP3 */
         edit_delete(edit, key);
+        edit_delete(edit, record_key_number(key, "incarnation", plane->departing));
+    }
     for (uint32_t i = 0; i < removal->count; i++)
         edit_put_text(edit, record_key_number(key, "revoked", removal->serials[i]), "left");
     return OK;

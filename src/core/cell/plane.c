@@ -57,6 +57,7 @@ void plane_begin(struct plane *plane)
 void plane_tick(struct plane *plane)
 {
     INVARIANT(!plane->stopping && plane->registry);
+    writeback_tick(plane);
     assignment_tick(plane);
     if (!plane_leads(plane) || !catalog_is_own(&plane->catalog)) /* PL1 */
         return;
@@ -68,6 +69,7 @@ void plane_tick(struct plane *plane)
 void plane_end(struct plane *plane)
 {
     INVARIANT(plane->stopping);
+    writeback_end(plane);
     catalog_end(&plane->catalog, plane->registry);
     plane->registry = NULL;
 }

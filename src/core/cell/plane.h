@@ -20,6 +20,8 @@
 #define PACTFS_CORE_CELL_PLANE_H
 
 #include "core/cell/catalog.h"
+#include "core/cell/registration.h"
+#include "core/cell/writeback.h"
 #include "core/replica/clients/planned_move.h"
 #include "core/replica/manager.h"
 
@@ -93,6 +95,8 @@ struct plane {
     uint32_t replicas_max;
     uint64_t started_ns;
     bool stopping;
+    struct registration registration;
+    struct writeback writeback;
 
     struct edit *edits;      /* under way, the oldest first */
     uint32_t departing;      /* departure.c: the node that is being removed; 0: none */

@@ -17,7 +17,7 @@
  *     name/NAME               the UUID of the volume of that name
  *     purged/UUID             the volume was deleted for good: its data may be erased
  *     quarantine/N            the node has data in quarantine
- *     rescued                 the last rescue of the registry (node/cell/registry/writeback.h)
+ *     rescued                 the last rescue of the registry (core/cell/writeback.h)
  *     invite/HASH             an invitation: role, until when, used
  *     revoked/SERIAL          a certificate that is not accepted any more
  *     user/NAME               what a client of that name may do

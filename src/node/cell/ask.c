@@ -76,7 +76,7 @@ void ask_finish(struct ask *ask, json_t *answer)
     *ask->link = ask->next;
     if (ask->next)
         ask->next->link = ask->link;
-    ask->cell->ask_count--;
+    ask->cell->asks.count--;
     ask->cell->env->ops->timer_stop(ask->cell->env, &ask->timer);
     ask->timer.fire = release;
     ask->cell->env->ops->timer_start(ask->cell->env, &ask->timer, 0);
@@ -211,7 +211,7 @@ struct cell_node *ask_node(struct ask *ask, const char *name)
     const json_t *value = json_object_get(ask->json, name);
     snprintf(digits, sizeof digits, "%lld", (long long)json_integer_value(value));
     const char *text = json_is_integer(value) ? digits : json_string_value(value);
-    struct cell_node *node = text ? cell_node_named(ask->cell, text) : NULL;
+    struct cell_node *node = text ? catalog_node_named(ask->cell->catalog, text) : NULL;
     if (!text)
         ask_fail(ask, ERR_USAGE, "The request names no node ('%s').", name);
     else if (!node)
@@ -253,7 +253,7 @@ static bool asks_too_much(const struct ask *who)
     uint32_t own = 0, alike = 0;
     if (who->control || who->role == GATE_NODE)
         return false;
-    for (const struct ask *ask = who->cell->asks; ask; ask = ask->next) {
+    for (const struct ask *ask = who->cell->asks.first; ask; ask = ask->next) {
         own += !ask->control && ask->peer == who->peer;
         alike += !ask->control && ask->role == who->role;
     }
@@ -266,13 +266,13 @@ static struct ask *begin(const struct ask *who)
     struct cell *cell = who->cell;
     struct ask *ask = allocated(malloc(sizeof *ask));
     *ask = *who;
-    ask->next = cell->asks;
-    ask->link = &cell->asks;
+    ask->next = cell->asks.first;
+    ask->link = &cell->asks.first;
     if (ask->next)
         ask->next->link = &ask->next;
     ask->began_ns = cell_now(cell);
-    cell->asks = ask;
-    cell->ask_count++;
+    cell->asks.first = ask;
+    cell->asks.count++;
     return ask;
 }
 
@@ -282,7 +282,7 @@ static void run(struct ask *ask, const char *text, size_t len)
     json_error_t fault;
     ask->json = json_loadb(text, len, JSON_REJECT_DUPLICATES, &fault);
     ask->request = "";
-    if (cell->ask_count > CELL_ASKS_MAX || asks_too_much(ask)) {
+    if (cell->asks.count > CELL_ASKS_MAX || asks_too_much(ask)) {
         cell->refused.full++;
         ask_fail(ask, ERR_BUSY, "Too many requests at once; try again.");
     } else {
@@ -305,7 +305,7 @@ void ask_peer(struct cell *cell, uint32_t peer, enum gate_role role, const struc
 
 void asks_lost(struct cell *cell, uint32_t peer)
 {
-    for (struct ask *ask = cell->asks; ask; ask = ask->next)
+    for (struct ask *ask = cell->asks.first; ask; ask = ask->next)
         if (!ask->control && ask->peer == peer && peer >= TRANSPORT_GUESTS)
             ask->peer = 0;
 }

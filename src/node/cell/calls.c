@@ -22,11 +22,11 @@ struct call {
 static void finish(struct call *call, enum err err, json_t *answer)
 {
     struct cell *cell = call->cell;
-    struct call **link = &cell->calls;
+    struct call **link = &cell->calls.first;
     while (*link != call)
         link = &(*link)->next;
     *link = call->next;
-    cell->call_count--;
+    cell->calls.count--;
     cell->env->ops->timer_stop(cell->env, &call->timer);
     call->options.done(call->options.ctx, err, answer);
     free(call);
@@ -48,7 +48,7 @@ static enum err send_call(struct call *call)
     enum err err = ERR_LIMIT;
     message.call.text = bytes_from(text);
     arena_reset(&cell->out);
-    if (message.call.text.len <= WIRE_TEXT_MAX && cell->call_count <= CELL_CALLS_MAX)
+    if (message.call.text.len <= WIRE_TEXT_MAX && cell->calls.count <= CELL_CALLS_MAX)
         err = wire_send(&cell->versions.net, call->to, &message, NULL, 0, &cell->out);
     free(text);
     return err;
@@ -59,11 +59,11 @@ void call_node(struct cell *cell, uint32_t to, const struct call_options *option
     struct call *call = zalloc(sizeof *call);
     call->cell = cell;
     call->options = *options;
-    call->serial = ++cell->call_serial;
+    call->serial = ++cell->calls.serial;
     call->to = to;
-    call->next = cell->calls;
-    cell->calls = call;
-    cell->call_count++;
+    call->next = cell->calls.first;
+    cell->calls.first = call;
+    cell->calls.count++;
     enum err err = send_call(call);
     json_decref(call->options.json);
     call->outcome = err == OK ? ERR_TIMEOUT : err;
@@ -84,7 +84,7 @@ void call_volume_state(struct cell *cell, uint32_t to, const uint8_t volume[16],
 
 void calls_answered(struct cell *cell, uint32_t from, const struct message *message)
 {
-    struct call *call = cell->calls;
+    struct call *call = cell->calls.first;
     while (call && (call->serial != message->serial || call->to != from))
         call = call->next;
     if (!call)
@@ -97,7 +97,7 @@ void calls_answered(struct cell *cell, uint32_t from, const struct message *mess
 
 void calls_lost(struct cell *cell, uint32_t peer)
 {
-    for (struct call *call = cell->calls; call; call = call->next)
+    for (struct call *call = cell->calls.first; call; call = call->next)
         if (call->to == peer) {
             call->outcome = ERR_UNREACHABLE;
             cell->env->ops->timer_start(cell->env, &call->timer, 0);

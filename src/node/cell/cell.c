@@ -40,6 +40,14 @@
 #define TRIM_NS         UINT64_C(30000000000)
 #define GRACE_MS        1000u
 
+struct cell_process {
+    uv_signal_t term, interrupt;
+    uv_timer_t deadline, housekeeping;
+    struct awake awake;
+    bool file_dirty;
+    uint64_t trimmed_ns; /* when free memory was last returned to the kernel */
+};
+
 uint64_t cell_now(const struct cell *cell)
 {
     return cell->env->ops->mono_ns(cell->env);
@@ -60,15 +68,15 @@ void cell_watch(struct cell *cell, struct registry_watch watch)
 
 void cell_changed(struct cell *cell)
 {
-    cell->file_dirty = true;
+    cell->process->file_dirty = true;
 }
 
 static void save_file(struct cell *cell)
 {
     struct store_error error = {""};
-    if (!cell->file_dirty)
+    if (!cell->process->file_dirty)
         return;
-    cell->file_dirty = false;
+    cell->process->file_dirty = false;
     if (cell_file_save(cell->home.path, &cell->file, &error) != OK)
         journal_error("%s", error.text);
 }
@@ -76,9 +84,9 @@ static void save_file(struct cell *cell)
 /* By itself glibc returns only the top of a heap, so each thread's heap would stay at its peak. */
 static void return_free_memory(struct cell *cell)
 {
-    if (cell_now(cell) - cell->trimmed_ns < TRIM_NS)
+    if (cell_now(cell) - cell->process->trimmed_ns < TRIM_NS)
         return;
-    cell->trimmed_ns = cell_now(cell);
+    cell->process->trimmed_ns = cell_now(cell);
     malloc_trim(0);
 }
 
@@ -147,7 +155,7 @@ void cell_stop(struct cell *cell)
     cell->stopping = cell->plane.stopping = true;
     journal("stopping");
     alarm(CELL_STOP_MS / 1000 + 5); /* should the loop itself be stuck */
-    INVARIANT(uv_timer_start(&cell->deadline, too_late, CELL_STOP_MS, 0) == 0);
+    INVARIANT(uv_timer_start(&cell->process->deadline, too_late, CELL_STOP_MS, 0) == 0);
     cell_groups_stop(cell);
     hosts_stop(cell);
 }
@@ -163,13 +171,14 @@ static void on_signal(uv_signal_t *handle, int number)
 static void open_loop(struct cell *cell)
 {
     INVARIANT(uv_loop_init(&cell->loop) == 0);
-    INVARIANT(uv_signal_init(&cell->loop, &cell->term) == 0);
-    INVARIANT(uv_signal_init(&cell->loop, &cell->interrupt) == 0);
-    INVARIANT(uv_timer_init(&cell->loop, &cell->deadline) == 0);
-    INVARIANT(uv_timer_init(&cell->loop, &cell->housekeeping) == 0);
-    awake_open(&cell->awake, &cell->loop);
-    awake_watch(&cell->awake);
-    cell->term.data = cell->interrupt.data = cell->housekeeping.data = cell;
+    INVARIANT(uv_signal_init(&cell->loop, &cell->process->term) == 0);
+    INVARIANT(uv_signal_init(&cell->loop, &cell->process->interrupt) == 0);
+    INVARIANT(uv_timer_init(&cell->loop, &cell->process->deadline) == 0);
+    INVARIANT(uv_timer_init(&cell->loop, &cell->process->housekeeping) == 0);
+    awake_open(&cell->process->awake, &cell->loop);
+    awake_watch(&cell->process->awake);
+    cell->process->term.data = cell->process->interrupt.data = cell->process->housekeeping.data =
+        cell;
     heap_keep_buffers();
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN);
@@ -258,16 +267,16 @@ static enum err start(struct cell *cell, struct store_error *error)
 
 static void serve(struct cell *cell)
 {
-    INVARIANT(uv_signal_start(&cell->term, on_signal, SIGTERM) == 0);
-    INVARIANT(uv_signal_start(&cell->interrupt, on_signal, SIGINT) == 0);
-    INVARIANT(uv_timer_start(&cell->housekeeping, keep_house, HOUSEKEEPING_MS, HOUSEKEEPING_MS) ==
-              0);
+    INVARIANT(uv_signal_start(&cell->process->term, on_signal, SIGTERM) == 0);
+    INVARIANT(uv_signal_start(&cell->process->interrupt, on_signal, SIGINT) == 0);
+    INVARIANT(uv_timer_start(&cell->process->housekeeping, keep_house, HOUSEKEEPING_MS,
+                             HOUSEKEEPING_MS) == 0);
     cell->started_ns = cell_now(cell);
     cell->started = cell_wall(cell) / 1000000000;
     save_state(cell, (long)getpid());
     plane_host_open(cell);
-    cell->clones = clones_new(cell);
-    cell->hellos = hellos_new(cell);
+    cell->machines.clones = clones_new(cell);
+    cell->machines.hellos = hellos_new(cell);
     nodes_begin(cell);
     revoked_begin(cell);
     local_copy_begin(cell);
@@ -300,6 +309,7 @@ int cell_run(const struct cell_options *options)
     struct store_error error = {""};
     struct cell *cell = zalloc(sizeof *cell);
     cell->options = *options;
+    cell->process = zalloc(sizeof *cell->process);
     cell->catalog = &cell->plane.catalog;
     cell->home.fd = cell->home.lock_fd = -1;
     arena_init(&cell->in);

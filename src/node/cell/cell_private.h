@@ -23,6 +23,7 @@
 #include "io/uv/awake.h"
 #include "node/cell/cell.h"
 #include "node/cell/gate.h"
+#include "node/cell/machines/state.h"
 #include "node/cell/partition.h"
 #include "node/cell_file.h"
 #include "node/home.h"
@@ -43,7 +44,6 @@ struct ask;
 struct call;
 struct registry_manager;
 struct maintenance;
-struct lost;
 
 struct cell_refused {
     uint64_t malformed, kinds, rights, full;
@@ -53,12 +53,9 @@ struct cell_refused {
 struct cell {
     struct cell_options options;
     uv_loop_t loop;
-    uv_signal_t term, interrupt;
-    uv_timer_t deadline, housekeeping;
-    struct awake awake;
+    struct cell_process *process; /* cell.c */
     struct home home;
     struct cell_file file;
-    bool file_dirty;
     char tls[HOME_PATH_MAX + 8];
     struct env *env;
     struct arena in;  /* of the message that is delivered */
@@ -67,18 +64,13 @@ struct cell {
     struct partition partition; /* around the transport */
     struct versions versions;   /* around that: what everybody here sends and hears by */
     uint64_t greetings;         /* that came */
+    struct cell_machines machines;
     struct registry *registry;
     struct registry_manager *registry_manager;
     struct maintenance *maintenance;
     struct overview *overview;        /* overview.h */
     struct vitals *vitals;            /* health/vitals.h */
-    struct cell_clock *clock;         /* machines/clock.h */
-    struct lost *lost;                /* lost.h */
     struct local_copy *local_copy;    /* registry/local_copy.h */
-    struct hellos *hellos;            /* machines/hello.h */
-    struct clones *clones;            /* machines/clones.h */
-    struct announce *announce;        /* announce.h */
-    struct located *located;          /* locate.c: where other cells are */
     struct cell_groups *groups;       /* groups.h; NULL: never used */
     struct cell_access *access;       /* access/access.h */
     struct ldap_sync *ldap;           /* labels/ldap.h */
@@ -88,30 +80,25 @@ struct cell {
     struct cell_disks *disks;         /* chunks/disks.h */
     struct drain *drains;             /* chunks/drain.h */
     struct cell_s3 *s3;               /* s3/s3.h; NULL: never used */
-    struct writeback *writeback;      /* registry/writeback.h */
     struct quarantined *quarantined;  /* quarantined.h */
     struct control *control;
 
     struct plane plane;
     struct catalog *catalog; /* the plane's */
-    bool announcing, tidying;
-    uint64_t tidied_ns;
-    char departure_trouble[160]; /* why the node that is being removed cannot go yet; "" */
-    struct gate_user *users;
-    uint32_t user_count, user_room;
-    uint64_t *revoked;
-    uint32_t revoked_count, revoked_room;
 
     struct host *hosts;
     uint32_t host_count;
     struct host *opening; /* one at a time */
 
-    struct ask *asks;
-    uint32_t ask_count;
-    LIST_HEAD(, leave) leaves; /* that somebody waits for */
-    struct call *calls;
-    uint32_t call_count;
-    uint64_t call_serial;
+    struct { /* ask.c */
+        struct ask *first;
+        uint32_t count;
+    } asks;
+    struct { /* calls.c */
+        struct call *first;
+        uint32_t count;
+        uint64_t serial;
+    } calls;
 
     struct control_peer *waiters[CELL_WAITERS_MAX]; /* of the stop */
     uint32_t waiter_count;
@@ -121,13 +108,9 @@ struct cell {
         uint32_t probes;
     } home_disk;
     uint64_t started_ns;
-    uint64_t trimmed_ns; /* when free memory was last returned to the kernel */
-    int64_t started;     /* since 1970, in seconds */
-    int64_t not_after;   /* of this node's certificate */
-    bool certificates_listed;
-    uint64_t guests_due_ns; /* guests.c */
-    struct signer *signer;  /* volumes/trusted.h; NULL: nobody needed it yet */
-    uint32_t lies;          /* in which ways: enum lie; corrupt.h */
+    int64_t started;       /* since 1970, in seconds */
+    struct signer *signer; /* volumes/trusted.h; NULL: nobody needed it yet */
+    uint32_t lies;         /* in which ways: enum lie; corrupt.h */
     bool stopping, hosts_stopped;
     int exit_code;
 };
@@ -180,8 +163,6 @@ void nodes_changed(void *ctx, const struct cell_node *node);
 void nodes_left(void *ctx, uint32_t number);
 /* Says that this node runs, when the registry does not know or the figures are old. */
 void nodes_announce(struct cell *cell);
-struct cell_node *cell_node_named(struct cell *cell,
-                                  const char *name); /* or by its number's digits */
 const struct gate_user *user_of(const struct cell *cell, int64_t uid);
 bool serial_revoked(const struct cell *cell, uint64_t serial);
 

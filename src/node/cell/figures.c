@@ -106,7 +106,7 @@ static void add_node(const struct cell *cell, struct figures *figures)
         running += node_alive(cell, cell->catalog->nodes[i].record.number);
     figures_add(figures, &node_info, info, 1);
     figures_add(figures, &node_started, NULL, (double)cell->started);
-    figures_add(figures, &node_expires, NULL, (double)cell->not_after);
+    figures_add(figures, &node_expires, NULL, (double)cell->machines.renewal.not_after);
     figures_add(figures, &node_refuses, NULL, cell->home_disk.read_only);
     figures_add(figures, &cell_nodes, NULL, cell->catalog->node_count);
     figures_add(figures, &cell_running, NULL, running);

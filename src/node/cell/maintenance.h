@@ -13,8 +13,6 @@
 
 void maintenance_begin(struct cell *cell);
 void maintenance_end(struct cell *cell);
-/* Corrects this node's record in the registry now, and not at the next tick. */
-void maintenance_refresh(struct cell *cell);
 
 /* renewal.c */
 void renewal_tick(struct cell *cell);

@@ -13,7 +13,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'volumes/eviction.c',
   'commands.c', 'plane_host.c', 'machines/leave.c', 'volumes/creation.c', 'volumes/hand_over.c', 'volumes/order.c',
   'migration/link.c', 'migration/moves.c', 'migration/poll.c', 'migration/report.c', 'migration/source.c', 'migration/target.c', 'migration/upkeep.c', 'ring/publish.c',
-  'quarantined.c', 'registry/refill.c', 'registry/rescue.c', 'registry/writeback.c', 'volumes/clone.c', 'volumes/guard.c',
+  'quarantined.c', 'registry/refill.c', 'registry/rescue.c', 'volumes/clone.c', 'volumes/guard.c',
   'chunks/contents.c', 'chunks/generation.c', 'chunks/look.c', 's3/complete.c', 's3/kept.c',
   's3/define.c', 's3/encryption.c', 's3/purge.c', 's3/stores.c', 'volumes/loop.c', 'volumes/loop_net.c', 'volumes/relay.c',
   'volumes/log_repair.c',

@@ -120,16 +120,16 @@ json_t *report_nodes(struct cell *cell)
         const struct cell_node *node = &cell->catalog->nodes[i];
         json_array_append_new(
             nodes,
-            json_pack("{s:o, s:s, s:s, s:b, s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "number",
-                      json_number(node->record.number), "name", node->record.name, "address",
-                      node->record.address, "alive", node_alive(cell, node->record.number),
-                      "registry", node->record.registry, "leaving", node->record.leaving,
-                      "wire_version", json_number(node->record.wire_version), "disk_total",
-                      json_number(node->total ? node->total : node->record.disk_total),
-                      "disk_available",
-                      json_number(node->total ? node->available : node->record.disk_available),
-                      "replicas", json_number(replicas_of(cell, node->record.number)), "version",
-                      release_json(cell, node)));
+            json_pack(
+                "{s:o, s:s, s:s, s:b, s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "number",
+                json_number(node->record.number), "name", node->record.name, "address",
+                node->record.address, "alive", node_alive(cell, node->record.number), "registry",
+                node->revision && node->record.registry, "leaving", node->record.leaving,
+                "wire_version", json_number(node->record.wire_version), "disk_total",
+                json_number(node->total ? node->total : node->record.disk_total), "disk_available",
+                json_number(node->total ? node->available : node->record.disk_available),
+                "replicas", json_number(replicas_of(cell, node->record.number)), "version",
+                release_json(cell, node)));
         const char *fault = member_fault_name((enum member_fault)node->record.member_fault);
         if (fault)
             json_object_set_new(json_array_get(nodes, i), "member_fault", json_string(fault));
@@ -724,13 +724,13 @@ json_t *report_registry(const struct cell *cell)
     json_t *members = json_array(), *away = json_array();
     for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
         uint32_t node = cell->catalog->nodes[i].record.number;
-        if (!cell->catalog->nodes[i].record.registry)
+        if (!cell->catalog->nodes[i].revision || !catalog_is_member(cell->catalog, node))
             continue;
         json_array_append_new(members, json_number(node));
         if (cell->catalog->known && !node_alive(cell, node))
             json_array_append_new(away, json_number(node));
     }
-    const char *trouble = lost_trouble(cell->lost);
+    const char *trouble = lost_trouble(cell->machines.lost);
     if (!trouble[0])
         trouble = registry_trouble(cell);
     const struct registry_facts quorum = vitals_registry(cell);
@@ -820,12 +820,13 @@ void request_status(struct ask *ask)
         "version", PACTFS_VERSION, "pid", (json_int_t)getpid(), "up_seconds",
         json_number((cell_now(cell) - cell->started_ns) / 1000000000u), "home",
         json_name(cell->home.path), "resident_bytes", json_number(resident_bytes()));
-    json_t *rest = json_pack(
-        "{s:o, s:o, s:o, s:o, s:o, s:{s:o, s:b, s:b}, s:b}", "registry", report_registry(cell),
-        "volumes", volumes, "refused", refused_json(cell), "traffic", traffic_json(cell), "wire",
-        wire_json(cell), "certificate", "not_after", json_number((uint64_t)cell->not_after),
-        "authority_key", certificate_authority(cell), "former_address", moved_needs_key(cell),
-        "isolated", cell->partition.deaf || cell->partition.mute);
+    json_t *rest =
+        json_pack("{s:o, s:o, s:o, s:o, s:o, s:{s:o, s:b, s:b}, s:b}", "registry",
+                  report_registry(cell), "volumes", volumes, "refused", refused_json(cell),
+                  "traffic", traffic_json(cell), "wire", wire_json(cell), "certificate",
+                  "not_after", json_number((uint64_t)cell->machines.renewal.not_after),
+                  "authority_key", certificate_authority(cell), "former_address",
+                  moved_needs_key(cell), "isolated", cell->partition.deaf || cell->partition.mute);
     json_object_update(json, rest);
     json_decref(rest);
     json_object_set_new(json, "read_only", json_boolean(cell->home_disk.read_only));

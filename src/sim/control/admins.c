@@ -116,7 +116,7 @@ static void draw_contract(struct admin *admin, const struct cell_volume *volume)
     if (volume && below(admin, 4))
         (void)snprintf(witness, sizeof witness, "%.60s", volume->contract.witness);
     else
-        (void)snprintf(witness, sizeof witness, "n%u", any_node(admin));
+        (void)snprintf(witness, sizeof witness, "%s", admin->world->nodes[any_node(admin)].name);
     if (votes)
         (void)snprintf(admin->contract, sizeof admin->contract,
                        "preset = mirror\nwitness = %s\nreplace = %us", witness, replace_s);

@@ -15,12 +15,24 @@
 #include "sim/registry/registry.h"
 #include "sim/run/system.h"
 
-#define SECOND      (1000 * CELL_MS)
-#define NUMBERS_MAX 1024u /* of nodes that have ever joined */
-#define ADMINS_MAX  16u
-#define DISK_BYTES  (UINT64_C(1) << 40)
+#define SECOND          (1000 * CELL_MS)
+#define NUMBERS_MAX     1024u /* of nodes that have ever joined */
+#define ADMINS_MAX      16u
+#define MACHINE_ADDRESS "machine:4700" /* nothing connects to it */
+#define DISK_BYTES      (UINT64_C(1) << 40)
 
 struct world;
+
+/* A machine's request to join, which it repeats until it has an answer. */
+struct application {
+    uint32_t serial; /* stands for its keys; 0: there is no request */
+    uint32_t invitation;
+    enum node_role role;
+    char name[RECORD_NAME_MAX];
+    bool any_name;
+    struct machine *at; /* that works on it, or NULL */
+    bool admitted;      /* as the oracle has seen */
+};
 
 struct machine {
     struct world *world;
@@ -29,13 +41,16 @@ struct machine {
     bool lost;       /* it stays down until it is removed; then another takes its place */
     uint64_t read_only_until;
     struct keys saved; /* its catalog, when it last stopped */
+    struct application applicant;
+    struct keys sample; /* rescues.c: its catalog at some time */
+    uint64_t sample_revision;
+    uint32_t sample_node;
+    struct sightings sightings; /* standing.c */
     /* of its process */
     struct plane *plane; /* NULL: it is down */
     struct env *env;
     struct registry *connection;
     struct env_timer tick, replicas_tick, retire;
-    bool announcing;
-    uint64_t announced_bytes;
     struct host *hosts;
 };
 
@@ -58,6 +73,7 @@ struct volume_state {
 
 struct node_state {
     bool exists, leaving;
+    char name[RECORD_NAME_MAX];
     struct machine *machine;
     uint32_t replicas;
 };
@@ -100,6 +116,8 @@ struct world {
 
     struct node_state nodes[NUMBERS_MAX];
     uint32_t last_number;
+    struct invitation_state *invitations; /* joins.c */
+    uint32_t invitation_count, invitation_room, applicants;
     struct volume_state *volumes;
     uint32_t volume_count, volume_room;
     uint64_t healed_ns;
@@ -133,8 +151,9 @@ extern const struct system_ops system_control;
 
 /* --- machine.c --- */
 
-/* Gives it a new number, and registers it in the rack. */
-void machine_join(struct machine *machine);
+/* Makes it one of the nodes with which the cell begins. */
+void machine_found(struct machine *machine);
+const char *machine_labels(const struct machine *machine, char out[32]);
 void machine_start(struct machine *machine);
 void machine_stop(struct machine *machine, bool orderly);
 bool machine_runs(const struct machine *machine); /* and is not paused; it may be NULL */
@@ -142,6 +161,28 @@ bool machine_has_space(const struct machine *machine);
 struct machine *machine_of(const struct plane *plane);
 /* A running machine; NULL: a few tries found none. */
 struct machine *machine_any(struct world *world, struct chance *chance);
+
+/* --- joins.c --- */
+
+/* Once a second: nodes that have been removed stop, and new machines ask to join in their place. */
+void joins_tick(struct world *world);
+void joins_lose(struct world *world, const struct machine *machine);
+bool joins_idle(const struct world *world);
+/* The oracle's part; it sees each change first. */
+void joins_judge(struct world *world, const struct registry_write *writes, size_t count);
+
+/* --- standing.c --- */
+
+/* Once a second: judges what the running node concludes about itself. */
+void standing_check(struct machine *machine);
+void standing_inspect(const struct world *world);
+
+/* --- rescues.c --- */
+
+/* Once a second: may keep a sample of the running node's catalog. */
+void rescues_sample(struct machine *machine);
+/* After the run: loses the registry, and rescues it from the samples. */
+void rescues_run(struct world *world);
 
 /* --- replicas.c --- */
 

@@ -6,10 +6,12 @@
 #include <stdlib.h>
 
 #include "core/cell/departure.h"
+#include "core/cell/members.h"
 #include "core/wire/features.h"
 #include "sim/control/control.h"
 #include "sim/disk.h"
 
+#define RELEASE    "1.0.0"
 #define DAY_FACTOR 1440 /* the calendar's day takes a minute, so that deleted volumes expire */
 
 /* The plane passes its `cell` on unseen. */
@@ -112,74 +114,57 @@ static void retire(struct plane *plane, uint32_t node)
 
 /* --- liveness --- */
 
-static struct record_node record_of(const struct machine *machine)
-{
-    struct record_node record = {.number = machine->number,
-                                 .wire_version = wire_version(),
-                                 .disk_total = DISK_BYTES,
-                                 .disk_available = machine_has_space(machine) ? DISK_BYTES : 0,
-                                 .read_only = is_read_only(machine)};
-    (void)snprintf(record.name, sizeof record.name, "n%u", machine->number);
-    (void)snprintf(record.address, sizeof record.address, "n%u:4700", machine->number);
-    return record;
-}
-
-static enum err announce(struct edit *edit)
-{
-    struct machine *machine = machine_of(edit->plane);
-    const struct record_node record = record_of(machine);
-    char key[REGISTRY_KEY_MAX + 1];
-    machine->announced_bytes = record.disk_available;
-    edit_lease(edit, record_key_number(key, "alive", machine->number),
-               record_encode_node(&record, &edit->arena));
-    return OK;
-}
-
-static void announced(struct edit *edit, enum err err)
-{
-    struct machine *machine = machine_of(edit->plane);
-    machine->announcing = false;
-    if (err != OK)
-        machine->announced_bytes = UINT64_MAX;
-    free(edit);
-}
-
 static void tick(struct env_timer *timer)
 {
     struct machine *machine = OWNER(timer, struct machine, tick);
     struct plane *plane = machine->plane;
     const struct cell_node *self = catalog_node(&plane->catalog, machine->number);
-    if (self && plane->catalog.known && !machine->announcing &&
-        (!self->alive_revision || self->available != record_of(machine).disk_available ||
-         machine->announced_bytes != self->available)) {
-        machine->announcing = true;
-        edit_begin(edit_new(sizeof(struct edit), plane, announce, announced));
-    }
+    const struct env_space disk = {.total = DISK_BYTES,
+                                   .available =
+                                       machine->world->disks[machine->rack]->full ? 0 : DISK_BYTES};
+    if (registration_is_due(plane) || (self && (self->available > 0) != machine_has_space(machine)))
+        registration_announce(plane, disk, is_read_only(machine));
+    registration_refresh(plane, MACHINE_ADDRESS, RELEASE);
+    standing_check(machine);
+    rescues_sample(machine);
     plane_tick(plane);
     machine->env->ops->timer_start(machine->env, timer, PLANE_TICK_NS);
 }
 
 /* --- start and stop --- */
 
-void machine_join(struct machine *machine)
+const char *machine_labels(const struct machine *machine, char out[32])
+{
+    (void)snprintf(out, 32, "rack=r%u\nside=%u\n", machine->rack, machine->rack % 2);
+    return out;
+}
+
+void machine_found(struct machine *machine)
 {
     struct world *world = machine->world;
-    char node[REGISTRY_KEY_MAX + 1], label[REGISTRY_KEY_MAX + 1], rack[32];
+    char node[REGISTRY_KEY_MAX + 1], label[REGISTRY_KEY_MAX + 1], rack[32], next[12];
     struct arena arena;
-    INVARIANT(!machine->plane && world->last_number + 1 < NUMBERS_MAX);
     machine->number = ++world->last_number;
-    machine->lost = false;
-    keys_free(&machine->saved);
     world->nodes[machine->number].machine = machine;
-    struct record_node record = record_of(machine);
-    record.joined = (int64_t)world->env->ops->wall_ns(world->env);
-    (void)snprintf(rack, sizeof rack, "rack=r%u\nside=%u\n", machine->rack, machine->rack % 2);
+    struct record_node record = {.number = machine->number,
+                                 .address = MACHINE_ADDRESS,
+                                 .wire_version = wire_version(),
+                                 .release = RELEASE,
+                                 .registry = machine->number <= REGISTRY_MEMBERS,
+                                 .joined = (int64_t)world->env->ops->wall_ns(world->env),
+                                 .disk_total = DISK_BYTES,
+                                 .disk_available = DISK_BYTES};
+    (void)snprintf(record.name, sizeof record.name, "n%u", machine->number);
+    (void)snprintf(next, sizeof next, "%u", machine->number + 1);
     arena_init(&arena);
     const struct registry_write writes[] = {
         {record_key_number(node, "node", machine->number), record_encode_node(&record, &arena),
          false},
-        {record_key_number(label, "label/node", machine->number), bytes_from(rack), false}};
-    sim_registry_put(world->registry, writes, 2);
+        {record_key_number(label, "label/node", machine->number),
+         bytes_from(machine_labels(machine, rack)), false},
+        {"next/node", bytes_from(next), false},
+        {"cell", bytes_from("cell"), false}};
+    sim_registry_put(world->registry, writes, sizeof writes / sizeof *writes);
     arena_free(&arena);
 }
 
@@ -201,7 +186,6 @@ void machine_start(struct machine *machine)
     struct env *env = machine->env = sim_env_add(world->system.run->sim, NULL);
     machine->connection = sim_registry_open(world->registry, env, machine->rack);
     machine->plane = zalloc(sizeof *machine->plane);
-    machine->announcing = false;
     plane_init(machine->plane, &(struct plane_options){.env = env,
                                                        .registry = machine->connection,
                                                        .ops = &ops,
@@ -237,6 +221,7 @@ void machine_stop(struct machine *machine, bool orderly)
     machine->plane = NULL;
     admins_lose(machine->world, machine);
     registers_lose(machine->world, machine);
+    joins_lose(machine->world, machine);
     edits_abandon(plane);
     replicas_free(machine);
     machine->saved = plane->catalog.keys;

@@ -208,6 +208,8 @@ static void write_node(struct commit *commit, uint32_t number, struct bytes valu
         BROKEN(commit, "departure", "node %u is removed, although it is not leaving", number);
     if (record.leaving && !node->leaving)
         commit->leaver = number;
+    if (value.data)
+        memcpy(node->name, record.name, sizeof node->name);
     node->exists = value.data != NULL;
     node->leaving = record.leaving;
 }
@@ -258,6 +260,7 @@ void oracle_commits(void *ctx, const struct registry_write *writes, size_t count
     struct commit commit = {.world = ctx};
     struct world *world = ctx;
     uint8_t uuid[16];
+    joins_judge(world, writes, count);
     for (size_t i = 0; i < count; i++)
         if (strcmp(writes[i].key, COMMAND_KEY) == 0)
             read_caller(&commit, writes[i].value);

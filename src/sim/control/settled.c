@@ -30,9 +30,10 @@ static bool has_replica(const struct volume_state *volume, uint32_t node)
     return false;
 }
 
-static bool is_witness(const struct volume_state *volume, uint32_t node)
+static bool is_witness(const struct judgement *j, uint32_t node)
 {
-    return volume->contract.witness[0] && strtoul(volume->contract.witness + 1, NULL, 10) == node;
+    return j->volume->contract.witness[0] &&
+           strcmp(j->volume->contract.witness, j->world->nodes[node].name) == 0;
 }
 
 static bool is_fit(const struct judgement *j, uint32_t node)
@@ -81,7 +82,7 @@ static bool fails(const struct judgement *j, const char *what, uint32_t node)
     for (uint32_t i = 0; i < volume->record.replica_count; i++) {
         uint32_t n = volume->record.replicas[i];
         text_add(&nodes, " %u%s%s", n, is_fit(j, n) ? "" : " (unfit)",
-                 is_witness(volume, n) ? " (witness)" : "");
+                 is_witness(j, n) ? " (witness)" : "");
     }
     err_say(j->why, ERR_AGAIN,
             "%s %s (node %u); it wants %u replicas%s%s, and has%s in %s; move: %u to %u",
@@ -99,11 +100,11 @@ static bool is_balanced(const struct judgement *j)
     const struct node_state *nodes = j->world->nodes;
     uint32_t primary = volume->view.primary, chosen = (uint32_t)volume->chosen;
     if (volume->chosen >= 0)
-        return !view_has(&volume->view, chosen) || is_witness(volume, chosen) ||
-               primary == chosen || fails(j, "lacks the primary that was chosen", chosen);
+        return !view_has(&volume->view, chosen) || is_witness(j, chosen) || primary == chosen ||
+               fails(j, "lacks the primary that was chosen", chosen);
     for (uint32_t i = 0; i < volume->record.replica_count; i++) {
         uint32_t node = volume->record.replicas[i];
-        if (is_witness(volume, node))
+        if (is_witness(j, node))
             continue;
         if (j->primaries[node] + 2 <= j->primaries[primary])
             return fails(j, "has a backup with far fewer primaries", node);

@@ -8,6 +8,7 @@
  *   admins         who give commands at the same time (0)
  *   admin-ms       their mean pause (500)
  *   departures     1: half of their commands remove a node (0)
+ *   rescues        of the registry, after the run: rescues.c (0)
  *   names          of volumes that they use (6)
  *   replicas-max   on one node (256)
  *   copy-ms        the longest copy of a volume (2000)
@@ -26,31 +27,16 @@ static struct world *world_of(struct system *system)
     return (struct world *)system;
 }
 
-/* A node that has been removed stops, and a new machine joins in its place. */
-static void replace_removed(struct world *world)
-{
-    for (uint32_t i = 0; i < world->machine_count; i++) {
-        struct machine *machine = &world->machines[i];
-        if (world->nodes[machine->number].exists)
-            continue;
-        machine_stop(machine, true);
-        if (world->rack_down[machine->rack] || world->last_number + 1 == NUMBERS_MAX ||
-            run_below(world->system.run, 8) != 0)
-            continue;
-        machine_join(machine);
-        machine_start(machine);
-    }
-}
-
 static void watch(struct env_timer *timer)
 {
     struct world *world = OWNER(timer, struct world, watchdog);
     struct run *run = world->system.run;
-    struct store_error why = {"administrators still wait"};
-    replace_removed(world);
+    struct store_error why = {"administrators or new machines still wait"};
+    joins_tick(world);
     if (run->healed && !world->healed_ns)
         world->healed_ns = world_now(world);
-    bool settled = run->healed && admins_idle(world) && world_is_settled(world, &why);
+    bool settled =
+        run->healed && admins_idle(world) && joins_idle(world) && world_is_settled(world, &why);
     world->settled_s = settled ? world->settled_s + 1 : 0;
     if (run->healed && !settled &&
         world_now(world) - world->healed_ns + 5 * SECOND > run->scenario->heal_ns)
@@ -86,7 +72,7 @@ static struct system *make(struct run *run)
         world->disks[rack] = sim_disk_new();
     for (uint32_t i = 0; i < world->machine_count; i++) {
         world->machines[i] = (struct machine){.world = world, .rack = i / world->rack_size};
-        machine_join(&world->machines[i]);
+        machine_found(&world->machines[i]);
     }
     for (uint32_t i = 0; i < world->machine_count; i++)
         machine_start(&world->machines[i]);
@@ -107,10 +93,12 @@ static void free_world(struct system *system)
     for (uint32_t i = 0; i < world->machine_count; i++) {
         machine_stop(&world->machines[i], false);
         keys_free(&world->machines[i].saved);
+        keys_free(&world->machines[i].sample);
     }
     sim_registry_free(world->registry);
     for (uint32_t rack = 0; rack < system->run->scenario->nodes; rack++)
         sim_disk_free(world->disks[rack]);
+    free(world->invitations);
     free(world->machines);
     free(world->volumes);
     free(world);
@@ -213,6 +201,8 @@ static void inspect(struct system *system)
                            "node %u counts %u replicas on node %u, not %u", plane->catalog.self,
                            catalog_load(&plane->catalog, n).replicas, n, world->nodes[n].replicas);
     }
+    standing_inspect(world);
+    rescues_run(world_of(system));
 }
 
 #define BIT(kind) (UINT64_C(1) << FAULT_##kind)

@@ -8,7 +8,7 @@
  *     access/changed        rewritten by each change of an administrator
  *
  * A removed record stays for a while as {"removed": seconds since 1970}, because a rescue of the
- * registry puts back values, but no deletions (registry/writeback.h).
+ * registry puts back values, but no deletions (core/cell/writeback.h).
  *
  * Invariants
  *   AC1  A restricted client reaches only what a grant gives it. A record that is missing or

@@ -87,7 +87,7 @@ struct registry_facts vitals_registry(const struct cell *cell)
     struct registry_facts facts = {
         .unreachable = condition_lasts(&cell->vitals->registry_lost, cell_now(cell))};
     uint32_t staying = 0, recorded = 0;
-    if (cell->file.registry == CELL_REGISTRY_EXTERNAL)
+    if (cell->file.registry == CELL_REGISTRY_EXTERNAL || !cell->catalog->filled)
         return facts;
     for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
         const struct record_node *node = &cell->catalog->nodes[i].record;

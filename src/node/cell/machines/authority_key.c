@@ -25,7 +25,7 @@ static void forget(char *text)
 void authority_key_answer(struct ask *ask)
 {
     struct cell *cell = ask->cell;
-    if (ask->control || ask->role != GATE_NODE || !certificate_key_holder(cell, ask->peer)) {
+    if (ask->control || ask->role != GATE_NODE || !authority_is_holder(cell->catalog, ask->peer)) {
         ask_fail(ask, ERR_PERM, "Only the first three nodes of the cell hold the authority's key.");
     } else if (!certificate_authority(cell)) {
         ask_fail(ask, ERR_NOENT, "This node does not hold the authority's key.");
@@ -55,7 +55,7 @@ static void answered(void *ctx, enum err err, json_t *answer)
 void authority_key_tick(struct cell *cell, uint64_t turn)
 {
     if (cell->catalog->node_count == 0 || !cell->catalog->known || certificate_authority(cell) ||
-        !certificate_key_holder(cell, cell->file.node))
+        !authority_is_holder(cell->catalog, cell->file.node))
         return;
     uint32_t number = cell->catalog->nodes[turn % cell->catalog->node_count].record.number;
     if (number == cell->file.node || !node_alive(cell, number))

@@ -46,37 +46,6 @@ bool certificate_authority(const struct cell *cell)
     return access(path, R_OK) == 0;
 }
 
-bool certificate_key_holder(const struct cell *cell, uint32_t number)
-{
-    uint32_t place = 0;
-    for (uint32_t i = 0; i < cell->catalog->node_count && place < CELL_FIRST_KEYS; i++) {
-        const struct cell_node *node = &cell->catalog->nodes[i];
-        place += !node->record.leaving && node->revision;
-        if (node->record.number == number)
-            return !node->record.leaving && node->revision;
-    }
-    return false;
-}
-
-/* Those who got it when they joined before those who inherited it: they may be about to. If no
- * holder runs, the next heir, where doctor has a backup of the key restored. */
-uint32_t certificate_authority_node(const struct cell *cell)
-{
-    uint32_t holder = 0;
-    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
-        uint32_t node = cell->catalog->nodes[i].record.number;
-        if (node == cell->file.node || !node_alive(cell, node))
-            continue;
-        if (node <= CELL_FIRST_KEYS)
-            return node;
-        bool earlier_heir = node < cell->file.node && cell->catalog->nodes[i].revision &&
-                            !cell->catalog->nodes[i].record.leaving;
-        if (!holder && (earlier_heir || certificate_key_holder(cell, node)))
-            holder = node;
-    }
-    return holder;
-}
-
 /* --- issued/SERIAL --- */
 
 void certificate_issue(struct edit *edit, const struct identity *identity, uint32_t node)
@@ -321,7 +290,7 @@ static void tidy_step(struct tidying *tidying)
 {
     struct cell *cell = tidying->edit.cell;
     if (tidying->step == sizeof tidied / sizeof *tidied || cell->stopping) {
-        cell->tidying = false;
+        cell->machines.tidying.runs = false;
         free(tidying);
         return;
     }
@@ -332,10 +301,11 @@ static void tidy_step(struct tidying *tidying)
 
 void certificates_tidy(struct cell *cell)
 {
-    if (cell->tidying || cell_now(cell) - cell->tidied_ns < TIDY_EVERY_NS)
+    if (cell->machines.tidying.runs ||
+        cell_now(cell) - cell->machines.tidying.began_ns < TIDY_EVERY_NS)
         return;
     struct tidying *tidying = edit_new(sizeof *tidying, &cell->plane, tidy_make, tidy_done);
-    cell->tidied_ns = cell_now(cell);
-    cell->tidying = true;
+    cell->machines.tidying.began_ns = cell_now(cell);
+    cell->machines.tidying.runs = true;
     tidy_step(tidying);
 }

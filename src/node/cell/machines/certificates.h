@@ -12,7 +12,7 @@
 #ifndef PACTFS_NODE_CELL_CERTIFICATES_H
 #define PACTFS_NODE_CELL_CERTIFICATES_H
 
-#include "core/cell/edit.h"
+#include "core/cell/enrolment.h"
 #include "node/cell/cell_private.h"
 
 #define CERTIFICATES_OF_NODE 14u /* with the node itself, less than EDIT_KEYS */
@@ -43,18 +43,11 @@ char *certificate_text(const struct cell *cell, const char *name);
 /* SHA-256, as hexadecimal digits. */
 void certificate_digest(const void *data, size_t len, char out[65]);
 
-/* invite.c: false if it has expired, or ends so late that a wrong clock must have dated it. */
-bool invite_is_current(const struct cell *cell, const struct record_invite *invite);
-
 /* Takes away what has expired, now and then. */
 void certificates_tidy(struct cell *cell);
 
 /* Does this home hold the authority's key? */
 bool certificate_authority(const struct cell *cell);
-/* Shall this node hold it? The first three of those that stay do. */
-bool certificate_key_holder(const struct cell *cell, uint32_t number);
-/* A node that should hold it and runs, other than this one; 0: none is known. */
-uint32_t certificate_authority_node(const struct cell *cell);
 /* authority_key.c: asks for the key when this node shall hold it and does not. `turn`: whom. */
 void authority_key_tick(struct cell *cell, uint64_t turn);
 /* The answer to that: {"key"}, for a node that shall hold it. */

@@ -166,8 +166,8 @@ void request_volume_undated(struct ask *ask)
     if (!here && node_alive(cell, primary) && !json_object_get(ask->json, "forwarded"))
         ask_forward(ask, primary, CELL_ANSWER_MS);
     else
-        ask_finish(ask,
-                   json_pack("{s:b, s:o}", "ok", 1, "periods", check_stamps(cell->clock, volume)));
+        ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "periods",
+                                  check_stamps(cell->machines.clock, volume)));
 }
 
 /* --- the other nodes' clocks --- */
@@ -267,8 +267,8 @@ static void tick(struct env_timer *timer)
 
 void cell_clock_begin(struct cell *cell)
 {
-    INVARIANT(!cell->clock && !cell->hosts);
-    struct cell_clock *clock = cell->clock = zalloc(sizeof *clock);
+    INVARIANT(!cell->machines.clock && !cell->hosts);
+    struct cell_clock *clock = cell->machines.clock = zalloc(sizeof *clock);
     clock->cell = cell;
     clock->checked = json_object();
     clock->timer.fire = tick;
@@ -279,7 +279,7 @@ void cell_clock_begin(struct cell *cell)
 
 void cell_clock_end(struct cell *cell)
 {
-    struct cell_clock *clock = cell->clock;
+    struct cell_clock *clock = cell->machines.clock;
     cell->env->ops->timer_stop(cell->env, &clock->timer);
     if (clock->saving || !clock->time.mono)
         return;
@@ -291,7 +291,7 @@ void cell_clock_end(struct cell *cell)
 
 bool cell_clock_pending(const struct cell *cell)
 {
-    const struct cell_time *time = &cell->clock->time;
+    const struct cell_time *time = &cell->machines.clock->time;
     return !time->mono && time->last && llabs(system_ns() - time->last) > SAVE_NS;
 }
 
@@ -302,7 +302,7 @@ int64_t cell_clock_earliest(const struct cell *cell)
 
 int64_t cell_clock_latest(const struct cell *cell)
 {
-    int64_t now = cell_wall(cell), settled = cell->clock->time.settled;
+    int64_t now = cell_wall(cell), settled = cell->machines.clock->time.settled;
     return now > settled ? now : settled;
 }
 
@@ -313,7 +313,7 @@ json_t *cell_clock_report(const struct cell *cell)
                                          [CLOCK_AGREED] = "agreed",
                                          [CLOCK_OUTVOTED] = "outvoted",
                                          [CLOCK_DISPUTED] = "disputed"};
-    const struct cell_time *time = &cell->clock->time;
+    const struct cell_time *time = &cell->machines.clock->time;
     int64_t own = system_ns(), lag = time->last > time->settled ? time->last - time->settled : 0;
     return json_pack("{s:s, s:I, s:I, s:I}", "state", states[time->verdict], "system_ms",
                      (json_int_t)(own / 1000000), "skew_ms",

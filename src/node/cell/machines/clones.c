@@ -110,16 +110,6 @@ enum err clone_check(const char *home, const struct cell_file *file, struct stor
 
 /* --- CL5 --- */
 
-/* By the key, which is restored from the local copy: nodes meet before the registry answers. */
-static bool is_member(const struct cell *cell, uint32_t node)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    struct record_node record;
-    const struct key_entry *entry =
-        catalog_key(cell->catalog, record_key_number(key, "node", node));
-    return entry->value.len && record_decode_node(entry->value, &record) == OK && record.registry;
-}
-
 static struct incarnation_cell look_at_cell(void *ctx)
 {
     const struct cell *cell = ctx;
@@ -127,8 +117,9 @@ static struct incarnation_cell look_at_cell(void *ctx)
     for (const struct cell_node *n = cell->catalog->nodes;
          n < cell->catalog->nodes + cell->catalog->node_count; n++)
         if (n->record.number == cell->file.node)
-            seen.has_member = is_member(cell, n->record.number);
-        else if (!hello_address(cell, n->record.number) && is_member(cell, n->record.number))
+            seen.has_member = catalog_is_member(cell->catalog, n->record.number);
+        else if (!hello_address(cell, n->record.number) &&
+                 catalog_is_member(cell->catalog, n->record.number))
             seen.member_absent = true;
     return seen;
 }
@@ -156,12 +147,12 @@ struct clones *clones_new(struct cell *cell)
 
 void clones_leave(struct cell *cell)
 {
-    incarnation_stop(cell->clones->incarnation);
+    incarnation_stop(cell->machines.clones->incarnation);
 }
 
 struct incarnation *clones_incarnation(const struct cell *cell)
 {
-    return cell->clones->incarnation;
+    return cell->machines.clones->incarnation;
 }
 
 struct lookup {
@@ -198,7 +189,7 @@ static bool get_hex(const json_t *json, const char *name, uint8_t *bytes, size_t
 void clones_answer(struct cell *cell, uint32_t node, json_t *answer)
 {
     uint8_t bytes[INCARNATION_HOME_BYTES];
-    const struct incarnation_home home = incarnation_home(cell->clones->incarnation);
+    const struct incarnation_home home = incarnation_home(cell->machines.clones->incarnation);
     put_hex(answer, "home", incarnation_home_encode(&home, bytes));
     put_hex(answer, "your_incarnation", incarnation_encode(clones_registered(cell, node), bytes));
 }
@@ -207,10 +198,10 @@ void clones_compare(struct cell *cell, uint32_t node, struct incarnation_id regi
                     const json_t *answer)
 {
     uint8_t bytes[INCARNATION_HOME_BYTES];
-    struct incarnation *own = cell->clones->incarnation;
+    struct incarnation *own = cell->machines.clones->incarnation;
     if (get_hex(answer, "your_incarnation", bytes, INCARNATION_BYTES))
         incarnation_hear(own, incarnation_decode((struct bytes){bytes, INCARNATION_BYTES}));
-    if (is_member(cell, node) && get_hex(answer, "home", bytes, sizeof bytes)) {
+    if (catalog_is_member(cell->catalog, node) && get_hex(answer, "home", bytes, sizeof bytes)) {
         const struct incarnation_home home =
             incarnation_home_decode((struct bytes){bytes, sizeof bytes});
         incarnation_meet_member(own, &home, registered);
@@ -221,7 +212,7 @@ void clones_compare(struct cell *cell, uint32_t node, struct incarnation_id regi
 
 static void note(struct cell *cell, const struct cell_node *node, const char *address)
 {
-    struct clones *clones = cell->clones;
+    struct clones *clones = cell->machines.clones;
     struct clone_note *entry = NULL;
     for (uint32_t i = 0; i < NOTES_MAX; i++)
         if (clones->notes[i].node == node->record.number &&
@@ -240,7 +231,7 @@ json_t *clones_report(struct cell *cell)
 {
     json_t *list = json_array();
     for (uint32_t i = 0; i < NOTES_MAX; i++) {
-        const struct clone_note *entry = &cell->clones->notes[i];
+        const struct clone_note *entry = &cell->machines.clones->notes[i];
         const struct cell_node *node = cell_node(cell, entry->node);
         uint64_t age = cell_now(cell) - entry->at_ns;
         if (node && age < SHOWN_NS)
@@ -289,7 +280,7 @@ void request_clone_found(struct ask *ask)
     const char *original = address ? ask_address(ask, "original") : NULL;
     if (!original)
         return;
-    if (json_get_integer(ask->json, "process") != cell->clones->id) {
+    if (json_get_integer(ask->json, "process") != cell->machines.clones->id) {
         note(cell, node, address);
         ask_done(ask);
         return;
@@ -339,8 +330,8 @@ void request_node_starts(struct ask *ask)
 
 json_t *clones_self(const struct cell *cell)
 {
-    return json_pack("{s:I, s:I, s:s}", "id", (json_int_t)cell->clones->id, "started_ms",
-                     (json_int_t)cell->clones->started_ms, "address", cell->file.listen);
+    return json_pack("{s:I, s:I, s:s}", "id", (json_int_t)cell->machines.clones->id, "started_ms",
+                     (json_int_t)cell->machines.clones->started_ms, "address", cell->file.listen);
 }
 
 bool node_process_read(const json_t *json, struct node_process *out)
@@ -354,27 +345,12 @@ bool node_process_read(const json_t *json, struct node_process *out)
     return true;
 }
 
-static bool started_later(const struct node_process *a, const struct node_process *b)
-{
-    INVARIANT(a->id != b->id);
-    return a->started_ms != b->started_ms ? a->started_ms > b->started_ms : a->id > b->id;
-}
-
 bool clones_observe(struct cell *cell, uint32_t node, struct sightings *sightings,
                     const struct node_process *process)
 {
-    INVARIANT(process->id > 0);
-    if (process->id == sightings->last.id)
-        return false;
-    bool returned = process->id == sightings->previous.id; /* CL1 */
-    sightings->previous = sightings->last;
-    sightings->last = *process;
-    if (!returned)
-        return false;
-    bool is_clone = started_later(process, &sightings->previous);
-    if (is_clone)
-        tell_cell(cell, node, process, sightings->previous.address);
-    else
-        tell_cell(cell, node, &sightings->previous, process->address);
+    const struct node_process *clone = sightings_add(sightings, process);
+    bool is_clone = clone == &sightings->last;
+    if (clone)
+        tell_cell(cell, node, clone, is_clone ? sightings->previous.address : process->address);
     return is_clone;
 }

@@ -6,8 +6,7 @@
  *   CL1  Only proof that both run at once makes a clone. A moved or restored home is none.
  *   CL2  Before a node opens a port, a replica or its etcd member, it asks the cell whether it is
  *        running already, and refuses to start if so. Silence lets it start.
- *   CL3  A node that gets answers from process A, then B, then A again has that proof too. The one
- *        that started later is the clone, for every observer, and is told to stop.
+ *   CL3  A node that finds a clone by its answers (core/cell/registration.h) tells it to stop.
  *   CL4  A clone stays refused, by the file HOME/clone, until a person starts it. Otherwise its
  *        service manager would let it take over at the original's next restart.
  *   CL5  The home's incarnation (core/cell/incarnation.h) tells of a clone that has stopped, and of
@@ -17,23 +16,13 @@
 #define PACTFS_NODE_CELL_MACHINES_CLONES_H
 
 #include "core/cell/incarnation.h"
+#include "core/cell/registration.h"
 #include "node/cell_file.h"
 
 #define CLONE_FILE "clone"
 
 struct ask;
 struct cell;
-
-struct node_process {
-    int64_t id;         /* random and positive; 0: there is none */
-    int64_t started_ms; /* since 1970 */
-    char address[RECORD_ADDR_MAX];
-};
-
-/* The last two processes that answered as one node. */
-struct sightings {
-    struct node_process last, previous;
-};
 
 /* CL2 and CL4, for a home whose node does not run. Blocks for a few seconds at most. OK, or EXIST
  * with a sentence. */

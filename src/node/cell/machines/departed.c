@@ -95,10 +95,10 @@ static void depart(struct cell *cell)
 
 void departed_tick(struct cell *cell, uint64_t ticks)
 {
-    const struct cell_node *self = cell_node(cell, cell->file.node);
-    bool known = cell->catalog->known && self && self->revision && !registry_trouble(cell)[0];
-    if (transport_revoked(cell->transport) ||
-        (cell->catalog->known && !known && revoked_here(cell)))
+    bool answers = !registry_trouble(cell)[0];
+    bool known = registration_is_confirmed(cell->catalog, answers);
+    if (registration_has_ended(cell->catalog, answers, transport_revoked(cell->transport),
+                               !known && revoked_here(cell)))
         depart(cell);
     else if (!known && cell->catalog->node_count > 1 &&
              (ticks < cell->catalog->node_count || ticks % ASK_TICKS == 0))

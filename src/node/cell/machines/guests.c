@@ -55,11 +55,11 @@ void guest_note(struct edit *edit, uint64_t serial, const char *name, int64_t un
 static bool has_time(struct cell *cell)
 {
     uint64_t now = cell_now(cell);
-    if (cell->guests_due_ns < now)
-        cell->guests_due_ns = now;
-    if (cell->guests_due_ns - now > AHEAD_NS)
+    if (cell->machines.guests_due_ns < now)
+        cell->machines.guests_due_ns = now;
+    if (cell->machines.guests_due_ns - now > AHEAD_NS)
         return false;
-    cell->guests_due_ns += COST_NS;
+    cell->machines.guests_due_ns += COST_NS;
     return true;
 }
 

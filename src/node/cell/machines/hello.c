@@ -35,7 +35,7 @@ struct hellos {
 
 struct hellos *hellos_new(struct cell *cell)
 {
-    INVARIANT(!cell->hellos);
+    INVARIANT(!cell->machines.hellos);
     return zalloc(sizeof(struct hellos));
 }
 
@@ -50,7 +50,7 @@ static struct neighbour *find(const struct hellos *hellos, uint32_t node)
 /* Reuses the entry of a node that has left. NULL: the table is full. */
 static struct neighbour *find_or_add(struct cell *cell, uint32_t node)
 {
-    struct hellos *hellos = cell->hellos;
+    struct hellos *hellos = cell->machines.hellos;
     struct neighbour *entry = find(hellos, node);
     if (entry)
         return entry;
@@ -67,7 +67,7 @@ static struct neighbour *find_or_add(struct cell *cell, uint32_t node)
 
 const char *hello_address(const struct cell *cell, uint32_t node)
 {
-    const struct neighbour *entry = find(cell->hellos, node);
+    const struct neighbour *entry = find(cell->machines.hellos, node);
     bool said = entry && entry->answered && entry->sightings.last.id;
     return said && transport_who(cell->transport, node) ? entry->sightings.last.address : NULL;
 }
@@ -162,7 +162,7 @@ void hello_connected(struct cell *cell, uint32_t peer)
 
 void hello_tick(struct cell *cell)
 {
-    struct hellos *hellos = cell->hellos;
+    struct hellos *hellos = cell->machines.hellos;
     if (hellos->ticks++ % ROUND_TICKS != 0)
         return;
     for (uint32_t i = 0, sent = 0; i < cell->catalog->node_count && sent < PER_TICK; i++) {

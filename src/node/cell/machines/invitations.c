@@ -44,7 +44,7 @@ static json_t *describe(const struct cell *cell, const struct registry_item *ite
     struct record_invite invite;
     const uint64_t id = id_of(item);
     if (!id || record_decode_invite(item->value, &invite) != OK || invite.used ||
-        !invite_is_current(cell, &invite) || serial_revoked(cell, id))
+        !invite_is_current(&cell->plane, &invite) || serial_revoked(cell, id))
         return NULL;
     return json_pack("{s:o, s:s, s:s, s:b, s:I, s:b, s:o}", "id",
                      json_sprintf("%llx", (unsigned long long)id), "name", invite.name, "role",

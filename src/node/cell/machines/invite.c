@@ -21,11 +21,9 @@
 #include "node/cell/requests.h"
 
 #define MINUTES       30
-#define MINUTES_MOST  (7 * 24 * 60)
 #define GUESTS        (365 * 24 * 60) /* likewise, of a code for guests */
-#define GUESTS_MOST   (20 * GUESTS)
-#define REUSABLE      (30 * 24 * 60) /* likewise; at most as long as for guests */
-#define GUESTS_CALLED "guests"       /* its name, unless it has got one */
+#define REUSABLE      (30 * 24 * 60)  /* likewise; at most as long as for guests */
+#define GUESTS_CALLED "guests"        /* its name, unless it has got one */
 
 void certificate_digest(const void *data, size_t len, char out[65])
 {
@@ -123,14 +121,6 @@ static void looked_up(struct env_job *job)
     edit_begin(&inviting->edit);
 }
 
-bool invite_is_current(const struct cell *cell, const struct record_invite *invite)
-{
-    const int64_t minute = INT64_C(60000000000), skew = 60 * minute, now = cell_wall(cell);
-    int64_t most =
-        (invite->role == ROLE_GUEST || invite->reusable ? GUESTS_MOST : MINUTES_MOST) * minute;
-    return invite->expires >= now && invite->expires - now <= most + skew;
-}
-
 /* A whole number of the request, or what it is without; false: it is no number in that range. */
 static bool number_of(const struct ask *ask, const char *name, json_int_t most, json_int_t *out)
 {
@@ -175,14 +165,16 @@ void request_invite(struct ask *ask)
         return;
     }
     if (!role ||
-        !number_of(ask, "minutes", guests || reusable ? GUESTS_MOST : MINUTES_MOST, &minutes) ||
+        !number_of(ask, "minutes",
+                   guests || reusable ? INVITE_REUSABLE_MINUTES_MAX : INVITE_MINUTES_MAX,
+                   &minutes) ||
         minutes < 1 || !number_of(ask, "uid", INT32_MAX, &uid) ||
         (uid >= 0 && role != ROLE_CLIENT)) {
         ask_fail(
             ask, ERR_USAGE,
             "An invitation is for a node, a client or an administrator, for 1 to %d minutes, or "
             "for guests, for up to %d; a client's may be bound to a user.",
-            MINUTES_MOST, GUESTS_MOST);
+            INVITE_MINUTES_MAX, INVITE_REUSABLE_MINUTES_MAX);
         return;
     }
     struct inviting *inviting = edit_new(sizeof *inviting, &cell->plane, invite_make, invited);

@@ -46,10 +46,10 @@ static void expelled(void *ctx, enum err err, const struct store_error *error)
 {
     struct retirement *retirement = ctx;
     struct cell *cell = retirement->cell;
-    char *trouble = cell->departure_trouble;
-    if (err != OK && strncmp(trouble, error->text, sizeof cell->departure_trouble - 1) != 0)
+    char *trouble = cell->machines.leaves.trouble;
+    if (err != OK && strncmp(trouble, error->text, sizeof cell->machines.leaves.trouble - 1) != 0)
         journal_error("node %u cannot leave yet: %s", retirement->node, error->text);
-    snprintf(trouble, sizeof cell->departure_trouble, "%.159s", err != OK ? error->text : "");
+    snprintf(trouble, sizeof cell->machines.leaves.trouble, "%.159s", err != OK ? error->text : "");
     if (err != OK) {
         departure_retired(&cell->plane, err, NULL, 0, false);
         free(retirement);
@@ -144,7 +144,8 @@ static json_t *leave_overdue(const struct leave *leave)
 
 void leave_over(struct cell *cell)
 {
-    for (struct leave *leave = LIST_FIRST(&cell->leaves), *next; leave; leave = next) {
+    for (struct leave *leave = LIST_FIRST(&cell->machines.leaves.awaited), *next; leave;
+         leave = next) {
         next = LIST_NEXT(leave, link);
         if (leave->node == cell->file.node)
             answer_leave(leave, json_pack("{s:b, s:b}", "ok", 1, "left", 1));
@@ -179,10 +180,10 @@ static void watch_leaving(struct env_timer *timer)
             ask_progress(leave->ask,
                          json_pack("{s:o}", "progress", leave_progress(leave, &drained)));
         ask_for_blockers(leave);
-        if (left == 0 && cell->departure_trouble[0] && !leave->told_trouble) {
+        if (left == 0 && cell->machines.leaves.trouble[0] && !leave->told_trouble) {
             leave->told_trouble = true;
             ask_progress(leave->ask,
-                         json_pack("{s:{s:s}}", "progress", "text", cell->departure_trouble));
+                         json_pack("{s:{s:s}}", "progress", "text", cell->machines.leaves.trouble));
         }
         leave->timer.fire = watch_leaving;
         cell->env->ops->timer_start(cell->env, &leave->timer, LEAVE_STEP);
@@ -205,7 +206,7 @@ static void leave_begun(struct edit *edit, enum err err)
     uint32_t ms = leave->ask->control ? LEAVE_MS : LEAVE_CALL_MS;
     leave->until_ns = cell_now(edit->cell) + ms * CELL_MS;
     leave->told = UINT32_MAX;
-    LIST_INSERT_HEAD(&edit->cell->leaves, leave, link);
+    LIST_INSERT_HEAD(&edit->cell->machines.leaves.awaited, leave, link);
     watch_leaving(&leave->timer);
 }
 

@@ -69,7 +69,7 @@ static void run(struct env_job *job)
 static void searched(struct env_job *job)
 {
     struct locating *locating = (struct locating *)job;
-    struct located *located = locating->cell->located;
+    struct located *located = locating->cell->machines.located;
     struct locating **link = &located->first;
     uint64_t now = cell_now(locating->cell) / 1000000000u;
     while (*link != locating)
@@ -85,7 +85,7 @@ static void searched(struct env_job *job)
 
 static void begin(struct ask *ask, const char *cell)
 {
-    struct located *located = ask->cell->located;
+    struct located *located = ask->cell->machines.located;
     struct locating *locating = zalloc(sizeof *locating);
     locating->job = (struct env_job){.run = run, .done = searched};
     locating->cell = ask->cell;
@@ -119,9 +119,9 @@ void request_locate(struct ask *ask)
     const char *text = ask_text(ask, "cell", 255);
     if (!text)
         return;
-    if (!cell->located)
-        cell->located = zalloc(sizeof *cell->located);
-    struct located *located = cell->located;
+    if (!cell->machines.located)
+        cell->machines.located = zalloc(sizeof *cell->machines.located);
+    struct located *located = cell->machines.located;
     if (!cell_name_plain(text, name)) {
         ask_fail(ask, ERR_USAGE, "'%.100s' is not a valid cell name.", text);
         return;

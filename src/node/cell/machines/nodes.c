@@ -4,7 +4,6 @@
  * from cell.json and the saved registry at the start, and then from the catalog.
  *
  * Law
- *   N2  This node's alive/N is in the registry whenever that is in reach and the node runs.
  *   N4  Connected clients hear of each new address at once, while they still know a node.
  *   N5  This node's own place in cell.json is where it listens. The registry has the former address
  *       for a while after a move, and mounts of this home would look there.
@@ -14,26 +13,13 @@
 #include <string.h>
 
 #include "core/base/grow.h"
-#include "core/cell/edit.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/machines/leave.h"
 #include "node/cell/machines/lost.h"
 #include "node/cell/machines/users.h"
-#include "node/cell/maintenance.h"
 #include "node/cell/registry/local_copy.h"
 
 /* --- the table of nodes --- */
-
-struct cell_node *cell_node_named(struct cell *cell, const char *name)
-{
-    char digits[16];
-    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
-        snprintf(digits, sizeof digits, "%u", cell->catalog->nodes[i].record.number);
-        if (strcmp(cell->catalog->nodes[i].record.name, name) == 0 || strcmp(digits, name) == 0)
-            return &cell->catalog->nodes[i];
-    }
-    return NULL;
-}
 
 struct notice {
     struct cell *cell;
@@ -110,54 +96,25 @@ static void nodes_caught_up(struct registry_watch *watch)
 {
     struct cell *cell = watch->ctx;
     if (catalog_is_own(cell->catalog) && !cell->stopping)
-        maintenance_refresh(cell);
+        registration_refresh(&cell->plane, cell->file.listen, PACTFS_VERSION);
 }
 
 /* --- alive/N --- */
 
-static enum err announce_make(struct edit *edit)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    struct cell *cell = edit->cell;
-    struct cell_node *self = cell_node(cell, cell->file.node);
-    struct env_space space = {0, 0};
-    if (!self)
-        return ERR_NOENT;
-    struct record_node record = self->record;
-    cell->env->ops->dir_space(cell->env, cell->home.path, &space);
-    record.disk_total = space.total;
-    record.read_only = cell->home_disk.read_only;
-    /* Placement goes by the space, in every release. */
-    record.disk_available = record.read_only ? 0 : space.available;
-    record.wire_version = wire_version();
-    edit_lease(edit, record_key_number(key, "alive", cell->file.node),
-               record_encode_node(&record, &edit->arena));
-    return OK;
-}
-
-static void announced(struct edit *edit, enum err err)
-{
-    (void)err;
-    edit->cell->announcing = false;
-    free(edit);
-}
-
-/* N2. Housekeeping comes by again when it failed. */
 void nodes_announce(struct cell *cell)
 {
-    if (cell->announcing || cell->stopping || !cell->catalog->known)
-        return;
-    cell->announcing = true;
-    edit_begin(edit_new(sizeof(struct edit), &cell->plane, announce_make, announced));
+    struct env_space space = {0, 0};
+    cell->env->ops->dir_space(cell->env, cell->home.path, &space);
+    registration_announce(&cell->plane, space, cell->home_disk.read_only);
 }
 
 /* --- user/UID --- */
 
 const struct gate_user *user_of(const struct cell *cell, int64_t uid)
 {
-    for (uint32_t i = 0; i < cell->user_count; i++)
-        if ((int64_t)cell->users[i].uid == uid)
-            return &cell->users[i];
+    for (uint32_t i = 0; i < cell->machines.users.count; i++)
+        if ((int64_t)cell->machines.users.all[i].uid == uid)
+            return &cell->machines.users.all[i];
     return NULL;
 }
 
@@ -166,23 +123,24 @@ static void take_user(void *ctx, const struct registry_item *item)
     struct cell *cell = ctx;
     uint32_t at = 0;
     uint64_t uid = number_in(item->key);
-    while (at < cell->user_count && cell->users[at].uid != uid)
+    while (at < cell->machines.users.count && cell->machines.users.all[at].uid != uid)
         at++;
     if (!item->value.data) {
-        if (at < cell->user_count)
-            cell->users[at] = cell->users[--cell->user_count];
+        if (at < cell->machines.users.count)
+            cell->machines.users.all[at] = cell->machines.users.all[--cell->machines.users.count];
         return;
     }
     struct gate_user user = {.uid = (uint32_t)uid};
     if (uid > UINT32_MAX || !user_read(item->value, &user))
         return;
-    if (at == cell->user_count) {
-        if (cell->user_count == CELL_USERS_MAX)
+    if (at == cell->machines.users.count) {
+        if (cell->machines.users.count == CELL_USERS_MAX)
             return;
-        cell->users = grow(cell->users, at, &cell->user_room, sizeof *cell->users);
-        cell->user_count++;
+        cell->machines.users.all = grow(cell->machines.users.all, at, &cell->machines.users.room,
+                                        sizeof *cell->machines.users.all);
+        cell->machines.users.count++;
     }
-    cell->users[at] = user;
+    cell->machines.users.all[at] = user;
 }
 
 static void user_changed(struct registry_watch *watch, const struct registry_item *item)
@@ -219,6 +177,7 @@ static void restore_node(void *ctx, const struct registry_item *item)
         nodes_learn_address(cell, saved.number, saved.address);
     }
     node->record.wire_version = saved.wire_version;
+    node->record.registry = saved.registry;
     node->record.leaving = saved.leaving;
     node->record.disk_total = saved.disk_total;
     node->record.disk_available = saved.disk_available;

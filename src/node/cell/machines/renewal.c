@@ -161,7 +161,7 @@ void request_renew(struct ask *ask)
     struct cell *cell = ask->cell;
     struct store_error error = {""};
     struct identity identity;
-    uint32_t to = certificate_authority_node(cell);
+    uint32_t to = authority_other_holder(cell->catalog);
     const char *request = ask_text(ask, "pem", TEXT_MAX);
     const char *old = request ? ask_text(ask, "certificate", TEXT_MAX) : NULL;
     if (!old)
@@ -391,16 +391,16 @@ static enum err list_make(struct edit *edit)
 
 static void listed(struct edit *edit, enum err err)
 {
-    edit->cell->certificates_listed = err == OK;
+    edit->cell->machines.renewal.listed = err == OK;
     free(edit);
 }
 
 void renewal_list(struct cell *cell)
 {
-    if (cell->certificates_listed || !cell->catalog->known || !certificate_authority(cell))
+    if (cell->machines.renewal.listed || !cell->catalog->known || !certificate_authority(cell))
         return;
     struct edit *edit = edit_new(sizeof *edit, &cell->plane, list_make, listed);
-    cell->certificates_listed = true;
+    cell->machines.renewal.listed = true;
     edit_begin(edit);
 }
 
@@ -428,7 +428,8 @@ static void took(void *ctx, enum err err, json_t *answer)
 static void renew_own(struct cell *cell, const char *name)
 {
     struct store_error error = {""};
-    uint32_t to = certificate_authority(cell) ? cell->file.node : certificate_authority_node(cell);
+    uint32_t to =
+        certificate_authority(cell) ? cell->file.node : authority_other_holder(cell->catalog);
     json_t *question = renewal_question(cell->tls, name, cell->file.node, &error);
     if (question && to) {
         struct own *own = zalloc(sizeof *own);
@@ -451,7 +452,7 @@ void renewal_tick(struct cell *cell)
 {
     struct identity own;
     if (own_identity(cell, 0, &own))
-        cell->not_after = own.not_after;
+        cell->machines.renewal.not_after = own.not_after;
     for (unsigned i = 0; i < OWN_COUNT; i++)
         renew_own(cell, names[i]);
 }

@@ -17,10 +17,10 @@
 
 static uint32_t place_of(const struct cell *cell, uint64_t serial)
 {
-    uint32_t low = 0, high = cell->revoked_count;
+    uint32_t low = 0, high = cell->machines.revoked.count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        if (cell->revoked[middle] < serial)
+        if (cell->machines.revoked.serials[middle] < serial)
             low = middle + 1;
         else
             high = middle;
@@ -31,28 +31,30 @@ static uint32_t place_of(const struct cell *cell, uint64_t serial)
 bool serial_revoked(const struct cell *cell, uint64_t serial)
 {
     uint32_t at = place_of(cell, serial);
-    return at < cell->revoked_count && cell->revoked[at] == serial;
+    return at < cell->machines.revoked.count && cell->machines.revoked.serials[at] == serial;
 }
 
 static void insert(void *ctx, uint64_t serial)
 {
     struct cell *cell = ctx;
-    if (serial == 0 || serial_revoked(cell, serial) || cell->revoked_count == CELL_REVOKED_MAX)
+    if (serial == 0 || serial_revoked(cell, serial) ||
+        cell->machines.revoked.count == CELL_REVOKED_MAX)
         return;
     uint32_t at = place_of(cell, serial);
-    cell->revoked =
-        grow(cell->revoked, cell->revoked_count, &cell->revoked_room, sizeof *cell->revoked);
-    memmove(&cell->revoked[at + 1], &cell->revoked[at],
-            (cell->revoked_count - at) * sizeof *cell->revoked);
-    cell->revoked[at] = serial;
-    cell->revoked_count++;
+    cell->machines.revoked.serials =
+        grow(cell->machines.revoked.serials, cell->machines.revoked.count,
+             &cell->machines.revoked.room, sizeof *cell->machines.revoked.serials);
+    memmove(&cell->machines.revoked.serials[at + 1], &cell->machines.revoked.serials[at],
+            (cell->machines.revoked.count - at) * sizeof *cell->machines.revoked.serials);
+    cell->machines.revoked.serials[at] = serial;
+    cell->machines.revoked.count++;
 }
 
 static void enforce(struct cell *cell, uint32_t count_before)
 {
     struct store_error error = {""};
-    INVARIANT(cell->revoked_count >= count_before); /* RV1 */
-    if (cell->revoked_count == count_before || !cell->registry)
+    INVARIANT(cell->machines.revoked.count >= count_before); /* RV1 */
+    if (cell->machines.revoked.count == count_before || !cell->registry)
         return; /* without a registry, the node is closing its connections anyway */
     local_copy_save_soon(cell);
     if (transport_renew(cell->transport, &error) != OK)
@@ -61,7 +63,7 @@ static void enforce(struct cell *cell, uint32_t count_before)
 
 void revoked_add(struct cell *cell, uint64_t serial)
 {
-    uint32_t before = cell->revoked_count;
+    uint32_t before = cell->machines.revoked.count;
     insert(cell, serial);
     enforce(cell, before);
 }
@@ -102,8 +104,10 @@ static enum err write_back(struct edit *edit)
     char key[REGISTRY_KEY_MAX + 1];
     const struct cell *cell = edit->cell;
     bool is_own = catalog_is_own(cell->catalog);
-    for (uint32_t i = 0; is_own && i < cell->revoked_count && edit->write_count < EDIT_KEYS; i++)
-        if (!catalog_key(cell->catalog, record_key_number(key, "revoked", cell->revoked[i]))
+    for (uint32_t i = 0;
+         is_own && i < cell->machines.revoked.count && edit->write_count < EDIT_KEYS; i++)
+        if (!catalog_key(cell->catalog,
+                         record_key_number(key, "revoked", cell->machines.revoked.serials[i]))
                  ->revision)
             edit_put(edit, key, bytes_from(REVOKED_VALUE));
     return OK;
@@ -117,7 +121,7 @@ static void written_back(struct edit *edit, enum err err)
 
 void revoked_tick(struct cell *cell)
 {
-    if (cell->revoked_count > 0 && !registry_trouble(cell)[0])
+    if (cell->machines.revoked.count > 0 && !registry_trouble(cell)[0])
         edit_begin(edit_new(sizeof(struct edit), &cell->plane, write_back, written_back));
 }
 
@@ -126,8 +130,8 @@ void revoked_tick(struct cell *cell)
 json_int_t revoked_digest(const struct cell *cell)
 {
     uint64_t digest = 0;
-    for (uint32_t i = 0; i < cell->revoked_count; i++)
-        digest = checksum64("", 0, digest ^ cell->revoked[i]);
+    for (uint32_t i = 0; i < cell->machines.revoked.count; i++)
+        digest = checksum64("", 0, digest ^ cell->machines.revoked.serials[i]);
     return (json_int_t)(digest >> 1);
 }
 
@@ -135,8 +139,9 @@ json_t *revoked_list(const struct cell *cell)
 {
     json_t *list = json_array();
     uint64_t first = cell->env->ops->random(cell->env) >> 1;
-    for (uint32_t i = 0; i < cell->revoked_count && i < LIST_MAX; i++) {
-        uint64_t serial = cell->revoked[(first + i) % cell->revoked_count];
+    for (uint32_t i = 0; i < cell->machines.revoked.count && i < LIST_MAX; i++) {
+        uint64_t serial =
+            cell->machines.revoked.serials[(first + i) % cell->machines.revoked.count];
         json_array_append_new(list, json_sprintf("%llx", (unsigned long long)serial));
     }
     return list;
@@ -144,7 +149,7 @@ json_t *revoked_list(const struct cell *cell)
 
 void revoked_merge(struct cell *cell, const json_t *list)
 {
-    uint32_t before = cell->revoked_count;
+    uint32_t before = cell->machines.revoked.count;
     for (size_t i = 0; i < json_array_size(list); i++) {
         const char *serial = json_string_value(json_array_get(list, i));
         if (serial)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * revoked.h: the serials of revoked certificates, in cell->revoked.
+ * revoked.h: the serials of revoked certificates, in cell->machines.revoked.serials.
  *
  * Invariants
  *   RV1  The set only grows. It is the union of what this home, the registry and other nodes say,

@@ -191,8 +191,8 @@ void request_migration_begin(struct ask *ask)
     if (!volume)
         return;
     if (!certificate_authority(cell)) {
-        if (certificate_authority_node(cell))
-            ask_forward(ask, certificate_authority_node(cell), 2 * MIGRATION_ASK_MS);
+        if (authority_other_holder(cell->catalog))
+            ask_forward(ask, authority_other_holder(cell->catalog), 2 * MIGRATION_ASK_MS);
         else
             ask_fail(
                 ask, ERR_UNREACHABLE,

@@ -224,7 +224,7 @@ static enum err check_code(struct admission *admission, const struct registry_re
     if (read->err != OK)
         return ERR_REGISTRY;
     if (read->count != 1 || record_decode_invite(read->items[0].value, &admission->invite) != OK ||
-        !invite_is_current(cell, &admission->invite))
+        !invite_is_current(&cell->plane, &admission->invite))
         return err_say(&admission->why, ERR_PERM,
                        "The code is not known in its cell, or has expired. Get another there: "
                        "pactfs invite --volume");

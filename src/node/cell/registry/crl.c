@@ -11,8 +11,9 @@ static void list(struct registry_manager *manager)
 {
     const struct cell *cell = manager->cell;
     struct store_error error = {""};
-    if (revocations_write(cell->tls, cell->revoked, cell->revoked_count, &error) == OK)
-        manager->revocations = cell->revoked_count;
+    if (revocations_write(cell->tls, cell->machines.revoked.serials, cell->machines.revoked.count,
+                          &error) == OK)
+        manager->revocations = cell->machines.revoked.count;
     else
         journal_error("cannot pass the revoked certificates to etcd: %s", error.text);
 }
@@ -22,7 +23,7 @@ void revoked_list_begin(struct registry_manager *manager)
 {
     const struct cell *cell = manager->cell;
     manager->revocations = -1;
-    if (!revocations_hold(cell->tls, cell->revoked, cell->revoked_count))
+    if (!revocations_hold(cell->tls, cell->machines.revoked.serials, cell->machines.revoked.count))
         list(manager);
 }
 
@@ -33,15 +34,16 @@ void revoked_list_tick(struct registry_manager *manager)
         return;
     uint64_t now = cell_now(cell);
     bool there = revocations_there(cell->tls);
-    if ((there && manager->revocations == (int64_t)cell->revoked_count) ||
+    if ((there && manager->revocations == (int64_t)cell->machines.revoked.count) ||
         now - manager->list_tried_ns < RETRY_NS)
         return;
     manager->list_tried_ns = now;
-    if (revocations_hold(cell->tls, cell->revoked, cell->revoked_count)) {
-        manager->revocations = cell->revoked_count;
+    if (revocations_hold(cell->tls, cell->machines.revoked.serials, cell->machines.revoked.count)) {
+        manager->revocations = cell->machines.revoked.count;
         return;
     }
     list(manager);
-    if (manager->revocations == (int64_t)cell->revoked_count && !etcd_child_cut(manager->child))
+    if (manager->revocations == (int64_t)cell->machines.revoked.count &&
+        !etcd_child_cut(manager->child))
         etcd_child_kill(manager->child); /* the one other way to end connections that stand */
 }

@@ -14,7 +14,6 @@
 #include "io/whole_file.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/machines/revoked.h"
-#include "node/cell/registry/writeback.h"
 #include "node/saved_registry.h"
 
 #define PAUSE_NS (250 * CELL_MS) /* between two writes */
@@ -53,24 +52,6 @@ static bool is_leased(const char *key)
     return registry_key_begins(key, "alive/");
 }
 
-static bool is_ahead(const struct saved_registry *saved, const struct catalog *catalog)
-{
-    /* A rescue raises all revisions, but leaves its mark. */
-    struct bytes rescue = catalog_key(catalog, RESCUE_KEY)->value;
-    if (saved->revision && saved->revision < rescue_mark_decode(rescue).base)
-        return true;
-    for (size_t i = 0; i < saved->count; i++) {
-        const struct registry_item *item = &saved->items[i];
-        uint64_t revision = catalog_key(catalog, item->key)->revision;
-        if (!revision &&
-            (registry_key_begins(item->key, "volume/") || registry_key_begins(item->key, "node/")))
-            revision = catalog->revision; /* a deletion would have come after the saved change */
-        if (revision && revision < item->revision)
-            return true;
-    }
-    return false;
-}
-
 static void add_item(struct saved_registry *saved, struct registry_item item)
 {
     if (!is_leased(item.key) && !registry_key_begins(item.key, REVOKED_KEYS))
@@ -82,8 +63,8 @@ static void add_revocations(struct saved_registry *saved, const struct cell *cel
                             struct arena *arena)
 {
     char key[REGISTRY_KEY_MAX + 1];
-    for (uint32_t i = 0; i < cell->revoked_count; i++) {
-        record_key_number(key, "revoked", cell->revoked[i]);
+    for (uint32_t i = 0; i < cell->machines.revoked.count; i++) {
+        record_key_number(key, "revoked", cell->machines.revoked.serials[i]);
         saved->items[saved->count++] = (struct registry_item){arena_copy(arena, key, strlen(key)),
                                                               bytes_from(REVOKED_VALUE), 1};
     }
@@ -100,10 +81,10 @@ static struct bytes encode(const struct local_copy *copy, const struct catalog *
 {
     const struct cell *cell = copy->cell;
     size_t count = catalog ? catalog->keys.count : copy->last.count;
-    struct saved_registry saved = {
-        .revision = catalog ? catalog->revision : copy->last.revision,
-        .saved_ns = cell_wall(cell),
-        .items = ARENA_ARRAY(arena, struct registry_item, count + cell->revoked_count + 1)};
+    struct saved_registry saved = {.revision = catalog ? catalog->revision : copy->last.revision,
+                                   .saved_ns = cell_wall(cell),
+                                   .items = ARENA_ARRAY(arena, struct registry_item,
+                                                        count + cell->machines.revoked.count + 1)};
     memcpy(saved.cell, cell->file.uuid, sizeof saved.cell);
     for (size_t i = 0; i < count && catalog; i++) {
         const struct key_entry *entry = &catalog->keys.entries[i];
@@ -124,7 +105,7 @@ static struct image *image_new(struct local_copy *copy)
     image->copy = copy;
     image->number = copy->changes;
     arena_init(&image->arena);
-    if (catalog && !copy->superseded.len && is_ahead(&copy->last, catalog)) {
+    if (catalog && !copy->superseded.len && saved_registry_is_ahead(&copy->last, catalog)) {
         journal("the registry may be older than this node's copy, which is kept as %s",
                 SAVED_REGISTRY_SUPERSEDED);
         copy->superseded = saved_registry_encode(&copy->last, &copy->superseded_arena);
@@ -268,6 +249,12 @@ void local_copy_restore(struct cell *cell, const char *prefix,
     for (size_t i = 0; i < saved->count; i++)
         if (registry_key_begins(saved->items[i].key, prefix)) /* LC4 */
             take(ctx, &(struct registry_item){saved->items[i].key, saved->items[i].value, 0});
+}
+
+void local_copy_load(struct plane *plane, struct arena *arena, struct saved_registry *out)
+{
+    struct store_error absent;
+    saved_registry_load(plane->cell->home.path, SAVED_REGISTRY, arena, out, &absent);
 }
 
 void local_copy_begin(struct cell *cell)

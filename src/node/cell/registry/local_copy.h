@@ -15,7 +15,7 @@
 
 #include <jansson.h>
 
-#include "core/registry/registry.h"
+#include "core/cell/writeback.h"
 
 struct cell;
 
@@ -24,6 +24,8 @@ void local_copy_open(struct cell *cell);
 /* Passes the saved keys with this prefix to `take`. */
 void local_copy_restore(struct cell *cell, const char *prefix,
                         void (*take)(void *ctx, const struct registry_item *item), void *ctx);
+/* The file as it is now. */
+writeback_loader local_copy_load;
 /* Follows the registry until local_copy_end, which flushes. */
 void local_copy_begin(struct cell *cell);
 void local_copy_end(struct cell *cell);

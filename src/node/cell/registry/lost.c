@@ -14,7 +14,6 @@
 #include "node/cell/machines/discovery.h"
 #include "node/cell/maintenance.h"
 #include "node/cell/registry/manager_private.h"
-#include "node/cell/registry/writeback.h"
 #include "node/cell/requests.h"
 
 #define PATIENCE_TICKS 5u  /* that a cell may need to start, before anybody complains */
@@ -59,9 +58,9 @@ static bool same_urls(const struct cell_file *a, const struct cell_file *b)
 }
 
 /* W2. Who only starts, and hears what it knows, is not disturbed. */
-static void take(struct cell *cell, const struct cell_file *found, bool supersedes)
+static void take(struct cell *cell, const struct cell_file *found, uint64_t rescue_base)
 {
-    if ((registry_in_reach(cell) && !supersedes) || cell->stopping)
+    if (!registration_follows_peer(&cell->plane, !registry_trouble(cell)[0], rescue_base))
         return;
     nodes_learn(cell, found);
     if (same_urls(&cell->file, found))
@@ -112,7 +111,7 @@ static void sought(struct env_job *job)
     struct cell *cell = lost->cell;
     if (seeking->err == OK) {
         lost->trouble[0] = '\0';
-        take(cell, &seeking->file, false);
+        take(cell, &seeking->file, 0);
     }
     if (seeking->ask && seeking->err == OK)
         ask_finish(seeking->ask,
@@ -143,7 +142,7 @@ void request_find(struct ask *ask)
 {
     const char *at = ask_text(ask, "address", RECORD_ADDR_MAX - 1);
     if (at)
-        discover(ask->cell->lost, at, ask);
+        discover(ask->cell->machines.lost, at, ask);
 }
 
 /* --- telling --- */
@@ -158,7 +157,7 @@ static void call(struct cell *cell, uint32_t node)
     json_t *json =
         json_pack("{s:s, s:o, s:o, s:o}", "request", "found", "nodes", cell_nodes_json(&cell->file),
                   "registry", cell_registry_json(&cell->file), "rescue_base",
-                  json_number(writeback_rescue_base(cell)));
+                  json_number(cell->plane.writeback.base));
     call_node(cell, node,
               &(struct call_options){.json = json, .timeout_ms = CALL_MS, .done = told});
 }
@@ -184,11 +183,9 @@ void request_found(struct ask *ask)
     struct cell_file *file = allocated(malloc(sizeof *file));
     *file = ask->cell->file;
     if (discovery_take(ask->json, file)) {
-        if (lost_trouble(ask->cell->lost)[0])
+        if (lost_trouble(ask->cell->machines.lost)[0])
             journal("learned the other nodes' addresses from a node of the cell");
-        take(ask->cell, file,
-             (uint64_t)json_get_integer(ask->json, "rescue_base") >
-                 writeback_rescue_base(ask->cell));
+        take(ask->cell, file, (uint64_t)json_get_integer(ask->json, "rescue_base"));
         ask_done(ask);
     } else {
         ask_fail(ask, ERR_USAGE, "The request does not say where the cell is.");

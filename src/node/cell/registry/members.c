@@ -11,7 +11,6 @@
 #include "node/cell/ports.h"
 #include "node/cell/registry/manager_private.h"
 #include "node/cell/registry/moved.h"
-#include "node/cell/registry/writeback.h"
 #include "node/quarantine.h"
 
 _Static_assert(MEMBERS_MAX == ETCD_MEMBERS_MAX, "the controller sees etcd's whole list");
@@ -393,7 +392,7 @@ static void step(struct registry_manager *manager, enum members_evidence evidenc
         return;
     struct members_facts facts = {.now_ns = cell_now(cell),
                                   .self = cell->file.node,
-                                  .rescued = writeback_was_rescued(cell),
+                                  .rescued = cell->plane.writeback.rescued,
                                   .expel = manager->expelled,
                                   .evidence = evidence,
                                   .cluster_version = manager->cluster_version,

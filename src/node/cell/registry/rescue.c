@@ -56,11 +56,6 @@ static void await(struct rescue *r)
     r->signalled = false;
 }
 
-static enum err needless(const struct rescue *r)
-{
-    return err_say(r->error, ERR_BUSY, "the registry answers: there is nothing to rescue.");
-}
-
 /* --- RR1 --- */
 
 /* The nodes as one of `addresses` knows them; NULL: none of these answers. */
@@ -78,17 +73,6 @@ static json_t *nodes_of(const struct rescue *r, const char *const *addresses)
     return answer;
 }
 
-/* A node that started without the registry does not know the members. */
-static bool had_member(const struct rescue *r, const json_t *node)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    struct record_node record;
-    record_key_number(key, "node", (uint64_t)json_get_integer(node, "number"));
-    const struct registry_item *item = saved_registry_get(&r->refill.saved, key);
-    return json_get_true(node, "registry") ||
-           (item && record_decode_node(item->value, &record) == OK && record.registry);
-}
-
 static enum err members_are_gone(const struct rescue *r)
 {
     const struct cell_file *file = &r->file;
@@ -104,8 +88,10 @@ static enum err members_are_gone(const struct rescue *r)
     json_array_foreach(json_object_get(answer, "nodes"), i, node)
     {
         const char *one[] = {json_get_string(node, "address"), NULL};
-        bool own = json_get_integer(node, "number") == file->node;
-        json_t *runs = err == OK && !own && one[0] && had_member(r, node) ? nodes_of(r, one) : NULL;
+        uint32_t number = (uint32_t)json_get_integer(node, "number");
+        bool must_stop = number != file->node && rescue_must_stop(&r->refill.saved, number,
+                                                                  json_get_true(node, "registry"));
+        json_t *runs = err == OK && must_stop && one[0] ? nodes_of(r, one) : NULL;
         if (runs)
             err = err_say(r->error, ERR_BUSY,
                           "node '%s' is running and is a member of the registry, which recovers "
@@ -197,9 +183,9 @@ static enum err start_member(struct rescue *r, bool alone)
 
 /* --- each kind of registry: OK, it is open and has been read --- */
 
-static bool has_cell(const struct rescue *r)
+static enum err check_found(const struct rescue *r)
 {
-    return saved_registry_get(&r->refill.found, "cell") != NULL;
+    return rescue_check_registry(&r->refill.found, r->error);
 }
 
 /* RR3 */
@@ -222,9 +208,7 @@ static enum err read_member(struct rescue *r)
     enum err err = start_member(r, true);
     disconnect(r);
     r->file.client_port = port;
-    r->from_member = err == OK && has_cell(r);
-    if (r->from_member && r->refill.found.revision >= r->refill.saved.revision)
-        r->refill.saved = r->refill.found;
+    r->from_member = err == OK && rescue_take_member(&r->refill.saved, &r->refill.found);
     bool damaged = err == ERR_REGISTRY && r->falls >= FALLS && port_free(r->file.peer_port);
     return damaged ? OK : err;
 }
@@ -232,8 +216,8 @@ static enum err read_member(struct rescue *r)
 static enum err open_member(struct rescue *r)
 {
     bool member = etcd_data_there(r->dir);
-    if (member && r->file.url_count == 1 && start_member(r, false) == OK && has_cell(r))
-        return needless(r);
+    if (member && r->file.url_count == 1 && start_member(r, false) == OK && check_found(r) != OK)
+        return ERR_BUSY;
     enum err err = member ? read_member(r) : OK;
     if (err == OK)
         err = put_aside(r);
@@ -244,7 +228,7 @@ static enum err open_embedded(struct rescue *r)
 {
     enum err err = registry_embedded_open(&r->loop, r->dir, &r->refill.registry, r->error);
     if (err == OK && refill_read(&r->refill) == OK)
-        return has_cell(r) ? needless(r) : OK;
+        return check_found(r);
     if (err == OK || err == ERR_INDEX)
         err = put_aside(r);
     if (err == OK)
@@ -265,8 +249,8 @@ static enum err check(struct rescue *r)
     if (err != OK)
         return err;
     err = connect_etcd(r, external ? OTHERS_MS : ASK_MS / 2);
-    if (err == OK && has_cell(r))
-        return needless(r);
+    if (err == OK && check_found(r) != OK)
+        return ERR_BUSY;
     return external ? err : OK;
 }
 

@@ -2,13 +2,10 @@
  *
  * rescue.h: the registry has lost its majority or its data, and an administrator lets one stopped
  * node bring it back. It fills a new registry from its member or its saved copy. The other
- * nodes then add what they know more (writeback.h, ../volumes/guard.h).
+ * nodes then add what they know more (core/cell/writeback.h, ../volumes/guard.h).
  *
- * Invariants
- *   RR1  Not while the registry answers, nor while another node with a member runs.
- *   RR2  Revisions in etcd are greater afterwards than any before, so running nodes read it anew.
+ * Invariants, beside those of core/cell/registry_rescue.h
  *   RR3  Registry files that cannot be used go into quarantine.
- *   RR4  The key "cell" is written last, so an interrupted rescue can be repeated.
  *   RR5  A member that was forced to go on alone is only read. etcd then drops log entries that its
  *        database may have applied, and new members, which replay the log, would diverge.
  */

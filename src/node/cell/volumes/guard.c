@@ -14,7 +14,6 @@
 #include "node/cell/calls.h"
 #include "node/cell/machines/clones.h"
 #include "node/cell/registry/manager.h"
-#include "node/cell/registry/writeback.h"
 #include "node/cell/volumes/clone.h"
 #include "node/cell/volumes/flags.h"
 #include "node/cell/volumes/loop.h"
@@ -30,7 +29,7 @@ struct guard_facts host_facts(const struct host *host)
         .self = cell->file.node,
         .stopping = cell->stopping,
         .knows_views = cell->catalog->known && !registry_trouble(cell)[0],
-        .knows_volumes = volume->gone && cell->catalog->known && !writeback_busy(cell),
+        .knows_volumes = volume->gone && cell->catalog->known && !cell->plane.writeback.busy,
         .record = &volume->record,
         .contract = &volume->contract,
         .view = &volume->view,
@@ -38,7 +37,7 @@ struct guard_facts host_facts(const struct host *host)
         .view_revision = volume->view_revision,
         .sound = volume->sound,
         .gone = volume->gone,
-        .may_have_lost = volume->gone && (host->was_registered || writeback_was_rescued(cell)),
+        .may_have_lost = volume->gone && (host->was_registered || cell->plane.writeback.rescued),
         .name_is_taken = namesake && !namesake->record.deleted,
         .state = host->state == HOST_OPEN     ? REPLICA_OPEN
                  : host->state == HOST_CLOSED ? REPLICA_CLOSED
