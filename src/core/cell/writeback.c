@@ -178,7 +178,7 @@ void writeback_tick(struct plane *plane)
 }
 
 /* The saved copy is replaced in a later turn of the loop, so it is read now. */
-static void mark_changed(struct registry_watch *watch, const struct registry_item *item)
+static void rescue_seen(struct registry_watch *watch, const struct registry_item *item)
 {
     struct plane *plane = watch->ctx;
     struct writeback *w = &plane->writeback;
@@ -199,7 +199,7 @@ void writeback_begin(struct plane *plane, writeback_loader *load)
     plane->writeback.load = load;
     catalog_listen(
         &plane->catalog,
-        (struct registry_watch){.prefix = RESCUE_KEY, .changed = mark_changed, .ctx = plane});
+        (struct registry_watch){.prefix = RESCUE_KEY, .changed = rescue_seen, .ctx = plane});
 }
 
 void writeback_end(struct plane *plane)
