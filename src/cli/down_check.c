@@ -6,10 +6,12 @@
 
 #include <stdlib.h>
 
+#include "admin/dry_run.h"
 #include "admin/volume_state.h"
 #include "io/json.h"
 
-#define LOOK_MS      5000 /* longer than a node waits for the replicas */
+#define LOOK_MS      5000  /* longer than a node waits for the replicas */
+#define LOCK_MS      10000 /* longer than it tries the registry */
 #define VOLUMES_TOLD 4u
 
 struct impact {
@@ -85,6 +87,33 @@ static void find_impact(struct impact *impact, const struct cell_home *home, str
     json_decref(status);
 }
 
+static json_t *ask_lock(struct client *client, bool release)
+{
+    return client_ask_work(client,
+                           json_pack("{s:s, s:b}", "request", "stop-lock", "release", release),
+                           &(struct cell_work){.timeout_ms = LOCK_MS});
+}
+
+static bool is_safe(const struct impact *impact)
+{
+    return !impact->needs.len && !impact->doubt.len;
+}
+
+/* Only this check counts. The one before it keeps a node that must wait from blocking others. */
+static void confirm_under_lock(struct impact *impact, const struct cell_home *home,
+                               struct client *client)
+{
+    json_t *answer = ask_lock(client, false);
+    if (answer_ok(answer))
+        find_impact(impact, home, client);
+    else
+        text_add(&impact->doubt, "%s",
+                 answer ? answer_text(answer, "error") : "the node does not answer");
+    if (answer_ok(answer) && !is_safe(impact))
+        json_decref(ask_lock(client, true));
+    json_decref(answer);
+}
+
 static int conclude(const struct impact *impact, bool refuses)
 {
     if (refuses && impact->needs.len)
@@ -114,6 +143,8 @@ int down_check(const struct arguments *arguments, const char *path)
     struct client own; /* a late answer must not be taken for that to the stop */
     if (impact.node && client_open(&own, path)) {
         find_impact(&impact, home, &own);
+        if (refuses && is_safe(&impact) && !dry_run(arguments))
+            confirm_under_lock(&impact, home, &own);
         client_close(&own);
     } else {
         text_add(&impact.doubt, "its home cannot be read");

@@ -309,15 +309,14 @@ enum err quarantine_acknowledge(const char *root, const char *id, struct store_e
     return err;
 }
 
-static struct expiry expiry_of(const json_t *description, const char *held)
+static struct expiry expiry_of(const json_t *description)
 {
     json_int_t left = json_get_integer(description, "left_s");
-    return (struct expiry){
-        .left_s = left > 0 ? (uint64_t)left : 0,
-        .held = json_get_true(description, "held"),
-        .has_chunks =
-            is_kind(description, QUARANTINE_CHUNKS) || is_kind(description, QUARANTINE_OBJECTS),
-        .volume_held = !held || (held[0] && strstr(held, json_get_string(description, "uuid")))};
+    return (struct expiry){.left_s = left > 0 ? (uint64_t)left : 0,
+                           .held = json_get_true(description, "held"),
+                           .has_chunks = is_kind(description, QUARANTINE_CHUNKS) ||
+                                         is_kind(description, QUARANTINE_OBJECTS),
+                           .uuid = json_get_string(description, "uuid")};
 }
 
 /* QU2 */
@@ -327,8 +326,8 @@ static void age_entry(const char *root, const char *id, uint64_t seconds, const 
     enum err err = OK;
     json_t *description = load_description(root, id);
     if (description && !json_get_true(description, "released")) {
-        struct expiry entry = expiry_of(description, held);
-        uint64_t left = expiry_after(entry, seconds);
+        struct expiry entry = expiry_of(description);
+        uint64_t left = expiry_after(entry, seconds, held);
         json_object_set_new(description, "left_s", json_number(left));
         if (left == 0) {
             journal("quarantine: %s has expired, and is deleted", id);

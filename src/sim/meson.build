@@ -19,7 +19,7 @@ sim_sources += files('volume/system_volume.c', 'volume/volume_acts.c', 'volume/v
 sim_sources += files('cluster/append_watch.c', 'cluster/cluster_appenders.c', 'cluster/cluster_away.c', 'cluster/cluster_chunks.c', 'cluster/cluster_cold.c', 'cluster/cluster_data_nodes.c', 'cluster/cluster_editor.c', 'cluster/cluster_client.c', 'cluster/cluster_contract.c', 'cluster/cluster_hoard.c', 'cluster/cluster_inspect.c', 'cluster/cluster_lazy.c', 'cluster/cluster_limits.c', 'cluster/cluster_locks.c',
   'cluster/cluster_node.c', 'cluster/cluster_past.c', 'cluster/cluster_places.c', 'cluster/cluster_rot.c', 'cluster/cluster_sole.c', 'cluster/cluster_transaction.c', 'cluster/cluster_turns.c',
   'cluster/cluster_view.c', 'cluster/system_primary.c')
-sim_sources += files('cluster/cluster_tolerance.c')
+sim_sources += files('cluster/cluster_rescue.c', 'cluster/cluster_tolerance.c')
 sim_sources += files('cluster/cluster_accidents.c', 'cluster/home.c')
 # the machines that mount it
 sim_sources += files('cluster/cluster_absence.c', 'cluster/cluster_agent.c', 'cluster/cluster_grants.c', 'cluster/cluster_receipts.c',
@@ -29,6 +29,7 @@ sim_sources += files('volumes/system_volumes.c', 'volumes/volumes_client.c')
 # a volume that moves between cells
 sim_sources += files('cells/cells_moves.c', 'cells/cells_node.c', 'cells/system_cells.c')
 # the control plane of a cell
+sim_sources += files('control/owners.c', 'control/quarantine.c', 'control/stops.c', 'control/stores.c')
 sim_sources += files('control/admins.c', 'control/machine.c', 'control/oracle.c', 'control/registers.c', 'control/replicas.c',
   'control/settled.c', 'control/system_control.c')
 sim_sources += files('control/joins.c', 'control/rescues.c', 'control/standing.c')

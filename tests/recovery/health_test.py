@@ -114,6 +114,18 @@ class Health(site.Case):
         self.assertTrue(second.is_running())
         self.assertIn('warning: this can stop the volume v', second.run('down', second.home, '--dry-run').stderr)
 
+    def test_only_one_of_simultaneous_safe_stops_passes(self):
+        nodes = self.cell(3)
+        nodes[0].create('v')
+        until('each may stop', lambda: all(node.succeeds('down', node.home, '--if-safe', '--dry-run') for node in nodes))
+        for node in nodes:
+            node.release()
+        passed = site.together(lambda node: node.succeeds('down', node.home, '--if-safe'), nodes)
+        self.assertEqual(sorted(passed), [False, False, True])
+        nodes[passed.index(True)].up()
+        other = nodes[passed.index(False)]
+        until('the lock is free', lambda: other.succeeds('down', other.home, '--if-safe'))
+
     def test_what_fills_a_disk(self):
         disk, node, local = self.disk('disk'), self.machine('node'), self.machine('local')
         node.home, local.home = f'{disk}/node', f'{disk}/local'

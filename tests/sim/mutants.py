@@ -120,6 +120,9 @@ PRIMARY = (
     'any_prefers_late',
     'any_never_retries',
     'queued_change_unseen',
+    'rescue_needless',
+    'rescue_takes_oldest',
+    'rescue_ignores_view',
     'tolerance_ignores_lag',
     'tolerance_ignores_registry',
 )

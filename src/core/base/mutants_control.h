@@ -16,6 +16,12 @@
     X(barrier_not_awaited, "a name is looked up in a catalog that lags")                     \
     X(placement_unclaimed, "two primaries give a node replicas without seeing each other")   \
     X(repair_abandoned, "a copy is given up after `replace`, although it makes progress")    \
+    X(rescue_needless, "a volume is rescued although a member has all changes")              \
+    X(rescue_takes_oldest, "a rescue continues with the replica that lacks the most")        \
+    X(rescue_ignores_view, "a rescue replaces a view that is newer than its survey")         \
+    X(damaged_member_replaced, "a damaged store is replaced while its view counts on it")    \
+    X(held_chunks_expire, "chunks leave quarantine while another node holds their replica")  \
+    X(amendment_beside_fault, "a Byzantine replica is replaced while another is down")       \
     X(primaries_unbalanced, "the primary role never moves to a node with fewer")             \
     X(choice_ignored, "balancing moves a primary that an administrator chose")
 

@@ -113,7 +113,7 @@ static void transport_ended(void *ctx)
 {
     struct cell *cell = ctx;
     cell->transport = NULL;
-    signer_free(cell->signer);
+    signer_free(cell->hosts.signer);
     control_stop_listening(cell->control);
     save_file(cell);
     save_state(cell, 0);

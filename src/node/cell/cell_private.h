@@ -25,6 +25,7 @@
 #include "node/cell/gate.h"
 #include "node/cell/machines/state.h"
 #include "node/cell/partition.h"
+#include "node/cell/volumes/hosts.h"
 #include "node/cell_file.h"
 #include "node/home.h"
 #include "node/journal.h"
@@ -36,8 +37,7 @@
 #define CELL_PUBLIC_ASKS 64u  /* of them, of all strangers, and of all guests */
 #define CELL_CALLS_MAX   512u /* questions to other nodes under way */
 #define CELL_WAITERS_MAX 32u
-#define CELL_ANSWER_MS   5000u     /* another node's answer */
-#define CELL_LEFT_S      (10 * 60) /* a replica that went elsewhere is kept so long */
+#define CELL_ANSWER_MS   5000u /* another node's answer */
 
 struct host;
 struct ask;
@@ -86,9 +86,7 @@ struct cell {
     struct plane plane;
     struct catalog *catalog; /* the plane's */
 
-    struct host *hosts;
-    uint32_t host_count;
-    struct host *opening; /* one at a time */
+    struct cell_hosts hosts;
 
     struct { /* ask.c */
         struct ask *first;
@@ -108,10 +106,8 @@ struct cell {
         uint32_t probes;
     } home_disk;
     uint64_t started_ns;
-    int64_t started;       /* since 1970, in seconds */
-    struct signer *signer; /* volumes/trusted.h; NULL: nobody needed it yet */
-    uint32_t lies;         /* in which ways: enum lie; corrupt.h */
-    bool stopping, hosts_stopped;
+    int64_t started; /* since 1970, in seconds */
+    bool stopping;
     int exit_code;
 };
 
@@ -172,20 +168,6 @@ struct cell_volume *volume_to_mount(const struct cell *cell, const char *text);
 /* May this role see that the volume is there? A guest only sees those that are open to guests, and
  * a restricted client none: see access_shows. */
 bool volume_shown(const struct cell_volume *volume, enum gate_role role);
-
-/* --- hosts.c --- */
-/* From this home: the volumes it has replicas of, before the registry has said anything. */
-void hosts_load(struct cell *cell);
-/* What the registry says of the volume has changed. */
-void host_follow(struct cell *cell, struct cell_volume *volume);
-void host_deliver(struct cell *cell, uint32_t from, const struct message *message);
-void hosts_lost(struct cell *cell, uint32_t peer);
-void hosts_stop(struct cell *cell); /* then cell->hosts_stopped, and stop_further */
-struct replica_manager *
-host_manager(const struct cell_volume *volume); /* NULL: it does not run here */
-struct store *host_store(const struct cell_volume *volume);
-const char *host_trouble(const struct cell_volume *volume); /* "" or a sentence */
-void hosts_tidy(struct cell *cell); /* removes what is not needed any more */
 
 /* --- inbox.c --- */
 void inbox_deliver(void *ctx, uint32_t from, struct bytes bytes);

@@ -23,7 +23,7 @@ void corrupt_host(struct host *host)
 {
     host_recall(host);
     if (host->liar)
-        liar_set(host->liar, host->cell->lies);
+        liar_set(host->liar, host->cell->hosts.lies);
 }
 
 /* 0: there is no such way. */
@@ -66,14 +66,14 @@ void request_corrupt(struct ask *ask)
                  "forged, old.");
         return;
     }
-    cell->lies = json_get_true(ask->json, "on") ? lies : 0;
-    for (struct host *host = cell->hosts; host; host = host->next)
+    cell->hosts.lies = json_get_true(ask->json, "on") ? lies : 0;
+    for (struct host *host = cell->hosts.first; host; host = host->next)
         corrupt_host(host);
-    journal(cell->lies ? "is Byzantine from now on, on request" : "is no longer Byzantine");
+    journal(cell->hosts.lies ? "is Byzantine from now on, on request" : "is no longer Byzantine");
     ask_done(ask);
 }
 
 uint64_t corrupt_value(const struct cell *cell, uint64_t value, uint32_t to)
 {
-    return cell->lies ? checksum64(&value, sizeof value, to) | 1 : value;
+    return cell->hosts.lies ? checksum64(&value, sizeof value, to) | 1 : value;
 }

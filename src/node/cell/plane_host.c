@@ -122,8 +122,7 @@ static void volume_changed(void *ctx, struct cell_volume *volume, struct volume_
     if (change.vanished && volume->record.deleted)
         cell_chunks_purge(cell, volume);
     if (change.redefined && volume->host && trusts_nobody(volume)) {
-        volume->host->restart = true; /* all at once: they have to agree on it */
-        volume->host->restart_ns = 0;
+        hosting_restart(&volume->host->hosting); /* all at once: they have to agree on it */
     }
     if (volume->host || !change.vanished)
         host_follow(cell, volume);

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 
 #include "core/base/text.h"
-#include "core/cell/edit.h"
+#include "core/cell/expiry.h"
 #include "io/json.h"
 #include "io/uv/thread_pool.h"
 #include "node/cell/cell_private.h"
@@ -22,13 +22,14 @@
 struct quarantined {
     struct cell *cell;
     struct thread_pool *worker; /* its own, because a data disk may hang */
-    bool looks, publishes;
-    json_t *shown; /* the rows of quarantine_list; NULL: not known yet */
+    bool looks;
+    struct expiry_summary summary; /* of `shown` */
+    json_t *shown;                 /* the rows of quarantine_list; NULL: not known yet */
     /* the job's */
     struct env_job job;
-    json_t *listed;             /* NULL: as shown */
-    struct text held;           /* the values of all nodes' keys, */
-    bool knows_held;            /* if the registry has told them */
+    json_t *listed;    /* NULL: as shown */
+    const char *holds; /* of expiry_holds, in `held` */
+    struct text held;
     uint64_t ticks, changes[2]; /* of the folders, at the last two looks */
 };
 
@@ -63,8 +64,7 @@ static void look(struct env_job *job)
     json_t *roots = quarantine_roots(q->cell->home.path);
     bool ages = ++q->ticks % AGE_TICKS == 0;
     for (size_t i = 0; ages && i < json_array_size(roots); i++)
-        quarantine_age(json_string_value(json_array_get(roots, i)), AGE_TICKS,
-                       q->knows_held ? text_string(&q->held) : NULL);
+        quarantine_age(json_string_value(json_array_get(roots, i)), AGE_TICKS, q->holds);
     uint64_t changes = changes_in(roots);
     if (ages || changes != q->changes[0] || changes != q->changes[1])
         q->listed = list_all(roots);
@@ -79,69 +79,19 @@ static void looked(struct env_job *job)
         json_decref(q->shown);
         q->shown = q->listed;
         q->listed = NULL;
+        text_free(&q->summary.text);
+        for (size_t i = 0; i < json_array_size(q->shown); i++) {
+            const json_t *row = json_array_get(q->shown, i);
+            expiry_summarise(&q->summary, json_get_string(row, "uuid"), json_get_true(row, "held"));
+        }
     }
     q->looks = false;
 }
 
-static const struct key_entry *entry_of(const struct quarantined *q, uint32_t node)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    return catalog_key(q->cell->catalog, record_key_number(key, "quarantine", node));
-}
-
-/* Of this node's key; empty: it shall have none. */
-static struct text own_value(const struct quarantined *q)
-{
-    struct text value = {0};
-    if (json_array_size(q->shown))
-        text_add(&value, "1");
-    for (size_t i = 0; i < json_array_size(q->shown); i++) {
-        const json_t *row = json_array_get(q->shown, i);
-        const char *uuid = json_get_string(row, "uuid");
-        if (json_get_true(row, "held") && !strstr(text_string(&value), uuid))
-            text_add(&value, " %.32s", uuid);
-    }
-    return value;
-}
-
-static bool is_published(const struct quarantined *q)
-{
-    struct text value = own_value(q);
-    bool same =
-        strcmp((const char *)entry_of(q, q->cell->file.node)->value.data, text_string(&value)) == 0;
-    text_free(&value);
-    return same;
-}
-
-static enum err publish(struct edit *edit)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    struct text value = own_value(edit->cell->quarantined);
-    record_key_number(key, "quarantine", edit->cell->file.node);
-    if (value.len)
-        edit_put_text(edit, key, text_string(&value));
-    else
-        edit_delete(edit, key);
-    text_free(&value);
-    return OK;
-}
-
-static void published(struct edit *edit, enum err err)
-{
-    (void)err; /* the next tick looks again */
-    edit->cell->quarantined->publishes = false;
-    free(edit);
-}
-
 static void begin_looking(struct quarantined *q)
 {
-    const struct cell *cell = q->cell;
     text_free(&q->held);
-    q->held = own_value(q);
-    for (const struct cell_node *n = cell->catalog->nodes;
-         n < cell->catalog->nodes + cell->catalog->node_count; n++)
-        text_add(&q->held, " %s", (const char *)entry_of(q, n->record.number)->value.data);
-    q->knows_held = cell->catalog->filled;
+    q->holds = expiry_holds(&q->summary, q->cell->catalog, &q->held);
     q->looks = true;
     thread_pool_submit(q->worker, &q->job);
 }
@@ -151,10 +101,8 @@ void quarantined_tick(struct cell *cell)
     struct quarantined *q = cell->quarantined;
     if (!q->looks)
         begin_looking(q);
-    if (q->publishes || !cell->catalog->known || !q->shown || is_published(q))
-        return;
-    q->publishes = true;
-    edit_begin(edit_new(sizeof(struct edit), &cell->plane, publish, published));
+    if (q->shown)
+        expiry_publish(&q->summary, &cell->plane);
 }
 
 json_t *quarantined_report(const struct cell *cell)
@@ -164,7 +112,8 @@ json_t *quarantined_report(const struct cell *cell)
     uint64_t bytes = 0;
     for (const struct cell_node *n = cell->catalog->nodes;
          n < cell->catalog->nodes + cell->catalog->node_count; n++)
-        if (n->record.number != cell->file.node && entry_of(q, n->record.number)->revision)
+        if (n->record.number != cell->file.node &&
+            expiry_key(cell->catalog, n->record.number)->revision)
             json_array_append_new(elsewhere, json_string(n->record.name));
     for (size_t i = 0; i < json_array_size(q->shown); i++) {
         json_t *row = json_array_get(q->shown, i);

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * quarantined.h: a running node ages its quarantine (node/quarantine.h), and reports it. While it
- * has entries, the registry has the key quarantine/NODE, so that every node's status shows that.
- * Its value is "1", and the UUIDs of the volumes of which the node holds a replica.
+ * quarantined.h: a running node ages its quarantine (node/quarantine.h), and reports it.
  */
 #ifndef PACTFS_NODE_CELL_QUARANTINED_H
 #define PACTFS_NODE_CELL_QUARANTINED_H

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/cell/candidates.h"
 #include "core/cell/members.h"
 #include "core/cell/presence.h"
 #include "core/contract/pages.h"
@@ -604,19 +605,6 @@ static void add_live(json_t *json, const struct rm_status *status, struct store 
     json_decref(live);
 }
 
-static uint32_t spares_of(const struct cell *cell, const struct cell_volume *volume)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
-        uint32_t node = cell->catalog->nodes[i].record.number;
-        if (node_alive(cell, node) && !cell->catalog->nodes[i].record.leaving &&
-            !node_read_only(cell, node) && !volume_names(volume, node) &&
-            placement_allows(&volume->on, node))
-            count++;
-    }
-    return count;
-}
-
 json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
 {
     struct places_view view;
@@ -628,7 +616,9 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
         json_array_append_new(replicas, replica_json(cell, &view, &at[i]));
     json_object_set_new(json, "ok", json_true());
     json_object_set_new(json, "replicas", replicas);
-    json_object_set_new(json, "spares", json_number(spares_of(cell, volume)));
+    json_object_set_new(
+        json, "spares",
+        json_number(candidate_spares(cell->catalog, volume, cell->home_disk.read_only)));
     json_object_set_new(json, "registry", json_boolean(registry_trouble(cell)[0] == '\0'));
     if (host_manager(volume))
         json_object_set_new(json, "generation", json_number(volume->host->lineage.view.number));
@@ -636,7 +626,7 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
         json_object_set_new(json, "trouble", json_string(host_trouble(volume)));
     if (volume->host && cell->home_disk.read_only)
         json_object_set_new(json, "read_only", json_true());
-    if (volume->host && volume->host->damaged)
+    if (volume->host && volume->host->hosting.damaged)
         json_object_set_new(json, "damaged_log", json_true());
     if (view.known && host_scrub_failed(volume->host))
         json_object_set_new(json, "scrub_failed", json_true());

@@ -23,6 +23,7 @@
 #include "node/cell/commands.h"
 #include "node/cell/corrupt.h"
 #include "node/cell/groups.h"
+#include "node/cell/health/vitals.h"
 #include "node/cell/labels/labels.h"
 #include "node/cell/machines/clock.h"
 #include "node/cell/machines/clones.h"
@@ -394,6 +395,8 @@ static const struct row rows[] = {
     {{"log", SINCE_0_2, REQUEST_REPEATABLE | REQUEST_LOCAL,
       {MAY(TEXT, "level"), MAY(TEXT, "slow")}},
      GATE_NODE, AT_ONCE, request_log},
+    {{"stop-lock", SINCE_0_5, REQUEST_LOCAL, {MAY(FLAG, "release")}},
+     GATE_NODE, URGENT_COMMAND, request_stop_lock},
     {{"stop", SINCE_0_1, REQUEST_REPEATABLE | REQUEST_LOCAL, {MAY(UNUSED, "force")}},
      GATE_NODE, URGENT_COMMAND, request_stop},
 };

@@ -160,6 +160,7 @@ struct cluster {
     struct cluster_chunks *chunks;       /* see cluster_chunks.h, likewise */
     struct cluster_limits *limits;       /* see cluster_limits.c, likewise */
     struct cluster_tolerance *tolerance; /* see cluster_tolerance.h, likewise */
+    struct cluster_rescues *rescues;     /* likewise */
     struct cluster_accidents *accidents; /* likewise */
 };
 

@@ -60,6 +60,7 @@
  *          sole            1: the one node has the smallest replica manager (cluster_sole.c)
  *          chunks, chunks-after-ms   see cluster_chunks.h
  *          tolerance       1: nodes fail as far as the volume's health allows: cluster_tolerance.h
+ *          rescues         1: nodes are lost, and the volume is rescued: cluster_rescue.h
  *          messages        1: each message is in the transcript; 2: heartbeats, too
  *          segment-bytes, overlay-bytes, replay-bytes, pending-bytes, clean-percent,
  *          spare-segments, unsynced-ms, pad, again   as of the system volume
@@ -75,6 +76,7 @@
 #include "sim/cluster/cluster_contract.h"
 #include "sim/cluster/cluster_lazy.h"
 #include "sim/cluster/cluster_past.h"
+#include "sim/cluster/cluster_rescue.h"
 #include "sim/cluster/cluster_tolerance.h"
 #include "sim/scenario/contract.h"
 
@@ -106,7 +108,7 @@ static const char *const option_keys[] = {
     "cells",          "moves-ms",        "step-faults",  "appenders",       "sharing",
     "chunks",         "chunks-after-ms", "chunks-least", "chunk-faults-ms", "cold-data",
     "cold-s3",        "data-nodes",      "racks",        "distance-ms",     "restricted",
-    "grace-ms",       "no-journal",      "tolerance",    "guarded",
+    "grace-ms",       "no-journal",      "tolerance",    "guarded",         "rescues",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -162,6 +164,7 @@ static const char *refuses(const struct scenario *s)
         return "of what was given up in a tree nobody knows the numbers: patience-ms = 0";
     const char *why = absence_refuses(s);
     why = why ? why : accidents_refuse(s);
+    why = why ? why : rescues_refuse(s);
     return why ? why : cluster_chunks_refuses(s);
 }
 
@@ -315,6 +318,8 @@ static bool begin(struct cluster *cluster)
         cluster_chunks_begin(cluster);
     if (good)
         tolerance_begin(cluster);
+    if (good)
+        rescues_begin(cluster);
     return good;
 }
 
@@ -329,6 +334,7 @@ static void cluster_free(struct system *system)
     past_end_all(cluster);
     limits_end(cluster);
     tolerance_end(cluster);
+    rescues_end(cluster);
     cluster_chunks_end(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_free(&cluster->nodes[i]);
@@ -552,6 +558,8 @@ static bool at_rest(struct system *system)
         why = locks_unrest(cluster);
     if (!why)
         why = limits_unrest(cluster);
+    if (!why)
+        why = rescues_unrest(cluster);
     if (why && why != cluster->unrest)
         run_say(system->run, "run", "not at rest: %s", why);
     cluster->unrest = why;

@@ -119,7 +119,7 @@ static void draw_contract(struct admin *admin, const struct cell_volume *volume)
         (void)snprintf(witness, sizeof witness, "%s", admin->world->nodes[any_node(admin)].name);
     if (votes)
         (void)snprintf(admin->contract, sizeof admin->contract,
-                       "preset = mirror\nwitness = %s\nreplace = %us", witness, replace_s);
+                       "preset = mirror\nwitness = %s\nreplace = never", witness);
     else
         (void)snprintf(admin->contract, sizeof admin->contract,
                        "preset = %s\nreplicas = %u\nreplace = %us\n%s", chunks ? "large" : "strong",

@@ -12,6 +12,8 @@
 #include "core/base/assert.h"
 #include "core/cell/barrier.h"
 #include "core/cell/command.h"
+#include "core/cell/stop_lock.h"
+#include "sim/control/stores.h"
 #include "sim/registry/registry.h"
 #include "sim/run/system.h"
 
@@ -52,6 +54,9 @@ struct machine {
     struct registry *connection;
     struct env_timer tick, replicas_tick, retire;
     struct host *hosts;
+    struct expiry_summary summary;
+    struct stop_lock stop_lock;
+    uint64_t may_stop_until; /* it has been told that it has that lock */
 };
 
 /* The oracle's own reading of the registry, and the replicas' disks. */
@@ -68,6 +73,7 @@ struct volume_state {
     struct copy {
         uint32_t node;
         uint64_t done_ns, advanced_ns;
+        uint64_t damaged_in; /* the view in which its store was damaged; 0: it is intact */
     } copies[GROUP_MAX];
 };
 
@@ -120,6 +126,11 @@ struct world {
     uint32_t invitation_count, invitation_room, applicants;
     struct volume_state *volumes;
     uint32_t volume_count, volume_room;
+    struct owners *owners; /* or NULL */
+    uint32_t chartered;    /* the index of their volume */
+    struct quarantine_pair pairs[QUARANTINE_ENTRIES];
+    uint32_t pair_count;
+    uint32_t stopper; /* the node in the key `stopping`, or 0 */
     uint64_t healed_ns;
     uint32_t settled_s; /* for so long the controllers have had nothing to do */
 
@@ -138,11 +149,14 @@ static inline uint64_t world_option(const struct world *world, const char *key, 
     return scenario_option_number(world->system.run->scenario, key, otherwise);
 }
 
-/* A volume's UUID begins with its index. */
+/* A volume's UUID begins with its index, unless it is the digest of a charter. */
 static inline struct volume_state *volume_state(const struct world *world, const uint8_t uuid[16])
 {
     uint32_t index;
     memcpy(&index, uuid, sizeof index);
+    if (world->owners &&
+        memcmp(uuid, world->volumes[world->chartered].record.identity.uuid, 16) == 0)
+        index = world->chartered;
     INVARIANT(index < world->volume_count);
     return &world->volumes[index];
 }
@@ -186,12 +200,26 @@ void rescues_run(struct world *world);
 
 /* --- replicas.c --- */
 
+struct machine *machine_with(const struct plane *plane, uint32_t number); /* or NULL */
+struct copy *copy_on(const struct plane *plane, const struct cell_volume *volume, uint32_t node);
 void replicas_follow(void *ctx, struct cell_volume *volume, struct volume_change change);
 void replicas_tick(struct env_timer *timer);
 void replicas_free(struct machine *machine);
 bool replicas_status(struct plane *plane, const struct cell_volume *volume, struct rm_status *out);
 void replicas_hand_over(struct plane *plane, struct cell_volume *volume, uint32_t to,
                         enum successor_history successor);
+
+/* --- stops.c --- */
+
+void stops_tick(struct machine *machine);
+void stops_check(struct world *world, struct bytes value); /* the key changes */
+
+/* --- owners.c --- */
+
+void owners_begin(struct world *world);
+/* For the oracle: the record of their volume changes. */
+void owners_check(struct world *world, const struct record_volume *before,
+                  const struct record_volume *next);
 
 /* --- admins.c --- */
 

@@ -128,6 +128,8 @@ static void tick(struct env_timer *timer)
     standing_check(machine);
     rescues_sample(machine);
     plane_tick(plane);
+    quarantine_tick(machine);
+    stops_tick(machine);
     machine->env->ops->timer_start(machine->env, timer, PLANE_TICK_NS);
 }
 
@@ -224,6 +226,8 @@ void machine_stop(struct machine *machine, bool orderly)
     joins_lose(machine->world, machine);
     edits_abandon(plane);
     replicas_free(machine);
+    machine->stop_lock = (struct stop_lock){0};
+    machine->may_stop_until = 0;
     machine->saved = plane->catalog.keys;
     plane->catalog.keys = (struct keys){0};
     catalog_free(&plane->catalog);

@@ -145,6 +145,8 @@ static void write_volume(struct commit *commit, struct volume_state *volume, str
     arena_init(&arena);
     INVARIANT(record_decode_volume(value, &arena, &next) == OK);
     INVARIANT(contract_parse(next.contract, &volume->contract, &fault) == OK);
+    if (next.charter.len)
+        owners_check(world, &volume->record, &next);
     arena_free(&arena);
     next.contract = next.charter = (struct bytes){NULL, 0};
     check_subject(commit, volume);
@@ -268,6 +270,8 @@ void oracle_commits(void *ctx, const struct registry_write *writes, size_t count
         const char *last = strrchr(writes[i].key, '/');
         if (key_begins(writes[i].key, "node/"))
             write_node(&commit, (uint32_t)strtoul(last + 1, NULL, 10), writes[i].value);
+        else if (strcmp(writes[i].key, "stopping") == 0)
+            stops_check(world, writes[i].value);
         else if (last && record_uuid(last + 1, uuid))
             write_of_volume(&commit, &writes[i], volume_state(world, uuid));
     }

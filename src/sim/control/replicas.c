@@ -12,12 +12,6 @@
 
 #define STEP_NS (250 * CELL_MS)
 
-struct host {
-    struct host *next;
-    struct cell_volume *volume;
-    bool proposing;
-};
-
 struct proposal {
     struct edit edit;
     uint8_t uuid[16];
@@ -26,7 +20,7 @@ struct proposal {
     bool hands_over;
 };
 
-static struct machine *machine_with(const struct plane *plane, uint32_t number)
+struct machine *machine_with(const struct plane *plane, uint32_t number)
 {
     INVARIANT(number < NUMBERS_MAX);
     struct machine *machine = machine_of(plane)->world->nodes[number].machine;
@@ -38,20 +32,9 @@ static bool is_witness(const struct plane *plane, const struct cell_volume *volu
     return contract_same_node(volume->contract.witness, catalog_node_name(&plane->catalog, node));
 }
 
-static bool has_replica(const struct plane *plane, const struct cell_volume *volume)
-{
-    return volume_is_live(volume) && volume_names(volume, plane->catalog.self);
-}
-
-/* The node runs, and has heard that it shall have a replica. */
 static bool takes_part(const struct plane *plane, const struct cell_volume *volume, uint32_t node)
 {
-    const struct machine *machine = machine_with(plane, node);
-    const struct cell_volume *theirs =
-        machine_runs(machine)
-            ? catalog_volume(&machine->plane->catalog, volume->record.identity.uuid)
-            : NULL;
-    return theirs && has_replica(machine->plane, theirs);
+    return store_is_open(machine_with(plane, node), volume->record.identity.uuid);
 }
 
 /* --- views --- */
@@ -108,8 +91,7 @@ void replicas_hand_over(struct plane *plane, struct cell_volume *volume, uint32_
 
 /* --- copies --- */
 
-static struct copy *copy_on(const struct plane *plane, const struct cell_volume *volume,
-                            uint32_t node)
+struct copy *copy_on(const struct plane *plane, const struct cell_volume *volume, uint32_t node)
 {
     struct volume_state *state =
         volume_state(machine_of(plane)->world, volume->record.identity.uuid);
@@ -139,7 +121,7 @@ static void lead(struct plane *plane, const struct cell_volume *volume)
     struct view view = volume->view;
     for (uint32_t i = volume->view.count; i-- > 0;) {
         uint32_t node = volume->view.members[i];
-        bool is_away = !places_vote(volume) && !machine_runs(machine_with(plane, node));
+        bool is_away = !places_vote(volume) && !takes_part(plane, volume, node);
         if (node != view.primary && (is_away || !volume_names(volume, node)))
             view_remove(&view, node);
     }
@@ -152,19 +134,18 @@ static void lead(struct plane *plane, const struct cell_volume *volume)
         propose(plane, volume, view, false);
 }
 
-static void step(struct plane *plane, const struct cell_volume *volume)
+static void step(struct plane *plane, const struct cell_volume *volume, bool founds)
 {
     uint32_t self = plane->catalog.self;
     struct view view = volume->view;
     if (!view.number) {
-        if (volume->record.replicas[0] == self && advance_copy(plane, volume, self))
+        if (founds && advance_copy(plane, volume, self))
             propose(plane, volume, (struct view){.primary = self, .count = 1, .members = {self}},
                     false);
     } else if (view.primary == self) {
         lead(plane, volume);
     } else if (view_has(&view, self) && !is_witness(plane, volume, self) &&
-               (!machine_runs(machine_with(plane, view.primary)) ||
-                !volume_names(volume, view.primary))) {
+               (!takes_part(plane, volume, view.primary) || !volume_names(volume, view.primary))) {
         view.primary = self;
         propose(plane, volume, view, false);
     }
@@ -176,9 +157,12 @@ void replicas_tick(struct env_timer *timer)
     struct plane *plane = machine->plane;
     for (struct host **link = &machine->hosts, *host; (host = *link) != NULL;) {
         struct cell_volume *volume = host->volume;
-        if (has_replica(plane, volume)) {
-            if (plane->catalog.known && !host->proposing)
-                step(plane, volume);
+        bool founds = store_step(machine, host);
+        if (host->open && plane->catalog.known && !host->proposing && !trusts_nobody(volume))
+            step(plane, volume, founds);
+        /* The system "primary" has the guard, which keeps a closed replica for longer. */
+        if (host->open ||
+            (!volume->gone && !volume->record.deleted && volume_names(volume, machine->number))) {
             link = &host->next;
             continue;
         }
@@ -209,7 +193,7 @@ static struct rm_peer peer_of(const struct plane *plane, const struct cell_volum
 bool replicas_status(struct plane *plane, const struct cell_volume *volume, struct rm_status *out)
 {
     uint32_t self = plane->catalog.self;
-    if (!volume->host || !has_replica(plane, volume))
+    if (!volume->host || !volume->host->open)
         return false;
     out->view = volume->view;
     out->member = view_has(&volume->view, self);
@@ -230,15 +214,16 @@ void replicas_follow(void *ctx, struct cell_volume *volume, struct volume_change
 {
     struct machine *machine = ctx;
     struct rm_place places[GROUP_MAX];
-    if (change.vanished || !has_replica(machine->plane, volume))
+    if (change.vanished || (!volume->host && !hosting_is_due(&machine->plane->catalog, volume)))
         return;
     if (!volume->host) {
         volume->host = zalloc(sizeof *volume->host);
         *volume->host = (struct host){.next = machine->hosts, .volume = volume};
         machine->hosts = volume->host;
     }
+    (void)store_step(machine, volume->host); /* the next tick founds it */
     for (uint32_t i = places_of(machine->plane, volume, places); i-- > 0;)
-        if (places[i].node == machine->number &&
+        if (volume->revision && places[i].node == machine->number &&
             places[i].witness != places_witness_here(&machine->plane->catalog, volume))
             run_broken(machine->world->system.run, "placement",
                        "node %u and the manager of %s differ on whether it is the witness",
@@ -253,4 +238,6 @@ void replicas_free(struct machine *machine)
         free(host);
     }
     machine->hosts = NULL;
+    text_free(&machine->summary.text);
+    machine->summary.publishing = false;
 }

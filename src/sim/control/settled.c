@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/cell/candidates.h"
 #include "sim/control/control.h"
 
 struct judgement {
@@ -108,12 +109,35 @@ static bool is_balanced(const struct judgement *j)
             continue;
         if (j->primaries[node] + 2 <= j->primaries[primary])
             return fails(j, "has a backup with far fewer primaries", node);
-        for (uint32_t spare = 1; spare <= j->world->last_number; spare++)
+        for (uint32_t spare = 1; volume->contract.replace_ns && spare <= j->world->last_number;
+             spare++)
             if (nodes[spare].replicas + 2 <= nodes[node].replicas && is_spare(j, spare) &&
                 !shares_rack(j, spare, node) && !j->in_move[node] && !j->in_move[spare])
                 return fails(j, "could move to a far emptier node", spare);
     }
     return true;
+}
+
+/* As its primary would answer an administrator. */
+static bool knows_candidates(const struct judgement *j)
+{
+    const struct volume_state *volume = j->volume;
+    const uint32_t primary = volume->view.primary;
+    if (!runs(j->world, primary))
+        return fails(j, "has no primary", primary);
+    struct plane *plane = j->world->nodes[primary].machine->plane;
+    const struct cell_volume *row = catalog_volume(&plane->catalog, volume->record.identity.uuid);
+    struct store_error why;
+    uint32_t spares = 0;
+    for (uint32_t n = 1; row && n <= j->world->last_number; n++) {
+        bool is_member = view_has(&volume->view, n);
+        spares += is_fit(j, n) && !has_replica(volume, n);
+        if ((is_member || n == 1) &&
+            (candidate_may_lead(plane, row, n, &why) == OK) != (is_member && !is_witness(j, n)))
+            return fails(j, "misjudges who may be its primary", n);
+    }
+    return (row && candidate_spares(&plane->catalog, row, false) == spares) ||
+           fails(j, "miscounts its spares", primary);
 }
 
 static bool volume_is_settled(const struct judgement *j)
@@ -132,13 +156,15 @@ static bool volume_is_settled(const struct judgement *j)
     }
     for (uint32_t n = 1; !spare && n <= j->world->last_number; n++)
         spare = is_spare(j, n) ? n : 0;
+    if (dead && !volume->contract.replace_ns)
+        return true;
     if (fit < wanted)
         return !spare || fails(j, "lacks a replica, although there is a spare", spare);
     if (volume->record.move.to) /* it may wait for a dead replica that has no successor */
         return (dead && !spare) || fails(j, "is still moving", volume->record.move.to);
     if (count > wanted)
         return fails(j, "has a surplus replica", volume->record.replicas[count - 1]);
-    return is_balanced(j);
+    return is_balanced(j) && knows_candidates(j);
 }
 
 bool world_is_settled(const struct world *world, struct store_error *why)
@@ -148,14 +174,15 @@ bool world_is_settled(const struct world *world, struct store_error *why)
     struct judgement j = {.world = world, .primaries = primaries, .in_move = in_move, .why = why};
     const struct volume_state *end = world->volumes + world->volume_count;
     for (const struct volume_state *v = world->volumes; v < end; v++)
-        if (v->exists && !v->record.deleted) {
+        if (v->exists && !v->record.deleted && !contract_traits(&v->contract)->byzantine) {
             primaries[v->view.number ? v->view.primary : v->record.replicas[0]]++;
             in_move[v->record.move.from] = in_move[v->record.move.to] = true;
         }
     for (j.volume = world->volumes; j.volume < end; j.volume++) {
         if (j.volume->exists && j.volume->record.deleted)
             return fails(&j, "has not expired", 0);
-        if (j.volume->exists && !is_stranded(&j) && !volume_is_settled(&j))
+        if (j.volume->exists && !contract_traits(&j.volume->contract)->byzantine &&
+            !is_stranded(&j) && !volume_is_settled(&j))
             return false;
     }
     for (uint32_t n = 1; n <= world->last_number; n++)
@@ -163,5 +190,9 @@ bool world_is_settled(const struct world *world, struct store_error *why)
             err_say(why, ERR_AGAIN, "node %u has nothing left, and has not left", n);
             return false;
         }
-    return true;
+    if (runs(world, world->stopper)) {
+        err_say(why, ERR_AGAIN, "node %u keeps others from stopping", world->stopper);
+        return false;
+    }
+    return quarantine_is_empty(world, why);
 }

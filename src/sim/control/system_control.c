@@ -11,6 +11,9 @@
  *   rescues        of the registry, after the run: rescues.c (0)
  *   names          of volumes that they use (6)
  *   replicas-max   on one node (256)
+ *   damage         1: stores get damaged, and nodes have entries in quarantine (0)
+ *   amendments     1: the owner of a Byzantine volume replaces its replicas (0)
+ *   stops          1: nodes compete for the lock of `down --if-safe` (0)
  *   copy-ms        the longest copy of a volume (2000)
  *   lag-ms         the mean delay of a watch (0: as of any message)
  */
@@ -79,6 +82,7 @@ static struct system *make(struct run *run)
     admins_fill(world, (uint32_t)world_option(world, "volumes", 0));
     if (world->volume_count)
         sim_run_until(run->sim, has_views, world, 60 * SECOND);
+    owners_begin(world);
     admins_begin(world);
     world->watchdog.fire = watch;
     world->env->ops->timer_start(world->env, &world->watchdog, SECOND);
@@ -101,6 +105,7 @@ static void free_world(struct system *system)
     free(world->invitations);
     free(world->machines);
     free(world->volumes);
+    free(world->owners);
     free(world);
 }
 

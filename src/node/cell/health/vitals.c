@@ -4,9 +4,13 @@
  */
 #include "node/cell/health/vitals.h"
 
+#include <stdlib.h>
+
 #include "core/cell/health_watch.h"
 #include "core/cell/members.h"
+#include "core/cell/stop_lock.h"
 #include "io/json.h"
+#include "node/cell/commands.h"
 #include "node/cell/health/disk_use.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/volumes/host.h"
@@ -19,6 +23,7 @@ struct vitals {
     } links[CELL_NODES_MAX]; /* in the order of the cell's nodes */
     struct condition registry_lost;
     struct disk_use disk;
+    struct stop_lock stop_lock;
 };
 
 /* --- replicas and links --- */
@@ -108,6 +113,40 @@ struct registry_facts vitals_registry(const struct cell *cell)
     return facts;
 }
 
+/* --- stopping safely --- */
+
+struct locking {
+    struct stop_claim claim; /* first */
+    struct ask *ask;
+};
+
+static void locked(struct edit *edit, enum err err)
+{
+    struct locking *locking = (struct locking *)edit;
+    stop_lock_end(&locking->claim, err);
+    if (err == OK)
+        ask_done(locking->ask);
+    else if (err == ERR_BUSY)
+        ask_fail(locking->ask, err, "%s", locking->claim.why.text);
+    else
+        ask_fail(locking->ask, err, "the registry is unreachable");
+    free(locking);
+}
+
+void request_stop_lock(struct ask *ask)
+{
+    struct stop_lock *lock = &ask->cell->vitals->stop_lock;
+    if (json_get_true(ask->json, "release")) {
+        stop_lock_release(lock, &ask->cell->plane);
+        ask_done(ask);
+        return;
+    }
+    struct locking *locking = ask_edit(sizeof *locking, ask, stop_lock_make, locked);
+    locking->ask = ask;
+    locking->claim.lock = lock;
+    edit_begin(&locking->claim.edit);
+}
+
 /* --- --- */
 
 void vitals_report(const struct cell *cell, const struct cell_volume *volume, json_t *report)
@@ -135,6 +174,7 @@ void vitals_tick(struct cell *cell)
     struct vitals *vitals = cell->vitals;
     disk_use_tick(cell, &vitals->disk, watch_replicas(cell));
     watch_links(cell);
+    stop_lock_tick(&vitals->stop_lock, &cell->plane);
     condition_note(&vitals->registry_lost, registry_trouble(cell)[0], cell_now(cell));
 }
 

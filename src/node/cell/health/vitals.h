@@ -13,6 +13,9 @@
 void vitals_begin(struct cell *cell);
 void vitals_tick(struct cell *cell); /* once a second */
 
+/* Takes core/cell/stop_lock.h, or with "release" gives it up. */
+void request_stop_lock(struct ask *ask);
+
 /* Valid until control returns to the loop. */
 struct registry_facts vitals_registry(const struct cell *cell);
 

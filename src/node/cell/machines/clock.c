@@ -258,7 +258,7 @@ static void tick(struct env_timer *timer)
     cell->env->ops->timer_start(cell->env, timer, starting ? START_TICK_NS : CELL_TIME_SECOND);
     if (starting)
         return;
-    if (was_pending && cell->hosts)
+    if (was_pending && cell->hosts.first)
         hosts_tidy(cell); /* opens them */
     check_volumes(clock);
     if (now >= clock->save_ns && !clock->saving)
@@ -267,7 +267,7 @@ static void tick(struct env_timer *timer)
 
 void cell_clock_begin(struct cell *cell)
 {
-    INVARIANT(!cell->machines.clock && !cell->hosts);
+    INVARIANT(!cell->machines.clock && !cell->hosts.first);
     struct cell_clock *clock = cell->machines.clock = zalloc(sizeof *clock);
     clock->cell = cell;
     clock->checked = json_object();

@@ -18,40 +18,18 @@
 #include "node/cell/volumes/host.h"
 
 #define STEP_NS     (200 * CELL_MS)
-#define SILENT_MOST 5u                /* questions without an answer of a node */
-#define WHOLE_NS    (10000 * CELL_MS) /* one that has just come back may go again */
-
-/* --- what is kept of the log --- */
-
-/* All replicas have what is in the log, but perhaps for the last moments of it. */
-static bool are_all_there(const struct host *host)
-{
-    const struct cell_volume *volume = host->volume;
-    struct places_view there;
-    places_look(&host->cell->plane, volume, &there);
-    return host->manager && volume->view.count == volume->record.replica_count && !there.away &&
-           !migration_departs(host->cell, volume);
-}
-
-static void keep(struct host *host, uint64_t bytes)
-{
-    if (host->keep_log != bytes)
-        store_keep_log(host->store, bytes);
-    host->keep_log = bytes;
-}
+#define SILENT_MOST 5u /* questions without an answer of a node */
 
 void host_keep_log(struct host *host)
 {
-    uint64_t now = cell_now(host->cell);
-    if (!are_all_there(host))
-        host->whole_ns = 0;
-    else if (!host->whole_ns)
-        host->whole_ns = now;
-    bool whole = host->whole_ns && now - host->whole_ns >= WHOLE_NS;
-    if (host->small) /* a witness gives nobody records */
-        keep(host, 0);
-    else if (!host->cleans || !host->whole_ns)
-        keep(host, whole ? HOST_KEEP_LEAST : HOST_KEEP_LOG);
+    struct plane *plane = &host->cell->plane;
+    struct places_view there;
+    places_look(plane, host->volume, &there);
+    bool is_read = !host->manager || migration_departs(host->cell, host->volume);
+    uint64_t bytes = hosting_keep_log(&host->hosting, plane, &there, is_read, host->cleans);
+    if (host->keep_log != bytes)
+        store_keep_log(host->store, bytes);
+    host->keep_log = bytes;
 }
 
 /* --- at one node --- */
@@ -69,8 +47,7 @@ static void begin(struct host *host)
 {
     host->cleans = true;
     host->clean.done = cleaned;
-    if (are_all_there(host))
-        keep(host, 0);
+    host_keep_log(host);
     store_clean(host->store, &host->clean);
 }
 

@@ -6,6 +6,7 @@
 #include <sys/random.h>
 
 #include "core/cell/admit.h"
+#include "core/cell/amendment.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
 #include "node/cell/report.h"
@@ -24,7 +25,7 @@ struct creation {
     struct env_timer timer;
     uint64_t until_ns;
     uint32_t told; /* members of the view, in the last line of progress */
-    struct survey survey;
+    struct survey_call call;
 };
 
 static struct cell *cell_of(const struct creation *creation)
@@ -65,14 +66,14 @@ static void watch(struct env_timer *timer);
 static const struct cell_node *unready_node(const struct survey *survey)
 {
     for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++)
-        if (!row->writes && node_alive(survey->cell, row->node))
-            return cell_node(survey->cell, row->node);
+        if (!row->writes && node_alive(survey->plane->cell, row->node))
+            return cell_node(survey->plane->cell, row->node);
     return NULL;
 }
 
 static void surveyed(struct survey *survey)
 {
-    struct creation *creation = OWNER(survey, struct creation, survey);
+    struct creation *creation = OWNER(survey, struct creation, call.survey);
     struct cell_command *command = &creation->order.command;
     const struct cell_node *unready = unready_node(survey);
     if (!unready)
@@ -97,8 +98,8 @@ static void watch(struct env_timer *timer)
     if (volume && members >= of && contract_is_lazy(&creation->contract) && !cell->stopping) {
         /* These replicas enter the view before they have a copy. One that is partitioned in
          * between cannot serve its site. */
-        creation->survey = (struct survey){.cell = cell, .done = surveyed};
-        survey_begin(&creation->survey, volume);
+        creation->call = (struct survey_call){.cell = cell, .done = surveyed};
+        survey_begin(&creation->call, volume);
     } else if (members >= of || (is_late(creation) && members > 0)) {
         created(creation);
     } else if (is_late(creation)) {
@@ -146,20 +147,12 @@ static enum err check_charter(struct creation *creation, struct charter *charter
 {
     struct cell_command *command = &creation->order.command;
     const char *owner = json_get_string(creation->order.ask->json, "owner");
-    enum err err = command_plan_volume(command);
-    uint32_t count = command->record.replica_count;
+    enum err err = charter_plan(command, creation->contract.replicas, charter);
     if (err != OK)
         return err;
     if (!owner || !signer_key_read(owner, charter->administrator))
         return err_say(&command->why, ERR_USAGE,
                        "The request has no 'owner', the public key of the volume's owner.");
-    if (count < creation->contract.replicas)
-        return err_say(&command->why, ERR_NO_VIEW,
-                       "With Byzantine fault tolerance, all %u replicas must exist from the "
-                       "beginning, and %u %s. Add nodes: pactfs invite",
-                       creation->contract.replicas, count,
-                       count == 1 ? "node runs and has free space"
-                                  : "nodes run and have free space");
     if (!trusted_signer(cell_of(creation)))
         return err_say(&command->why, ERR_CERTIFICATE,
                        "This node has no key to sign with; see its log.");
@@ -169,22 +162,12 @@ static enum err check_charter(struct creation *creation, struct charter *charter
 /* The charter fixes the replicas, so they are chosen first and then pinned. */
 static void begin_charter(struct creation *creation)
 {
-    struct cell_command *command = &creation->order.command;
     struct trusted_wish wish = {.cell = cell_of(creation), .done = chartered, .ctx = creation};
-    struct view sorted = {.count = 0};
     enum err err = check_charter(creation, &wish.charter);
     if (err != OK) {
         order_fail(&creation->order, err);
         return;
     }
-    for (uint32_t i = 0; i < command->record.replica_count; i++)
-        view_add(&sorted, command->record.replicas[i]);
-    wish.charter.salt = command->identity.salt;
-    wish.charter.created = command->identity.created;
-    command->selector = NULL; /* labels choose the first replicas, and move none */
-    command->on.count = wish.charter.count = sorted.count;
-    for (uint32_t i = 0; i < sorted.count; i++)
-        command->on.nodes[i] = wish.charter.members[i].node = sorted.members[i];
     trusted_gather(&wish);
 }
 

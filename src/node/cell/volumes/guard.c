@@ -187,8 +187,7 @@ static enum fence_cause kept_fence(const struct host *host)
 static void restart(void *ctx)
 {
     struct host *host = ctx;
-    host->restart = true;
-    host->restart_ns = 0;
+    hosting_restart(&host->hosting);
 }
 
 static void say(void *ctx, const char *line)

@@ -3,7 +3,7 @@
  * hand_over.c: an administrator makes another replica the primary. "volume-move" is forwarded as
  * "hand-over" to the present primary, which then records the choice (core/cell/command.h, CM5).
  */
-#include "core/cell/presence.h"
+#include "core/cell/candidates.h"
 #include "io/control/refusal.h"
 #include "io/json.h"
 #include "node/cell/requests.h"
@@ -65,6 +65,16 @@ static void handed_over(void *ctx, enum err err)
         record_choice(ask);
 }
 
+/* False: the question has failed. */
+static bool may_lead(struct ask *ask, const struct cell_volume *volume, const struct cell_node *to)
+{
+    struct store_error why;
+    enum err err = candidate_may_lead(&ask->cell->plane, volume, to->record.number, &why);
+    if (err != OK)
+        ask_fail(ask, err, "%s", why.text);
+    return err == OK;
+}
+
 void request_hand_over(struct ask *ask)
 {
     struct cell_volume *volume = ask_volume(ask);
@@ -76,16 +86,8 @@ void request_hand_over(struct ask *ask)
         ask_fail(ask, ERR_MOVED, "This node has no running replica of '%s'.", volume->record.name);
         return;
     }
-    struct places_view view;
-    places_look(&ask->cell->plane, volume, &view);
-    if (places_is_witness(&view, to->record.number)) {
-        ask_fail(ask, ERR_INVAL,
-                 "Node %u (%s) is a witness of '%s': it votes, and has no data, so it cannot be "
-                 "the primary.",
-                 to->record.number, to->record.name, volume->record.name);
-        return;
-    }
-    host_hand_over(volume->host, to->record.number, SUCCESSOR_HAS_VERSIONS, handed_over, ask);
+    if (may_lead(ask, volume, to))
+        host_hand_over(volume->host, to->record.number, SUCCESSOR_HAS_VERSIONS, handed_over, ask);
 }
 
 void request_volume_move(struct ask *ask)
@@ -93,26 +95,8 @@ void request_volume_move(struct ask *ask)
     char uuid[33];
     struct cell_volume *volume = ask_volume(ask);
     struct cell_node *to = volume ? ask_node(ask, "to") : NULL;
-    if (!to)
+    if (!to || !may_lead(ask, volume, to))
         return;
-    struct store_error why;
-    if (volume->sound &&
-        contract_offers(&volume->contract, FEATURE_MOVE, volume->record.name, &why) != OK) {
-        if (contract_is_lazy(&volume->contract))
-            ask_fail(ask, ERR_NOTSUP,
-                     "%s. To move a lost replica to another node: pactfs volume set %s --on NODES",
-                     why.text, volume->record.name);
-        else
-            ask_fail(ask, ERR_NOTSUP, "%s", why.text);
-        return;
-    }
-    if (!volume->view.number || !view_has(&volume->view, to->record.number)) {
-        ask_fail(ask, ERR_INVAL,
-                 "Node %u (%s) has no replica of '%s' in its view, so it cannot be its primary. "
-                 "See: pactfs volume show %s",
-                 to->record.number, to->record.name, volume->record.name, volume->record.name);
-        return;
-    }
     if (volume->view.primary == to->record.number) {
         record_choice(ask);
         return;

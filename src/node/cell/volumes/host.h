@@ -11,14 +11,11 @@
 
 #include "core/cell/guard.h"
 #include "core/cell/health_watch.h"
+#include "core/cell/hosting.h"
 #include "core/metrics/activity.h"
 #include "core/replica/clients/planned_move.h"
 #include "core/replica/pbft/charter.h"
 #include "node/cell/cell_private.h"
-
-/* Bytes of the log: for replicas that are away, and while none is. */
-#define HOST_KEEP_LOG   (UINT64_C(256) << 20)
-#define HOST_KEEP_LEAST (UINT64_C(32) << 20)
 
 enum host_state {
     HOST_CLOSED,
@@ -29,20 +26,13 @@ enum host_state {
     HOST_CLOSING
 };
 
-/* What the next opening does about the index. */
-enum host_recovery {
-    RECOVER_REPLAY,       /* uses it, if it is sound */
-    RECOVER_REBUILD_SAFE, /* rebuilds it, unless it knows something that the log does not */
-    RECOVER_SKIP_DAMAGE,  /* uses it, and skips damaged records after it */
-    RECOVER_REBUILD,
-};
-
 struct host {
     struct host *next;
     struct cell *cell;
     struct cell_volume *volume;
     char dir[HOME_PATH_MAX + 64];
     enum host_state state;
+    struct hosting hosting;
     struct strand *strand; /* runs the store and the manager: loop.h */
     struct host_loop *loop;
     struct relay *relay;
@@ -53,8 +43,6 @@ struct host {
     struct contract contract; /* that the replica manager was made with */
     struct activity activity; /* of clients */
     uint64_t slow_ns;         /* for that */
-    bool restart;             /* with another contract, at restart_ns */
-    uint64_t restart_ns;
     bool founding;
     uint32_t hand_overs;     /* under way */
     uint64_t saved_revision; /* of the record in the directory */
@@ -66,8 +54,6 @@ struct host {
     bool was_registered;            /* when this node last saw the registry */
     /* rests between tries */
     struct env_timer timer, failure;
-    bool resting;
-    uint64_t rest_ns;
     char trouble[512];
     /* the job that opens the store, and what it uses */
     struct env_job job;
@@ -76,14 +62,7 @@ struct host {
     struct store_identity identity;
     char name[RECORD_NAME_MAX];
     struct version_policy policy; /* versions = write, close */
-    bool damaged, put_aside;
-    bool is_redundant; /* what is put aside */
-    enum host_recovery recovery;
-    bool may_skip_damage; /* by --rebuild-index, until it has been opened */
-    bool spared; /* replicas that vote have said that they have enough votes without this one */
-    bool small;  /* the store is that of a witness */
-    bool fits;   /* `small` is as the replica's part wants it; else as the store is */
-    struct local_scrub *scrub; /* the last one, or NULL */
+    struct local_scrub *scrub;    /* the last one, or NULL */
     /* where replicas may lie: the first record; and, in a demo, by which this one does */
     struct charter charter;
     struct net *liar;
@@ -92,7 +71,6 @@ struct host {
     struct store_sync clean;     /* clean.c */
     bool cleans;
     uint64_t keep_log;  /* bytes: what the store was told last */
-    uint64_t whole_ns;  /* since when all replicas are there; 0: one is away */
     enum err clean_err; /* of the last time */
 
     struct replica_watch watch; /* health/vitals.h */

@@ -32,7 +32,7 @@ static enum err sync_dir(struct host *host, const char *path)
 
 static struct store_limits limits_of(const struct host *host)
 {
-    return host->small ? store_limits_small() : store_limits_default();
+    return host->hosting.small ? store_limits_small() : store_limits_default();
 }
 
 /* A new, empty store: it appears whole or not at all. */
@@ -59,7 +59,8 @@ static enum err put_aside(struct host *host, const char *path)
     char record[PLACE_MAX], kept[QUARANTINE_PATH_MAX + 8];
     struct quarantine_entry entry;
     const struct quarantine_item item = {QUARANTINE_REPLICA, host->identity.uuid, host->name,
-                                         "it is damaged, and was replaced", host->is_redundant};
+                                         "it is damaged, and was replaced",
+                                         host->hosting.is_redundant};
     if (access(path, F_OK) != 0)
         return OK;
     enum err err = quarantine_begin(host->cell->home.path, &item, &entry, &host->error);
@@ -83,10 +84,10 @@ static enum err load_store(struct host *host, struct store_options options)
 {
     struct env *env = host_env(host);
     char line[PLACE_MAX + 160];
-    if (host->recovery == RECOVER_SKIP_DAMAGE)
+    if (host->hosting.recovery == RECOVER_SKIP_DAMAGE)
         return store_load_damaged(env, &options, &host->store, &host->error);
     enum err err = store_load(env, &options, &host->store, &host->error);
-    if (err != OK || host->recovery != RECOVER_REBUILD_SAFE)
+    if (err != OK || host->hosting.recovery != RECOVER_REBUILD_SAFE)
         return err;
     options.rebuild_index = log_has_everything(host, options.path);
     snprintf(line, sizeof line, "the index of %s %s", options.path,
@@ -117,19 +118,19 @@ void host_open_job(struct env_job *job)
     snprintf(path, sizeof path, "%s/store", host->dir);
     if (mkdir(host->dir, 0700) != 0 && errno != EEXIST)
         err = err_from_errno(errno);
-    if (err == OK && host->put_aside)
+    if (err == OK && host->hosting.put_aside)
         err = put_aside(host, path);
     if (err == OK && access(path, F_OK) != 0)
         err = make_store(host, path);
-    else if (err == OK && !host->fits)
-        host->small =
+    else if (err == OK && !host->hosting.fits)
+        host->hosting.small =
             store_segment_bytes(host->cell->env, path) == store_limits_small().segment_bytes;
     struct store_options options = {.path = path,
                                     .node = host->cell->file.node,
                                     .limits = limits_of(host),
-                                    .resize = host->fits,
+                                    .resize = host->hosting.fits,
                                     .policy = host->policy,
-                                    .rebuild_index = host->recovery == RECOVER_REBUILD};
+                                    .rebuild_index = host->hosting.recovery == RECOVER_REBUILD};
     if (err == OK)
         err = load_store(host, options);
     if (err == OK)

@@ -8,15 +8,10 @@
  * Law
  *   H1  One store is opened at a time: a node with many volumes starts within bounds of memory, and
  *       the first volumes serve while the last still replay.
- *   H2  A store that cannot be opened, or fails, is tried again after a while that doubles, up to
- *       a minute; the other volumes go on.
+ *   H2  A store is opened, stopped and replaced only as core/cell/hosting.h decides.
  *   H3  A store is removed or overwritten only as core/cell/guard.h decides.
- *   H4  A damaged store is quarantined and copied anew only as core/cell/guard_facts.h allows.
- *   H5  A witness has a small store. Who becomes one is known only when the others have said so:
- *       then the store is opened once more.
  *   HD1 Once a replica has met damage in its index, clients hear nothing from it, and so ask again.
  *       It stops in order, and starts with a new index.
- *   HD2 Damaged records are skipped only on request, and after the other nodes were asked for them.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +20,6 @@
 
 #include "core/cell/presence.h"
 #include "core/client/options.h"
-#include "core/contract/grace.h"
 #include "core/contract/traits.h"
 #include "core/replica/pbft/liar.h"
 #include "core/replica/primary_backup/export.h"
@@ -52,13 +46,9 @@
 #include "node/cell/volumes/trusted.h"
 #include "node/logging.h"
 
-#define REST_LEAST_NS (1000 * CELL_MS)
-#define REST_MOST_NS  (60000 * CELL_MS)
-#define SKIP_AFTER_NS (4 * REST_LEAST_NS) /* the rest after the third attempt */
-#define RESTART_NS    (1000 * CELL_MS)
-#define ELSEWHERE_MS  3000
-#define RELEASE_NS    (2 * CELL_MS)
-#define CACHE_LEAST   (UINT64_C(8) << 20)
+#define ELSEWHERE_MS 3000
+#define RELEASE_NS   (2 * CELL_MS)
+#define CACHE_LEAST  (UINT64_C(8) << 20)
 
 static void host_step(struct host *host);
 
@@ -67,19 +57,15 @@ static void host_step(struct host *host);
 static void rested(struct env_timer *timer)
 {
     struct host *host = OWNER(timer, struct host, timer);
-    host->resting = false;
+    host->hosting.resting = false;
     host_step(host);
 }
 
-static void rest(struct host *host)
+static void rest(struct host *host, uint64_t ns)
 {
     struct env *env = host->cell->env;
-    host->rest_ns = host->rest_ns ? host->rest_ns * 2 : REST_LEAST_NS;
-    if (host->rest_ns > REST_MOST_NS)
-        host->rest_ns = REST_MOST_NS;
-    host->resting = true;
     host->timer.fire = rested;
-    env->ops->timer_start(env, &host->timer, host->rest_ns);
+    env->ops->timer_start(env, &host->timer, ns);
 }
 
 /* --- closing --- */
@@ -129,7 +115,7 @@ static void stop(struct host *host)
 {
     host->contents = replica_contents(host->manager, host->store);
     host->state = HOST_STOPPING;
-    host->restart = false;
+    host->hosting.restart = false;
     rm_stop(host->manager, manager_stopped, host);
 }
 
@@ -143,7 +129,7 @@ static void failed_now(struct env_timer *timer)
         stop(host);
         return;
     }
-    rest(host);
+    rest(host, hosting_rest(&host->hosting));
     close_store(host);
 }
 
@@ -191,7 +177,7 @@ static void manager_used(void *ctx)
 static void note_index_damage(void *ctx)
 {
     struct host *host = ctx;
-    host->recovery = RECOVER_REBUILD;
+    host->hosting.recovery = RECOVER_REBUILD;
     journal_error("volume %s: the index is damaged; it is rebuilt from the log",
                   host->volume->record.name);
     note_failure(&(struct notice){.host = host, .err = ERR_INDEX});
@@ -261,18 +247,17 @@ static void elsewhere_answered(void *ctx, enum err err, json_t *answer)
     struct elsewhere *asked = ctx;
     struct cell_volume *volume = volume_of(asked->cell, asked->uuid);
     if (err == OK && volume && volume->host)
-        volume->host->spared = json_get_true(answer, "ok") && json_get_true(answer, "writes");
+        volume->host->hosting.spared =
+            json_get_true(answer, "ok") && json_get_true(answer, "writes");
     free(asked);
 }
 
-/* H4: do the others go on without the replica here? */
+/* Do the others go on without the replica here? */
 static void ask_elsewhere(struct host *host)
 {
     struct cell *cell = host->cell;
     const struct cell_volume *volume = host->volume;
-    host->spared = false;
-    if (!host->damaged || !contract_traits(&volume->contract)->quorum || !volume->view.number ||
-        volume->view.primary == cell->file.node)
+    if (cell->stopping || !hosting_asks_primary(&host->hosting, volume, cell->file.node))
         return;
     struct elsewhere *asked = malloc(sizeof *asked);
     INVARIANT(asked != NULL);
@@ -285,15 +270,8 @@ static void ask_elsewhere(struct host *host)
 
 static void try_later(struct host *host, bool repaired)
 {
-    host->damaged &= !repaired;
-    if (repaired)
-        host->rest_ns = 0;
-    if (!host->cell->stopping)
-        ask_elsewhere(host);
-    rest(host);
-    if (host->damaged && host->may_skip_damage && host->rest_ns >= SKIP_AFTER_NS) /* HD2 */
-        host->recovery =
-            host->job_err == ERR_DAMAGED_RECORD ? RECOVER_SKIP_DAMAGE : RECOVER_REBUILD;
+    rest(host, hosting_retry(&host->hosting, repaired));
+    ask_elsewhere(host);
     closed(host);
 }
 
@@ -302,10 +280,7 @@ static void open_failed(struct host *host, enum err err)
     const char *why = host->error.text[0] ? host->error.text : err_text(err);
     snprintf(host->trouble, sizeof host->trouble, "%s", why);
     journal_error("volume %s: cannot open the replica: %s", host->volume->record.name, why);
-    host->damaged = err == ERR_DAMAGED_RECORD || err == ERR_MISSING_SEGMENT ||
-                    err == ERR_SHORT_SEGMENT || err == ERR_NOT_A_STORE;
-    host->recovery = err == ERR_INDEX ? RECOVER_REBUILD : RECOVER_REPLAY;
-    if (err == ERR_DAMAGED_RECORD && log_repair_applies(host))
+    if (hosting_open_failed(&host->hosting, &host->volume->contract, err))
         log_repair(host, try_later);
     else
         try_later(host, false);
@@ -341,7 +316,7 @@ static enum err start_manager(struct host *host)
     if (memcmp(uuid, volume->record.identity.uuid, 16) != 0)
         return err_say(&host->error, ERR_NOT_A_STORE, "%.400s holds a store of another volume",
                        host->dir);
-    host->keep_log = host->whole_ns = 0;
+    host->keep_log = 0;
     host_keep_log(host);
     host->contract = volume->contract;
     store_set_most(host->store, volume->contract.size_bytes);
@@ -363,7 +338,7 @@ static enum err start_manager(struct host *host)
     if (contract_traits(&host->contract)->byzantine) {
         err = trusted_check(cell, &volume->record, &host->error);
         if (err == OK && !host->signer)
-            host->signer = allocated(signer_copy(cell->signer));
+            host->signer = allocated(signer_copy(cell->hosts.signer));
         options.net = err == OK ? speaks_by(host) : NULL;
         options.signer = host->signer;
         options.used = manager_used;
@@ -392,15 +367,13 @@ static void use_store(struct host *host, enum err err, uint64_t founded)
         export_founded(host->manager, founded);
     if (err == OK) {
         host->state = host->arrival ? HOST_ARRIVING : HOST_OPEN;
-        host->rest_ns = 0;
-        host->damaged = host->may_skip_damage = false;
-        host->recovery = RECOVER_REPLAY;
+        hosting_opened(&host->hosting);
         host->trouble[0] = '\0';
         host_step(host);
     } else if (host->store) {
         snprintf(host->trouble, sizeof host->trouble, "%s",
                  host->error.text[0] ? host->error.text : err_text(err));
-        rest(host);
+        rest(host, hosting_rest(&host->hosting));
         host->state = HOST_CLOSING;
         store_close(host->store, store_closed, host);
     } else {
@@ -412,8 +385,8 @@ static void store_opened(struct env_job *job)
 {
     struct host *host = OWNER(job, struct host, job);
     struct cell *cell = host->cell;
-    INVARIANT(cell->opening == host); /* H1 */
-    cell->opening = NULL;
+    INVARIANT(cell->hosts.opening == host); /* H1 */
+    cell->hosts.opening = NULL;
     if (host->store)
         store_start(host->store);
     if (host->store && store_losses(host->store).records)
@@ -422,7 +395,7 @@ static void store_opened(struct env_job *job)
             "run: pactfs scrub %s",
             host->volume->record.name, host->volume->record.name);
     use_store(host, host->job_err, 0);
-    for (struct host *other = cell->hosts; other && !cell->opening; other = other->next)
+    for (struct host *other = cell->hosts.first; other && !cell->hosts.opening; other = other->next)
         host_step(other);
 }
 
@@ -434,9 +407,9 @@ static struct version_policy policy_of(const struct contract *contract)
 static void open_store(struct host *host)
 {
     struct cell *cell = host->cell;
-    uint64_t cache = (cell->options.cache ? cell->options.cache : CELL_CACHE) / cell->host_count;
-    INVARIANT(!cell->opening && !host->store); /* H1 */
-    cell->opening = host;
+    uint64_t cache = (cell->options.cache ? cell->options.cache : CELL_CACHE) / cell->hosts.count;
+    INVARIANT(!cell->hosts.opening && !host->store); /* H1 */
+    cell->hosts.opening = host;
     host->state = HOST_OPENING;
     host->examined = true;
     host->contents = CONTENTS_UNKNOWN;
@@ -445,12 +418,6 @@ static void open_store(struct host *host)
     host->identity = host->volume->record.identity;
     memcpy(host->name, host->volume->record.name, sizeof host->name);
     host->policy = policy_of(&host->volume->contract);
-    if (places_witness_here(cell->catalog, host->volume))
-        host->small = host->fits = true;
-    const struct guard_facts facts = host_facts(host);
-    host->put_aside = host->damaged && replica_may_be_replaced(&facts, host->spared); /* H4 */
-    host->is_redundant = !contract_is_lazy(&host->volume->contract);
-    host->spared = false;
     env_uv_cache(cell->env, (size_t)(cache < CACHE_LEAST ? CACHE_LEAST : cache));
     host->job = (struct env_job){.run = host_open_job, .done = store_opened};
     cell->env->ops->submit(cell->env, &host->job);
@@ -490,7 +457,7 @@ static void end_arrival(struct host *host, bool want)
         return;
     }
     if (host->arrival_failed)
-        rest(host);
+        rest(host, hosting_rest(&host->hosting));
     host->arrival_failed = false;
     close_store(host);
 }
@@ -505,15 +472,8 @@ static void founded(void *ctx, enum err err)
         journal_error("volume %s: cannot start yet: %s", host->volume->record.name, err_text(err));
 }
 
-/* Comes by again until there is a view. */
 static void found(struct host *host)
 {
-    struct cell *cell = host->cell;
-    struct cell_volume *volume = host->volume;
-    if (host->founding || !cell->catalog->known || volume->view.number ||
-        host->lineage.view.number || !volume->revision ||
-        volume->record.replicas[0] != cell->file.node)
-        return;
     host->founding = true;
     rm_found(host->manager, founded, host);
 }
@@ -546,36 +506,6 @@ void host_hand_over(struct host *host, uint32_t to, enum successor_history succe
 
 /* --- what the registry says --- */
 
-/* Keys that a replica manager reads only when it is made. */
-static bool contract_moved(const struct contract *a, const struct contract *b)
-{
-    return a->least != b->least || a->failover_ns != b->failover_ns || a->read != b->read ||
-           a->isolate != b->isolate || a->apart != b->apart ||
-           contract_grace_ns(a) != contract_grace_ns(b) ||
-           (a->data == DATA_CHUNKS && b->data == DATA_LOG) ||
-           memcmp(a->snapshots, b->snapshots, sizeof a->snapshots) != 0;
-}
-
-/* One replica after another, the primary last: somebody serves all the time. */
-static void restart_later(struct host *host)
-{
-    struct cell *cell = host->cell;
-    const struct view *view = &host->volume->view;
-    uint64_t turn = 0;
-    for (uint32_t i = 0; i < view->count; i++)
-        if (view->members[i] != view->primary && view->members[i] < cell->file.node)
-            turn++;
-    if (view->primary == cell->file.node)
-        turn = view->count;
-    host->restart = true;
-    host->restart_ns = cell_now(cell) + turn * (RESTART_NS + host->contract.failover_ns);
-}
-
-static bool restart_due(const struct host *host)
-{
-    return host->restart && cell_now(host->cell) >= host->restart_ns;
-}
-
 enum err host_unfence(struct host *host)
 {
     host_recall(host);
@@ -588,14 +518,14 @@ enum err host_unfence(struct host *host)
 static void host_free(struct host *host)
 {
     struct cell *cell = host->cell;
-    struct host **link = &cell->hosts;
+    struct host **link = &cell->hosts.first;
     INVARIANT(host->state == HOST_CLOSED && !host->store && !host->manager);
     cell->env->ops->timer_stop(cell->env, &host->timer);
     cell->env->ops->timer_stop(cell->env, &host->failure);
     while (*link != host)
         link = &(*link)->next;
     *link = host->next;
-    cell->host_count--;
+    cell->hosts.count--;
     host->volume->host = NULL;
     guard_free(host->guard);
     host_scrub_free(host);
@@ -607,18 +537,23 @@ static void host_free(struct host *host)
 
 static void host_step(struct host *host)
 {
+    struct cell *cell = host->cell;
     host_recall(host);
-    const struct guard_facts facts = host_facts(host);
-    bool want = replica_is_wanted(&facts);
     const struct arrival *arrival = migration_arrival(host->volume, host->cell);
+    const struct hosting_facts facts = {.replica = host_facts(host),
+                                        .is_delayed =
+                                            cell->hosts.opening || cell_clock_pending(cell),
+                                        .arrives = arrival != NULL,
+                                        .has_view = host->lineage.view.number != 0};
+    bool want = replica_is_wanted(&facts.replica);
+    enum hosting_action action = hosting_step(&host->hosting, &cell->plane, host->volume, &facts);
     if (host->state == HOST_ARRIVING && (!want || host->arrival_failed || arrival != host->arrival))
         end_arrival(host, want);
-    else if (host->state == HOST_CLOSED && replica_is_to_open(&facts) && !host->resting &&
-             !host->cell->opening && !cell_clock_pending(host->cell))
+    else if (action == HOSTING_OPEN)
         open_store(host);
-    else if (host->state == HOST_OPEN && (!want || restart_due(host) || arrival))
+    else if (action == HOSTING_STOP)
         stop(host);
-    else if (host->state == HOST_OPEN)
+    else if (action == HOSTING_FOUND && !host->founding)
         found(host);
 }
 
@@ -630,16 +565,16 @@ struct host *host_new(struct cell *cell, struct cell_volume *volume)
     snprintf(host->dir, sizeof host->dir, "%s/volumes/%s", cell->home.path, uuid);
     host->cell = cell;
     host->volume = volume;
-    host->may_skip_damage = cell->options.rebuild_index && access(host->dir, F_OK) == 0;
-    host->recovery = host->may_skip_damage ? RECOVER_REBUILD_SAFE : RECOVER_REPLAY;
+    if (cell->options.rebuild_index && access(host->dir, F_OK) == 0)
+        hosting_request_rebuild(&host->hosting);
     host->activity.name = machine;
     logging_watch(&host->activity, slow, host);
     host->activity.slow_ns = &host->slow_ns;
     host->guard = host_guard_new(host);
     host_loop_new(host);
-    host->next = cell->hosts;
-    cell->hosts = host;
-    cell->host_count++;
+    host->next = cell->hosts.first;
+    cell->hosts.first = host;
+    cell->hosts.count++;
     volume->host = host;
     return host;
 }
@@ -656,8 +591,7 @@ static void keep_versions(struct host *host)
 
 void host_follow(struct cell *cell, struct cell_volume *volume)
 {
-    bool here = volume_names(volume, cell->file.node) && !volume->record.deleted;
-    if (!volume->host && (cell->stopping || !here))
+    if (!volume->host && (cell->stopping || !hosting_is_due(cell->catalog, volume)))
         return;
     struct host *host = volume->host ? volume->host : host_new(cell, volume);
     host_recall(host);
@@ -670,8 +604,7 @@ void host_follow(struct cell *cell, struct cell_volume *volume)
             tell_places(host, volume);
         if (volume->sound)
             keep_versions(host);
-        if (volume->sound && contract_moved(&host->contract, &volume->contract) && !host->restart)
-            restart_later(host);
+        hosting_follow(&host->hosting, &cell->plane, volume, &host->contract);
         guard_follow(host->guard);
     }
     host_step(host);
@@ -705,31 +638,25 @@ void host_deliver(struct cell *cell, uint32_t from, const struct message *messag
 
 void hosts_lost(struct cell *cell, uint32_t peer)
 {
-    for (struct host *host = cell->hosts; host; host = host->next)
+    for (struct host *host = cell->hosts.first; host; host = host->next)
         if (host->manager)
             host_loop_lost(host, peer);
 }
 
 /* --- looking after them --- */
 
-/* H5 */
 static void fit_store(struct host *host)
 {
     struct rm_status status;
     if (host->state != HOST_OPEN || !contract_traits(&host->contract)->quorum)
         return;
     rm_status(host->manager, &status);
-    bool witness = strcmp(status.part, "witness") == 0;
-    if (!status.member || witness == host->small)
-        return;
-    host->small = witness;
-    host->fits = true;
-    stop(host);
+    hosting_fit(&host->hosting, &status);
 }
 
 void hosts_tidy(struct cell *cell)
 {
-    for (struct host *host = cell->hosts, *next; host; host = next) {
+    for (struct host *host = cell->hosts.first, *next; host; host = next) {
         struct cell_volume *volume = host->volume;
         next = host->next;
         host_recall(host);
@@ -751,13 +678,13 @@ void hosts_tidy(struct cell *cell)
 
 void hosts_stop(struct cell *cell)
 {
-    bool all = !cell->opening;
-    for (struct host *host = cell->hosts; host; host = host->next) {
+    bool all = !cell->hosts.opening;
+    for (struct host *host = cell->hosts.first; host; host = host->next) {
         host_step(host);
         all = all && host->state == HOST_CLOSED;
     }
-    if (all && !cell->hosts_stopped) {
-        cell->hosts_stopped = true;
+    if (all && !cell->hosts.stopped) {
+        cell->hosts.stopped = true;
         cell_chunks_stop(cell);
         stop_further(cell);
     }

@@ -247,17 +247,11 @@ static void searched(struct env_job *job)
     advance(OWNER(job, struct repairing, job));
 }
 
-bool log_repair_applies(const struct host *host)
-{
-    const struct contract *contract = &host->volume->contract;
-    return !contract_is_lazy(contract) && !contract_traits(contract)->byzantine;
-}
-
 void log_repair(struct host *host, void (*done)(struct host *host, bool repaired))
 {
     const struct record_volume *record = &host->volume->record;
     struct repairing *r = zalloc(sizeof *r);
-    INVARIANT(log_repair_applies(host)); /* LR2 */
+    INVARIANT(!contract_is_lazy(&host->volume->contract) && !trusts_nobody(host->volume)); /* LR2 */
     r->host = host;
     r->done = done;
     find_log(host, &r->log);

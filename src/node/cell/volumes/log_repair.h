@@ -16,8 +16,6 @@
 struct ask;
 struct host;
 
-/* Does the volume's scheme allow it? */
-bool log_repair_applies(const struct host *host);
 /* `done` runs once, later. `repaired`: at least one gap was filled. */
 void log_repair(struct host *host, void (*done)(struct host *host, bool repaired));
 

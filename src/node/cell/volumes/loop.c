@@ -119,11 +119,11 @@ void host_loops_tick(struct cell *cell)
     enum policy wanted = policy();
     uint64_t now = cell_now(cell);
     uint32_t in_use = 0;
-    for (struct host *host = cell->hosts; host; host = host->next) {
+    for (struct host *host = cell->hosts.first; host; host = host->next) {
         measure(host->loop, now);
         in_use += now < host->loop->in_use_until;
     }
-    for (struct host *host = cell->hosts; host; host = host->next) {
+    for (struct host *host = cell->hosts.first; host; host = host->next) {
         struct host_loop *loop = host->loop;
         if (loop->busy && in_use > 1)
             loop->contends_until = now + LATELY_NS;

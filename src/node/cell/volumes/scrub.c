@@ -199,7 +199,7 @@ static struct host *host_of(struct ask *ask)
         return NULL;
     if (host_store(volume))
         return volume->host;
-    if (volume->host && volume->host->damaged)
+    if (volume->host && volume->host->hosting.damaged)
         ask_fail(ask, ERR_CORRUPT, "%s", host_trouble(volume));
     else
         ask_fail(ask, ERR_NO_VOLUME, "its replica is not running%s%s",
@@ -218,7 +218,8 @@ void request_scrub_here(struct ask *ask)
         ask_finish(ask, json_pack("{s:b, s:b}", "ok", 1, "witness", 1));
         return;
     }
-    if (json_get_true(ask->json, "patient") && (host->restart || !status.whole || !status.member)) {
+    if (json_get_true(ask->json, "patient") &&
+        (host->hosting.restart || !status.whole || !status.member)) {
         ask_fail(ask, ERR_BUSY, "its replica is not in the view yet");
         return;
     }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/amendment.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
 #include "node/cell/calls.h"
@@ -17,36 +18,19 @@
 struct signer *trusted_signer(struct cell *cell)
 {
     struct store_error error = {""};
-    if (!cell->signer && signer_open(cell->tls, "replica", true, &cell->signer, &error) != OK)
+    if (!cell->hosts.signer &&
+        signer_open(cell->tls, "replica", true, &cell->hosts.signer, &error) != OK)
         journal_error("the key of this node's replicas cannot be used: %s", error.text);
-    return cell->signer;
+    return cell->hosts.signer;
 }
 
 enum err trusted_check(struct cell *cell, const struct record_volume *record,
                        struct store_error *error)
 {
     struct signer *signer = trusted_signer(cell);
-    struct charter charter;
-    uint8_t uuid[16];
     if (!signer)
         return err_say(error, ERR_CERTIFICATE, "This node has no key to sign with; see its log.");
-    if (charter_decode(record->charter, &charter) != OK)
-        return err_say(error, ERR_DECODE, "The volume's first record is missing.");
-    charter_uuid(signer, record->charter, uuid);
-    uint32_t self = charter_find(&charter, cell->file.node);
-    if (memcmp(uuid, record->identity.uuid, sizeof uuid) != 0 ||
-        charter.salt != record->identity.salt || charter.created != record->identity.created)
-        return err_say(
-            error, ERR_DECODE,
-            "The registry has another first record than the one that the volume was created with.");
-    if (!charter_authentic(signer, record->charter))
-        return err_say(error, ERR_DECODE,
-                       "The registry names replicas that the volume's owner has not signed for.");
-    if (self == CHARTER_NOBODY || memcmp(charter.members[self].key, signer->key, SIGN_KEY) != 0)
-        return err_say(error, ERR_CERTIFICATE,
-                       "This node's key (tls/replica.key) has changed since the volume was "
-                       "created, so the other replicas do not trust it.");
-    return OK;
+    return charter_admits(record, cell->file.node, signer, error);
 }
 
 void trusted_add(json_t *json, const struct record_volume *record)
