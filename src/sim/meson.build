@@ -28,6 +28,9 @@ sim_sources += files('cluster/cluster_absence.c', 'cluster/cluster_agent.c', 'cl
 sim_sources += files('volumes/system_volumes.c', 'volumes/volumes_client.c')
 # a volume that moves between cells
 sim_sources += files('cells/cells_moves.c', 'cells/cells_node.c', 'cells/system_cells.c')
+# a control plane's chunks, S3 stores and moves between cells
+sim_sources += files('control/chunks.c', 'control/objects.c', 'control/storage.c', 'control/transfers.c')
+
 # the control plane of a cell
 sim_sources += files('control/owners.c', 'control/quarantine.c', 'control/stops.c', 'control/stores.c')
 sim_sources += files('control/admins.c', 'control/machine.c', 'control/oracle.c', 'control/registers.c', 'control/replicas.c',

@@ -18,7 +18,7 @@ ALLOWED = {
     'an index, or a segment without live records': {
         'core/store/recovery.c': 3, 'core/store/spare.c': 2, 'io/lmdb/index_lmdb.c': 2},
     'the objects of a purged volume': {
-        'node/cell/s3/purge.c': 1},
+        'core/cell/s3_purge.c': 1},
     "a client's cache or hoard": {
         'io/cache/disk.c': 2, 'io/cache/draft.c': 1, 'node/mount/copy_home.c': 5},
     'a journal without changes, or one that has failed while its process still has them; its key': {

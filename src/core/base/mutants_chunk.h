@@ -6,6 +6,15 @@
 #define PACTFS_BASE_MUTANTS_CHUNK_H
 
 #define MUTANT_TABLE_CHUNK(X)                                                                     \
+    X(hold_awaits_record, "a rescued volume deletes chunks until its record arrives")             \
+    X(drain_skips_silent, "a primary that does not answer has no copies to drain")                \
+    X(return_ends_uncounted, "a return to the log ends before the chunks are counted")            \
+    X(disk_raised_first, "a data disk gets its generation before the home")                       \
+    X(disk_ahead_erased, "an outdated home erases the chunks of a purged volume")                 \
+    X(disk_drops_restorable, "a disk is removed with chunks that can be restored")                \
+    X(store_removed_in_use, "an S3 store is removed while a deleted volume names it")             \
+    X(s3_purge_unconfirmed, "a leader that lags deletes objects of a returned volume")            \
+    X(s3_purge_ignores_marker, "objects are purged although another registry uses them")          \
     X(chunk_keeps_log_pages, "migration leaves the pages in the log, too")                        \
     X(chunk_cut_forgotten, "a file that is cut and grown again shows its old extents")            \
     X(chunk_not_synced, "a chunk server answers an append before the sync")                       \

@@ -6,6 +6,10 @@
 #define PACTFS_BASE_MUTANTS_MIGRATION_H
 
 #define MUTANT_TABLE_MIGRATION(X)                                                               \
+    X(retired_before_done, "the source deletes a volume that the target still reads")           \
+    X(command_reaches_away, "a command changes a volume that is in another cell")               \
+    X(admitted_during_purge, "a volume returns while its S3 objects are being purged")          \
+    X(admitted_as_planned, "a volume arrives on nodes that are full or leaving by now")         \
     X(move_ignores_view, "a move is decided though the view has changed since the freeze")      \
     X(move_ignores_cancel, "a move is decided though it was cancelled")                         \
     X(move_thaws_in_doubt, "the old cell serves again while the decision's outcome is unknown") \

@@ -5,6 +5,7 @@
 #include "core/cell/admit.h"
 
 #include "core/base/assert.h"
+#include "core/cell/s3_stores.h"
 
 static enum err admit_name(const struct catalog *catalog, const struct applicant *applicant,
                            struct store_error *why)
@@ -29,7 +30,9 @@ enum err admit_cold(struct plane *plane, const struct contract *contract,
 {
     const struct cold_policy *cold = &contract->cold;
     if (cold->kind == COLD_S3)
-        return plane->ops->check_store(plane, cold->store, why);
+        return s3_entry(&plane->catalog, cold->store)->value.len
+                   ? OK
+                   : s3_refuse_unknown(&plane->catalog, cold->store, why);
     uint32_t domains = places_domains(&plane->catalog, contract, on, 0);
     if (domains >= cold->data + cold->parity)
         return OK;

@@ -18,6 +18,7 @@
 #include "core/base/mark.h"
 #include "core/cell/assignment.h"
 #include "core/cell/controllers.h"
+#include "core/cell/transfer.h"
 
 #define STEADY_NS    (10000 * CELL_MS)
 #define BUSY_NS      (300000 * CELL_MS)
@@ -177,7 +178,7 @@ bool balance_step(struct plane *plane, struct cell_volume *volume, const struct 
     if (!is_ready(plane, volume, there, p) || !may_begin ||
         contract_traits(&volume->contract)->lacks[FEATURE_MOVE] ||
         volume->contract.versions != VERSIONS_NONE || is_upgrading(catalog) || /* BL4 */
-        plane->ops->export_state(plane, uuid) != EXPORT_NONE)
+        export_state(&plane->catalog, uuid) != EXPORT_NONE)
         return false;
     const struct key_entry *choice = catalog_key(catalog, record_key_uuid(key, "chosen", uuid));
     if (choice->revision && !MUTANT(choice_ignored)) { /* BL2 */

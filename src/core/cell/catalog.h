@@ -77,11 +77,7 @@ struct cell_volume {
         uint64_t uneven_ns; /* since when a replica should be elsewhere; 0: none should */
     } balance;
     uint32_t told_primary; /* overview.c: who was the primary when that looked last; 0: not known */
-    struct { /* chunks/hold.c: the record had this revision after a view with this lapse */
-        uint64_t lapse, revision;
-        bool reads;
-    } hold;
-    struct host *host; /* this node's replica, or NULL; the row stays while there is one */
+    struct host *host;     /* this node's replica, or NULL; the row stays while there is one */
 };
 
 struct volume_change {

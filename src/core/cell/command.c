@@ -2,15 +2,17 @@
  *
  * command.c: see command.h.
  */
+#include "core/base/mark.h"
 #include "core/cell/command_private.h"
+#include "core/cell/transfer.h"
 
-/* CM4 */
-static bool is_barred_by_export(const struct cell_command *command)
+static enum transfer_intent intent_of(enum command_kind kind)
 {
-    const struct plane *plane = command->edit.plane;
-    enum command_kind kind = command->kind;
-    return (kind == COMMAND_SET || kind == COMMAND_DELETE || kind == COMMAND_RELOCATE) &&
-           plane->ops->export_state(plane, command->identity.uuid) == EXPORT_COPYING;
+    return kind == COMMAND_SET        ? INTENT_SET
+           : kind == COMMAND_DELETE   ? INTENT_DELETE
+           : kind == COMMAND_PURGE    ? INTENT_PURGE
+           : kind == COMMAND_RELOCATE ? INTENT_MOVE
+                                      : INTENT_OTHER;
 }
 
 static enum err with_volume(struct cell_command *command, volume_apply *apply)
@@ -18,7 +20,13 @@ static enum err with_volume(struct cell_command *command, volume_apply *apply)
     const struct cell_volume *volume = edit_read_volume(&command->edit, command->identity.uuid);
     if (!volume)
         return err_say(&command->why, ERR_NO_VOLUME, "The volume is gone.");
-    if (is_barred_by_export(command))
+    const struct transfer t = transfer_read(&command->edit, command->identity.uuid);
+    enum transfer_verdict verdict = transfer_bars(&t, volume, intent_of(command->kind));
+    if (verdict == TRANSFER_ELSEWHERE && !MUTANT(command_reaches_away)) /* MN7 */
+        return err_say(&command->why, ERR_BUSY,
+                       "The volume '%s' is in another cell. See: pactfs where %s",
+                       volume->record.name, volume->record.name);
+    if (verdict == TRANSFER_DEPARTING) /* CM4 */
         return err_say(
             &command->why, ERR_BUSY,
             "The volume '%s' is moving to another cell. Wait for that, or: pactfs volume "

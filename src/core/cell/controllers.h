@@ -25,10 +25,16 @@ void assignment_hand_over(struct plane *plane, struct cell_volume *volume, uint3
 bool balance_step(struct plane *plane, struct cell_volume *volume, const struct places_view *there,
                   const struct placement *p, bool may_begin);
 
+/* --- log_return.c --- */
+
+void log_return_tick(struct plane *plane);
+
 /* --- at the leader --- */
 
 void departure_tick(struct plane *plane);
 void purge_tick(struct plane *plane);
+void s3_purge_tick(struct plane *plane);
+void transfer_tick(struct plane *plane);
 void selection_tick(struct plane *plane);
 
 #endif

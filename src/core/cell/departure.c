@@ -8,6 +8,7 @@
 
 #include "core/cell/command_private.h"
 #include "core/cell/controllers.h"
+#include "core/cell/drain.h"
 
 /* --- may it leave? --- */
 
@@ -293,7 +294,7 @@ void departure_tick(struct plane *plane)
         const struct cell_node *node = &catalog->nodes[i];
         uint32_t number = node->record.number;
         if (node->record.leaving && node->revision && !catalog_load(catalog, number).replicas &&
-            plane->ops->chunks_on(plane, number).empty)
+            drain_look(plane, number, DRAIN_NODE).empty)
             begin_removal(plane, number, false);
     }
 }
@@ -301,7 +302,7 @@ void departure_tick(struct plane *plane)
 /* A volume below `least` cannot count its chunks. The dead node's disks can be adopted later. */
 static bool spares_chunks(struct plane *plane, uint32_t node)
 {
-    struct node_chunks chunks = plane->ops->chunks_on(plane, node);
+    struct drained chunks = drain_look(plane, node, DRAIN_NODE);
     bool uncountable = false;
     for (const struct cell_volume *v = plane->catalog.volumes; v; v = v->next)
         uncountable |=

@@ -59,10 +59,13 @@ void plane_tick(struct plane *plane)
     INVARIANT(!plane->stopping && plane->registry);
     writeback_tick(plane);
     assignment_tick(plane);
+    log_return_tick(plane);
     if (!plane_leads(plane) || !catalog_is_own(&plane->catalog)) /* PL1 */
         return;
     departure_tick(plane);
     purge_tick(plane);
+    s3_purge_tick(plane);
+    transfer_tick(plane);
     selection_tick(plane);
 }
 

@@ -32,21 +32,16 @@
  * volume's deletion if that has expired, and otherwise this. */
 #define PURGE_REQUESTED 1
 
+struct buckets;
 struct cell;
+struct drain;
 struct edit;
 struct plane;
 
 enum plane_level { PLANE_INFO, PLANE_ERROR };
 
-/* A volume's move to another cell. */
-enum export_state { EXPORT_NONE, EXPORT_COPYING, EXPORT_FORWARDS };
-
-/* What the cell's chunks still need of a node that leaves. */
-struct node_chunks {
-    bool empty;         /* every primary has counted no copy there */
-    bool counted;       /* every primary has answered */
-    bool irreplaceable; /* it may have the last copy of a chunk */
-};
+/* Does a volume still have a chunk (core/chunk/returning.h, RL4)? */
+enum chunks_left { CHUNKS_LEFT_UNKNOWN, CHUNKS_LEFT_SOME, CHUNKS_LEFT_NONE };
 
 /* The facts that the catalog lacks, and the effects outside the registry. None may be NULL. */
 struct plane_ops {
@@ -66,11 +61,12 @@ struct plane_ops {
     void (*hand_over)(struct plane *plane, struct cell_volume *volume, uint32_t to,
                       enum successor_history successor);
 
-    enum export_state (*export_state)(const struct plane *plane, const uint8_t uuid[16]);
-    /* OK, or with a sentence: there is no such S3 store. */
-    enum err (*check_store)(struct plane *plane, const char *name, struct store_error *why);
+    enum chunks_left (*chunks_left)(struct plane *plane, const struct cell_volume *volume);
+    /* Asks the volume's primary. Ends with drain_answered (drain.h). */
+    void (*count_chunks)(struct drain *drain, const struct cell_volume *volume);
+    bool (*has_disk_ahead)(const struct plane *plane); /* data_disk.h */
+    struct buckets *(*buckets)(struct plane *plane);
 
-    struct node_chunks (*chunks_on)(struct plane *plane, uint32_t node);
     /* Removes the node's registry member and lists its certificates. Ends with departure_retired
      * (departure.h), later. */
     void (*retire)(struct plane *plane, uint32_t node);
@@ -97,6 +93,11 @@ struct plane {
     bool stopping;
     struct registration registration;
     struct writeback writeback;
+
+    struct drain *drains;
+    struct s3_purge *s3_purge; /* NULL: there has been none */
+    uint32_t return_ticks;     /* log_return.c */
+    bool retiring;             /* transfer.c has an edit under way */
 
     struct edit *edits;      /* under way, the oldest first */
     uint32_t departing;      /* departure.c: the node that is being removed; 0: none */

@@ -8,6 +8,7 @@
 
 #include "core/base/assert.h"
 #include "core/cell/controllers.h"
+#include "core/cell/transfer.h"
 
 #define BATCH (EDIT_KEYS / 2) /* volumes in one change: each takes two keys */
 
@@ -137,7 +138,7 @@ static bool is_orphan(const struct plane *plane, const char *key, char owner[REG
     record_key_uuid(owner, "volume", uuid);
     /* Labels select the entry in the automount map of a volume that is in another cell. */
     return !key_begins(key, "label/volume/") ||
-           plane->ops->export_state(plane, uuid) != EXPORT_FORWARDS;
+           export_state(&plane->catalog, uuid) != EXPORT_FORWARDS;
 }
 
 static void delete_orphans(struct edit *edit)

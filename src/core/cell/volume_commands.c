@@ -7,6 +7,7 @@
 #include "core/cell/admit.h"
 #include "core/cell/command_private.h"
 #include "core/cell/selection.h"
+#include "core/cell/transfer.h"
 #include "core/contract/node_name.h"
 #include "core/contract/returning.h"
 #include "core/membership/away.h"
@@ -250,7 +251,7 @@ static enum err check_rename(const struct cell_command *command, const struct ce
                        "There is a volume '%s' already. Choose another name, or rename that volume "
                        "first.",
                        command->name);
-    if (plane->ops->export_state(plane, command->identity.uuid) == EXPORT_COPYING ||
+    if (export_state(&plane->catalog, command->identity.uuid) == EXPORT_COPYING ||
         view_is_away(&volume->view) || volume->record.move.to)
         return err_say(why, ERR_BUSY, /* CM4; another cell has reserved the name */
                        "The volume '%s' is moving, so it cannot be renamed. Wait for the move, or "

@@ -7,6 +7,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/cell/presence.h"
+#include "core/cell/transfer.h"
 #include "core/replica/group.h"
 
 enum err volume_rescue_applies(const struct cell_volume *volume, uint64_t seen,
@@ -160,8 +161,7 @@ enum err volume_rescue_make(struct edit *edit)
                        "The state of '%s' has changed meanwhile; try again.", rescue->name);
     rescue->next = (struct view){
         .number = number, .lapse = number, .primary = node, .count = 1, .members = {node}};
-    if (rescue->end_move)
-        rescue->end_move(edit, volume, &rescue->next);
+    transfer_rescue(edit, volume, &rescue->next);
     INVARIANT(rescue->next.lapse == rescue->next.number); /* clients learn of the loss by it */
     if (cell_has_chunks(volume)) { /* the lost members may refer to chunks that this one does not */
         struct record_volume record = volume->record;

@@ -23,8 +23,6 @@ struct volume_rescue {
     /* in */
     const struct survey *survey;
     uint32_t wished; /* node; 0: any */
-    /* Ends the volume's move between cells in the same edit, and may raise the view. Or NULL. */
-    void (*end_move)(struct edit *edit, const struct cell_volume *volume, struct view *next);
     /* out */
     char name[RECORD_NAME_MAX];
     const struct copy_row *chosen;

@@ -178,12 +178,3 @@ void migration_swap(struct registry *registry, struct migration_swap *swap)
     swap->change.writes = NULL;
     arena_free(&arena);
 }
-
-void migration_cancel(struct migration_swap *swap, const struct migration *migration,
-                      uint64_t revision)
-{
-    INVARIANT(migration->state == MIGRATION_COPYING && revision != 0); /* MG3 */
-    *swap = (struct migration_swap){
-        .direction = MIGRATION_OUT, .revision = revision, .next = *migration};
-    swap->next.state = MIGRATION_CANCELLED;
-}

@@ -93,8 +93,5 @@ struct migration_swap {
     uint64_t view_revision; /* of the view that is replaced; 0: any */
 };
 void migration_swap(struct registry *registry, struct migration_swap *swap);
-/* MG3: prepares the swap that cancels `migration`, which is the source's record at `revision`. */
-void migration_cancel(struct migration_swap *swap, const struct migration *migration,
-                      uint64_t revision);
 
 #endif

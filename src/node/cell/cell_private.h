@@ -78,7 +78,6 @@ struct cell {
     struct cell_migration *migration; /* migration/migration.h */
     struct chunk_server *chunks;      /* volumes/chunks.h */
     struct cell_disks *disks;         /* chunks/disks.h */
-    struct drain *drains;             /* chunks/drain.h */
     struct cell_s3 *s3;               /* s3/s3.h; NULL: never used */
     struct quarantined *quarantined;  /* quarantined.h */
     struct control *control;

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/s3_stores.h"
 #include "node/cell/chunks/disks.h"
-#include "node/cell/chunks/returning.h"
 #include "node/cell/health/home_disk.h"
 #include "node/cell/health/vitals.h"
 #include "node/cell/labels/ldap.h"
@@ -63,7 +63,6 @@ static void tick(struct env_timer *timer)
     home_disk_tick(cell);
     quarantined_tick(cell);
     disks_tick(cell);
-    cell_return_tick(cell, cell->maintenance->ticks);
     overview_tick(cell->overview);
     vitals_tick(cell);
     if (leads_cell(cell))
@@ -106,5 +105,5 @@ void maintenance_end(struct cell *cell)
     ldap_sync_end(cell->ldap);
     cell_ring_end(cell);
     migration_end(cell);
-    cell_s3_end(cell);
+    s3_purge_stop(&cell->plane);
 }

@@ -7,10 +7,11 @@
 #include <stdlib.h>
 
 #include "io/json.h"
+#include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/drain.h"
+#include "node/cell/chunks/returning.h"
 #include "node/cell/machines/clock.h"
 #include "node/cell/machines/leave.h"
-#include "node/cell/migration/migration.h"
 #include "node/cell/registry/local_copy.h"
 #include "node/cell/s3/s3.h"
 #include "node/cell/volumes/blockers.h"
@@ -87,23 +88,14 @@ static void hand_over(struct plane *plane, struct cell_volume *volume, uint32_t 
     host_hand_over(volume->host, to, successor, handed_over, handing);
 }
 
-static enum export_state export_state(const struct plane *plane, const uint8_t uuid[16])
+static bool has_disk_ahead(const struct plane *plane)
 {
-    const struct cell_volume *volume = catalog_volume(&plane->catalog, uuid);
-    if (volume && migration_departs(plane->cell, volume))
-        return EXPORT_COPYING;
-    return migration_left_for(plane->cell, uuid) ? EXPORT_FORWARDS : EXPORT_NONE;
+    return disks_are_ahead(plane->cell);
 }
 
-static enum err check_store(struct plane *plane, const char *name, struct store_error *why)
+static struct buckets *buckets(struct plane *plane)
 {
-    return cell_s3_check(plane->cell, name, why);
-}
-
-static struct node_chunks chunks_on(struct plane *plane, uint32_t node)
-{
-    struct drained drained = drain_look(plane->cell, node, DRAIN_NODE);
-    return (struct node_chunks){drained.empty, drained.counted, drained.irreplaceable};
+    return cell_s3_buckets(plane->cell);
 }
 
 /* --- the catalog's events --- */
@@ -156,9 +148,10 @@ void plane_host_open(struct cell *cell)
                                          .live_bytes = live_bytes,
                                          .is_held_up = is_held_up,
                                          .hand_over = hand_over,
-                                         .export_state = export_state,
-                                         .check_store = check_store,
-                                         .chunks_on = chunks_on,
+                                         .chunks_left = cell_chunks_left,
+                                         .count_chunks = drain_ask_primary,
+                                         .has_disk_ahead = has_disk_ahead,
+                                         .buckets = buckets,
                                          .retire = leave_retire};
     plane_init(&cell->plane, &(struct plane_options){.env = cell->env,
                                                      .registry = cell->registry,

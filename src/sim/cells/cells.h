@@ -16,7 +16,7 @@
 #ifndef PACTFS_SIM_CELLS_H
 #define PACTFS_SIM_CELLS_H
 
-#include "core/migration/migration.h"
+#include "core/cell/transfer.h"
 #include "sim/cluster/cluster.h"
 
 #define CELLS_MAX 3u
@@ -49,9 +49,9 @@ struct cells_client {
 struct cells_operator {
     struct env_timer timer, repair;
     struct chance chance;
-    struct registry *registries[CELLS_MAX];
-    struct registry_change change;
-    struct migration_swap swap;
+    struct env *env;
+    struct plane planes[CELLS_MAX]; /* for its commands; their controllers do not run */
+    char contract[64];
     bool busy, cancels;
     uint64_t next_move, serial;
     /* the fault of this move */

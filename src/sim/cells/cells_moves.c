@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT
  *
  * cells_moves.c: the operator of the system "cells" moves the volume to the next cell, again and
- * again. It writes the records that node/cell/migration writes. For each move it draws a step, and
+ * again. It gives the commands of core/cell/transfer.h. For each move it draws a step, and
  * a fault strikes right after the first node that takes it.
  */
 #include <stdio.h>
-#include <string.h>
+#include <stdlib.h>
 
 #include "core/base/assert.h"
 #include "core/registry/records.h"
+#include "core/wire/features.h"
 #include "sim/cells/cells.h"
 
 #define MS       UINT64_C(1000000)
@@ -84,50 +85,44 @@ uint32_t cells_holder(const struct cells *cells)
 
 /* --- beginning, admitting, cancelling --- */
 
-static void written(struct registry_change *change)
+static void ended(struct edit *edit, enum err err)
 {
-    struct cells *cells = change->ctx;
+    struct cells *cells = (struct cells *)(void *)edit->cell;
+    const struct transfer_command *command = (struct transfer_command *)edit;
+    bool repeats = err == ERR_BUSY || err == ERR_PERM; /* an admission whose outcome was unknown */
+    if (err != OK && edit->change.err == OK && command->why.text[0] &&
+        command->kind == TRANSFER_ADMIT && !repeats)
+        run_broken(run_of(cells), "progress", "the volume is not admitted: %s", command->why.text);
     cells->operator.busy = false; /* the next tick sees what came of it */
+    free(edit);
 }
 
-/* As a node does it: on the condition that the record and the view are as they were read. */
-static void write_record(struct cells *cells, uint32_t cell, const char *direction,
-                         const struct migration *record, const struct view *view)
+static struct transfer_command *command_in(struct cells *cells, uint32_t cell,
+                                           enum transfer_kind kind, const struct migration *record)
 {
-    struct cells_operator *op = &cells->operator;
-    char key[REGISTRY_KEY_MAX + 1], view_key[REGISTRY_KEY_MAX + 1];
-    uint8_t buffer[MIGRATION_MAX] = {0};
-    struct arena arena;
-    arena_init(&arena);
-    const struct registry_condition conditions[] = {
-        {record_key_uuid(key, direction, cells->identity.uuid),
-         revision_of(cells, cell, direction)},
-        {record_key_uuid(view_key, "view", cells->identity.uuid),
-         revision_of(cells, cell, "view")}};
-    const struct registry_write writes[] = {
-        {key, migration_encode(record, buffer), false},
-        {view_key, view ? record_encode_view(view, &arena) : (struct bytes){NULL, 0}, false}};
-    op->busy = true;
-    op->change = (struct registry_change){.conditions = conditions,
-                                          .condition_count = 2,
-                                          .writes = writes,
-                                          .write_count = view ? 2 : 1,
-                                          .done = written,
-                                          .ctx = cells};
-    op->registries[cell]->ops->change(op->registries[cell], &op->change);
-    op->change.conditions = NULL; /* they have been copied */
-    op->change.writes = NULL;
-    arena_free(&arena);
+    struct transfer_command *command =
+        transfer_command_new(sizeof *command, &cells->operator.planes[cell], kind, ended);
+    command->record = *record;
+    edit_as_command(&command->edit, "operator", NULL);
+    cells->operator.busy = true;
+    return command;
 }
 
-static void begin_move(struct cells *cells, uint32_t from, const struct migration *last)
+/* Of the contract, the commands need only the number of replicas. */
+static struct record_volume volume_in(const struct cells *cells, uint32_t cell)
+{
+    struct record_volume record = cells->clusters[cell]->homes.record;
+    record.contract = bytes_from(cells->operator.contract);
+    return record;
+}
+
+static void begin_move(struct cells *cells, uint32_t from)
 {
     struct cells_operator *op = &cells->operator;
     struct run *run = run_of(cells);
     uint32_t to = (from + 1) % cells->count;
     struct migration record = {
         .state = MIGRATION_COPYING,
-        .ticket = last ? last->ticket + 1 : 1,
         .name = "volume",
         .other = {.cell = {(uint8_t)to}, .name = "cell", .address_count = 1, .addresses = {"a:1"}},
         .count = cells->nodes,
@@ -138,26 +133,34 @@ static void begin_move(struct cells *cells, uint32_t from, const struct migratio
     op->step = strikes ? (enum cells_step)draw_below(cells, CELLS_STEPS) : CELLS_STEPS;
     op->cancels = false;
     run_say(run, "operator", "moves the volume from cell %u to cell %u", from, to);
-    write_record(cells, from, MIGRATION_OUT, &record, NULL);
+    struct transfer_command *command = command_in(cells, from, TRANSFER_BEGIN, &record);
+    command->revision = revision_of(cells, from, "volume");
+    edit_begin(&command->edit);
 }
 
 static void admit(struct cells *cells, uint32_t from, const struct migration *out)
 {
-    struct migration record = *out, last;
-    const struct view view =
-        migration_awaiting(cells_record(cells, out->other.cell[0], MIGRATION_OUT, &last));
-    record.other.cell[0] = (uint8_t)from;
-    write_record(cells, out->other.cell[0], MIGRATION_IN, &record, &view);
+    uint32_t to = out->other.cell[0];
+    struct transfer_command *command = command_in(cells, to, TRANSFER_ADMIT, out);
+    struct transfer_offer *offer = &command->offer;
+    struct contract_fault fault;
+    struct arena arena;
+    command->record.other.cell[0] = (uint8_t)from;
+    command->credentials = "{}";
+    offer->volume = volume_in(cells, from);
+    INVARIANT(contract_parse(offer->volume.contract, &offer->contract, &fault) == OK);
+    arena_init(&arena);
+    sim_registry_set(cells->clusters[to]->registry,
+                     record_key_number(command->invitation, "invite", out->serial),
+                     record_encode_invite(&(struct record_invite){.role = ROLE_CLIENT}, &arena));
+    arena_free(&arena);
+    edit_begin(&command->edit);
 }
 
 static void cancel(struct cells *cells, uint32_t from, const struct migration *out)
 {
-    struct cells_operator *op = &cells->operator;
-    migration_cancel(&op->swap, out, revision_of(cells, from, MIGRATION_OUT));
-    op->swap.change = (struct registry_change){.done = written, .ctx = cells};
-    op->busy = true;
-    op->cancels = false;
-    migration_swap(op->registries[from], &op->swap);
+    cells->operator.cancels = false;
+    edit_begin(&command_in(cells, from, TRANSFER_CANCEL, out)->edit);
 }
 
 static void operate(struct cells *cells)
@@ -180,7 +183,7 @@ static void operate(struct cells *cells)
     else if (copying && vacant && (!in || in->serial != out->serial))
         admit(cells, from, out);
     else if (!copying && vacant && (run->healed ? from != 0 : sim_now(run->sim) >= op->next_move))
-        begin_move(cells, from, out);
+        begin_move(cells, from);
 }
 
 static void tick(struct env_timer *timer)
@@ -318,13 +321,60 @@ void moves_stepped(struct cells *cells)
     env->ops->timer_start(env, &op->repair, lasts);
 }
 
+/* The nodes of a cluster do not register themselves. */
+static void register_cell(struct cells *cells, uint32_t cell)
+{
+    const struct cluster *cluster = cells->clusters[cell];
+    const struct record_volume volume = volume_in(cells, cell);
+    const struct view away = migration_awaiting(NULL);
+    char key[REGISTRY_KEY_MAX + 1];
+    struct arena arena;
+    arena_init(&arena);
+    for (uint32_t i = 0; i < cells->nodes; i++) {
+        struct record_node node = {.number = cluster->assigned[i],
+                                   .address = "a:1",
+                                   .wire_version = wire_version(),
+                                   .disk_total = UINT32_MAX,
+                                   .disk_available = UINT32_MAX};
+        (void)snprintf(node.name, sizeof node.name, "n%u", node.number);
+        const struct bytes value = record_encode_node(&node, &arena);
+        sim_registry_set(cluster->registry, record_key_number(key, "node", node.number), value);
+        sim_registry_set(cluster->registry, record_key_number(key, "alive", node.number), value);
+    }
+    sim_registry_set(cluster->registry, record_key_uuid(key, "volume", cells->identity.uuid),
+                     record_encode_volume(&volume, &arena));
+    if (cell > 0)
+        sim_registry_set(cluster->registry, record_key_uuid(key, "view", cells->identity.uuid),
+                         record_encode_view(&away, &arena));
+    arena_free(&arena);
+}
+
+static void open_plane(struct cells *cells, uint32_t cell)
+{
+    static const struct plane_ops for_controllers_only;
+    struct cells_operator *op = &cells->operator;
+    const struct cluster *cluster = cells->clusters[cell];
+    const struct plane_options options = {
+        .env = op->env,
+        .registry = sim_registry_open(cluster->registry, op->env, OPERATOR),
+        .ops = &for_controllers_only,
+        .cell = (struct cell *)(void *)cells,
+        .self = cluster->assigned[0]};
+    register_cell(cells, cell);
+    plane_init(&op->planes[cell], &options);
+    plane_begin(&op->planes[cell]);
+}
+
 void moves_begin(struct cells *cells)
 {
     struct cells_operator *op = &cells->operator;
     struct env *env = cluster_env(cells->clusters[0]);
     op->chance = run_stream(cells->system.run, OPERATOR);
+    op->env = sim_env_add(run_of(cells)->sim, NULL);
+    (void)snprintf(op->contract, sizeof op->contract, "preset = strong\nreplicas = %u\nleast = 1",
+                   cells->nodes);
     for (uint32_t i = 0; i < cells->count; i++)
-        op->registries[i] = sim_registry_open(cells->clusters[i]->registry, env, OPERATOR);
+        open_plane(cells, i);
     op->timer.fire = tick;
     op->repair.fire = repair_due;
     env->ops->timer_start(env, &op->timer, TICK_NS);
@@ -335,4 +385,14 @@ void moves_end(struct cells *cells)
     struct env *env = sim_env(run_of(cells)->sim);
     env->ops->timer_stop(env, &cells->operator.timer);
     env->ops->timer_stop(env, &cells->operator.repair);
+    if (!cells->operator.env)
+        return;
+    sim_stop(cells->operator.env);
+    for (uint32_t i = 0; i < cells->count; i++) {
+        struct plane *plane = &cells->operator.planes[i];
+        plane->stopping = true;
+        plane_end(plane);
+        edits_abandon(plane);
+        catalog_free(&plane->catalog);
+    }
 }

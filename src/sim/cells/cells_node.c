@@ -202,6 +202,8 @@ static void changed(struct registry_watch *watch, const struct registry_item *it
 {
     struct cell_host *host = watch->ctx;
     struct migration record;
+    if (!key_begins(item->key, MIGRATION_OUT) && !key_begins(item->key, MIGRATION_IN))
+        return;
     enum err err = migration_decode(item->value, &record);
     INVARIANT(err == OK);
     if (strncmp(item->key, MIGRATION_OUT, strlen(MIGRATION_OUT)) == 0) {

@@ -119,6 +119,7 @@ struct world {
     struct machine *machines;
     struct sim_disk *disks[SCENARIO_NODES_MAX];
     bool rack_down[SCENARIO_NODES_MAX];
+    struct storage *storage; /* storage.h; or NULL */
 
     struct node_state nodes[NUMBERS_MAX];
     uint32_t last_number;

@@ -9,6 +9,7 @@
 #include "core/cell/members.h"
 #include "core/wire/features.h"
 #include "sim/control/control.h"
+#include "sim/control/storage.h"
 #include "sim/disk.h"
 
 #define RELEASE    "1.0.0"
@@ -70,30 +71,12 @@ static uint64_t live_bytes(struct plane *plane, const struct cell_volume *volume
     return volume_state(machine_of(plane)->world, volume->record.identity.uuid)->copy_ns;
 }
 
-/* This world has no clients that hold a move up, and no other cells, S3 stores or chunks. */
+/* This world has no clients that hold a move up. */
 static bool is_held_up(struct plane *plane, const struct cell_volume *volume,
                        struct store_error *what)
 {
     (void)plane, (void)volume, (void)what;
     return false;
-}
-
-static enum export_state export_state(const struct plane *plane, const uint8_t uuid[16])
-{
-    (void)plane, (void)uuid;
-    return EXPORT_NONE;
-}
-
-static enum err check_store(struct plane *plane, const char *name, struct store_error *why)
-{
-    (void)plane;
-    return err_say(why, ERR_NOENT, "There is no S3 store '%s'.", name);
-}
-
-static struct node_chunks chunks_on(struct plane *plane, uint32_t node)
-{
-    (void)plane, (void)node;
-    return (struct node_chunks){.empty = true, .counted = true};
 }
 
 /* A node's certificate has its number for a serial. */
@@ -108,7 +91,7 @@ static void retired(struct env_timer *timer)
 static void retire(struct plane *plane, uint32_t node)
 {
     struct env *env = plane->env;
-    (void)node;
+    storage_check_drained(plane, node);
     env->ops->timer_start(env, &machine_of(plane)->retire, env->ops->random(env) % (2 * SECOND));
 }
 
@@ -179,9 +162,10 @@ void machine_start(struct machine *machine)
                                          .live_bytes = live_bytes,
                                          .is_held_up = is_held_up,
                                          .hand_over = replicas_hand_over,
-                                         .export_state = export_state,
-                                         .check_store = check_store,
-                                         .chunks_on = chunks_on,
+                                         .chunks_left = storage_chunks_left,
+                                         .count_chunks = storage_count_chunks,
+                                         .has_disk_ahead = storage_has_disk_ahead,
+                                         .buckets = storage_buckets,
                                          .retire = retire};
     struct world *world = machine->world;
     INVARIANT(!machine->plane && machine->number && !machine->lost);
@@ -225,6 +209,7 @@ void machine_stop(struct machine *machine, bool orderly)
     registers_lose(machine->world, machine);
     joins_lose(machine->world, machine);
     edits_abandon(plane);
+    storage_lose(machine, plane);
     replicas_free(machine);
     machine->stop_lock = (struct stop_lock){0};
     machine->may_stop_until = 0;

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "sim/control/control.h"
+#include "sim/control/storage.h"
 
 #define DAY_NS (60 * SECOND) /* see DAY_FACTOR in machine.c */
 
@@ -113,7 +114,8 @@ static void follow_copies(const struct commit *commit, struct volume_state *volu
         for (uint32_t i = 0; i < next->replica_count; i++)
             if (copies[i].node == volume->copies[old].node)
                 copies[i] = volume->copies[old];
-        if (!names(next, volume->copies[old].node))
+        if (!names(next, volume->copies[old].node) && volume->exists &&
+            !view_is_away(&volume->view))
             check_removal(commit, volume, next, &volume->copies[old]);
     }
     memcpy(volume->copies, copies, sizeof copies);
@@ -275,6 +277,7 @@ void oracle_commits(void *ctx, const struct registry_write *writes, size_t count
         else if (last && record_uuid(last + 1, uuid))
             write_of_volume(&commit, &writes[i], volume_state(world, uuid));
     }
+    storage_commits(world, writes, count);
     const struct admin *admin = commit.admin;
     if (admin && commit.volume && admin->kind == COMMAND_RESTORE)
         check_successors(&commit, commit.volume);

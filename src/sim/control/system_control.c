@@ -5,6 +5,7 @@
  *
  *   rack-size      machines in each of the scenario's nodes (1)
  *   volumes        that exist before the first fault (0)
+ *   storage        1: volumes have chunks and S3 objects, and move between cells (0)
  *   admins         who give commands at the same time (0)
  *   admin-ms       their mean pause (500)
  *   departures     1: half of their commands remove a node (0)
@@ -20,6 +21,7 @@
 #include <stdlib.h>
 
 #include "sim/control/control.h"
+#include "sim/control/storage.h"
 
 #define READ_ONLY_NS (4 * SECOND)
 #define SETTLED_S    15u /* for watches to catch up, and for a balancer to undo it */
@@ -39,7 +41,7 @@ static void watch(struct env_timer *timer)
     if (run->healed && !world->healed_ns)
         world->healed_ns = world_now(world);
     bool settled =
-        run->healed && admins_idle(world) && joins_idle(world) && world_is_settled(world, &why);
+        run->healed && admins_idle(world) && joins_idle(world) && storage_is_settled(world, &why) && world_is_settled(world, &why);
     world->settled_s = settled ? world->settled_s + 1 : 0;
     if (run->healed && !settled &&
         world_now(world) - world->healed_ns + 5 * SECOND > run->scenario->heal_ns)
@@ -84,6 +86,7 @@ static struct system *make(struct run *run)
         sim_run_until(run->sim, has_views, world, 60 * SECOND);
     owners_begin(world);
     admins_begin(world);
+    storage_begin(world);
     world->watchdog.fire = watch;
     world->env->ops->timer_start(world->env, &world->watchdog, SECOND);
     return &world->system;
@@ -99,6 +102,7 @@ static void free_world(struct system *system)
         keys_free(&world->machines[i].saved);
         keys_free(&world->machines[i].sample);
     }
+    storage_free(world);
     sim_registry_free(world->registry);
     for (uint32_t rack = 0; rack < system->run->scenario->nodes; rack++)
         sim_disk_free(world->disks[rack]);

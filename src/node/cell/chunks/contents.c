@@ -92,7 +92,7 @@ void disk_purge_volume(const char *home, const struct copy_files *disk)
         return;
     char gone[COPY_PATH_MAX + 8]; /* the volume may move back here while this is being erased */
     snprintf(gone, sizeof gone, "%s.gone", path);
-    if (!disk_is_ahead(disk_generation_read(home, disk)))
+    if (data_disk_may_erase(disk_generation_read(home, disk)))
         quarantine_erase(rename(path, gone) == 0 ? gone : path, ERASE_REQUESTED);
     else if (quarantine_put(disk->disk, &item, path, path + strlen(disk->disk) + 1, &error) != OK)
         journal_error("%s", error.text);

@@ -23,23 +23,20 @@
 #include "node/cell/chunks/look.h"
 #include "node/cell/volumes/chunks.h"
 
-#define THREADS     (CHUNK_DISK_JOBS + 2) /* and one to look at it, and one to remove files */
-#define STALLED_NS  (10000 * CELL_MS)
-#define CLEAR_TRIES 10u /* looks at a drained disk, while the last deletions arrive */
+#define THREADS    (CHUNK_DISK_JOBS + 2) /* and one to look at it, and one to remove files */
+#define STALLED_NS (10000 * CELL_MS)
 
 /* Never freed: a thread of a disk that hangs may come back at any time. */
 struct disk {
     struct disk *next;
     struct cell *cell;
-    uint32_t number;
-    bool draining, drained, removed;
+    struct data_disk data;
+    bool removed;
     bool successor; /* it has replaced another disk at its path, since the node started */
     struct thread_pool *workers;
     struct env_job look;
     uint64_t looks_ns;        /* since when that job runs; 0: it does not */
     struct disk_look looking; /* the job's */
-    struct disk_seen seen;
-    uint32_t clear_tries;
     char path[];
 };
 
@@ -63,7 +60,8 @@ static struct disk *next_listed(struct disk *disk)
 
 static struct copy_files files_of(const struct disk *disk)
 {
-    return (struct copy_files){.env = disk->cell->env, .disk = disk->path, .number = disk->number};
+    return (struct copy_files){
+        .env = disk->cell->env, .disk = disk->path, .number = disk->data.number};
 }
 
 static bool is_stalled(const struct disk *disk)
@@ -79,7 +77,7 @@ static void submit(void *ctx, uint32_t number, struct env_job *job)
     const struct cell *cell = ctx;
     struct thread_pool *workers = number ? NULL : cell->disks->home;
     for (const struct disk *disk = cell->disks->first; disk; disk = disk->next)
-        workers = disk->number == number ? disk->workers : workers;
+        workers = disk->data.number == number ? disk->workers : workers;
     INVARIANT(workers);
     thread_pool_submit(workers, job);
 }
@@ -94,18 +92,18 @@ static void follow_look(struct disk *disk);
 static void looked(struct env_job *job)
 {
     struct disk *disk = OWNER(job, struct disk, look);
-    const struct disk_seen was = disk->seen, *is = &disk->looking.seen;
+    const struct disk_seen was = disk->data.seen, *is = &disk->looking.seen;
     disk->looks_ns = 0;
     if (disk->removed)
         return;
-    if (was.present && !is->present && !disk->drained)
+    if (was.present && !is->present && !disk->data.drained)
         journal_error("the disk %s is not mounted, or fails", disk->path);
     if (is->read_only && !was.read_only)
         journal_error("the disk %s refuses writes, and gets no new chunks", disk->path);
     if (disk_is_ahead(is->generation) && !disk_is_ahead(was.generation))
         journal_error("the disk %s is ahead of this home: its deletions go into quarantine",
                       disk->path);
-    disk->seen = *is;
+    disk->data.seen = *is;
     follow_look(disk);
 }
 
@@ -115,7 +113,7 @@ static void look_later(struct disk *disk)
     if (disk->looks_ns)
         return;
     l->now_ns = disk->looks_ns = cell_now(disk->cell);
-    l->clears = disk->drained;
+    l->clears = disk->data.drained;
     l->deleted_count = 0;
     for (const struct cell_volume *v = disk->cell->catalog->volumes; v; v = v->next) {
         if (!cell_may_restore_chunks(v))
@@ -158,7 +156,7 @@ bool disks_are_ahead(const struct cell *cell)
 {
     EACH_DISK(cell)
     {
-        if (disk_is_ahead(disk->seen.generation))
+        if (disk_is_ahead(disk->data.seen.generation))
             return true;
     }
     return false;
@@ -168,14 +166,12 @@ bool disks_are_ahead(const struct cell *cell)
 
 static void tell_server(const struct disk *disk)
 {
-    enum chunk_disk_state state = disk->draining ? CHUNK_DISK_DRAINING : CHUNK_DISK_IN_USE;
-    chunk_server_set_disk(disk->cell->chunks, disk->number, disk->path,
+    enum chunk_disk_state state = disk->data.draining ? CHUNK_DISK_DRAINING : CHUNK_DISK_IN_USE;
+    chunk_server_set_disk(disk->cell->chunks, disk->data.number, disk->path,
                           disk->removed ? CHUNK_DISK_UNKNOWN : state);
-    const struct chunk_disk_condition condition = {.read_only = disk->seen.read_only,
-                                                   .ahead = disk_is_ahead(disk->seen.generation),
-                                                   .unchecked = !disk->seen.present};
     if (!disk->removed)
-        chunk_server_set_condition(disk->cell->chunks, disk->number, condition);
+        chunk_server_set_condition(disk->cell->chunks, disk->data.number,
+                                   data_disk_condition(&disk->data));
 }
 
 static struct disk *disk_new(struct cell *cell, uint32_t number, const char *path)
@@ -183,7 +179,7 @@ static struct disk *disk_new(struct cell *cell, uint32_t number, const char *pat
     size_t len = strlen(path);
     struct disk *disk = zalloc(sizeof *disk + len + 1), **link = &cell->disks->first;
     disk->cell = cell;
-    disk->number = number;
+    disk->data.number = number;
     disk->workers = thread_pool_new(&cell->loop, THREADS);
     disk->look = (struct env_job){.run = look, .done = looked};
     memcpy(disk->path, path, len);
@@ -201,7 +197,7 @@ static struct disk *disk_find(const struct cell *cell, const char *path, uint32_
 {
     EACH_DISK(cell)
     {
-        if (disk->number == number || (path && strcmp(disk->path, path) == 0))
+        if (disk->data.number == number || (path && strcmp(disk->path, path) == 0))
             return disk;
     }
     return NULL;
@@ -214,8 +210,8 @@ static enum err save(const struct cell *cell, struct store_error *error)
     EACH_DISK(cell)
     {
         json_array_append_new(list,
-                              json_pack("{s:o, s:s, s:b}", "number", json_number(disk->number),
-                                        "path", disk->path, "draining", disk->draining));
+                              json_pack("{s:o, s:s, s:b}", "number", json_number(disk->data.number),
+                                        "path", disk->path, "draining", disk->data.draining));
     }
     char *text = allocated(json_dumps(list, JSON_INDENT(1)));
     snprintf(path, sizeof path, "%s/disks", cell->home.path);
@@ -240,7 +236,7 @@ static bool load(struct cell *cell, const json_t *list)
             disk_find(cell, path, (uint32_t)number))
             return false;
         struct disk *disk = disk_new(cell, (uint32_t)number, path);
-        disk->draining = json_get_true(row, "draining");
+        disk->data.draining = json_get_true(row, "draining");
         tell_server(disk);
         look_later(disk);
     }
@@ -279,29 +275,25 @@ static void save_or_say(const struct cell *cell)
         journal_error("%s", error.text);
 }
 
-static bool is_adopted(const struct disk *disk)
-{
-    return disk->seen.node && disk->seen.node != disk->cell->file.node;
-}
-
 static void take_off(struct disk *disk)
 {
+    bool adopted = data_disk_is_adopted(&disk->cell->plane, &disk->data);
     INVARIANT(!disk->removed &&
-              (disk->drained || disk->seen.cleared || is_adopted(disk))); /* DK3 */
+              (disk->data.drained || disk->data.seen.cleared || adopted)); /* DK3 */
     disk->removed = true;
     tell_server(disk);
-    drain_forget(disk->cell, disk->cell->file.node, disk->number);
+    drain_forget(&disk->cell->plane, disk->cell->file.node, disk->data.number);
     save_or_say(disk->cell);
     journal("the disk %s is %s, and removed", disk->path,
-            is_adopted(disk) ? "adopted by another node" : "drained");
+            adopted ? "adopted by another node" : "drained");
 }
 
 /* Jobs may still use the old path, so the disk gets a new entry. */
 static void move_to(struct disk *old, const char *path)
 {
-    struct disk *disk = disk_new(old->cell, old->number, path);
-    INVARIANT(!old->seen.present);
-    disk->draining = old->draining;
+    struct disk *disk = disk_new(old->cell, old->data.number, path);
+    INVARIANT(!old->data.seen.present);
+    disk->data.draining = old->data.draining;
     old->removed = true;
     tell_server(old);
     tell_server(disk);
@@ -311,9 +303,9 @@ static void move_to(struct disk *old, const char *path)
 /* DK1. Exchanges of two paths resolve any permutation of the mount points. */
 static void follow_label(struct disk *disk)
 {
-    struct disk *other = disk_find(disk->cell, NULL, disk->seen.instead);
-    if (!other || other == disk || other->seen.present || other->looks_ns ||
-        other->seen.instead == other->number)
+    struct disk *other = disk_find(disk->cell, NULL, disk->data.seen.instead);
+    if (!other || other == disk || other->data.seen.present || other->looks_ns ||
+        other->data.seen.instead == other->data.number)
         return;
     journal("the disk %s is mounted at %s now", other->path, disk->path);
     move_to(other, disk->path);
@@ -321,29 +313,17 @@ static void follow_label(struct disk *disk)
     save_or_say(disk->cell);
 }
 
-/* The deleted volume that keeps the disk on the list (DK3), or NULL. */
-static const struct cell_volume *restorable_on(const struct disk *disk)
-{
-    const struct cell_volume *volume = volume_of(disk->cell, disk->seen.restorable);
-    return volume && cell_may_restore_chunks(volume) ? volume : NULL;
-}
-
 static void follow_look(struct disk *disk)
 {
-    bool tried = disk->drained && disk->looking.clears && !restorable_on(disk);
-    disk->clear_tries = tried ? disk->clear_tries + 1 : 0;
     tell_server(disk);
-    if (is_adopted(disk) || disk->seen.cleared ||
-        (tried && (!disk->seen.present || disk->clear_tries == CLEAR_TRIES)))
+    if (data_disk_looked(&disk->cell->plane, &disk->data, disk->looking.clears))
         take_off(disk);
 }
 
 static struct drained drain(struct disk *disk)
 {
-    INVARIANT(disk->draining);
-    struct drained drained = drain_look(disk->cell, disk->cell->file.node, disk->number);
-    disk->drained = drained.empty && !restorable_on(disk);
-    if (disk->drained && is_stalled(disk))
+    struct drained drained;
+    if (data_disk_drain(&disk->cell->plane, &disk->data, is_stalled(disk), &drained))
         take_off(disk);
     return drained;
 }
@@ -354,7 +334,7 @@ void disks_tick(struct cell *cell)
         cell->chunks, 0, (struct chunk_disk_condition){.read_only = cell->home_disk.read_only});
     EACH_DISK(cell)
     {
-        if (disk->draining)
+        if (disk->data.draining)
             drain(disk);
         if (!disk->removed && !disk->looks_ns)
             follow_label(disk);
@@ -385,18 +365,16 @@ static const char *asked_path(struct ask *ask)
 static bool set_draining(struct ask *ask, struct disk *disk, bool draining)
 {
     struct store_error error = {""};
-    bool was = disk->draining;
-    disk->draining = draining;
+    bool was = disk->data.draining;
+    disk->data.draining = draining;
     enum err err = was == draining ? OK : save(ask->cell, &error);
+    disk->data.draining = was;
     if (err != OK) {
-        disk->draining = was;
         ask_fail(ask, err, "%s", error.text);
         return false;
     }
-    disk->drained &= draining;
+    data_disk_set_draining(&ask->cell->plane, &disk->data, draining);
     disk->successor &= !draining;
-    if (was != draining)
-        drain_forget(ask->cell, ask->cell->file.node, disk->number);
     tell_server(disk);
     return true;
 }
@@ -433,11 +411,11 @@ static enum err list_labelled(struct cell *cell, struct adding *adding)
 {
     struct disk *moved = disk_find(cell, NULL, adding->label.number);
     struct disk *former = disk_find(cell, adding->label.path, 0);
-    if (moved && moved != former && (moved->seen.present || moved->drained))
+    if (moved && moved != former && (moved->data.seen.present || moved->data.drained))
         return err_say(&adding->error, ERR_EXIST, "That is a copy of the disk %.300s.",
                        moved->path);
     if (moved && former && moved != former) { /* `former` may be where `moved` was */
-        former->seen.present = false;
+        former->data.seen.present = false;
         move_to(former, moved->path);
         former = NULL;
     }
@@ -454,9 +432,9 @@ static enum err list_labelled(struct cell *cell, struct adding *adding)
     if (err != OK)
         return err;
     adding->replaced = disk->successor = former && !moved;
-    disk->seen = (struct disk_seen){
+    disk->data.seen = (struct disk_seen){
         .present = true, .device = adding->label.device, .generation = adding->generation};
-    drain_forget(cell, cell->file.node, disk->number);
+    drain_forget(&cell->plane, cell->file.node, disk->data.number);
     tell_server(disk);
     look_later(disk);
     journal("the disk %s is added%s", disk->path,
@@ -518,16 +496,16 @@ void request_disk_present(struct ask *ask)
 {
     const struct disk *disk =
         disk_find(ask->cell, NULL, (uint32_t)json_get_integer(ask->json, "number"));
-    ask_finish(ask, json_pack("{s:b, s:b}", "ok", 1, "present", disk && disk->seen.present));
+    ask_finish(ask, json_pack("{s:b, s:b}", "ok", 1, "present", disk && disk->data.seen.present));
 }
 
 /* DG2 */
 static void accept_known(struct ask *ask, struct disk *disk)
 {
-    struct disk_generation *generation = &disk->seen.generation;
+    struct disk_generation *generation = &disk->data.seen.generation;
     struct store_error error = {""};
     bool ahead = disk_is_ahead(*generation);
-    enum err err = ahead ? disk_generation_accept(ask->cell->home.path, disk->number,
+    enum err err = ahead ? disk_generation_accept(ask->cell->home.path, disk->data.number,
                                                   generation->of_disk, &error)
                          : OK;
     if (err != OK) {
@@ -558,8 +536,8 @@ static void add_new(struct ask *ask, const char *path)
     label->taken[label->taken_count++] = home.st_dev;
     EACH_DISK(cell)
     {
-        if (disk->seen.present)
-            label->taken[label->taken_count++] = disk->seen.device;
+        if (disk->data.seen.present)
+            label->taken[label->taken_count++] = disk->data.seen.device;
     }
     cell->disks->adds = true;
     cell->env->ops->submit(cell->env, &adding->job);
@@ -576,11 +554,11 @@ void request_disk_add(struct ask *ask)
     {
         count++;
     }
-    if (ask->cell->disks->adds || (known && known->drained))
+    if (ask->cell->disks->adds || (known && known->data.drained))
         ask_fail(ask, ERR_BUSY, "Another disk is being added or removed. Try again.");
     else if (!known && count == CHUNK_DISKS_MAX)
         ask_fail(ask, ERR_LIMIT, "A node has at most %u disks beside its home.", CHUNK_DISKS_MAX);
-    else if (!known || !known->seen.present)
+    else if (!known || !known->data.seen.present)
         add_new(ask, path);
     else if (set_draining(ask, known, false))
         accept_known(ask, known);
@@ -594,9 +572,9 @@ void request_disk_keep(struct ask *ask)
     struct disk *disk = disk_find(ask->cell, path, 0);
     if (!disk)
         ask_fail(ask, ERR_NOENT, "%.300s is not a disk of this node. See: pactfs disk list", path);
-    else if (!disk->draining)
+    else if (!disk->data.draining)
         ask_fail(ask, ERR_INVAL, "%.300s is not being removed. See: pactfs disk list", path);
-    else if (disk->drained)
+    else if (disk->data.drained)
         ask_fail(ask, ERR_BUSY,
                  "The disk is empty already, and its removal is ending. Add it again afterwards.");
     else if (set_draining(ask, disk, false))
@@ -608,7 +586,7 @@ static json_t *removal_of(const struct cell *cell, const char *path)
     bool keeps_data = false;
     for (const struct disk *disk = cell->disks->first; disk; disk = disk->next)
         if (strcmp(disk->path, path) == 0)
-            keeps_data = disk->seen.present && !disk->seen.cleared;
+            keeps_data = disk->data.seen.present && !disk->data.seen.cleared;
     return json_pack("{s:b, s:b, s:b}", "ok", 1, "removed", 1, "keeps_data", keeps_data);
 }
 
@@ -628,23 +606,25 @@ void request_disk_remove(struct ask *ask)
     if (!path)
         return;
     struct disk *disk = disk_find(ask->cell, path, 0);
-    const struct cell_volume *restorable = disk ? restorable_on(disk) : NULL;
+    const struct cell_volume *restorable =
+        disk ? data_disk_needed_by(&ask->cell->plane, &disk->data) : NULL;
     bool again = json_get_true(ask->json, "again");
     if (!disk && again) {
         ask_finish(ask, removal_of(ask->cell, path));
     } else if (!disk) {
         ask_fail(ask, ERR_NOENT, "%.300s is not a disk of this node. See: pactfs disk list", path);
-    } else if (again && !disk->draining && disk->successor) {
+    } else if (again && !disk->data.draining && disk->successor) {
         ask_finish(ask, json_pack("{s:b, s:b, s:b}", "ok", 1, "removed", 1, "replaced", 1));
-    } else if (again && !disk->draining) {
+    } else if (again && !disk->data.draining) {
         ask_fail(ask, ERR_CONFLICT,
                  "The removal was cancelled, or the disk was added again meanwhile. It stays.");
     } else if (restorable) {
         refuse_removal(ask, disk, restorable->record.name);
     } else if (ask->dry_run) {
-        ask_finish(ask,
-                   json_pack("{s:b, s:b, s:o}", "ok", 1, "present", disk->seen.present, "used",
-                             json_number(disk->seen.space.total - disk->seen.space.available)));
+        ask_finish(
+            ask,
+            json_pack("{s:b, s:b, s:o}", "ok", 1, "present", disk->data.seen.present, "used",
+                      json_number(disk->data.seen.space.total - disk->data.seen.space.available)));
     } else if (set_draining(ask, disk, true)) {
         struct drained drained = drain(disk);
         ask_finish(ask, json_pack("{s:b, s:b, s:o}", "ok", 1, "removed", disk->removed, "progress",
@@ -660,19 +640,6 @@ static json_t *row_of(const char *path, const char *state, struct env_space spac
                      json_number(space.total), "available", json_number(space.available));
 }
 
-static const char *state_of(const struct disk *disk)
-{
-    if (disk->draining)
-        return "draining";
-    if (is_stalled(disk))
-        return "stalled";
-    if (!disk->seen.present)
-        return "unavailable";
-    return disk->seen.read_only                   ? "read-only"
-           : disk_is_ahead(disk->seen.generation) ? "ahead"
-                                                  : "ok";
-}
-
 json_t *disks_report(struct cell *cell)
 {
     struct env_space space = {0, 0};
@@ -684,9 +651,10 @@ json_t *disks_report(struct cell *cell)
     json_array_append_new(list, home);
     EACH_DISK(cell)
     {
-        json_t *row = row_of(disk->path, state_of(disk), disk->seen.space);
-        json_object_set_new(row, "number", json_number(disk->number));
-        json_object_set_new(row, "generation", json_number(disk->seen.generation.of_disk));
+        json_t *row = row_of(disk->path, data_disk_state(&disk->data, is_stalled(disk)),
+                             disk->data.seen.space);
+        json_object_set_new(row, "number", json_number(disk->data.number));
+        json_object_set_new(row, "generation", json_number(disk->data.seen.generation.of_disk));
         json_array_append_new(list, row);
     }
     return list;

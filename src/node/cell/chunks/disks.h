@@ -3,12 +3,10 @@
  * disks.h: the disks of this node's chunk server: the home, and the directories that HOME/disks
  * lists. Only the node knows their paths; a primary learns their numbers from the server.
  *
- * Invariants
+ * Invariants, beside those of core/cell/data_disk.h
  *   DK1  A disk is known by its label, DIR/chunks/disk-NUMBER, which names the cell and the node.
  *        Without it the directory is neither read nor written.
  *   DK2  No two disks share a file system: their space would count twice, and they fail together.
- *   DK3  A disk is taken off the list only when it is drained (drain.h) and has no copy of a volume
- *        that can be restored, or by DK5 or DK6. That deletes no copy.
  *   DK4  The loop never waits for a disk but the home. Each has its own threads.
  *   DK5  A node adopts a disk of its cell by writing its own number into the label, unless the
  *        last owner answers that it has the disk. A node drops a disk whose label names another.

@@ -55,18 +55,24 @@ enum err disk_generation_accept(const char *home, uint32_t disk, uint64_t genera
     return write_number(in_home(home, disk, path), generation, error);
 }
 
+struct raising {
+    const char *home;
+    const struct copy_files *disk;
+};
+
+static enum err write_at(const void *ctx, enum generation_place place, uint64_t number)
+{
+    const struct raising *r = ctx;
+    char path[COPY_PATH_MAX];
+    return place == GENERATION_ON_DISK
+               ? write_number(on_disk(r->disk, path), number, NULL)
+               : disk_generation_accept(r->home, r->disk->number, number, NULL);
+}
+
 enum err disk_generation_raise(const char *home, const struct copy_files *disk,
                                struct disk_generation *generation)
 {
-    char path[COPY_PATH_MAX];
-    INVARIANT(!disk_is_ahead(*generation)); /* DG2 */
-    if (generation->of_home == generation->of_disk &&
-        disk_generation_accept(home, disk->number, generation->of_home + 1, NULL) == OK) /* DG1 */
-        generation->of_home++;
-    enum err err = write_number(on_disk(disk, path), generation->of_home, NULL);
-    if (err == OK)
-        generation->of_disk = generation->of_home;
-    return err;
+    return data_disk_raise(generation, write_at, &(struct raising){home, disk});
 }
 
 void disk_generation_remove(const char *home, const struct copy_files *disk)

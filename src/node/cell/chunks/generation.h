@@ -1,27 +1,14 @@
 /* SPDX-License-Identifier: MIT
  *
- * generation.h: tells whether a home is older than its data disk. DISK/chunks/generation and
- * HOME/disk-NUMBER.generation each hold a decimal number, which the running node raises. A file
- * that is missing or unreadable counts as 0. All calls block.
- *
- * Invariants
- *   DG1  The home's number is durable before the disk gets it. So a disk is *ahead* only of a home
- *        that was restored or copied.
- *   DG2  Such a home changes neither number until an administrator accepts the disk.
+ * generation.h: stores the generations of core/cell/data_disk.h. DISK/chunks/generation and
+ * HOME/disk-NUMBER.generation each hold a decimal number. A file that is missing or unreadable
+ * counts as 0. All calls block.
  */
 #ifndef PACTFS_NODE_CELL_CHUNKS_GENERATION_H
 #define PACTFS_NODE_CELL_CHUNKS_GENERATION_H
 
+#include "core/cell/data_disk.h"
 #include "core/chunk/copy_file.h"
-
-struct disk_generation {
-    uint64_t of_disk, of_home;
-};
-
-static inline bool disk_is_ahead(struct disk_generation generation)
-{
-    return generation.of_disk > generation.of_home;
-}
 
 struct disk_generation disk_generation_read(const char *home, const struct copy_files *disk);
 /* Of a disk that is not ahead. An error is the disk's, so this is also a test of writing. */

@@ -5,21 +5,7 @@
 #ifndef PACTFS_NODE_CELL_CHUNKS_LOOK_H
 #define PACTFS_NODE_CELL_CHUNKS_LOOK_H
 
-#include <sys/types.h>
-
 #include "node/cell/chunks/generation.h"
-
-struct disk_seen {
-    bool present;     /* its label is there; else only `instead` is set */
-    uint32_t instead; /* another disk is mounted at its path; 0: none */
-    uint32_t node;    /* that the label names; 0: not known */
-    struct env_space space;
-    dev_t device;
-    struct disk_generation generation;
-    bool read_only;
-    uint8_t restorable[16]; /* one of `deleted` that has copies there; or zeros */
-    bool cleared;           /* by this look: disk_unlabel */
-};
 
 /* Zero it at first. */
 struct disk_look {

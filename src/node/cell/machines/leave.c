@@ -157,7 +157,7 @@ static void watch_leaving(struct env_timer *timer)
     struct leave *leave = OWNER(timer, struct leave, timer);
     struct cell *cell = leave->ask->cell;
     uint32_t left = replicas_of(cell, leave->node);
-    struct drained drained = drain_look(cell, leave->node, DRAIN_NODE);
+    struct drained drained = drain_look(&cell->plane, leave->node, DRAIN_NODE);
     if (!cell_node(cell, leave->node)) {
         answer_leave(leave,
                      json_pack("{s:b, s:b, s:i}", "ok", 1, "left", 1, "replicas", (int)left));

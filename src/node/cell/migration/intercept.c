@@ -8,7 +8,6 @@
 
 #include "io/json.h"
 #include "node/cell/access/access.h"
-#include "node/cell/chunks/returning.h"
 #include "node/cell/migration/private.h"
 #include "node/discovery/pointer.h"
 
@@ -19,16 +18,36 @@ static bool is_request(const struct ask *ask, const char *name)
     return strcmp(ask->request, name) == 0;
 }
 
-/* Is the other cell known to be there, so that a rescue would make two that serve? Of a target's
- * nodes, only those with a replica can tell. */
-static bool is_in_touch(const struct move *move)
+static enum transfer_intent intent_of(const struct ask *ask)
 {
-    if (move_lends_chunks(move))
-        return departure_import(move->departure).silent_ns <= MIGRATION_STALLED_NS;
-    if (!move_arrives(move))
-        return move->out.state == MIGRATION_DONE || !move_is_overdue(move, &move->out);
-    return !move->link || !move_is_overdue(move, &move->in) ||
-           arrival_silence(link_arrival(move->link)) <= MIGRATION_STALLED_NS;
+    static const struct {
+        const char *request;
+        enum transfer_intent intent;
+    } intents[] = {{"grant-create", INTENT_GRANT},   {"volume-rescue", INTENT_RESCUE},
+                   {"volume-purge", INTENT_PURGE},   {"volume-delete", INTENT_DELETE},
+                   {"volume-set", INTENT_SET},       {"volume-relocate", INTENT_MOVE},
+                   {"migration-offer", INTENT_MOVE}, {"migration-begin", INTENT_MOVE}};
+    for (size_t i = 0; i < sizeof intents / sizeof *intents; i++)
+        if (is_request(ask, intents[i].request))
+            return intents[i].intent;
+    return INTENT_OTHER;
+}
+
+static enum transfer_verdict judge(const struct ask *ask, const struct move *move,
+                                   const struct cell_volume *volume)
+{
+    const struct transfer t = move_records(move);
+    struct transfer_request request = {.intent = intent_of(ask),
+                                       .forced = json_get_true(ask->json, "force"),
+                                       .contract = json_get_string(ask->json, "contract")};
+    if (move) {
+        request.linked = move->link != NULL;
+        request.source_silent = move_source_is_silent(move);
+        request.target_silent = move_lends_chunks(move) &&
+                                departure_import(move->departure).silent_ns > MIGRATION_STALLED_NS;
+        request.importing = request.intent == INTENT_SET && move_is_importing(move);
+    }
+    return transfer_gate(&ask->cell->plane, &t, volume, &request);
 }
 
 static uint32_t running_replica(const struct move *move)
@@ -62,54 +81,31 @@ static void refuse_elsewhere(struct ask *ask, const char *name, const struct mov
     ask_finish(ask, answer);
 }
 
-/* A target that imports has acknowledged writes, so its silence alone does not permit a rescue. */
-static bool may_rescue(const struct ask *ask, const struct move *move)
+static void carry_out(struct ask *ask, enum transfer_verdict verdict, const struct move *move,
+                      const struct cell_volume *volume)
 {
-    return !is_in_touch(move) && (!move_lends_chunks(move) || json_get_true(ask->json, "force"));
-}
-
-/* MN3 */
-static bool may_purge(const struct move *move, const struct cell_volume *volume)
-{
-    return volume && volume->record.deleted && move->out.state == MIGRATION_DONE &&
-           !move_arrives(move);
-}
-
-static bool sets_unsafe_contract(const struct ask *ask, const struct cell_volume *volume)
-{
-    const char *text = json_get_string(ask->json, "contract");
-    struct contract after;
-    struct contract_fault fault;
-    return is_request(ask, "volume-set") && text &&
-           contract_parse(bytes_from(text), &after, &fault) == OK &&
-           ((after.data != DATA_CHUNKS && !cell_returns(volume)) || migration_refuses(&after));
-}
-
-/* A deleted volume would never release the source. The primary knows best how the import stands. */
-static bool import_intercepts(struct ask *ask, const struct move *move,
-                              const struct cell_volume *volume)
-{
+    INVARIANT(move && volume);
     const char *name = volume->record.name, *source = move->in.other.name;
-    bool deletes = is_request(ask, "volume-delete");
-    bool answers = move->link && !move_source_is_silent(move);
-    uint32_t primary = volume->view.primary;
-    if (volume->record.deleted || (!deletes && !sets_unsafe_contract(ask, volume)))
-        return false;
-    if (primary != ask->cell->file.node && node_alive(ask->cell, primary))
-        ask_forward(ask, primary, RESCUE_MS);
-    else if (deletes ? answers : move_is_importing(move))
+    if (verdict == TRANSFER_ASK_REPLICA)
+        ask_forward(ask, running_replica(move), RESCUE_MS);
+    else if (verdict == TRANSFER_ASK_PRIMARY)
+        ask_forward(ask, volume->view.primary, RESCUE_MS);
+    else if (verdict == TRANSFER_IMPORTING)
         ask_fail(ask, ERR_BUSY,
                  "The volume '%s' still imports chunks from the cell '%s', so it cannot %s yet. "
                  "See: pactfs volume show %s",
-                 name, source, deletes ? "be deleted" : "get this contract", name);
-    else if (deletes && !json_get_true(ask->json, "force"))
+                 name, source, intent_of(ask) == INTENT_DELETE ? "be deleted" : "get this contract",
+                 name);
+    else if (verdict == TRANSFER_NEEDS_FORCE)
         ask_fail(ask, ERR_BUSY,
                  "The volume '%s' still imports chunks from the cell '%s', which does not answer. "
                  "Start that cell. Only if it is permanently lost: pactfs volume delete %s --force",
                  name, source, name);
     else
-        return false;
-    return true;
+        ask_fail(ask, ERR_BUSY,
+                 "The volume '%s' is moving to the cell '%s'. Wait for that, or: pactfs volume "
+                 "move %s --cancel",
+                 name, move->out.other.name, name);
 }
 
 /* A restricted client learns where a volume is only if it was granted that volume. */
@@ -133,33 +129,12 @@ bool migration_intercepts(struct ask *ask, const char *name, const struct cell_v
         return true;
     }
     const struct move *move = move_named(cell, name, volume);
-    bool forwards = move_forwards(move), arrives = move_arrives(move);
     if (ask->role == GATE_RESTRICTED)
         return intercepts_restricted(ask, name, move);
-    if (arrives && is_request(ask, "grant-create")) /* restricted mounts need it to follow */
-        return false;
-    if ((forwards || arrives) && is_request(ask, "volume-rescue") && may_rescue(ask, move))
-        return false;
-    if (forwards && is_request(ask, "volume-purge") && may_purge(move, volume))
-        return false;
-    if (arrives && is_request(ask, "volume-rescue") && !move->link && volume) {
-        ask_forward(ask, running_replica(move), RESCUE_MS);
-        return true;
-    }
-    if (forwards || arrives || (volume && view_is_away(&volume->view))) {
+    enum transfer_verdict verdict = judge(ask, move, volume);
+    if (verdict == TRANSFER_ELSEWHERE)
         refuse_elsewhere(ask, name, move);
-        return true;
-    }
-    if (volume && move_imports(move) && import_intercepts(ask, move, volume))
-        return true;
-    if (!volume || !migration_departs(cell, volume) ||
-        !(is_request(ask, "volume-set") || is_request(ask, "volume-delete") ||
-          is_request(ask, "volume-relocate") || is_request(ask, "migration-offer") ||
-          is_request(ask, "migration-begin")))
-        return false;
-    ask_fail(ask, ERR_BUSY,
-             "The volume '%s' is moving to the cell '%s'. Wait for that, or: pactfs volume move %s "
-             "--cancel",
-             volume->record.name, move->out.other.name, volume->record.name);
-    return true;
+    else if (verdict != TRANSFER_PASSES)
+        carry_out(ask, verdict, move, volume);
+    return verdict != TRANSFER_PASSES;
 }

@@ -8,20 +8,16 @@
  *     origin.c   chunks in the old cell         import.c     chunks in the new cell
  *     poll.c     can a node's clients follow?   clearance.c  can those of all nodes?
  *     report.c   the state of a move            intercept.c  other requests for such a volume
- *     upkeep.c   the leader retires what has left, and publishes pointers in the ring
+ *     publish.c  the leader publishes pointers in the ring
  *
  * The command carries the first words between the cells: migration-offer and migration-poll in the
  * source, volume-admit with "check" in the target, migration-begin, and volume-admit again.
  *
- * Invariants
+ * Invariants, beside those of core/cell/transfer.h
  *   MN1  Nothing changes in either cell before both have found that the move can succeed.
  *   MN2  The certificate that the source gives the target reads the log of this one volume during
  *        this one move, and asks how the move has ended. From the decision until the move is done,
  *        it reads the volume's chunks and the nodes' addresses. It permits nothing else.
- *   MN3  The source keeps its replicas until the target has reported that it serves, and for as
- *        long as a deleted volume's after that, or until a purge. It keeps the pointer for good.
- *   MN4  Until then the volume has no primary in the source, and is not deleted there. So no chunk
- *        is collected or moved, and no node or disk counts as drained.
  *   MN5  The primary freezes only after each connected client has just proved that it can follow
  *        as the same user. A forced move waits only for clients that might become another user.
  */
@@ -33,8 +29,6 @@
 #include "node/cell/ask.h"
 
 #define MIGRATION_CODE_PREFIX "VOLUME-"
-
-struct edit;
 
 void migration_begin(struct cell *cell);
 void migration_end(struct cell *cell);
@@ -55,9 +49,8 @@ const char *migration_left_for(const struct cell *cell, const uint8_t uuid[16]);
 /* Is the volume being copied to another cell? */
 bool migration_departs(const struct cell *cell, const struct cell_volume *volume);
 
-/* For chunk_servers: `origin_keeps`, which is also true while that is not known, and `gateway`. */
-bool migration_origin_keeps(const struct cell *cell, const struct cell_volume *volume,
-                            uint32_t *gateway);
+/* As chunk_servers.gateway */
+uint32_t migration_gateway(const struct cell *cell, const struct cell_volume *volume);
 /* To the nodes of the cell that the volume has left, for this turn of the loop; or NULL. */
 struct net *migration_origin_net(const struct cell *cell, const struct cell_volume *volume);
 
@@ -73,9 +66,6 @@ bool migration_known(const struct cell *cell);
 /* Calls `each` for every volume that has left, and whose name still leads to it. */
 void migration_each_forwarded(const struct cell *cell,
                               void (*each)(void *ctx, const struct migration *record), void *ctx);
-/* Part of a rescue with the view `next`, by which a person says that the other cell is lost for
- * good. A source withdraws its pointer; a target takes what has arrived, and renumbers `next`. */
-void migration_rescue(struct edit *edit, const struct cell_volume *volume, struct view *next);
 /* The digest by which the registry knows a code of `invite --volume`. No machine can join by it. */
 void migration_code_digest(const uint8_t secret[16], char out[65]);
 

@@ -95,24 +95,10 @@ bool migration_departs(const struct cell *cell, const struct cell_volume *volume
 
 /* --- for requests --- */
 
-void move_expect(struct edit *edit, const char *direction, const uint8_t uuid[16])
+struct transfer move_records(const struct move *move)
 {
-    char key[REGISTRY_KEY_MAX + 1];
-    const struct move *move = move_of(edit->cell, uuid);
-    uint64_t revision = 0;
-    if (move)
-        revision = strcmp(direction, MIGRATION_OUT) == 0 ? move->out_revision : move->in_revision;
-    edit_expect(edit, record_key_uuid(key, direction, uuid), revision);
-}
-
-void move_store(struct edit *edit, const char *direction, const struct migration *record)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    uint8_t buffer[MIGRATION_MAX] = {0};
-    struct bytes value = migration_encode(record, buffer);
-    move_expect(edit, direction, record->other.subject);
-    edit_put(edit, record_key_uuid(key, direction, record->other.subject),
-             (struct bytes){arena_copy(&edit->arena, value.data, value.len), value.len});
+    return move ? (struct transfer){move->out, move->in, move->out_revision, move->in_revision}
+                : (struct transfer){.out_revision = 0};
 }
 
 bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *out)
@@ -356,7 +342,7 @@ void migration_tick(struct cell *cell)
             link_ask_for_nodes(move->link);
     }
     if (leads_cell(cell) && cell->migration->known)
-        moves_upkeep(cell);
+        moves_publish(cell);
 }
 
 void migration_begin(struct cell *cell)
@@ -375,6 +361,7 @@ void migration_end(struct cell *cell)
         departure_free(move->departure);
         move->departure = NULL;
         move->out_revision = 0;
+        memset(&move->out, 0, sizeof move->out);
         if (move->link)
             link_close(move->link);
         move->link = NULL;

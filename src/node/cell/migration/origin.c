@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * origin.c: the source's part in the import of chunks (core/chunk/origin.h). It offers them, and
- * answers the target's reads until the move is done. See MN2 and MN4 of migration.h.
+ * answers the target's reads until the move is done. See MN2 of migration.h.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,21 +18,6 @@
 
 /* --- the offer --- */
 
-static const char *obstacle(const struct cell_volume *volume, const struct chunk_overview *chunks)
-{
-    if (!chunks->counted)
-        return "its primary is counting the chunks. Try again shortly";
-    if (chunks->counts.unreadable)
-        return "some chunks have no readable copy. Start their nodes, or delete the files";
-    if (chunks->counts.origin_bytes)
-        return "its chunks are still arriving from its last cell. Wait for that";
-    if (export_has_old_mount(host_manager(volume)))
-        return "a mount of release 0.3 could not follow its chunks. Upgrade or unmount it";
-    if (volume->record.chunks_held)
-        return "it was rescued, and unlisted chunks would stay behind. Release them first";
-    return NULL;
-}
-
 bool origin_offer(struct ask *ask, const struct cell_volume *volume, struct chunk_counts *out)
 {
     struct chunk_overview chunks = {.counted = false};
@@ -43,7 +28,8 @@ bool origin_offer(struct ask *ask, const struct cell_volume *volume, struct chun
     if (!move_nodes_have(ask, WIRE_FEATURE_CHUNK_IMPORT))
         return false;
     (void)chunks_overview(volume, &chunks); /* else they are not counted */
-    const char *why = obstacle(volume, &chunks);
+    const char *why = transfer_chunks_obstacle(
+        volume, &chunks, chunks.counted && export_has_old_mount(host_manager(volume)));
     if (why)
         ask_fail(ask, ERR_BUSY, "The volume '%s' cannot move now: %s; see: pactfs volume show %s",
                  name, why, name);
@@ -55,9 +41,8 @@ bool origin_offer(struct ask *ask, const struct cell_volume *volume, struct chun
 
 bool move_lends_chunks(const struct move *move)
 {
-    const struct cell_volume *volume = move ? volume_of(move->cell, move->uuid) : NULL;
-    return volume && cell_has_chunks(volume) && move_forwards(move) &&
-           move->out.state == MIGRATION_DECIDED;
+    const struct transfer t = move_records(move);
+    return move && transfer_lends(&t, volume_of(move->cell, move->uuid));
 }
 
 struct object_read {

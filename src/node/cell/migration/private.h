@@ -6,20 +6,15 @@
 #define PACTFS_NODE_CELL_MIGRATION_PRIVATE_H
 
 #include "core/base/hash_table.h"
-#include "core/cell/edit.h"
+#include "core/cell/transfer.h"
 #include "core/chunk/overview.h"
 #include "core/migration/departure.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/migration/migration.h"
 
-/* {"serial", "ca", "certificate", "key", "nodes"}: how the target reaches the source. */
-#define MIGRATION_LINK       "migration/link"
-#define MIGRATION_SUBJECT    "migration." /* and the volume's UUID: the name in that certificate */
-#define MIGRATION_ASK_MS     5000u
-#define MIGRATION_STALLED_NS (10000 * CELL_MS)
-/* The ticket of a move that was not forced, in decimal. Nodes of release 0.3 ignore it. */
-#define MIGRATION_PROOF "migration/proof"
-#define ORIGIN_NODES    "{\"request\":\"migration-nodes\"}" /* the target's only call */
+#define MIGRATION_SUBJECT "migration." /* and the volume's UUID: the name in MIGRATION_LINK */
+#define MIGRATION_ASK_MS  5000u
+#define ORIGIN_NODES      "{\"request\":\"migration-nodes\"}" /* the target's only call */
 
 struct link;
 struct poll;
@@ -56,7 +51,6 @@ struct cell_migration {
     struct poll *polls;
     struct hash_table clients; /* poll.c */
     bool known;                /* the watch has caught up once */
-    bool editing;              /* upkeep.c */
 };
 
 /* moves.c. NULL: there is none. */
@@ -68,9 +62,7 @@ bool move_forwards(const struct move *move);
 /* The move that a volume's name or UUID means: that of `volume`, or else the last to leave. */
 struct move *move_named(const struct cell *cell, const char *name,
                         const struct cell_volume *volume);
-/* Into an edit: the record is as this node knows it / and is replaced. `move` may be NULL. */
-void move_expect(struct edit *edit, const char *direction, const uint8_t uuid[16]);
-void move_store(struct edit *edit, const char *direction, const struct migration *record);
+struct transfer move_records(const struct move *move); /* it may be NULL */
 /* This cell, for the volume. False: the request has been failed. */
 bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *out);
 /* False: a node is too old, or the records are not known yet; the request has been failed. */
@@ -119,14 +111,16 @@ json_t *clearance_blockers(const struct move *move, const struct cell_volume *vo
  * forwarded, or failed. */
 struct cell_volume *move_at_primary(struct ask *ask);
 
+/* source.c: as ask_command and ask_fail_command. */
+void *move_command(size_t size, struct ask *ask, enum transfer_kind kind,
+                   void (*done)(struct edit *edit, enum err err));
+void move_fail(struct ask *ask, const struct transfer_command *command, enum err code);
+
 /* Completes a new record from a request: "replicas", and the cell in the member `other`. `record`
  * has its name. False: they are not valid. */
 bool move_read(const json_t *json, const char *other, struct migration *record);
 
-/* target.c: gives up an arrival without the source's word. */
-void move_discard(struct ask *ask, const struct move *move);
-
-/* upkeep.c */
-void moves_upkeep(struct cell *cell);
+/* publish.c */
+void moves_publish(struct cell *cell);
 
 #endif

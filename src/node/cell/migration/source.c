@@ -26,29 +26,11 @@ static struct cell_volume *movable(struct ask *ask)
     struct cell_volume *volume = move_possible(ask) ? ask_volume(ask) : NULL;
     if (!volume)
         return NULL;
-    const char *name = volume->record.name;
-    const char *why = volume->sound ? migration_refuses(&volume->contract)
-                                    : "its contract was written by a newer version";
-    if (volume->record.deleted)
-        ask_fail(ask, ERR_NO_VOLUME,
-                 "The volume '%s' was deleted. To restore it: pactfs volume restore %s", name,
-                 name);
-    else if (why)
-        ask_fail(ask, ERR_NOTSUP,
-                 "The volume '%s' cannot move to another cell: %s. Create a "
-                 "volume there, and copy the files.",
-                 name, why);
-    else if (volume->record.move.to)
-        ask_fail(ask, ERR_BUSY,
-                 "A replica of '%s' is moving to another node. Wait for that, or: pactfs volume "
-                 "move %s --cancel",
-                 name, name);
-    else if (!volume->view.number)
-        ask_fail(ask, ERR_NO_VIEW, "The volume '%s' has no primary yet; see: pactfs volume show %s",
-                 name, name);
-    else
-        return volume;
-    return NULL;
+    struct store_error why;
+    enum err err = transfer_check_volume(volume, &why);
+    if (err != OK)
+        ask_fail(ask, err, "%s", why.text);
+    return err == OK ? volume : NULL;
 }
 
 struct cell_volume *move_at_primary(struct ask *ask)
@@ -90,50 +72,42 @@ void request_migration_offer(struct ask *ask)
 
 /* --- the beginning --- */
 
-struct beginning {
-    struct edit edit; /* first */
-    struct ask *ask;
-    struct migration record;
-    json_t *credentials;
-    struct store_error why;
-};
-
-static enum err begin_make(struct edit *edit)
+void *move_command(size_t size, struct ask *ask, enum transfer_kind kind,
+                   void (*done)(struct edit *edit, enum err err))
 {
-    struct beginning *beginning = (struct beginning *)edit;
-    struct migration *record = &beginning->record;
-    const struct cell_volume *volume = volume_of(edit->cell, record->other.subject);
-    const struct migration *last = move_out(move_of(edit->cell, record->other.subject));
-    char key[REGISTRY_KEY_MAX + 1], ticket[24];
-    if (!volume || view_is_away(&volume->view) || (last && last->state == MIGRATION_COPYING) ||
-        volume->revision != (uint64_t)json_get_integer(beginning->ask->json, "revision"))
-        return err_say(&beginning->why, ERR_CONFLICT,
-                       "The volume '%s' has changed meanwhile; try again.", record->name);
-    INVARIANT(record->state == MIGRATION_COPYING && record->serial != 0);
-    record->ticket = last ? last->ticket + 1 : 1;
-    record->changed = cell_wall(edit->cell);
-    edit_expect(edit, record_key_uuid(key, "volume", record->other.subject), volume->revision);
-    edit_expect(edit, record_key_uuid(key, "view", record->other.subject), volume->view_revision);
-    move_store(edit, MIGRATION_OUT, record);
-    snprintf(ticket, sizeof ticket, "%llu", (unsigned long long)record->ticket);
-    if (json_get_true(beginning->ask->json, "prove"))
-        edit_put_text(edit, record_key_uuid(key, MIGRATION_PROOF, record->other.subject), ticket);
-    return OK;
+    struct transfer_command *command = transfer_command_new(size, &ask->cell->plane, kind, done);
+    if (!ask->caller[0])
+        ask_identify(ask);
+    edit_as_command(&command->edit, ask->caller, json_get_string(ask->json, "volume"));
+    command->edit.dry_run = ask->dry_run;
+    return command;
 }
+
+void move_fail(struct ask *ask, const struct transfer_command *command, enum err code)
+{
+    if (command->why.text[0])
+        ask_fail(ask, code, "%s", command->why.text);
+    else
+        ask_fail_registry(ask, code);
+}
+
+struct beginning {
+    struct transfer_command command; /* first */
+    struct ask *ask;
+    json_t *credentials;
+};
 
 static void begun(struct edit *edit, enum err err)
 {
     struct beginning *beginning = (struct beginning *)edit;
-    const struct migration *record = &beginning->record;
+    const struct migration *record = &beginning->command.record;
     if (err == OK) {
         journal("volume %s: it begins to move to the cell '%s'", record->name, record->other.name);
         ask_finish(beginning->ask,
                    json_pack("{s:b, s:o, s:O}", "ok", 1, "ticket", json_number(record->ticket),
                              "credentials", beginning->credentials));
-    } else if (beginning->why.text[0]) {
-        ask_fail(beginning->ask, err, "%s", beginning->why.text);
     } else {
-        ask_fail_registry(beginning->ask, err);
+        move_fail(beginning->ask, &beginning->command, err);
     }
     json_decref(beginning->credentials);
     free(beginning);
@@ -153,14 +127,14 @@ static void take_file(const struct cell *cell, const char *file, json_t *json, c
 /* MN2. To a node that is downgraded meanwhile, it is a client that is bound to nobody. */
 static enum err make_credentials(struct beginning *beginning)
 {
-    struct cell *cell = beginning->edit.cell;
+    struct cell *cell = beginning->command.edit.cell;
     struct identity identity = {.role = ROLE_CLIENT, .uid = NOBODY, .serial = certificate_serial()};
     char uuid[33], *authority = certificate_text(cell, "ca.crt");
-    record_uuid_print(beginning->record.other.subject, uuid);
+    record_uuid_print(beginning->command.record.other.subject, uuid);
     snprintf(identity.name, sizeof identity.name, MIGRATION_SUBJECT "%s", uuid);
     memcpy(identity.cell, cell->file.uuid, sizeof identity.cell);
-    enum err err = authority_sign_own(cell->tls, KEY_NAME, &identity, &beginning->why);
-    beginning->record.serial = identity.serial;
+    enum err err = authority_sign_own(cell->tls, KEY_NAME, &identity, &beginning->command.why);
+    beginning->command.record.serial = identity.serial;
     beginning->credentials = json_pack("{s:o, s:s, s:o}", "serial", json_number(identity.serial),
                                        "ca", authority, "nodes", cell_nodes_json(&cell->file));
     take_file(cell, KEY_NAME ".crt", beginning->credentials, "certificate");
@@ -200,21 +174,24 @@ void request_migration_begin(struct ask *ask)
                 "runs. See: pactfs nodes");
         return;
     }
-    struct beginning *beginning = ask_edit(sizeof *beginning, ask, begin_make, begun);
-    struct migration *record = &beginning->record;
+    struct beginning *beginning = move_command(sizeof *beginning, ask, TRANSFER_BEGIN, begun);
+    struct migration *record = &beginning->command.record;
     beginning->ask = ask;
+    beginning->command.revision = (uint64_t)json_get_integer(ask->json, "revision");
+    beginning->command.forced = !json_get_true(ask->json, "prove");
     memcpy(record->name, volume->record.name, sizeof record->name);
     record->mount = (uint8_t)volume->contract.mount;
     enum err err = OK;
     if (!move_read(ask->json, "target", record) ||
         memcmp(record->other.subject, volume->record.identity.uuid, 16) != 0)
-        err = err_say(&beginning->why, ERR_USAGE, "The request does not describe the new cell.");
+        err = err_say(&beginning->command.why, ERR_USAGE,
+                      "The request does not describe the new cell.");
     if (err == OK)
         err = make_credentials(beginning);
     if (err == OK)
-        edit_begin(&beginning->edit);
+        edit_begin(&beginning->command.edit);
     else
-        begun(&beginning->edit, err);
+        begun(&beginning->command.edit, err);
 }
 
 /* --- state and cancelling --- */
@@ -251,57 +228,37 @@ void request_migration_state(struct ask *ask)
 }
 
 struct cancelling {
-    struct migration_swap swap; /* first */
+    struct transfer_command command; /* first */
     struct ask *ask;
 };
 
-static void cancelled(struct registry_change *change)
+static void cancelled(struct edit *edit, enum err err)
 {
-    struct cancelling *cancelling = change->ctx;
-    const struct migration *record = &cancelling->swap.next;
-    if (change->err == OK) {
-        journal("volume %s: its move to the cell '%s' is cancelled", record->name,
-                record->other.name);
-        ask_finish(cancelling->ask, json_pack("{s:b, s:b, s:s}", "ok", 1, "cancelled", 1, "cell",
-                                              record->other.name));
-    } else if (change->err == ERR_CONFLICT) {
-        ask_fail(cancelling->ask, ERR_CONFLICT,
-                 "The move has just ended. See where the volume is: pactfs where %s", record->name);
+    const struct transfer_command *command = (struct transfer_command *)edit;
+    const char *cell = command->record.other.name;
+    struct ask *ask = ((struct cancelling *)edit)->ask;
+    if (err != OK) {
+        move_fail(ask, command, err);
+    } else if (command->discarded) {
+        ask_finish(ask, json_pack("{s:b, s:b, s:s}", "ok", 1, "discarded", 1, "cell", cell));
+    } else if (edit->dry_run) {
+        ask_done(ask);
     } else {
-        ask_fail_registry(cancelling->ask, change->err);
+        journal("volume %s: its move to the cell '%s' is cancelled", command->record.name, cell);
+        ask_finish(ask, json_pack("{s:b, s:b, s:s}", "ok", 1, "cancelled", 1, "cell", cell));
     }
-    free(cancelling);
+    free(edit);
 }
 
 void request_migration_cancel(struct ask *ask)
 {
     const struct move *move = move_asked(ask);
-    const struct migration *out = move_out(move);
     if (!move)
         return;
-    if (move_arrives(move)) {
-        move_discard(ask, move);
-    } else if (move_forwards(move)) {
-        ask_fail(ask, ERR_CONFLICT,
-                 "It is too late to cancel: '%s' has moved to the cell '%s'. To bring it back, run "
-                 "pactfs invite --volume here, and move it from there.",
-                 out->name, out->other.name);
-    } else if (move_imports(move) && !volume_of(ask->cell, move->uuid)->record.move.to) {
-        ask_fail(ask, ERR_CONFLICT,
-                 "It is too late to cancel: '%s' is here, and imports its chunks from the cell "
-                 "'%s'. If that stalls, see: pactfs volume show %s",
-                 move->in.name, move->in.other.name, move->in.name);
-    } else if (!out || out->state != MIGRATION_COPYING) {
-        ask_fail(ask, ERR_NOENT, "The volume '%s' is not moving to another cell.",
-                 out ? out->name : move->in.name);
-    } else if (ask->dry_run) {
-        ask_done(ask);
-    } else {
-        struct cancelling *cancelling = zalloc(sizeof *cancelling);
-        migration_cancel(&cancelling->swap, out, move->out_revision);
-        cancelling->ask = ask;
-        cancelling->swap.next.changed = cell_wall(ask->cell);
-        cancelling->swap.change = (struct registry_change){.done = cancelled, .ctx = cancelling};
-        migration_swap(ask->cell->registry, &cancelling->swap);
-    }
+    struct cancelling *cancelling =
+        move_command(sizeof *cancelling, ask, TRANSFER_CANCEL, cancelled);
+    cancelling->ask = ask;
+    cancelling->command.forced = json_get_true(ask->json, "force");
+    memcpy(cancelling->command.record.other.subject, move->uuid, sizeof move->uuid);
+    edit_begin(&cancelling->command.edit);
 }

@@ -62,45 +62,16 @@ struct defining {
 
 /* --- the registry --- */
 
-static enum err check_unnamed(struct defining *d)
-{
-    for (const struct cell_volume *v = d->edit.cell->catalog->volumes; v; v = v->next)
-        if (s3_is_named(v, d->call.store) && view_is_away(&v->view))
-            return err_say(&d->error, ERR_BUSY,
-                           "The volume '%s' has cold = s3(%s), and %s: pactfs volume %s %s",
-                           v->record.name, d->call.store,
-                           v->record.deleted
-                               ? "is in another cell. Its old data stays here for a day, or until"
-                               : "is moving between cells. Wait for that; see",
-                           v->record.deleted ? "purge" : "show", v->record.name);
-        else if (s3_is_named(v, d->call.store))
-            return err_say(&d->error, ERR_BUSY, "The volume '%s' has cold = s3(%s). %s",
-                           v->record.name, d->call.store,
-                           v->record.deleted
-                               ? "It can be restored for a day after its deletion; wait for that."
-                               : "Give it another value, and wait until its chunks have moved.");
-    return OK;
-}
-
 static enum err make(struct edit *edit)
 {
     struct defining *d = (struct defining *)edit;
-    char key[REGISTRY_KEY_MAX + 1];
     INVARIANT(*d->step == COMMIT); /* ST2, ST3: the store has passed every step */
-    if (s3_entry(edit->cell, d->call.store)->revision != d->revision)
-        return err_say(&d->error, ERR_CONFLICT, "Another command has changed the store meanwhile.");
-    snprintf(key, sizeof key, STORE_KEYS "%s", d->call.store);
-    edit_expect(edit, key, d->revision);
-    if (d->removes) {
-        edit_delete(edit, key);
-        return check_unnamed(d); /* ST3 */
-    }
-    char *text = s3_store_encode(&d->store);
-    edit_put_text(edit, key, text);
+    char *text = d->removes ? NULL : s3_store_encode(&d->store);
+    enum err err = s3_define(edit, d->call.store, d->revision, text, &d->error);
     free(text);
-    if (d->store.encrypted)
+    if (!d->removes && d->store.encrypted)
         s3_keep_key(edit, d->call.store, &d->store);
-    return OK;
+    return err;
 }
 
 static void refuse(struct defining *d, enum err err)
@@ -128,7 +99,8 @@ static void answer_when_visible(struct env_timer *timer)
 {
     struct defining *d = OWNER(timer, struct defining, timer);
     struct cell *cell = d->edit.cell;
-    if (cell_now(cell) < d->until_ns && s3_entry(cell, d->call.store)->revision == d->revision) {
+    if (cell_now(cell) < d->until_ns &&
+        s3_entry(cell->catalog, d->call.store)->revision == d->revision) {
         cell->env->ops->timer_start(cell->env, timer, POLL_NS);
         return;
     }
@@ -318,7 +290,7 @@ static enum err take_store(struct defining *d, const char *name)
                        "begins with a letter or digit.",
                        COLD_STORE_MAX - 1);
     snprintf(d->call.store, sizeof d->call.store, "%s", name);
-    d->revision = s3_entry(cell, name)->revision;
+    d->revision = s3_entry(cell->catalog, name)->revision;
     enum err err = cell_s3_check(cell, name, &d->error);
     if (d->is_new && err == OK)
         return err_say(&d->error, ERR_EXIST, "The store '%s' exists. Change it with: pactfs s3 set",
@@ -327,7 +299,7 @@ static enum err take_store(struct defining *d, const char *name)
         return err;
     d->error.text[0] = '\0';
     (void)s3_find(cell, name, &d->store); /* a new one is left empty */
-    err = d->removes ? check_unnamed(d) : take_parts(d);
+    err = d->removes ? s3_check_unused(cell->catalog, name, &d->error) : take_parts(d);
     s3_set_folder(cell, name, &d->store);
     return err;
 }

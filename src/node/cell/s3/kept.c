@@ -186,7 +186,7 @@ static void discarded(void *ctx, enum err err, json_t *answer)
         job_done(&kept->job);
 }
 
-/* The objects of a volume that is deleted for good are for purge.c. */
+/* The objects of a volume that is deleted for good are for core/cell/s3_purge.c. */
 static void release(struct env_job *job)
 {
     struct kept_job *kept = OWNER(job, struct kept_job, job);
@@ -208,9 +208,9 @@ static void release(struct env_job *job)
                   .json = json, .timeout_ms = CELL_ANSWER_MS, .done = discarded, .ctx = kept});
 }
 
-void s3_release_tick(struct cell_s3 *s3)
+void cell_s3_tick(struct cell *cell)
 {
-    struct cell *cell = s3->cell;
+    struct cell_s3 *s3 = cell_s3_of(cell);
     if (s3->kept || !catalog_keys(cell->catalog, "s3/").count || !cell->catalog->known ||
         cell_now(cell) < s3->release_ns)
         return;

@@ -7,28 +7,16 @@
 
 #include "core/base/text.h"
 #include "core/cell/edit.h"
+#include "core/cell/s3_stores.h"
 #include "io/s3/client.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/s3/s3.h"
 
-#define STORE_KEYS "s3/store/"
-#define PURGE_KEYS "s3/purge/"
-#define KEPT_KEYS  "s3/key/"
-
-/* Goes through each deleted volume in each store. */
-struct purger {
-    char volume[REGISTRY_KEY_MAX + 1], store[REGISTRY_KEY_MAX + 1]; /* keys of the registry */
-    bool runs, failed;
-    uint64_t next_ns;
-    struct bucket_call call;
-    struct text keys, token; /* of the last page */
-    struct bytes left;       /* of `keys` */
-};
+#define KEPT_KEYS "s3/key/"
 
 struct cell_s3 {
     struct cell *cell;
     struct s3 *client;
-    struct purger purger;
     struct kept_job *kept; /* the queue of kept.c; the first runs */
     uint64_t release_ns;   /* when it looks for released entries again */
     uint32_t release_turn;
@@ -37,17 +25,13 @@ struct cell_s3 {
 /* --- stores.c --- */
 
 struct cell_s3 *cell_s3_of(struct cell *cell);
-const struct key_entry *s3_entry(struct cell *cell, const char *name);
 /* NOENT; AGAIN: the registry has not been heard. */
 enum err s3_find(struct cell *cell, const char *name, struct s3_store *out);
 void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *store);
-/* Does the volume's contract name the store? */
-bool s3_is_named(const struct cell_volume *volume, const char *name);
 
 /* --- kept.c --- */
 
 json_t *s3_keys_json(const uint8_t volume[16], const struct chunk_name *names, uint32_t count);
-void s3_release_tick(struct cell_s3 *s3);
 
 /* --- encryption.c --- */
 

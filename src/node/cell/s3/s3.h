@@ -28,17 +28,12 @@
 #include "core/chunk/cold/bucket.h"
 #include "node/cell/ask.h"
 
-struct edit;
-
 /* For chunk_site. The first call begins to watch the registry. */
 struct buckets *cell_s3_buckets(struct cell *cell);
 void cell_s3_tick(struct cell *cell);
-void cell_s3_end(struct cell *cell);
 
 /* OK, or why a contract cannot name this store. */
 enum err cell_s3_check(struct cell *cell, const char *name, struct store_error *why);
-/* Have they yet to go? Into the edit, unless that is NULL: it has to stay false. */
-bool cell_s3_purges(struct cell *cell, struct edit *edit, const uint8_t volume[16]);
 
 struct s3_objects {
     const char *store;

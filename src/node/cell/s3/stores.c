@@ -32,20 +32,6 @@ struct buckets *cell_s3_buckets(struct cell *cell)
     return s3_buckets(cell_s3_of(cell)->client);
 }
 
-void cell_s3_end(struct cell *cell)
-{
-    if (!cell->s3)
-        return;
-    bucket_cancel(cell_s3_buckets(cell), &cell->s3->purger.call);
-}
-
-const struct key_entry *s3_entry(struct cell *cell, const char *name)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    snprintf(key, sizeof key, STORE_KEYS "%s", name);
-    return catalog_key(cell->catalog, key);
-}
-
 void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *store)
 {
     s3_store_set_folder(store, cell->file.uuid, name);
@@ -53,7 +39,7 @@ void s3_set_folder(const struct cell *cell, const char *name, struct s3_store *s
 
 enum err s3_find(struct cell *cell, const char *name, struct s3_store *out)
 {
-    if (!s3_store_decode(s3_entry(cell, name)->value, out))
+    if (!s3_store_decode(s3_entry(cell->catalog, name)->value, out))
         return cell->catalog->filled ? ERR_NOENT : ERR_AGAIN;
     s3_set_folder(cell, name, out);
     return OK;
@@ -62,21 +48,7 @@ enum err s3_find(struct cell *cell, const char *name, struct s3_store *out)
 enum err cell_s3_check(struct cell *cell, const char *name, struct store_error *why)
 {
     struct s3_store store;
-    enum err err = s3_find(cell, name, &store);
-    if (err == ERR_AGAIN)
-        return err_say(why, ERR_REGISTRY,
-                       "This node has not reached the registry yet, and does not know the S3 "
-                       "stores. See: pactfs status");
-    return err == OK ? OK
-                     : err_say(why, err,
-                               "There is no S3 store '%s'. Define it with pactfs s3 add, or see: "
-                               "pactfs s3 list",
-                               name);
-}
-
-bool s3_is_named(const struct cell_volume *volume, const char *name)
-{
-    return volume->sound && !volume->gone && strcmp(volume->contract.cold.store, name) == 0;
+    return s3_find(cell, name, &store) == OK ? OK : s3_refuse_unknown(cell->catalog, name, why);
 }
 
 static json_t *row_of(struct cell *cell, const char *name, const struct s3_store *store)

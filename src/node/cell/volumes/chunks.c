@@ -8,18 +8,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "core/cell/presence.h"
+#include "core/cell/chunk_policy.h"
 #include "core/chunk/server.h"
 #include "node/cell/chunks/disks.h"
-#include "node/cell/chunks/hold.h"
-#include "node/cell/chunks/returning.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/s3/s3.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/loop.h"
 #include "node/cell/volumes/relay.h"
-
-STATIC_ASSERT(CELL_NODES_MAX <= CHUNK_SERVERS_MAX, "every node can be a chunk server");
 
 void cell_chunks_deliver(struct cell *cell, uint32_t from, const struct message *message)
 {
@@ -47,14 +43,6 @@ struct listing {
     struct chunk_servers *out;
 };
 
-static bool is_replica_away(const struct cell_volume *volume)
-{
-    for (uint32_t i = 0; i < volume->record.replica_count; i++)
-        if (!view_has(&volume->view, volume->record.replicas[i]))
-            return true;
-    return false;
-}
-
 static void list_servers(void *ctx)
 {
     const struct host *host = ((struct listing *)ctx)->host;
@@ -62,23 +50,12 @@ static void list_servers(void *ctx)
     struct cell_volume *volume = host->volume;
     if (!cell_has_chunks(volume))
         return;
-    out->origin_keeps = migration_origin_keeps(host->cell, volume, &out->gateway);
-    out->returns = cell_returns(volume);
-    out->replica_away = is_replica_away(volume);
-    out->holds = hold_applies(host->cell, volume);
-    if (!places_known(host->cell->catalog, &volume->contract))
-        return;
-    out->copies = volume->contract.replicas;
-    out->least = volume->contract.least;
-    out->cold = volume->contract.cold;
-    out->replace_ns = volume->contract.replace_ns;
-    for (uint32_t i = 0; i < host->cell->catalog->node_count; i++) {
-        const struct record_node *node = &host->cell->catalog->nodes[i].record;
-        if (!places_may_hold(&volume->contract, &volume->on, node))
-            continue;
-        out->racks[out->count] = places_rack(host->cell->catalog, &volume->contract, node->number);
-        out->nodes[out->count++] = node->number;
-    }
+    const struct replica_manager *manager = host_manager(volume);
+    struct rm_status status = {.leads = false};
+    if (manager)
+        rm_status(manager, &status);
+    chunk_policy(host->cell->catalog, volume, manager ? &status.view : NULL, out);
+    out->gateway = migration_gateway(host->cell, volume);
 }
 
 static void ask_for_servers(void *ctx, struct chunk_servers *out)

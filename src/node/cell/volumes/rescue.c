@@ -141,7 +141,6 @@ void request_volume_rescue(struct ask *ask)
     rescue->ask = ask;
     rescue->core.wished = node ? node->record.number : 0;
     rescue->core.survey = &rescue->call.survey;
-    rescue->core.end_move = migration_rescue;
     rescue->chunks = cell_has_chunks(volume);
     rescue->call = (struct survey_call){.cell = ask->cell, .done = all_answered};
     survey_begin(&rescue->call, volume);

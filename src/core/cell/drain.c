@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * drain.c: see drain.h.
+ */
+#include "core/cell/drain.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "core/base/assert.h"
+#include "core/base/mark.h"
+
+#define PAUSE_NS (250 * CELL_MS)
+#define STALE_NS (10000 * CELL_MS) /* nobody has looked for so long: the result is forgotten */
+
+/* --- a round of questions --- */
+
+/* In the order of UUIDs, because the list changes while answers are awaited. */
+static const struct cell_volume *next_volume(const struct plane *plane, const uint8_t after[16])
+{
+    const struct cell_volume *next = NULL;
+    for (const struct cell_volume *v = plane->catalog.volumes; v; v = v->next) {
+        const uint8_t *uuid = v->record.identity.uuid;
+        if (cell_has_chunks(v) && !v->record.deleted && v->view.number &&
+            memcmp(uuid, after, 16) > 0 &&
+            (!next || memcmp(uuid, next->record.identity.uuid, 16) < 0))
+            next = v;
+    }
+    return next;
+}
+
+static void say_obstacle(struct drain *drain, const struct drain_count *count)
+{
+    char *out = drain->sum.waits_for;
+    size_t size = sizeof drain->sum.waits_for;
+    if (count->held)
+        snprintf(out, size,
+                 "'%s' was rescued, and deletes no chunk until: pactfs volume rescue %s --release",
+                 drain->name, drain->name);
+    else if (count->copies && count->unreadable)
+        snprintf(out, size,
+                 "chunks of '%s' have no readable replica; start their nodes, add their disks to "
+                 "other nodes, or delete the files: pactfs volume show %s",
+                 drain->name, drain->name);
+    else if (count->copies && count->unplaceable)
+        snprintf(out, size,
+                 "no other disk qualifies for chunks of '%s'; add a node or a disk, "
+                 "start the nodes that are down, or delete files",
+                 drain->name);
+}
+
+static void ask_next(struct drain *drain);
+
+void drain_counted(struct drain *drain, enum err err, const struct drain_count *count)
+{
+    struct drained *sum = &drain->sum;
+    INVARIANT(drain->asks && (err == OK || !count));
+    if (!count) {
+        sum->counted = false;
+        sum->empty &= MUTANT(drain_skips_silent); /* DR1 */
+        if (err != OK)
+            snprintf(sum->waits_for, sizeof sum->waits_for, "the primary of '%s' does not answer",
+                     drain->name);
+    } else {
+        sum->copies += count->copies;
+        sum->bytes += count->bytes;
+        sum->empty &= count->empty;
+        sum->irreplaceable |= count->copies && count->unreadable;
+        say_obstacle(drain, count);
+    }
+    ask_next(drain);
+}
+
+static void end_round(struct drain *drain)
+{
+    struct drained *sum = &drain->sum;
+    const struct drained *last = &drain->result;
+    INVARIANT(sum->counted || !sum->empty || MUTANT(drain_skips_silent)); /* DR1 */
+    if (!sum->counted) {
+        sum->copies = last->copies;
+        sum->bytes = last->bytes;
+    }
+    sum->bytes_most = sum->bytes > last->bytes_most ? sum->bytes : last->bytes_most;
+    drain->result = *sum;
+    drain->asks = false;
+    drain->ended_ns = plane_now(drain->plane);
+}
+
+static void ask_next(struct drain *drain)
+{
+    const struct cell_volume *volume = next_volume(drain->plane, drain->volume);
+    if (!volume || drain->plane->stopping) {
+        drain->sum.empty &= !volume;
+        end_round(drain);
+        return;
+    }
+    memcpy(drain->volume, volume->record.identity.uuid, sizeof drain->volume);
+    memcpy(drain->name, volume->record.name, sizeof drain->name);
+    drain->plane->ops->count_chunks(drain, volume);
+}
+
+/* --- the results --- */
+
+static void tidy(struct plane *plane)
+{
+    for (struct drain **link = &plane->drains; *link;) {
+        struct drain *drain = *link;
+        if (!drain->asks && (drain->forgotten || plane_now(plane) - drain->ended_ns > STALE_NS)) {
+            *link = drain->next;
+            free(drain);
+        } else {
+            link = &drain->next;
+        }
+    }
+}
+
+static struct drain *drain_of(const struct plane *plane, uint32_t node, uint32_t disk)
+{
+    struct drain *drain = plane->drains;
+    while (drain && (drain->node != node || drain->disk != disk || drain->forgotten))
+        drain = drain->next;
+    return drain;
+}
+
+struct drained drain_look(struct plane *plane, uint32_t node, uint32_t disk)
+{
+    INVARIANT(node != 0 && disk != 0); /* the home drains only with its node */
+    tidy(plane);
+    struct drain *drain = drain_of(plane, node, disk);
+    if (!drain) {
+        drain = zalloc(sizeof *drain);
+        *drain = (struct drain){.next = plane->drains, .plane = plane, .node = node, .disk = disk};
+        plane->drains = drain;
+    }
+    if (!drain->asks && (!drain->ended_ns || plane_now(plane) - drain->ended_ns >= PAUSE_NS)) {
+        bool knows = plane->catalog.known;
+        drain->asks = true;
+        drain->sum = (struct drained){.empty = knows, .counted = knows};
+        memset(drain->volume, 0, sizeof drain->volume);
+        ask_next(drain);
+    }
+    return drain->result;
+}
+
+void drain_forget(struct plane *plane, uint32_t node, uint32_t disk)
+{
+    struct drain *drain = drain_of(plane, node, disk);
+    if (drain)
+        drain->forgotten = true;
+}
+
+void drains_abandon(struct plane *plane)
+{
+    INVARIANT(plane->stopping);
+    for (struct drain *drain; (drain = plane->drains) != NULL; free(drain))
+        plane->drains = drain->next;
+}
+
+/* --- at a primary --- */
+
+struct drain_count drain_count(const struct cell_volume *volume,
+                               const struct chunk_overview *overview, uint32_t node, uint32_t disk)
+{
+    struct drain_count count = {.empty = !volume->record.chunks_held,
+                                .held = volume->record.chunks_held,
+                                .unreadable = overview->counts.unreadable,
+                                .unplaceable = overview->counts.unplaceable};
+    INVARIANT(overview->current); /* DR1 */
+    for (uint32_t i = 0; i < overview->disk_count; i++) {
+        const struct chunk_peer *p = &overview->disks[i];
+        if (p->node != node || (disk != DRAIN_NODE && p->disk != disk))
+            continue;
+        count.empty &= !p->eligible && !p->counted.copies;
+        count.copies += p->counted.copies;
+        count.bytes += p->counted.bytes;
+    }
+    return count;
+}

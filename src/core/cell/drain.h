@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * drain.h: how many copies of chunks a node that leaves, or a disk that is removed, still has. The
+ * primaries move them by themselves; this asks each of them.
+ *
+ * Invariants
+ *   DR1  A place is empty only if the primary of every volume with chunks knows that it drains, and
+ *        has counted no copy there since. A primary that does not answer has not said so.
+ */
+#ifndef PACTFS_CORE_CELL_DRAIN_H
+#define PACTFS_CORE_CELL_DRAIN_H
+
+#include "core/cell/plane.h"
+#include "core/chunk/overview.h"
+
+#define DRAIN_NODE UINT32_MAX /* for `disk`: all of the node's */
+
+struct drained {
+    bool irreplaceable; /* it may have the last copy of a chunk */
+    bool empty;         /* DR1 */
+    bool counted;       /* every primary has answered */
+    uint64_t copies, bytes;
+    uint64_t bytes_most; /* that were counted so far */
+    char waits_for[400]; /* a sentence if it does not get on by itself; or "" */
+};
+
+/* The last result, and a new round of questions if that is due. Call it again until it is empty. */
+struct drained drain_look(struct plane *plane, uint32_t node, uint32_t disk);
+/* The disk does not drain any more, or is gone. */
+void drain_forget(struct plane *plane, uint32_t node, uint32_t disk);
+/* As if the process had died: no answer may follow. */
+void drains_abandon(struct plane *plane);
+
+/* --- for plane_ops.count_chunks --- */
+
+struct drain {
+    struct drain *next;
+    struct plane *plane;
+    uint32_t node, disk;
+    bool asks, forgotten;
+    uint64_t ended_ns;
+    uint8_t volume[16]; /* the last that was asked for in this round */
+    char name[RECORD_NAME_MAX];
+    struct drained sum, result;
+};
+
+struct drain_count {
+    bool empty, held;
+    uint64_t copies, bytes;           /* at that place */
+    uint64_t unreadable, unplaceable; /* chunks of the whole volume */
+};
+
+/* The answer of a primary whose overview is current. */
+struct drain_count drain_count(const struct cell_volume *volume,
+                               const struct chunk_overview *overview, uint32_t node, uint32_t disk);
+/* An error: the primary does not answer. `count` is NULL then, and if it has not counted yet. */
+void drain_counted(struct drain *drain, enum err err, const struct drain_count *count);
+
+#endif

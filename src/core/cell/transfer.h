@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * transfer.h: a cell's decisions about volumes that move between cells. Commands begin, admit and
+ * cancel a move, core/migration copies and switches, and the leader retires what is not here.
+ *
+ * Invariants
+ *   MN3  The source keeps its replicas until the target has reported that it serves, and for as
+ *        long as a deleted volume's after that, or until a purge. It keeps the pointer for good.
+ *   MN4  Until then the volume has no primary in the source, and is not deleted there. So no chunk
+ *        is collected or moved, and no node or disk counts as drained.
+ *   MN6  A volume is admitted with all its replicas, on nodes that can take them at that moment, by
+ *        an invitation that admits no other, and not while its earlier S3 objects are being deleted.
+ *   MN7  No command of command.h changes a volume that is away, but for the purge of a retired one.
+ */
+#ifndef PACTFS_CORE_CELL_TRANSFER_H
+#define PACTFS_CORE_CELL_TRANSFER_H
+
+#include "core/cell/edit.h"
+#include "core/chunk/overview.h"
+#include "core/migration/migration.h"
+#include "core/migration/packet.h"
+
+/* {"serial", "ca", "certificate", "key", "nodes"}: how the target reaches the source. */
+#define MIGRATION_LINK       "migration/link"
+#define MIGRATION_STALLED_NS (10000 * CELL_MS)
+/* The ticket of a move that was not forced, in decimal. Nodes of release 0.3 ignore it. */
+#define MIGRATION_PROOF "migration/proof"
+
+/* --- transfer.c --- */
+
+/* A volume's last move in each direction. A record that is missing has state 0. */
+struct transfer {
+    struct migration out, in;
+    uint64_t out_revision, in_revision;
+};
+
+struct transfer transfer_of(const struct catalog *catalog, const uint8_t uuid[16]);
+/* Likewise; both records become conditions. */
+struct transfer transfer_read(struct edit *edit, const uint8_t uuid[16]);
+/* Of a record that the edit has read; sets its `changed`. */
+void transfer_put(struct edit *edit, const char *direction, struct migration *record);
+
+static inline bool transfer_departs(const struct transfer *t)
+{
+    return t->out.state == MIGRATION_COPYING;
+}
+
+static inline bool transfer_arrives(const struct transfer *t)
+{
+    return t->in.state == MIGRATION_COPYING;
+}
+
+/* It has left, and has not come back. */
+static inline bool transfer_forwards(const struct transfer *t)
+{
+    return migration_forwards(&t->out, &t->in);
+}
+
+/* Has it left, or arrived, and may still need the source's chunks? `volume` may be NULL. */
+bool transfer_lends(const struct transfer *t, const struct cell_volume *volume);
+bool transfer_imports(const struct transfer *t, const struct cell_volume *volume);
+
+enum export_state { EXPORT_NONE, EXPORT_COPYING, EXPORT_FORWARDS };
+enum export_state export_state(const struct catalog *catalog, const uint8_t uuid[16]);
+
+/* Part of a rescue with the view `next`, by which a person says that the other cell is lost for
+ * good. A source withdraws its pointer; a target takes what has arrived, and renumbers `next`. */
+void transfer_rescue(struct edit *edit, const struct cell_volume *volume, struct view *next);
+
+/* In brackets: the fields of struct transfer_command that it takes. */
+enum transfer_kind {
+    TRANSFER_BEGIN,  /* [record without its ticket, revision, forced] */
+    TRANSFER_CANCEL, /* [record.other.subject, forced]; at the target it discards */
+    TRANSFER_ADMIT,  /* [record, offer, invitation, credentials] */
+};
+
+struct transfer_offer {
+    struct record_volume volume; /* as the source has it */
+    struct contract contract;
+    uint64_t bytes;
+};
+
+struct transfer_command {
+    struct edit edit; /* first */
+    enum transfer_kind kind;
+    /* in; pointers must live until done */
+    struct migration record; /* out: as written */
+    uint64_t revision;       /* of the volume's record that was offered */
+    bool forced;
+    struct transfer_offer offer;
+    char invitation[REGISTRY_KEY_MAX + 1]; /* its key */
+    const char *credentials;               /* MIGRATION_LINK */
+    /* out */
+    bool discarded;
+    struct store_error why; /* as in struct cell_command */
+};
+
+/* As command_new. */
+void *transfer_command_new(size_t size, struct plane *plane, enum transfer_kind kind,
+                           void (*done)(struct edit *edit, enum err err));
+
+/* --- transfer_source.c; refusals have a sentence --- */
+
+enum err transfer_check_volume(const struct cell_volume *volume, struct store_error *why);
+/* NULL: its chunks can move now. Otherwise the reason; static. */
+const char *transfer_chunks_obstacle(const struct cell_volume *volume,
+                                     const struct chunk_overview *chunks, bool has_old_mount);
+enum err transfer_apply_begin(struct transfer_command *command);
+enum err transfer_apply_cancel(struct transfer_command *command);
+
+/* --- transfer_target.c; likewise --- */
+
+/* Chooses the replicas for the offer, and sets them in `record`. Nothing is written. */
+enum err transfer_plan(struct transfer_command *command);
+enum err transfer_apply_admit(struct transfer_command *command);
+
+/* Bytes of chunks that the target has to store. */
+struct import_space {
+    uint64_t needed, found;
+    uint64_t share; /* the most that one node can take of them */
+};
+struct import_space import_space(const struct contract *contract, uint64_t all, uint64_t cold);
+/* Counts a running node's free bytes. True: the chunks fit. */
+bool import_space_add(struct import_space *space, uint64_t available);
+/* IMPORT_NONE lets the source delete its chunks. `volume` may be NULL. */
+enum import_stage import_stage(const struct transfer *t, const struct cell_volume *volume,
+                               const struct chunk_overview *chunks);
+
+/* --- transfer_gate.c --- */
+
+enum transfer_intent {
+    INTENT_OTHER,
+    INTENT_GRANT,
+    INTENT_RESCUE,
+    INTENT_PURGE,
+    INTENT_DELETE,
+    INTENT_SET,
+    INTENT_MOVE
+};
+
+/* A request that names the volume, and what this node knows of the other cell. */
+struct transfer_request {
+    enum transfer_intent intent;
+    bool forced;
+    const char *contract;              /* of INTENT_SET, or NULL */
+    bool linked;                       /* this node has a link to the source */
+    bool source_silent, target_silent; /* for MIGRATION_STALLED_NS */
+    bool importing;                    /* the stage is not IMPORT_NONE */
+};
+
+enum transfer_verdict {
+    TRANSFER_PASSES,
+    TRANSFER_ELSEWHERE, /* it has left, or has yet to arrive */
+    TRANSFER_DEPARTING,
+    TRANSFER_IMPORTING,
+    TRANSFER_NEEDS_FORCE, /* it imports from a cell that does not answer */
+    TRANSFER_ASK_REPLICA, /* only a node with a link can tell */
+    TRANSFER_ASK_PRIMARY,
+};
+
+/* The part of the gate that rests on the catalog alone: PASSES, ELSEWHERE or DEPARTING. */
+enum transfer_verdict transfer_bars(const struct transfer *t, const struct cell_volume *volume,
+                                    enum transfer_intent intent);
+/* `volume` may be NULL. */
+enum transfer_verdict transfer_gate(const struct plane *plane, const struct transfer *t,
+                                    const struct cell_volume *volume,
+                                    const struct transfer_request *request);
+
+#endif

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * transfer_source.c: whether a volume may leave, and the commands that begin and cancel its move.
+ */
+#include <stdio.h>
+
+#include "core/base/assert.h"
+#include "core/cell/transfer.h"
+
+enum err transfer_check_volume(const struct cell_volume *volume, struct store_error *why)
+{
+    const char *name = volume->record.name;
+    const char *reason = volume->sound ? migration_refuses(&volume->contract)
+                                       : "its contract was written by a newer version";
+    if (volume->record.deleted)
+        return err_say(why, ERR_NO_VOLUME,
+                       "The volume '%s' was deleted. To restore it: pactfs volume restore %s", name,
+                       name);
+    if (reason)
+        return err_say(why, ERR_NOTSUP,
+                       "The volume '%s' cannot move to another cell: %s. Create a "
+                       "volume there, and copy the files.",
+                       name, reason);
+    if (volume->record.move.to)
+        return err_say(
+            why, ERR_BUSY,
+            "A replica of '%s' is moving to another node. Wait for that, or: pactfs volume "
+            "move %s --cancel",
+            name, name);
+    if (!volume->view.number)
+        return err_say(why, ERR_NO_VIEW,
+                       "The volume '%s' has no primary yet; see: pactfs volume show %s", name,
+                       name);
+    return OK;
+}
+
+const char *transfer_chunks_obstacle(const struct cell_volume *volume,
+                                     const struct chunk_overview *chunks, bool has_old_mount)
+{
+    INVARIANT(cell_has_chunks(volume));
+    if (!chunks->counted)
+        return "its primary is counting the chunks. Try again shortly";
+    if (chunks->counts.unreadable)
+        return "some chunks have no readable copy. Start their nodes, or delete the files";
+    if (chunks->counts.origin_bytes)
+        return "its chunks are still arriving from its last cell. Wait for that";
+    if (has_old_mount)
+        return "a mount of release 0.3 could not follow its chunks. Upgrade or unmount it";
+    if (volume->record.chunks_held)
+        return "it was rescued, and unlisted chunks would stay behind. Release them first";
+    return NULL;
+}
+
+enum err transfer_apply_begin(struct transfer_command *command)
+{
+    struct edit *edit = &command->edit;
+    struct migration *record = &command->record;
+    const uint8_t *uuid = record->other.subject;
+    const struct cell_volume *volume = edit_read_volume(edit, uuid);
+    const struct transfer t = transfer_read(edit, uuid);
+    char key[REGISTRY_KEY_MAX + 1], ticket[24];
+    INVARIANT(record->state == MIGRATION_COPYING && record->serial != 0);
+    edit_read(edit, record_key_uuid(key, "view", uuid));
+    if (!volume || view_is_away(&volume->view) || transfer_departs(&t) ||
+        volume->revision != command->revision)
+        return err_say(&command->why, ERR_CONFLICT,
+                       "The volume '%s' has changed meanwhile; try again.", record->name);
+    record->ticket = t.out.ticket + 1;
+    transfer_put(edit, MIGRATION_OUT, record);
+    (void)snprintf(ticket, sizeof ticket, "%llu", (unsigned long long)record->ticket);
+    if (!command->forced)
+        edit_put_text(edit, record_key_uuid(key, MIGRATION_PROOF, uuid), ticket);
+    return transfer_check_volume(volume, &command->why);
+}
+
+static enum err check_cancel(const struct transfer *t, const struct cell_volume *volume,
+                             bool forced, struct store_error *why)
+{
+    if (transfer_arrives(t) && forced)
+        return OK;
+    if (transfer_arrives(t))
+        return err_say(
+            why, ERR_USAGE,
+            "Only the cell '%s', which '%s' comes from, can cancel the move: run this command "
+            "there. If that cell is permanently lost, --force discards what has arrived.",
+            t->in.other.name, t->in.name);
+    if (transfer_departs(t))
+        return OK;
+    if (transfer_forwards(t))
+        return err_say(
+            why, ERR_CONFLICT,
+            "It is too late to cancel: '%s' has moved to the cell '%s'. To bring it back, run "
+            "pactfs invite --volume here, and move it from there.",
+            t->out.name, t->out.other.name);
+    if (volume && transfer_imports(t, volume) && !volume->record.move.to)
+        return err_say(
+            why, ERR_CONFLICT,
+            "It is too late to cancel: '%s' is here, and imports its chunks from the cell "
+            "'%s'. If that stalls, see: pactfs volume show %s",
+            t->in.name, t->in.other.name, t->in.name);
+    return err_say(why, ERR_NOENT, "The volume '%s' is not moving to another cell.",
+                   t->out_revision ? t->out.name : t->in.name);
+}
+
+enum err transfer_apply_cancel(struct transfer_command *command)
+{
+    struct edit *edit = &command->edit;
+    const uint8_t *uuid = command->record.other.subject;
+    const struct transfer t = transfer_read(edit, uuid);
+    enum err err = check_cancel(&t, edit_read_volume(edit, uuid), command->forced, &command->why);
+    if (err != OK)
+        return err;
+    command->discarded = transfer_arrives(&t);
+    command->record = command->discarded ? t.in : t.out;
+    INVARIANT(command->record.state == MIGRATION_COPYING); /* MG3 */
+    command->record.state = MIGRATION_CANCELLED;
+    transfer_put(edit, command->discarded ? MIGRATION_IN : MIGRATION_OUT, &command->record);
+    return OK;
+}
