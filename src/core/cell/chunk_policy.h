@@ -7,7 +7,7 @@
  *
  * Invariants
  *   HD1  The rescue sets `chunks_held` of the volume's record in the change that replaces the view.
- *   HD2  That view may reach the replica before the catalog. So the volume also counts as held while
+ *   HD2  That view may reach the replica before the catalog. So the volume is also held while
  *        the replica's view has a later lapse than the catalog's; by CT1 the record comes with it.
  */
 #ifndef PACTFS_CORE_CELL_CHUNK_POLICY_H

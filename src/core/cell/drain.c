@@ -10,8 +10,9 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 
-#define PAUSE_NS (250 * CELL_MS)
-#define STALE_NS (10000 * CELL_MS) /* nobody has looked for so long: the result is forgotten */
+#define PAUSE_NS   (250 * CELL_MS)
+#define BARRIER_NS (3000 * CELL_MS)
+#define STALE_NS   (10000 * CELL_MS) /* nobody has looked for so long: the result is forgotten */
 
 /* --- a round of questions --- */
 
@@ -99,6 +100,29 @@ static void ask_next(struct drain *drain)
     drain->plane->ops->count_chunks(drain, volume);
 }
 
+static void caught_up(struct barrier *barrier, enum err err)
+{
+    struct drain *drain = OWNER(barrier, struct drain, barrier);
+    INVARIANT(drain->asks && drain->sum.copies == 0);
+    if (err != OK)
+        drain->sum = (struct drained){.waits_for = "this node does not hear from the registry"};
+    ask_next(drain);
+}
+
+static void begin_round(struct drain *drain)
+{
+    struct plane *plane = drain->plane;
+    bool knows = plane->catalog.known;
+    drain->asks = true;
+    drain->sum = (struct drained){.empty = knows, .counted = knows};
+    memset(drain->volume, 0, sizeof drain->volume);
+    drain->barrier = (struct barrier){.plane = plane, .timeout_ns = BARRIER_NS, .done = caught_up};
+    if (knows && drain->disk != DRAIN_NODE)
+        barrier_begin(&drain->barrier); /* DR2 */
+    else
+        ask_next(drain);
+}
+
 /* --- the results --- */
 
 static void tidy(struct plane *plane)
@@ -132,13 +156,8 @@ struct drained drain_look(struct plane *plane, uint32_t node, uint32_t disk)
         *drain = (struct drain){.next = plane->drains, .plane = plane, .node = node, .disk = disk};
         plane->drains = drain;
     }
-    if (!drain->asks && (!drain->ended_ns || plane_now(plane) - drain->ended_ns >= PAUSE_NS)) {
-        bool knows = plane->catalog.known;
-        drain->asks = true;
-        drain->sum = (struct drained){.empty = knows, .counted = knows};
-        memset(drain->volume, 0, sizeof drain->volume);
-        ask_next(drain);
-    }
+    if (!drain->asks && (!drain->ended_ns || plane_now(plane) - drain->ended_ns >= PAUSE_NS))
+        begin_round(drain);
     return drain->result;
 }
 

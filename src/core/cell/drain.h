@@ -6,10 +6,13 @@
  * Invariants
  *   DR1  A place is empty only if the primary of every volume with chunks knows that it drains, and
  *        has counted no copy there since. A primary that does not answer has not said so.
+ *   DR2  The catalog must have every volume from before the draining. For a node it has, because it
+ *        shows that the node leaves. For a disk, each round passes a barrier.
  */
 #ifndef PACTFS_CORE_CELL_DRAIN_H
 #define PACTFS_CORE_CELL_DRAIN_H
 
+#include "core/cell/barrier.h"
 #include "core/cell/plane.h"
 #include "core/chunk/overview.h"
 
@@ -38,6 +41,7 @@ struct drain {
     struct plane *plane;
     uint32_t node, disk;
     bool asks, forgotten;
+    struct barrier barrier;
     uint64_t ended_ns;
     uint8_t volume[16]; /* the last that was asked for in this round */
     char name[RECORD_NAME_MAX];

@@ -62,7 +62,7 @@ struct plane_ops {
                       enum successor_history successor);
 
     enum chunks_left (*chunks_left)(struct plane *plane, const struct cell_volume *volume);
-    /* Asks the volume's primary. Ends with drain_answered (drain.h). */
+    /* Asks the volume's primary. Ends with drain_counted (drain.h). */
     void (*count_chunks)(struct drain *drain, const struct cell_volume *volume);
     bool (*has_disk_ahead)(const struct plane *plane); /* data_disk.h */
     struct buckets *(*buckets)(struct plane *plane);

@@ -7,9 +7,9 @@
  *
  * Invariants
  *   OP1  A store is not removed while a volume names it, even a deleted one.
- *   OP2  A note stays until every store has been listed to its end, and all deletions have succeeded.
+ *   OP2  A note stays until every store has been listed to its end, and no deletion has failed.
  *   OP3  An object is deleted only if the registry still had the note after the object was listed.
- *        The volume cannot return from another cell before, so a leader that lags spares new objects.
+ *        The volume cannot return from another cell before, so a stale leader spares new objects.
  *   OP4  A home that is older than its data disk deletes none. Objects with a marker from after an
  *        expired deletion stay for a week: another registry has restored their volume.
  */

@@ -9,7 +9,7 @@
  *   MN4  Until then the volume has no primary in the source, and is not deleted there. So no chunk
  *        is collected or moved, and no node or disk counts as drained.
  *   MN6  A volume is admitted with all its replicas, on nodes that can take them at that moment, by
- *        an invitation that admits no other, and not while its earlier S3 objects are being deleted.
+ *        an invitation for it alone, and not while its earlier S3 objects are being deleted.
  *   MN7  No command of command.h changes a volume that is away, but for the purge of a retired one.
  */
 #ifndef PACTFS_CORE_CELL_TRANSFER_H

@@ -23,11 +23,23 @@ static void check_deletion(struct storage *s, const char *key)
     }
 }
 
+/* The scenario's faults seldom strike within a purge. This one lets another leader finish it. */
+static void partition_leader(struct storage *s, const struct machine *leader)
+{
+    if (s->cut_until || storage_healed(s) || storage_draw(s, 8))
+        return;
+    s->cut_rack = leader->rack;
+    s->cut_until = world_now(s->world) + 25 * SECOND;
+    sim_registry_cut(s->world->registry, s->cut_rack, true, true);
+}
+
 static void begin(struct buckets *buckets, struct bucket_call *call)
 {
     struct stored_machine *m = (struct stored_machine *)buckets;
     if (call->op == BUCKET_DELETE)
         check_deletion(m->machine->world->storage, call->key);
+    else
+        partition_leader(m->machine->world->storage, m->machine);
     sim_buckets_init(&m->buckets, &m->machine->world->storage->s3, m->machine->env);
     m->buckets.buckets.begin(&m->buckets.buckets, call);
 }
@@ -95,6 +107,10 @@ void objects_step(struct storage *s, struct stored *v, struct plane *plane)
     const struct volume_state *state = volume_state(s->world, v->uuid);
     uint64_t now = world_now(s->world);
     bool is_cold = state->exists && state->contract.cold.kind == COLD_S3;
+    if (s->cut_until && (now >= s->cut_until || storage_healed(s))) {
+        sim_registry_cut(s->world->registry, s->cut_rack, false, false);
+        s->cut_until = 0;
+    }
     if (!storage_healed(s))
         define(s, plane);
     if (is_cold && stored_primary(s, v) && !storage_healed(s))

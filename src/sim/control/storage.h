@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * storage.h: with the option `storage`, some volumes have chunks and S3 objects, and move between this
- * cell and another. Each machine has a data disk. The decisions are those of core/cell; the
+ * storage.h: with the option `storage`, some volumes have chunks and S3 objects, and move
+ * between two cells. Each machine has a data disk. The decisions are those of core/cell; the
  * keepers, the disks and the other cell are a model.
  *
  * Promises
@@ -66,7 +66,9 @@ struct storage {
     struct sim_s3 s3;
     struct stored volumes[STORED_VOLUMES];
     uint64_t leaving_ns[NUMBERS_MAX]; /* when the node's record last changed */
-    uint64_t code;                    /* the number of the one invitation that is unused */
+    uint64_t cut_until; /* objects.c has partitioned this rack from the registry; 0: none */
+    uint32_t cut_rack;
+    uint64_t code; /* the number of the one invitation that is unused */
     struct stored_machine machines[];
 };
 

@@ -40,8 +40,8 @@ static void watch(struct env_timer *timer)
     joins_tick(world);
     if (run->healed && !world->healed_ns)
         world->healed_ns = world_now(world);
-    bool settled =
-        run->healed && admins_idle(world) && joins_idle(world) && storage_is_settled(world, &why) && world_is_settled(world, &why);
+    bool settled = run->healed && admins_idle(world) && joins_idle(world) &&
+                   storage_is_settled(world, &why) && world_is_settled(world, &why);
     world->settled_s = settled ? world->settled_s + 1 : 0;
     if (run->healed && !settled &&
         world_now(world) - world->healed_ns + 5 * SECOND > run->scenario->heal_ns)

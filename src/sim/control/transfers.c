@@ -113,7 +113,7 @@ static void invite(struct storage *s, char key[REGISTRY_KEY_MAX + 1])
     const struct record_invite record = {.role = ROLE_CLIENT, .uid = -1, .expires = INT64_MAX};
     struct arena arena;
     arena_init(&arena);
-    if (!storage_revision(s, record_key_number(key, "invite", s->code)))
+    if (!storage_revision(s, record_key_number(key, "invite/volume", s->code)))
         sim_registry_set(s->world->registry, key, record_encode_invite(&record, &arena));
     arena_free(&arena);
 }
