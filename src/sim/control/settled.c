@@ -162,6 +162,8 @@ static bool volume_is_settled(const struct judgement *j)
         return !spare || fails(j, "lacks a replica, although there is a spare", spare);
     if (volume->record.move.to) /* it may wait for a dead replica that has no successor */
         return (dead && !spare) || fails(j, "is still moving", volume->record.move.to);
+    if (volume->on.count == 1 && is_witness(j, volume->on.nodes[0]) && count == 2)
+        return true; /* the pins allow only the witness, and the data has to stay somewhere */
     if (count > wanted)
         return fails(j, "has a surplus replica", volume->record.replicas[count - 1]);
     return is_balanced(j) && knows_candidates(j);
