@@ -11,8 +11,8 @@
  *        sessions do not count.
  *   SD3  A view too small to survive a loss replaces a member that stops only when its node has
  *        ended, or a change waits. So the registry, which SD2 needs, has outlasted that node.
- *   SD4  Where replicas vote, one that stops is no candidate. If it is the primary, or an election is
- *        under way, it stays until it has the first record of the next view. Else a witness would
+ *   SD4  Where replicas vote, one that stops is no candidate. As the primary, or during an
+ *        election, it stays until it has the first record of the next view. Else a witness would
  *        know of a record that only the successor has.
  *   SD5  None of this delays a stop for more than `failover`, or two seconds.
  */
