@@ -2,6 +2,7 @@
  *
  * command_volume.c: pactfs volume create, list, show, set, label, rename, and all verbs' table.
  */
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,6 +23,7 @@
 #include "cli/volume_evict.h"
 #include "cli/volume_migrate.h"
 #include "cli/volume_replace.h"
+#include "core/base/saved.h"
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
 #include "core/contract/pages.h"
@@ -82,6 +84,33 @@ static int contract_text(const char *word, char **text, size_t *len)
     return EXIT_DONE;
 }
 
+/* Case does not matter in a contract, but backup tools take 1M for a month. */
+static void warn_of_months(const char *line)
+{
+    const size_t len = strcspn(line, "#\n");
+    const char *key = line + strspn(line, " \t\"'");
+    if (strncasecmp(key, "versions", strlen("versions")) != 0 &&
+        strncasecmp(key, "cold-after", strlen("cold-after")) != 0)
+        return;
+    for (size_t i = 1; i < len; i++)
+        if (line[i] == 'M' && isdigit((unsigned char)line[i - 1]) &&
+            !isalpha((unsigned char)line[i + 1]))
+            complain("warning: in '%.*s', M means minutes. For a month, write 30d", (int)len, line);
+}
+
+static void warn_of_units(struct bytes saved, const char *const *words)
+{
+    struct text plain = {0};
+    saved_text(saved, &plain);
+    for (const char *line = text_string(&plain); *line; line += *line == '\n') {
+        warn_of_months(line);
+        line += strcspn(line, "\n");
+    }
+    for (; words && *words; words++)
+        warn_of_months(*words);
+    text_free(&plain);
+}
+
 static int compose(const char *from, struct bytes text, const char *const *words, bool is_new,
                    struct contract *out)
 {
@@ -92,6 +121,7 @@ static int compose(const char *from, struct bytes text, const char *const *words
         return complain("%s, line %u: %s", from, fault.line, fault.text);
     if (err != OK)
         return complain("%s", fault.text);
+    warn_of_units(text, words);
     return EXIT_DONE;
 }
 

@@ -31,6 +31,13 @@ class Bad(volume.Case):
     def up_refused(self, says=(), home=None):
         return self.refused('up', home or self.home, '--mount', self.mount, says=says)
 
+    def test_a_capital_m_is_not_taken_for_minutes_in_silence(self):
+        for line, warns in ('versions = write(1M)', True), ('versions = write(1m) # 1M', False), ('size = 500M', False):
+            with open(f'{self.top}/contract', 'w', encoding='utf-16') as file:
+                file.write(f'replicas = 2\r\n{line}\r\n')
+            done = self.run_pactfs('explain', file.name)
+            self.assertEqual((done.returncode, 'M means minutes' in done.stderr), (0, warns), line)
+
     # --- the home ---
 
     def test_home_is_something_else(self):

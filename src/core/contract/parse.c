@@ -236,11 +236,14 @@ static enum err take_size(struct reading *r, const struct line *line)
         return OK;
     }
     if (!size_parse(line->value, &bytes))
-        return not_legal(r, line, "it is neither an amount like 500M, 100G or 2T nor unlimited",
-                         "100G");
+        return contract_refuse(
+            r,
+            "'size = %.127s' is not legal: write unlimited, or an amount up to 1024P with a unit "
+            "and at most two decimals, such as 500M, 100Gi or 1.5T",
+            line->value);
     if (bytes < SIZE_LEAST)
         return not_legal(r, line, "even an empty volume needs some space", "64M");
-    r->contract.size_bytes = bytes;
+    r->contract.size_bytes = bytes >> 20 << 20; /* C2: it is printed in whole MiB */
     return OK;
 }
 

@@ -11,24 +11,41 @@
 
 static const char units[] = "MGTP";
 
-/* "", "b", "ib": what people write behind the letter. Contracts have small letters only. */
+/* Behind the letter people write "", "b", "i" or "ib", in either case. */
 static bool is_unit(const char *text, char unit)
 {
-    char small = (char)(unit - 'A' + 'a');
-    return (text[0] == unit || text[0] == small) &&
-           (!text[1] || strcmp(text + 1, "b") == 0 || strcmp(text + 1, "ib") == 0 ||
-            strcmp(text + 1, "B") == 0 || strcmp(text + 1, "iB") == 0);
+    if (text[0] != unit && text[0] != unit - 'A' + 'a')
+        return false;
+    text++;
+    text += *text == 'i' || *text == 'I';
+    text += *text == 'b' || *text == 'B';
+    return !*text;
+}
+
+/* Returns what follows the decimals, or NULL. Three are refused: in many countries 1.500 is 1500. */
+static const char *parse_hundredths(const char *text, uint64_t *hundredths)
+{
+    *hundredths = 0;
+    if (!text || *text != '.')
+        return text;
+    const char *end = number_parse(text + 1, hundredths);
+    if (end == text + 2)
+        *hundredths *= 10;
+    return end && end - text <= 3 ? end : NULL;
 }
 
 bool size_parse(const char *text, uint64_t *bytes)
 {
-    uint64_t number;
-    const char *unit = number_parse(text, &number);
-    for (unsigned i = 0; unit && units[i]; i++)
-        if (is_unit(unit, units[i]) && number <= SIZE_MOST >> (20 + 10 * i)) {
-            *bytes = number << (20 + 10 * i);
+    uint64_t whole, hundredths;
+    const char *unit = parse_hundredths(number_parse(text, &whole), &hundredths);
+    for (unsigned i = 0; unit && units[i]; i++) {
+        const unsigned shift = 20 + 10 * i;
+        if (is_unit(unit + strspn(unit, " "), units[i]) &&
+            whole + (hundredths > 0) <= SIZE_MOST >> shift) {
+            *bytes = (whole << shift) + (hundredths << shift) / 100;
             return true;
         }
+    }
     return false;
 }
 

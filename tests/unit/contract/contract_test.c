@@ -16,6 +16,7 @@
 #include "core/contract/explain.h"
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
+#include "core/contract/size.h"
 #include "core/membership/view.h"
 #include "core/wire/features.h"
 
@@ -50,6 +51,7 @@ static void accepts(void **state)
         "preset = strong\nleast = 5\nreplicas = 5",
         "preset = strong\nsize = 100GiB",
         "size = 500mb",
+        "size = 1.3 Gi",
         "size = unlimited",
         "preset = strong\nshare = session\nconflict = serial\nversions = close",
         "preset = offline",
@@ -604,6 +606,26 @@ static void durations(void **state)
             fail_msg("'%s' passes", bad[i]);
 }
 
+static void sizes(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        uint64_t kib;
+    } good[] = {{"1.5T", 1536 << 20},   {"500 GB", 500 << 20}, {"500Gi", 500 << 20},
+                {"0.25gib", 256 << 10}, {"1.5M", 1536},        {"1024P", UINT64_C(1) << 50}};
+    static const char *const bad[] = {"",       "1.5",      "1.T",  ".5T", "1,5T",
+                                      "1.500G", "1024.01P", "5Gbi", "5 ",  "1.2.3G"};
+    uint64_t bytes;
+    for (size_t i = 0; i < sizeof good / sizeof *good; i++) {
+        assert_true(size_parse(good[i].text, &bytes));
+        assert_int_equal(bytes, good[i].kib << 10);
+    }
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
+        if (size_parse(bad[i], &bytes))
+            fail_msg("'%s' passes", bad[i]);
+}
+
 static void nearest(void **state)
 {
     (void)state;
@@ -852,6 +874,7 @@ int main(void)
         cmocka_unit_test(refuses_words),
         cmocka_unit_test(changes),
         cmocka_unit_test(durations),
+        cmocka_unit_test(sizes),
         cmocka_unit_test(nearest),
         cmocka_unit_test(explains_state),
         cmocka_unit_test(explains_only_what_holds),
