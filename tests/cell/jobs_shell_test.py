@@ -66,6 +66,15 @@ class Shell(jobs_test.Case):
     def release(self, name):
         write(f'{self.queue}.{name}', '')
 
+    def check_search_path(self):
+        self.serve()
+        for folder, output in (f'{self.data}/bin', 'mine\n'), (f'{self.top}/bin', 'Linux\n'):
+            write(f'{self.directory(folder)}/uname', '#!/bin/sh\necho mine\n')
+            os.chmod(f'{folder}/uname', 0o755)
+            done = subprocess.run([self.program, 'run', self.queue, '--', 'uname'], env={**os.environ, 'PATH': f'{folder}:/usr/bin'},
+                                  stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=cell.PATIENCE_S, check=True)
+            self.assertEqual((done.stdout, f'cannot see {folder}' in done.stderr), (output, output != 'mine\n'))
+
     # --- durability ---
 
     def check_writes_to_a_mount_that_dies(self):

@@ -1,1 +1,1 @@
-cli_sources += files('jobs.c', 'log.c', 'move.c', 'submit.c', 'wait.c')
+cli_sources += files('jobs.c', 'log.c', 'move.c', 'search_path.c', 'submit.c', 'wait.c')

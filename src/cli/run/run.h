@@ -25,4 +25,8 @@ void job_logged_entries(const struct job *job, struct fields *names);
 /* move.c: `jobs --move`; `to` may be NULL. */
 int job_move(struct job *job, const char *to, bool json);
 
+/* "PATH=...", with those of our directories that the job can see; nothing if --env has set one. The
+ * job then needs the command's volume. Warns if it cannot see the command. */
+void choose_search_path(struct fields *job, const char *command, struct text *variable);
+
 #endif

@@ -118,7 +118,12 @@ static int describe(struct fields *job, const struct arguments *arguments,
     if (add_repeated_options(job, arguments) != EXIT_DONE ||
         (near && add_near(job, near) != EXIT_DONE))
         return EXIT_FAILED;
+    struct text path = {0};
+    choose_search_path(job, arguments->rest[0], &path);
     reach_add_volumes(job, in_volume || near || option_given(arguments, "--with"));
+    if (path.len) /* only now, so that it is not searched for mount points */
+        fields_add(job, "env", path.data);
+    text_free(&path);
     raise_version(job);
     if (job_check(job, &error) == OK)
         return EXIT_DONE;

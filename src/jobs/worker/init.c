@@ -28,8 +28,6 @@
 
 #define HANDLER_MS  3000u
 #define LINGER_MS   5000u /* for processes that outlive the command */
-#define JOB_PATH    "/usr/local/bin:/usr/bin:/bin"
-#define ROOT_PATH   "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 #define CRIU_HOOK   INIT_CRIU_DIR "/hook"
 #define CRIU_IMAGES INIT_CRIU_DIR "/images"
 
@@ -131,7 +129,7 @@ static void set_environment(const struct init *init)
         setenv("USER", user->pw_name, 1);
         setenv("LOGNAME", user->pw_name, 1);
     }
-    setenv("PATH", init->user ? JOB_PATH : ROOT_PATH, 1);
+    setenv("PATH", job_search_path(init->user), 1);
     setenv("HOME", "/tmp", 1);
     setenv("LANG", "C.UTF-8", 1);
     setenv("PACTFS_JOB", init->id, 1);
@@ -240,7 +238,7 @@ static _Noreturn void exec_criu(const char *const *first, int log)
     dup2(log, STDOUT_FILENO);
     dup2(log, STDERR_FILENO);
     close_range(5, ~0u, 0);
-    setenv("PATH", ROOT_PATH, 1);
+    setenv("PATH", job_search_path(0), 1);
     if (chdir(INIT_CRIU_DIR) == 0)
         execvp(words[0], (char *const *)(uintptr_t)words);
     dprintf(STDERR_FILENO, "Error: criu cannot be started: %s\n", strerror(errno));

@@ -13,4 +13,11 @@ int worker_serve(const struct arguments *arguments);
 /* `pactfs job-init UID GID JOB`: process 1 of a sandbox. */
 int sandbox_init(const struct arguments *arguments);
 
+/* The PATH of that user's jobs, unless they have their own. */
+static inline const char *job_search_path(uid_t user)
+{
+    return user ? "/usr/local/bin:/usr/bin:/bin"
+                : "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+}
+
 #endif
