@@ -145,7 +145,9 @@ class Where(unittest.TestCase):
         self.other.up()
         self.assertEqual(self.find(ways='dns,cell')[1], ['cell'])
         self.services.end(self.started.pop())
-        self.assertEqual(self.find(ways='dns,cell')[1], ['cell'])  # it remembers
+        said, by, _ = self.find(ways='dns,cell')
+        self.assertEqual(by, ['cell'])
+        self.assertIn('the cache of a node of other.example.org', [step['asked'] for step in said['trace']])
 
     @SOAK
     @unittest.skipIf(names.missing('named', 'nsupdate'), 'bind9 is not installed')

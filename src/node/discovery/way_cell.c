@@ -120,13 +120,14 @@ static bool ask_one(const struct way_question *question, const struct joined_cel
                     struct way_answers *answers)
 {
     struct store_error error = {""};
-    char whom[RECORD_NAME_MAX + 16];
+    char whom[RECORD_NAME_MAX + 32];
     json_t *answer;
     ask(question, cell, &answer, &error);
     learn(cell, answer);
     bool found = take(answer, answers);
     const char *refusal = json_get_string(answer, "error");
-    snprintf(whom, sizeof whom, "a node of %s", cell->name);
+    snprintf(whom, sizeof whom, "%sa node of %s",
+             json_get_true(answer, "remembered") ? "the cache of " : "", cell->name);
     way_asked(answers, whom, refusal ? refusal : error.text);
     json_decref(answer);
     return found;
