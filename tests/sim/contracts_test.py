@@ -50,6 +50,15 @@ class Contracts(unittest.TestCase):
                 for row in json.loads(said.stdout)['scenarios']:
                     self.assertGreater(row['transactions'], 10, row)
 
+    def test_every_scheduler_with_every_scheme(self):
+        """A backup fails often, so that many transactions span a view change."""
+        for scheme in ('primary', 'quorum', 'write-all', 'available', 'virtual-partition'):
+            for scheduler in ('optimistic', '2pl', 'timestamp'):
+                with self.subTest(scheme=scheme, scheduler=scheduler):
+                    said = sim(*contract(f'replicate={scheme} isolate={scheduler}'), 'contract-transactions', '--no-shrink', '--seeds',
+                               f'1-{10 * SOAK or 2}', '--set=swarm=no', '--set=length=8s', '--set=fault.kill=every 1s..2s for 500ms..1500ms')
+                    self.assertEqual(said.returncode, 0, said.stdout + said.stderr)
+
     def test_short_transactions_run_without_hoards_too(self):
         """A hoard is not serialisable. Swarm testing shortens the transactions of some seeds to one operation."""
         said = sim(*contract('offline'), 'contract-transactions', '--seed', '1', '--set', 'length=1s', '--set', 'acts=1', '--transcript')

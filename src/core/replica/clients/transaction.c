@@ -51,6 +51,10 @@
 #define SUM_BYTES   5u
 #define TURN        4u /* a part of timing.failover */
 
+/* At once. With session semantics each written file is one, so one client must not take them all. */
+#define VOLUME_TRANSACTIONS_MAX  4096u
+#define SESSION_TRANSACTIONS_MAX 1024u
+
 /* --- finding, making, freeing --- */
 
 struct transaction *transaction_of(const struct clients *c, uint64_t session, uint64_t id)
@@ -216,6 +220,14 @@ static bool must_doubt(const struct clients *c)
            !MUTANT(transaction_begins_in_doubt);
 }
 
+static bool has_too_many(const struct transactions *all, uint64_t session)
+{
+    uint32_t own = 0;
+    for (const struct transaction *t = all->first; t; t = t->next)
+        own += t->session == session;
+    return own >= SESSION_TRANSACTIONS_MAX || all->count >= VOLUME_TRANSACTIONS_MAX;
+}
+
 /* Asked for twice, it begins once. */
 static enum err begin(struct clients *c, struct call *call)
 {
@@ -224,7 +236,7 @@ static enum err begin(struct clients *c, struct call *call)
     struct transaction *t = transaction_of(c, call->session, op->txn);
     if (op->txn >> 63)
         return ERR_INVAL;
-    if (!t && all->count >= TRANSACTIONS_MAX)
+    if (!t && has_too_many(all, call->session))
         return ERR_LIMIT;
     if (!t && must_doubt(c))
         return ERR_ABORTED;
@@ -618,14 +630,16 @@ static void enqueue(struct transaction *t, struct call *call)
 }
 
 /* T7; HO4 of hosted.c */
-static enum err fate(const struct transaction *t)
+static enum err fate(struct transaction *t)
 {
     const struct clients *c = t->clients;
     if (t->broken == OK && c->host && !c->host->may_commit(c->hosting, t))
         return ERR_ABORTED;
     bool validates = contract_ends_with_view(&c->contract) && !MUTANT(view_not_validated);
     bool same = t->closing || t->view == c->group->view.number;
-    return t->broken == OK && validates && !same ? ERR_ABORTED : t->broken;
+    if (validates && !same)
+        transaction_abort(t);
+    return t->broken;
 }
 
 /* Commit or prepare: false: it is for the replica manager. */

@@ -12,7 +12,6 @@
 #include "core/txn/workspace.h"
 #include "core/wire/message.h"
 
-#define TRANSACTIONS_MAX   256u                  /* at once */
 #define TRANSACTION_MEMORY (UINT64_C(512) << 20) /* bytes that all of them take, at most */
 #define TRANSACTION_RECORD (3u << 20) /* bytes; one that changes more is prepared first */
 
