@@ -16,6 +16,14 @@
 
 /* --- saying it --- */
 
+#define SETTLE_BY_HAND \
+    "Compare each conflict copy with its file, and then remove or rename the copy"
+
+static const char *machine_of(const struct conflicts *c, const struct conflict *one)
+{
+    return conflicts_are_of_sessions(c) ? one->author : conflicts_machine(c, one->machine);
+}
+
 static void print_all(const struct conflicts *c)
 {
     static const char *const heads[] = {"CHANGED", "ON", "WHAT BECAME OF IT", "PATH"};
@@ -24,7 +32,7 @@ static void print_all(const struct conflicts *c)
     for (uint32_t i = 0; i < c->count; i++) {
         const struct conflict *one = &c->all[i];
         table_cell(&table, "%s", time_print(one->ns, when));
-        table_cell(&table, "%s", conflicts_machine(c, one->machine));
+        table_cell(&table, "%s", machine_of(c, one));
         table_cell(&table, "%s", apart_fate_text((enum apart_fate)one->fate));
         if (one->dir)
             table_cell(&table, "%s", shell_word(one->path));
@@ -40,13 +48,12 @@ static json_t *as_json(const struct conflicts *c)
     json_t *list = json_array();
     for (uint32_t i = 0; i < c->count; i++) {
         const struct conflict *one = &c->all[i];
-        json_array_append_new(list,
-                              json_pack("{s:o, s:I, s:o, s:s, s:s, s:I}", "path",
-                                        one->dir ? json_name(one->path) : json_null(), "inode",
-                                        (json_int_t)one->ino, "machine",
-                                        json_name(conflicts_machine(c, one->machine)), "became",
-                                        apart_fate_text((enum apart_fate)one->fate), "changed",
-                                        time_print(one->ns, when), "ns", (json_int_t)one->ns));
+        json_array_append_new(
+            list, json_pack("{s:o, s:I, s:o, s:s, s:s, s:I}", "path",
+                            one->dir ? json_name(one->path) : json_null(), "inode",
+                            (json_int_t)one->ino, "machine", json_name(machine_of(c, one)),
+                            "became", apart_fate_text((enum apart_fate)one->fate), "changed",
+                            time_print(one->ns, when), "ns", (json_int_t)one->ns));
     }
     return list;
 }
@@ -78,6 +85,9 @@ static int say_list(const struct arguments *arguments, const struct conflicts *c
     if (option_given(arguments, "--json")) {
         print_json(
             json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", volume, "conflicts", as_json(c)));
+    } else if (c->count && conflicts_are_of_sessions(c)) {
+        print_all(c);
+        puts("\n" SETTLE_BY_HAND ".");
     } else if (c->count) {
         print_all(c);
         say_hint("\nAfter you have reviewed them: pactfs conflicts --forget %s\n", volume);
@@ -111,13 +121,18 @@ static bool is_sound(const struct arguments *arguments)
 static enum err carry_out(struct conflicts *c, const struct arguments *arguments, int *code)
 {
     const char *who = option_value(arguments, "--keep");
-    if (option_given(arguments, "--merge"))
-        return conflicts_merge(c, arguments, code);
-    if (!who && !option_given(arguments, "--forget")) {
+    bool merges = option_given(arguments, "--merge");
+    if (!who && !merges && !option_given(arguments, "--forget")) {
         conflicts_drop_settled(c);
         *code = say_list(arguments, c);
         return OK;
     }
+    if (c->count && conflicts_are_of_sessions(c)) {
+        *code = complain("with share = session, conflicts can only be listed. " SETTLE_BY_HAND);
+        return OK;
+    }
+    if (merges)
+        return conflicts_merge(c, arguments, code);
     if (!who || conflicts_may_mean(c, who))
         return conflicts_settle(c, arguments, code);
     complain("no version is by %s. --keep takes the name of a machine, 'others' for those that "
@@ -143,8 +158,9 @@ int command_conflicts(const struct arguments *arguments)
     enum err err = conflicts_read(&c);
     if (err == OK)
         err = carry_out(&c, arguments, &code);
-    bool said =
-        err != OK && (lacks_grant(&volume, err) || errand_refuses(c.errand, FEATURE_CONFLICTS));
+    bool said = err != OK &&
+                (lacks_grant(&volume, err) ||
+                 (!conflicts_are_of_sessions(&c) && errand_refuses(c.errand, FEATURE_CONFLICTS)));
     enum err closed = errand_close(c.errand);
     if (err == OK)
         err = closed;

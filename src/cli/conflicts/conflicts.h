@@ -5,6 +5,7 @@
  *
  *   command.c    arguments and answers
  *   list.c       reading the list
+ *   copies.c     finding the conflict copies of session semantics
  *   settle.c     forgetting; of two versions of a file, one stays
  *   merge.c      the two become one
  *   procedure.c  how: a rule for lines of text, or a command
@@ -60,6 +61,21 @@ enum version { VERSION_NEITHER, VERSION_NAMED, VERSION_BESIDE };
 enum version conflicts_version(const struct conflicts *c, const struct conflict *one,
                                const char *who);
 bool conflicts_may_mean(const struct conflicts *c, const char *who); /* of any conflict */
+
+/* Where "-2026-12-21T09.35.46Z" begins in the name of a conflict copy; 0: nowhere. */
+size_t conflict_time_in(const char *name);
+#define CONFLICT_TIME_LENGTH 21u
+
+/* --- copies.c --- */
+
+static inline bool conflicts_are_of_sessions(const struct conflicts *c)
+{
+    const struct contract *contract = errand_contract(c->errand);
+    return contract->share == SHARE_SESSION && contract->conflict == CONFLICT_KEEP_BOTH;
+}
+
+/* Each has an `author`, but no `first`: a host name may have dots too. */
+enum err conflicts_find_copies(struct conflicts *c);
 
 /* --- settle.c --- */
 

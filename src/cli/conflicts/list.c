@@ -13,11 +13,10 @@
 #include "core/replica/reconcile/replay.h"
 #include "core/wire/listings.h"
 
-#define LIST_MOST   100000u
-#define PAGE        1024u    /* asked for at once */
-#define OTHERS      "others" /* all that were in reach of the volume */
-#define CUT_FROM    244u     /* bytes: a shorter name of a copy has all of the first one */
-#define TIME_LENGTH 20u      /* "2026-12-21T09.35.46Z" */
+#define LIST_MOST 100000u
+#define PAGE      1024u    /* asked for at once */
+#define OTHERS    "others" /* all that were in reach of the volume */
+#define CUT_FROM  244u     /* bytes: a shorter name of a copy has all of the first one */
 
 static char *text_of(struct bytes bytes)
 {
@@ -96,16 +95,22 @@ static void free_one(struct conflict *one)
     free(one->author);
 }
 
-enum err conflicts_read(struct conflicts *c)
+static enum err read_recorded(struct conflicts *c)
 {
-    c->paths.errand = c->errand;
     enum err err = read_list(c, 0, take_conflict);
     if (err == OK)
         err = read_list(c, FS_TOLD_MACHINES, take_machine);
+    for (uint32_t i = 0; err == OK && i < c->count; i++)
+        name_first(c, &c->all[i]);
+    return err;
+}
+
+enum err conflicts_read(struct conflicts *c)
+{
+    c->paths.errand = c->errand;
+    enum err err = conflicts_are_of_sessions(c) ? conflicts_find_copies(c) : read_recorded(c);
     if (err != OK)
         return err;
-    for (uint32_t i = 0; i < c->count; i++)
-        name_first(c, &c->all[i]);
     name_paths(c);
     if (c->count)
         qsort(c->all, c->count, sizeof *c->all, latest_first);
@@ -197,6 +202,14 @@ static bool is_time(const char *text)
     return true;
 }
 
+size_t conflict_time_in(const char *name)
+{
+    size_t time = strlen(name);
+    while (time > 0 && !is_time(name + time))
+        time--;
+    return time;
+}
+
 /* A long name was cut short in its copy's: the directory has the whole one. */
 static void complete_name(struct conflicts *c, struct conflict *one, size_t stem, const char *end)
 {
@@ -235,13 +248,11 @@ static void complete_name(struct conflicts *c, struct conflict *one, size_t stem
 /* Release 0.2 has put the machine and the time behind the extension. */
 static void name_first(struct conflicts *c, struct conflict *one)
 {
-    size_t time = strlen(one->name);
-    while (time > 0 && !is_time(one->name + time))
-        time--;
+    size_t time = conflict_time_in(one->name);
     size_t machine = one->fate == APART_BESIDE ? machine_suffix(c, one->name, time) : 0;
     if (!machine)
         return;
-    const char *end = one->name + time + 1 + TIME_LENGTH;
+    const char *end = one->name + time + CONFLICT_TIME_LENGTH;
     struct text first = {0};
     end += strspn(end, "-0123456789");
     text_add(&first, "%.*s%s", (int)(time - machine), one->name, end);

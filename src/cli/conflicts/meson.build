@@ -1,5 +1,6 @@
 cli_sources += files(
   'command.c',
+  'copies.c',
   'list.c',
   'merge.c',
   'pair.c',

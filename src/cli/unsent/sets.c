@@ -27,8 +27,12 @@ static const struct hash_shape by_ino = {sizeof(uint64_t), sizeof(struct set_ino
 
 static void add(struct set *set, const struct set_change *change)
 {
-    if (edition_log_is_mark(&change->op))
+    if (edition_log_is_mark(&change->op)) { /* the last one says why the file was not published */
+        bool is_refusal = unsent_err_unpack(&change->kept.reason) != ERR_SNAPSHOT_GONE;
+        for (uint32_t i = 0; is_refusal && i < set->count; i++)
+            set->changes[i].kept.reason = change->kept.reason;
         return;
+    }
     set->changes = grow(set->changes, set->count, &set->room, sizeof *set->changes);
     set->changes[set->count++] = *change;
 }
@@ -200,7 +204,7 @@ static const char *cause_text(enum err cause)
     case ERR_LOCK_LOST:
         return "a lock was lost";
     case ERR_SNAPSHOT_GONE:
-        return "open when its mount died";
+        return "open when its mount or the primary failed";
     case ERR_IO:
     case ERR_UNSURE:
     case ERR_MOVED:

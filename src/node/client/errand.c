@@ -64,6 +64,11 @@ const char *errand_home(const struct errand *errand)
     return errand->connection.forward.home;
 }
 
+const struct contract *errand_contract(const struct errand *errand)
+{
+    return &errand->connection.contract;
+}
+
 enum err errand_offers(const struct errand *errand, enum feature feature, struct store_error *why)
 {
     return contract_offers(&errand->connection.contract, feature, errand->connection.volume, why);

@@ -24,6 +24,7 @@ struct errand *errand_reach(const char *home, const struct volume_id *volume, ui
 struct errand *errand_open(const char *home, const char *name, struct store_error *error);
 /* The volume's present name. */
 const char *errand_volume(const struct errand *errand);
+const struct contract *errand_contract(const struct errand *errand);
 /* This machine's home in the cell where the volume is now. */
 const char *errand_home(const struct errand *errand);
 /* As contract_offers, of the errand's volume. */

@@ -54,12 +54,13 @@ static bool store_record(struct edition *e, const struct kept_change *kept, stru
 /* EL1 */
 static void append(struct edition *e, const struct fs_op *op)
 {
-    struct kept_change kept = {.reason = unsent_err_pack(ERR_SNAPSHOT_GONE),
-                               .change = {.sequence = ++e->log.sequence,
-                                          .token = e->log.last_token,
-                                          .touched = {e->ino},
-                                          .subject = e->ino,
-                                          .size_after = op->attr.size}};
+    struct kept_change kept = {
+        .reason = unsent_err_pack(e->log.refusal ? e->log.refusal : ERR_SNAPSHOT_GONE),
+        .change = {.sequence = ++e->log.sequence,
+                   .token = e->log.last_token,
+                   .touched = {e->ino},
+                   .subject = e->ino,
+                   .size_after = op->attr.size}};
     struct bytes data = op->value;
     uint8_t *joined = op->name.len ? allocated(malloc(op->name.len + data.len)) : NULL;
     if (joined) {
@@ -69,7 +70,7 @@ static void append(struct edition *e, const struct fs_op *op)
         data = (struct bytes){joined, (size_t)(at - joined)};
     }
     unsent_change_pack(&kept.change, op, data);
-    if (!store_record(e, &kept, data)) {
+    if (!store_record(e, &kept, data) && !e->log.refusal) {
         const bool open = e->log.phase == LOG_OPEN;
         end_log(e, false);
         e->log.phase = open ? LOG_FAILED : LOG_NONE;
@@ -112,8 +113,10 @@ void edition_log_open(struct edition *e)
     INVARIANT(e->writes);
     if (!e->all->options.store || e->log.phase == LOG_FAILED)
         return;
-    if (e->log.phase != LOG_OPEN)
+    if (e->log.phase != LOG_OPEN) {
         e->log.size = 0;
+        e->log.has_changes = false;
+    }
     e->log.phase = LOG_OPEN;
     e->log.commits = false;
     edition_log_state(e);
@@ -140,6 +143,7 @@ void edition_log_change(struct edition *e, const struct request *request)
     op.cred.group_count = 0;
     if (happens_once(&op))
         e->log.last_token = request->token;
+    e->log.has_changes = true;
     append(e, &op);
 }
 
@@ -159,6 +163,16 @@ void edition_log_release(struct edition *e)
     else if (e->log.phase == LOG_OPEN)
         e->log.phase = LOG_RELEASED;
     edition_log_state(e);
+}
+
+void edition_log_keep(struct edition *e, enum err why)
+{
+    if (!e->writes || e->log.phase != LOG_OPEN || (!e->log.has_changes && !e->log.inherited))
+        return;
+    e->log.refusal = why;
+    edition_log_state(e);
+    end_log(e, true);
+    e->log.refusal = OK;
 }
 
 /* EL5 */

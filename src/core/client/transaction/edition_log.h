@@ -12,7 +12,8 @@
  *   EL3  The log has the version that a commit would make before that is sent. If the next process
  *        finds this version in the volume, the edition was published.
  *   EL4  A publication that was asked for happens after a restart, even if nobody asks again.
- *   EL5  Changes that cannot be made again after a restart are kept for their owner.
+ *   EL5  Changes that lose a conflict, or cannot be made again, are kept for their owner. The error
+ *        of close(2) is not enough: shells ignore it.
  */
 #ifndef PACTFS_CLIENT_TRANSACTION_EDITION_LOG_H
 #define PACTFS_CLIENT_TRANSACTION_EDITION_LOG_H

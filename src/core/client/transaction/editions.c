@@ -144,8 +144,11 @@ void edition_end_transaction(struct edition *e, bool lost)
 
 void edition_lose(struct edition *e, enum err err)
 {
+    bool failed = e->writes && err != ERR_ABORTED;
     if (in_transaction(e))
-        edition_end_transaction(e, e->writes && err != ERR_ABORTED);
+        edition_end_transaction(e, failed);
+    if (!failed || !e->all->options.observer.ended) /* else the observer keeps them */
+        edition_log_keep(e, err);
     forget_redo(e);
     edition_log_end(e);
     e->state = EDITION_LOST;

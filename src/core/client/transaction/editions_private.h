@@ -35,6 +35,8 @@ struct edition_log {
     uint64_t size, sequence;
     uint64_t last_token;     /* EL2; marks carry it into a log that starts anew */
     struct fs_handle handle; /* of the last change */
+    enum err refusal;        /* of the last mark; OK: none */
+    bool has_changes;        /* beside marks */
     bool commits;            /* EL3: the volume may have `committed` */
     struct fs_attr committed;
     /* from a dead process */
@@ -164,8 +166,9 @@ void edition_log_open(struct edition *e);  /* it is about to be changed */
 void edition_log_state(struct edition *e); /* after a change of what marks record */
 void edition_log_change(struct edition *e, const struct request *request);
 void edition_log_commit(struct edition *e, const struct fs_attr *attr);
-void edition_log_release(struct edition *e); /* it shows what the volume has */
-void edition_log_end(struct edition *e);     /* it is lost, or closed */
+void edition_log_release(struct edition *e);            /* it shows what the volume has */
+void edition_log_keep(struct edition *e, enum err why); /* EL5: its changes will not be published */
+void edition_log_end(struct edition *e);                /* it is lost, or closed */
 bool edition_log_repeats(const struct edition *e, const struct request *request);
 
 #endif

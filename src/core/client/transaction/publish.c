@@ -37,14 +37,16 @@ static void judge(struct edition *e);
 
 /* --- the name of a file that is kept beside another --- */
 
-/* "notes.alpha-2026-12-21T09.35.46Z". Where that is taken, it is a second later. */
+/* "notes.alpha-2026-12-21T09.35.46Z". Where that is taken, a random number follows. */
 static struct bytes beside_name(struct edition *e)
 {
     struct env *env = e->all->options.env;
     char time[DATE_TIME_MAX], end[128];
-    uint64_t seconds = env->ops->wall_ns(env) / 1000000000 + e->rewriting.attempts;
-    date_time_print(seconds, time);
+    date_time_print(env->ops->wall_ns(env) / 1000000000, time);
     int length = snprintf(end, sizeof end, ".%s-%s", e->all->machine, time);
+    if (e->rewriting.attempts)
+        length += snprintf(end + length, sizeof end - (size_t)length, "-%u",
+                           (unsigned)(env->ops->random(env) % 100000));
     uint32_t kept = e->name_length;
     if (kept > FS_NAME_MAX - (uint32_t)length)
         kept = FS_NAME_MAX - (uint32_t)length;
@@ -185,7 +187,10 @@ static void judged(struct request *request)
     request_end(request);
     bool gone = err == ERR_STALE || (err == OK && now.nlink == 0);
     bool ignores = e->all->options.conflict == CONFLICT_IGNORE;
-    if (gone && (e->removed || e->base.nlink == 0 || ignores)) { /* P3 */
+    if (gone && (e->removed || e->base.nlink == 0)) { /* P3 */
+        goes_on(e);
+    } else if (gone && ignores) {
+        edition_log_keep(e, ERR_ABORTED);
         goes_on(e);
     } else if (err != OK && !gone) {
         drop(e, err);
