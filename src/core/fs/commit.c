@@ -11,11 +11,14 @@
  *       another now, would give the answers that they gave, so now is the moment at which it took
  *       place.
  *   C2  It writes what the transaction wrote, and nothing else.
+ *   C3  The exception is a directory in which others have only added or removed names. Names are
+ *       objects of their own, which C1 covers. Its counts are merged, and the transaction may have
+ *       seen its times and counts as they were before.
  *
  * As an operation it is executed like any other: by whoever orders the volume's changes, whole in
  * one record, once.
  */
-#include "core/fs/call.h"
+#include "core/fs/inode.h"
 #include "core/txn/staged.h"
 
 bool fs_made(const uint64_t *made, uint32_t count, uint64_t ino)
@@ -54,11 +57,96 @@ static bool is_own(const struct validation *v, const struct object_key *key)
     return fs_made(work->made, work->made_count, key->ino);
 }
 
+/* --- C3 --- */
+
+/* A directory as the transaction found it, as it leaves it, and as it is now. */
+struct dir_versions {
+    struct inode base, ours, theirs;
+    bool is_written;
+};
+
+static bool decode_dir(struct arena *arena, uint64_t ino, const struct object_version *version,
+                       struct inode *out)
+{
+    return version->present && version->value.len &&
+           inode_decode(arena, ino, version->value, out) == OK && inode_is_dir(out) && out->nlink;
+}
+
+/* Compares the encodings, so that a new field counts as a difference. */
+static bool differs_in_names_only(struct arena *arena, const struct inode *base, struct inode other)
+{
+    other.nlink = base->nlink;
+    other.entries = base->entries;
+    other.atime = base->atime;
+    other.mtime = base->mtime;
+    other.ctime = base->ctime;
+    other.version = base->version;
+    other.data_version = base->data_version;
+    struct bytes a = inode_encode(arena, base), b = inode_encode(arena, &other);
+    return a.len == b.len && memcmp(a.data, b.data, a.len) == 0;
+}
+
+/* False also if nobody else has changed it. */
+static bool load_versions(struct fs_call *call, struct object_key key, struct dir_versions *out)
+{
+    struct workspace *work = call->op->work->ws;
+    struct arena *arena = &call->ws->arena;
+    struct object_version base, ours, theirs;
+    if (key.kind != OBJECT_INODE || !call->volume->versioned || !ws_supplied(work, key, &base) ||
+        !ws_supplied(call->ws, key, &theirs) || stamp_compare(base.stamp, theirs.stamp) == 0 ||
+        ws_get(work, key, &ours) != OK)
+        return false;
+    out->is_written = ours.value.data != base.value.data;
+    return decode_dir(arena, key.ino, &base, &out->base) &&
+           decode_dir(arena, key.ino, &ours, &out->ours) &&
+           decode_dir(arena, key.ino, &theirs, &out->theirs);
+}
+
+/* A refusal with NOTEMPTY rests on the count alone. */
+static bool may_become_empty(const struct fs_work *work, const struct dir_versions *dir)
+{
+    uint64_t names = 0;
+    if (dir->theirs.entries >= dir->base.entries)
+        return false;
+    for (size_t i = 0; dir->is_written && i < work->writes.count; i++)
+        names += work->writes.items[i].key.kind == OBJECT_DIRENT &&
+                 work->writes.items[i].key.ino == dir->base.ino;
+    return dir->theirs.entries <= names;
+}
+
+/* A prepared transaction stores its writes as they are, so only a commit can merge them. */
+static bool commutes(struct fs_call *call, struct object_key key, struct dir_versions *dir)
+{
+    struct arena *arena = &call->ws->arena;
+    if (!load_versions(call, key, dir) || !differs_in_names_only(arena, &dir->base, dir->theirs) ||
+        may_become_empty(call->op->work, dir))
+        return false;
+    return !dir->is_written ||
+           (call->op->code == FS_COMMIT && dir->ours.data_version != dir->base.data_version &&
+            differs_in_names_only(arena, &dir->base, dir->ours) &&
+            (uint64_t)dir->theirs.nlink + dir->ours.nlink <= FS_LINK_MAX);
+}
+
+static void put_merged(struct fs_call *call, const struct dir_versions *dir)
+{
+    struct inode merged = dir->theirs;
+    INVARIANT(dir->is_written);
+    merged.nlink += dir->ours.nlink - dir->base.nlink;
+    merged.entries += dir->ours.entries - dir->base.entries;
+    inode_touch(call, &merged);
+    if (dir->ours.mtime != dir->ours.ctime) /* a program has set it */
+        merged.mtime = dir->ours.mtime;
+    inode_put(call, &merged);
+}
+
+/* --- validating --- */
+
 /* What was never there, or was forgotten, has the stamp zero. */
 static bool object_is_same(void *ctx, const struct object_key *key, struct stamp stamp)
 {
     struct validation *v = ctx;
     struct object_version now = {0};
+    struct dir_versions dir;
     if (v->skip) {
         v->skip--;
         return true;
@@ -70,7 +158,8 @@ static bool object_is_same(void *ctx, const struct object_key *key, struct stamp
     v->left--;
     enum err err = ws_get(v->call->ws, *key, &now);
     bool absent = stamp_compare(stamp, STAMP_ZERO) == 0 && !now.present;
-    return judge(v, err, absent || stamp_compare(now.stamp, stamp) == 0);
+    bool same = absent || stamp_compare(now.stamp, stamp) == 0;
+    return judge(v, err, same || commutes(v->call, *key, &dir));
 }
 
 static bool same_objects(const struct ws_scan *was, const struct ws_scan *now)
@@ -133,7 +222,12 @@ enum err fs_commit(struct fs_call *call)
     enum err err = fs_validate(call, &from, UINT32_MAX);
     if (err != OK)
         return err;
-    for (size_t i = 0; i < work->writes.count; i++)
-        ws_write(call->ws, &work->writes.items[i], true);
+    for (size_t i = 0; i < work->writes.count; i++) {
+        struct dir_versions dir;
+        if (commutes(call, work->writes.items[i].key, &dir))
+            put_merged(call, &dir);
+        else
+            ws_write(call->ws, &work->writes.items[i], true);
+    }
     return note_decision(call);
 }
