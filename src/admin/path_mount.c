@@ -17,7 +17,7 @@
 
 /* A mount whose mount point is a prefix of the path. */
 struct step {
-    unsigned long id, parent;
+    unsigned long parent;
     bool is_volume;
     struct path_mount mount;
 };
@@ -30,6 +30,7 @@ struct steps {
 static bool describe(const struct mount_entry *entry, struct path_mount *out)
 {
     const char *root = strcmp(entry->root, "/") == 0 ? "" : entry->root;
+    out->id = entry->id;
     out->device = makedev(entry->major, entry->minor);
     return snprintf(out->point, sizeof out->point, "%s", entry->dir) < (int)sizeof out->point &&
            snprintf(out->root, sizeof out->root, "%s", root) < (int)sizeof out->root;
@@ -46,7 +47,6 @@ static struct steps steps_to(const char *path)
             continue;
         steps.all = grow(steps.all, steps.count, &steps.room, sizeof *steps.all);
         struct step *step = &steps.all[steps.count];
-        step->id = entry.id;
         step->parent = entry.parent;
         step->is_volume = mount_type_is_pactfs(entry.type);
         steps.count += describe(&entry, &step->mount);
@@ -58,7 +58,7 @@ static struct steps steps_to(const char *path)
 static const struct step *parent_of(const struct steps *steps, const struct step *step)
 {
     for (uint32_t i = 0; i < steps->count; i++)
-        if (steps->all[i].id == step->parent && &steps->all[i] != step)
+        if (steps->all[i].mount.id == step->parent && &steps->all[i] != step)
             return &steps->all[i];
     return NULL;
 }

@@ -14,6 +14,7 @@
 struct path_mount {
     char point[HOME_PATH_MAX]; /* the mount point */
     char root[HOME_PATH_MAX];  /* the volume's path that is shown there: "" or "/a/b" */
+    unsigned long id;          /* in the mount table */
     uint64_t device;           /* the same for a mount and its bind mounts */
 };
 

@@ -2,8 +2,8 @@
  *
  * command_txn.c: a command whose changes to a volume take effect together, or not at all.
  *
- * Each attempt is a process of its own (node/mount/transaction.h) in a mount namespace of its own,
- * where the transaction's view covers the mounts; this one waits for it, and tries again.
+ * Each attempt has two processes. One serves the transaction's view (node/mount/transaction.h), and
+ * its child runs the command (txn/supervisor.h). This one waits for both, and tries again.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,8 +15,8 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #undef BLOCK_SIZE /* ours is meant */
-#include <sys/resource.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -24,7 +24,10 @@
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
+#include "cli/txn/supervisor.h"
 #include "core/base/assert.h"
+#include "core/base/hash_table.h"
+#include "io/fuse/volume_attribute.h"
 #include "io/os/process.h"
 #include "node/mount/mounting.h"
 
@@ -35,15 +38,42 @@
 struct attempt {
     struct mounting_options options;
     struct mounting_transaction transaction;
+    struct txn_command command;
     uint32_t number; /* from 0 */
 };
 
+/* Between all processes of all attempts. */
+struct shared_state {
+    struct mounting_end end;
+    struct txn_input input;
+};
+
+static struct shared_state *shared;
 static volatile pid_t running;
 
-static void hand_on(int number)
+static void terminate(int number)
 {
+    int saved = errno;
+    if (!shared->end.signal)
+        shared->end.signal = number;
     if (running > 0)
-        kill(running, number);
+        kill(running, SIGTERM);
+    errno = saved;
+}
+
+/* A signal that the caller ignores, as nohup does, stays ignored. */
+static void catch_endings(sigset_t *caught)
+{
+    static const int endings[] = {SIGTERM, SIGHUP, SIGINT, SIGQUIT};
+    struct sigaction action = {.sa_handler = terminate}, before;
+    sigemptyset(caught);
+    for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
+        if (sigaction(endings[i], NULL, &before) != 0 || before.sa_handler == SIG_IGN)
+            continue;
+        sigaction(endings[i], &action, NULL);
+        sigaddset(caught, endings[i]);
+    }
+    (void)signal(SIGCHLD, SIG_DFL); /* else no exit code could be read */
 }
 
 /* --- one attempt --- */
@@ -67,7 +97,7 @@ static bool enter_users(uid_t uid, gid_t gid)
            write_text("/proc/self/gid_map", groups);
 }
 
-static bool enter_namespace(char text[512])
+static bool enter_namespace(struct store_error *error)
 {
     uid_t uid = geteuid();
     gid_t gid = getegid();
@@ -75,18 +105,17 @@ static bool enter_namespace(char text[512])
         (uid == 0 || enter_users(uid, gid)) &&
         mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0)
         return true;
-    snprintf(text, 512,
-             "cannot create a mount namespace (%s). Run the command as root, or allow user "
-             "namespaces (sysctl user.max_user_namespaces).",
-             strerror(errno));
+    err_say(error, ERR_MOUNT,
+            "cannot create a mount namespace (%s). Run the command as root, or allow user "
+            "namespaces (sysctl user.max_user_namespaces).",
+            strerror(errno));
     return false;
 }
 
-/* What libraries and the mount say is for nobody here; the command gets its stderr back. */
-static void be_silent(struct mounting_transaction *transaction)
+/* What libraries and the mount say is for nobody here. */
+static void be_silent(void)
 {
     int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    transaction->stderr_fd = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
     if (null >= 0)
         dup2(null, STDERR_FILENO);
 }
@@ -94,36 +123,49 @@ static void be_silent(struct mounting_transaction *transaction)
 _Noreturn static void carry_out(struct attempt *attempt)
 {
     struct mounting_transaction *transaction = &attempt->transaction;
-    transaction->nice = getpriority(PRIO_PROCESS, 0);
+    struct store_error *error = &transaction->end->error;
     transaction->alone = attempt->number >= ALONE_AFTER;
     attempt->options.transaction = transaction;
-    if (!enter_namespace(transaction->end->text))
-        _exit(EXIT_FAILED);
     setenv(TRANSACTION_VARIABLE, attempt->options.dir, 1);
-    be_silent(transaction);
+    if (!enter_namespace(error) ||
+        txn_supervisor_start(&attempt->command, transaction, error) != OK)
+        _exit(EXIT_FAILED);
+    be_silent();
     _exit(mounting_run(&attempt->options));
 }
 
-static enum mounting_outcome try(struct attempt *attempt)
+/* Both processes of the attempt hold the pipe's other end. */
+static void await_processes(int lifeline[2])
+{
+    char nothing;
+    close(lifeline[1]);
+    while (read(lifeline[0], &nothing, 1) < 0 && errno == EINTR)
+        ;
+    close(lifeline[0]);
+}
+
+static void try(struct attempt *attempt)
 {
     struct mounting_end *end = attempt->transaction.end;
-    int status;
-    *end = (struct mounting_end){.outcome = TRANSACTION_NOT_BEGUN};
+    int lifeline[2] = {-1, -1};
+    end->outcome = TRANSACTION_NOT_BEGUN;
+    end->status = 0;
+    end->error.text[0] = 0;
     fflush(NULL);
-    running = process_fork_tied(SIGTERM);
-    if (running == 0)
+    const pid_t pid = running = pipe2(lifeline, O_CLOEXEC) == 0 ? process_fork_tied(SIGTERM) : -1;
+    if (pid == 0)
         carry_out(attempt);
-    if (running < 0)
-        snprintf(end->text, sizeof end->text, "cannot start a process: %s.", strerror(errno));
-    while (running > 0 && waitpid(running, &status, 0) < 0)
-        if (errno != EINTR)
-            running = 0;
-    if (running > 0 && WIFSIGNALED(status) && end->outcome == TRANSACTION_NOT_BEGUN) {
-        end->outcome = TRANSACTION_UNKNOWN; /* at any moment */
-        snprintf(end->text, sizeof end->text, "its process was killed, possibly");
+    if (pid < 0) {
+        err_say(&end->error, ERR_IO, "cannot start a process: %s.", strerror(errno));
+        return;
     }
+    await_processes(lifeline);
     running = 0;
-    return end->outcome;
+    const int status = process_wait(pid);
+    if (WIFSIGNALED(status) && end->outcome == TRANSACTION_NOT_BEGUN) {
+        end->outcome = TRANSACTION_UNKNOWN; /* at any moment */
+        err_say(&end->error, ERR_IO, "its process was killed, possibly");
+    }
 }
 
 /* --- all of them --- */
@@ -139,8 +181,12 @@ static int report(const struct mounting_end *end, uint32_t tries)
         return EXIT_DONE;
     case TRANSACTION_INTERRUPTED:
         return complain("transaction rolled back: %s",
-                        end->text[0] ? end->text
-                                     : "it was stopped or unmounted before its command ended");
+                        end->error.text[0]
+                            ? end->error.text
+                            : "it was stopped or unmounted before its command ended");
+    case TRANSACTION_TERMINATED:
+        complain("transaction rolled back: it got the signal SIG%s", sigabbrev_np(end->signal));
+        return WIFEXITED(end->status) && end->status ? WEXITSTATUS(end->status) : 128 + end->signal;
     case TRANSACTION_ROLLED_BACK:
         INVARIANT(end->status != 0);
         return WIFEXITED(end->status) ? WEXITSTATUS(end->status) : 128 + WTERMSIG(end->status);
@@ -164,28 +210,41 @@ static int report(const struct mounting_end *end, uint32_t tries)
     case TRANSACTION_UNKNOWN:
         complain("%s during the commit: it is not known whether the transaction committed or "
                  "rolled back. Check the files",
-                 end->text[0] ? end->text : "the volume became unreachable");
+                 end->error.text[0] ? end->error.text : "the volume became unreachable");
         return EXIT_UNKNOWN;
     case TRANSACTION_NOT_BEGUN:
         break;
     }
-    return complain("%s", end->text[0] ? end->text : "the transaction's process has ended");
+    return complain("%s",
+                    end->error.text[0] ? end->error.text : "the transaction's process has ended");
+}
+
+static bool may_succeed_again(enum mounting_outcome outcome)
+{
+    return outcome == TRANSACTION_OVERTAKEN || outcome == TRANSACTION_GONE;
 }
 
 static int run(struct attempt *attempt, uint64_t retry)
 {
-    struct sigaction ignore = {.sa_handler = SIG_IGN}, forward = {.sa_handler = hand_on};
     struct mounting_end *end = attempt->transaction.end;
-    sigaction(SIGINT, &ignore, NULL); /* the command gets it from the terminal */
-    sigaction(SIGQUIT, &ignore, NULL);
-    sigaction(SIGTERM, &forward, NULL);
-    sigaction(SIGHUP, &forward, NULL);
-    enum mounting_outcome outcome = try(attempt);
-    while ((outcome == TRANSACTION_OVERTAKEN || outcome == TRANSACTION_GONE) &&
-           attempt->number < retry) {
+    catch_endings(&attempt->command.endings);
+    if (retry)
+        txn_input_open(&shared->input);
+    try(attempt);
+    while (may_succeed_again(end->outcome) && attempt->number < retry && !end->signal) {
+        int failure = txn_input_rewind(&shared->input);
+        if (failure) {
+            complain("the command is not run again, because its standard input could not be saved "
+                     "(%s). Give it a file, or set TMPDIR to a directory with free space",
+                     strerror(failure));
+            break;
+        }
         wait_backoff(attempt->number++);
-        outcome = try(attempt);
+        if (!end->signal)
+            try(attempt);
     }
+    if (end->signal && (may_succeed_again(end->outcome) || end->outcome == TRANSACTION_NOT_BEGUN))
+        end->outcome = TRANSACTION_TERMINATED;
     return report(end, attempt->number + 1);
 }
 
@@ -203,6 +262,7 @@ struct places {
     char home[HOME_PATH_MAX];
     struct mounting_place items[MOUNTING_OTHERS + 1];
     uint32_t count;
+    struct hash_table mounts; /* of any volume, whose processes this user can see */
 };
 
 static bool lies_in(const char *inner, const char *outer)
@@ -222,16 +282,13 @@ static int compare_places(const struct mounting_place *a, const struct mounting_
     return EXIT_DONE;
 }
 
-/* The mount that the transaction's view covers: the one that was named, also if it is a bind mount.
- * The command's paths through any other would bypass the transaction. */
+/* Where the view is mounted: over the mount that was named, also if it is a bind mount. */
 static int choose_mount(const struct volume_ref *ref, struct mounting_place *place)
 {
     place->volume = ref->id;
     if (ref->mount.at[0])
         return complain("%s is a read-only mount of an earlier state; name a current mount",
                         ref->through.point);
-    snprintf(place->subdirectory, sizeof place->subdirectory, "%s",
-             ref->through.root[0] ? ref->through.root + 1 : "");
     if (ref->by_path)
         memcpy(place->dir, ref->through.point, sizeof place->dir);
     else if (!volume_ref_dir(ref, place->dir)) {
@@ -259,11 +316,6 @@ static int add_place(const struct arguments *arguments, const char *word, struct
     volume_ref_free(&ref);
     if (chosen != EXIT_DONE)
         return chosen;
-    if (places->count > 0 && place->subdirectory[0] &&
-        strcmp(place->dir, places->items[0].dir) != 0)
-        return complain(
-            "%s shows only a subdirectory. Name it first, or name a mount of the whole volume",
-            place->dir);
     if (places->count == 0)
         memcpy(places->home, home, sizeof home);
     else if (strcmp(home, places->home) != 0)
@@ -281,51 +333,47 @@ static int add_place(const struct arguments *arguments, const char *word, struct
 
 /* --- other mounts of the volumes --- */
 
-/* They stay ordinary clients, through which the command can see the committed state. */
-struct bypasses {
-    const struct places *places;
-    json_t *points; /* a set */
+struct known_mount {
+    uint64_t device;
+    const char *view; /* NULL: it shows another volume, or an earlier state */
 };
 
-static bool add_bypass(void *ctx, const struct path_mount *mount)
-{
-    struct bypasses *found = ctx;
-    for (uint32_t i = 0; i < found->places->count; i++)
-        if (strcmp(mount->point, found->places->items[i].dir) == 0 ||
-            lies_in(mount->point, found->places->items[i].dir))
-            return false;
-    json_object_set_new_nocheck(found->points, mount->point, json_true());
-    return false;
-}
+#define KNOWN_MOUNTS ((struct hash_shape){sizeof(uint64_t), sizeof(struct known_mount)})
 
-static void add_bypasses(void *ctx, const char *home, const struct mount_entry *entry)
+static void note_mount(void *ctx, const char *home, const struct mount_entry *entry)
 {
-    const struct bypasses *found = ctx;
-    struct path_mount mount;
+    struct places *places = ctx;
+    struct path_mount mount = {.device = entry->device};
     (void)home;
-    if (entry->at[0] || entry->committed) /* read-only */
-        return;
-    for (uint32_t i = 0; i < found->places->count; i++)
-        if (mounts_shows(entry, &found->places->items[i].volume) &&
-            path_mount_find(entry->dir, &mount) == PATH_IN_VOLUME)
-            path_mount_each(mount.device, add_bypass, ctx);
+    if (!entry->device) /* of release 0.3 or older */
+        (void)path_mount_find(entry->dir, &mount);
+    struct known_mount *known = hash_add(&places->mounts, KNOWN_MOUNTS, &mount.device, NULL);
+    for (uint32_t i = 0; i < places->count && !entry->at[0] && !entry->committed; i++)
+        if (mounts_shows(entry, &places->items[i].volume))
+            known->view = places->items[i].dir;
 }
 
-static void warn_of_bypasses(const struct places *places)
+/* A mount may hang. So it is asked only if its process is unknown, as another user's is. */
+static const char *view_of(void *ctx, const struct path_mount *mount)
 {
-    struct bypasses found = {places, json_object()};
-    struct text list = {0};
-    const char *point;
-    json_t *unused;
-    mounts_everywhere(add_bypasses, &found);
-    json_object_foreach(found.points, point, unused)
-        text_add(&list, "%s%s", list.len ? ", " : "", point);
-    if (list.len)
-        complain("warning: the transaction does not cover other mounts of its volumes. Changes "
-                 "through them take effect at once, and are not rolled back: %s",
-                 text_string(&list));
-    text_free(&list);
-    json_decref(found.points);
+    const struct places *places = ctx;
+    const struct known_mount *known = hash_find(&places->mounts, KNOWN_MOUNTS, &mount->device);
+    char uuid[VOLUME_UUID_TEXT] = "";
+    if (!known)
+        (void)getxattr(mount->point, VOLUME_ATTRIBUTE, uuid, sizeof uuid - 1);
+    for (const struct mounting_place *p = places->items; p < places->items + places->count; p++)
+        if (strcmp(mount->point, p->dir) == 0 || strcmp(uuid, volume_key(&p->volume)) == 0)
+            return p->dir;
+    return known ? known->view : NULL;
+}
+
+static void name_volumes(const struct places *places)
+{
+    struct text uuids = {0};
+    for (uint32_t i = 0; i < places->count; i++)
+        text_add(&uuids, "%s%s", i ? "," : "", volume_key(&places->items[i].volume));
+    setenv(TRANSACTION_VOLUMES, text_string(&uuids), 1);
+    text_free(&uuids);
 }
 
 int command_txn(const struct arguments *arguments)
@@ -350,22 +398,22 @@ int command_txn(const struct arguments *arguments)
         if (code != EXIT_DONE)
             return code;
     }
-    struct mounting_end *end =
-        mmap(NULL, sizeof *end, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (end == MAP_FAILED)
+    shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared == MAP_FAILED)
         return complain("out of memory");
     struct attempt attempt = {.options = {.home = places.home,
                                           .volume = places.items[0].volume,
                                           .dir = places.items[0].dir,
                                           .ready_fd = -1},
-                              .transaction = {.command = arguments->rest,
-                                              .cwd = cwd,
-                                              .timeout_ms = seconds * 1000,
+                              .transaction = {.timeout_ms = seconds * 1000,
                                               .others = places.items + 1,
                                               .other_count = places.count - 1,
-                                              .end = end}};
-    if (places.items[0].subdirectory[0])
-        attempt.options.subdirectory = places.items[0].subdirectory;
-    warn_of_bypasses(&places);
+                                              .end = &shared->end},
+                              .command = {.words = arguments->rest,
+                                          .cwd = cwd,
+                                          .covers = {.view_of = view_of, .ctx = &places},
+                                          .input = &shared->input}};
+    mounts_everywhere(note_mount, &places);
+    name_volumes(&places);
     return run(&attempt, retry);
 }

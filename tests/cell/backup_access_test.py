@@ -80,8 +80,7 @@ class Access(Mounting):
         mount = Mount(bound, 'v', f'{self.top}/theirs')
         self.mounts.append(mount)
         script = 'cd "$0"; echo long line > a; echo one > a; echo two >> a; touch a; mkdir d; mv a d/b; ln d/b c; chmod 600 c; rm c; cat d/b'
-        self.assertRegex(self.pactfs('txn', mount.where, '--home', bound, '--', 'sh', '-ec', script, mount.where),
-                         r'\Aone\ntwo\npactfs: warning: .* other mounts .*\n\Z')
+        self.assertEqual(self.pactfs('txn', mount.where, '--home', bound, '--', 'sh', '-ec', script, mount.where), 'one\ntwo\n')
         self.assertEqual((read(f'{here}/d/b'), os.stat(f'{here}/d/b').st_uid), (b'one\ntwo\n', 4321))
         self.assertIn('denied', self.pactfs('txn', mount.where, '--home', bound, '--', 'cat', f'{mount.where}/closed/file', code=1))
 

@@ -142,13 +142,8 @@ class Grammar(site.Case):
             self.assertIn('pactfs hoard delete --force trip', laptop.run('hoard', 'delete', 'trip', code=1).stderr)
 
     def other_mounts(self, node, where):
+        node.mount('work/dir', where=self.path('part'))
         self.assertEqual(node.run('txn', where, '--', 'true').stderr, '')
-        part, bound = node.mount('work/dir', where=self.path('part')), self.path('bound')
-        os.mkdir(bound)
-        subprocess.run(['mount', '--bind', where, bound], check=True)
-        said = node.run('txn', where, '--', 'true').stderr
-        subprocess.run(['umount', bound], check=True)
-        self.assertEqual(set(said.strip().partition('not rolled back: ')[2].split(', ')), {part, bound})
         self.assertIn('2 mounted here', node.run('volume', 'delete', 'work', '--dry-run').stderr)
 
     def hints(self, node, where):

@@ -33,9 +33,7 @@ class Optimist(Mounting):
         return self.good(self.nodes[node], 'volume-show', volume='v')
 
     def move(self, side, amount):
-        warning, _, rest = txn_test.Transactions.txn(self, self.at[side], 'sh', '-c', MOVE, str(amount), retry=9).stderr.partition('\n')
-        self.assertIn(self.at[1 - side], warning)  # that the other mount is not covered
-        return rest
+        return txn_test.Transactions.txn(self, self.at[side], 'sh', '-c', MOVE, str(amount), retry=9).stderr
 
     def read(self, side, *names):
         texts = []

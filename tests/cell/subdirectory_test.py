@@ -65,8 +65,9 @@ class Subdirectory(site.Case):
         where = self.node.mount('work/projects/a')
         os.rename(f'{self.whole}/projects/a', f'{self.whole}/moved')
         self.assertIn('Mount it again', self.node.run('txn', where, '--', 'touch', f'{where}/order', code=1).stderr)
+        self.assertIn(f'{where} is empty in the transaction', self.node.run('txn', self.whole, '--', 'touch', f'{where}/order', code=1).stderr)
         self.node.umount(where)
-        script = f'touch {self.whole}/order; umount {self.whole}; exec sleep {PATIENCE_S}'
+        script = f'touch {self.whole}/order; umount --force {self.whole}; exec sleep {PATIENCE_S}'
         self.assertIn('rolled back', self.node.run('txn', self.whole, '--', 'sh', '-ec', script, code=1).stderr)
         self.assertEqual(sorted(os.listdir(self.whole)), ['file', 'moved', 'projects'])
 

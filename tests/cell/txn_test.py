@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 """pactfs txn on a volume of three nodes: commands that change many files at once, among others and while the primary dies."""
 import os
+import shlex
 import signal
 import subprocess
 import threading
@@ -14,6 +15,11 @@ PACTFS = os.environ['PACTFS']
 ACCOUNTS, BALANCE, WORKERS = 6, 100, 3
 SECONDS = 60 if os.environ.get('PACTFS_SOAK') else 6
 MOVE = 'read a < "$1"; read b < "$2"; echo $((a - 1)) > "$1"; echo $((b + 1)) > "$2"'
+
+
+def outside(script):
+    """Part of a transaction's script, which runs in this test's mount namespace. There $0 is a live mount."""
+    return f'nsenter --mount --target {os.getpid()} sh -c {shlex.quote(script)} "$0"'
 
 
 class Transactions(Mounting):
@@ -43,16 +49,16 @@ class Transactions(Mounting):
     def test_all_or_nothing(self):
         a, b = self.at
         self.write('file', 'old')
-        self.txn(a, 'sh', '-c', 'mkdir d && echo text > d/x && printf new > file && test "$(cat file)" = new && test ! -e "$0/d"', b)
+        self.txn(a, 'sh', '-c', 'mkdir d && echo text > d/x && printf new > file && test "$(cat file)" = new && ' + outside('test ! -e "$0/d"'), b)
         self.assertEqual((self.read('file', 1), self.read('d/x', 1)), ('new', 'text\n'))
         self.txn(a, 'sh', '-c', 'rm -r d; printf other > file; exit 3', code=3)
         self.assertEqual((self.read('file', 1), self.read('d/x', 1)), ('new', 'text\n'))
-        # Another client is faster: seen from the second mount, which is outside of the transaction.
-        done = self.txn(a, 'sh', '-c', 'cat file; printf faster > "$0/file"; printf slower > file', b, code=75)
+        # Another client is faster: on the second mount.
+        done = self.txn(a, 'sh', '-c', 'cat file; ' + outside('printf faster > "$0/file"') + '; printf slower > file', b, code=75)
         self.assertIn('transaction rolled back', done.stderr)
         self.assertEqual(self.read('file'), 'faster')
         # Only reading, it does not matter.
-        self.assertEqual(self.txn(a, 'sh', '-c', 'cat file; printf later > "$0/file"; cat file', b).stdout, 'fasterfaster')
+        self.assertEqual(self.txn(a, 'sh', '-c', 'cat file; ' + outside('printf later > "$0/file"') + '; cat file', b).stdout, 'fasterfaster')
         self.txn(a, PACTFS, 'txn', a, '--', 'true', code=1)
         self.txn(a, 'no-such-program', code=127)
         done = subprocess.run([PACTFS, 'txn', '--timeout', '1', a, '--', 'sh', '-c', 'printf late > file; exec sleep 30'], cwd=a, timeout=30, check=False)
@@ -142,11 +148,14 @@ class Locking(Transactions):
         a, b = self.at
         self.write('file', 'old')
         # Who changes what the transaction has read waits for its end.
-        self.txn(a, 'sh', '-c', 'cat file; (printf later > "$0/file") & sleep 0.3; test "$(cat file)" = old && printf mine > other', b)
+        gate = os.path.join(self.top, 'gate')
+        os.mkfifo(gate)
+        with subprocess.Popen(['timeout', '60', 'sh', '-c', 'read word < "$1"; printf later > "$0/file"', b, gate]):
+            self.txn(a, 'sh', '-c', 'cat file; echo > "$0"; sleep 0.3; test "$(cat file)" = old && printf mine > other', gate)
         self.wait_for('the change of the other client', lambda: self.read('file') == 'later')
         self.assertEqual(self.read('other', 1), 'mine')
         # But not for ever: then the transaction is ended.
-        done = self.txn(a, 'sh', '-c', 'cat file; printf now > "$0/file"; printf mine > other', b, code=75)
+        done = self.txn(a, 'sh', '-c', 'cat file; ' + outside('printf now > "$0/file"') + '; printf mine > other', b, code=75)
         self.assertIn('transaction rolled back', done.stderr)
         self.assertEqual(self.read('file'), 'now')
 

@@ -25,3 +25,9 @@ bool sync_nothing(struct executor *executor, struct request *request)
     request->err = OK;
     return true;
 }
+
+bool inner_lock_lost(const struct executor *executor, const struct lock *lock)
+{
+    return executor->inner->ops->lock_lost &&
+           executor->inner->ops->lock_lost(executor->inner, lock);
+}

@@ -37,6 +37,7 @@ struct executor {
 bool inner_has_room(const struct executor *executor);
 void inner_on_room(struct executor *executor, void (*room)(void *ctx), void *ctx);
 uint64_t inner_new_ino(struct executor *executor);
+bool inner_lock_lost(const struct executor *executor, const struct lock *lock);
 /* There is nothing that could be synced: OK, at once. */
 bool sync_nothing(struct executor *executor, struct request *request);
 

@@ -3,6 +3,7 @@ core_sources += files(
   'committed.c',
   'executor.c',
   'local.c',
+  'local_locks.c',
   'moment.c',
   'options.c',
   'read_window.c',

@@ -14,7 +14,6 @@
 #include "core/base/assert.h"
 #include "core/fs/dir.h"
 #include "core/fs/inode.h"
-#include "core/lock/table.h"
 
 #define LIST  SNAPSHOTS_SLOTS
 #define FIRST 512u /* V5: above the excess after 31 rescues, or two million sessions */
@@ -146,67 +145,6 @@ static bool look_back(struct snapshots_view *view, struct request *request, uint
     request_pop(request);
     show(view, request);
     return true;
-}
-
-/* --- locks: V6 --- */
-
-/* NULL: no wait has that number. */
-static struct request *take_waiting(struct snapshots_view *view, uint64_t number)
-{
-    struct request **link = &view->waiting;
-    while (*link && (*link)->op.wait != number)
-        link = &(*link)->next;
-    struct request *request = *link;
-    if (request)
-        *link = request->next;
-    return request;
-}
-
-static void answer_granted(struct snapshots_view *view)
-{
-    uint64_t session, number;
-    while (lock_granted(view->locks, &session, &number)) {
-        struct request *request = take_waiting(view, number);
-        if (!request)
-            continue;
-        request->err = OK;
-        request->done(request);
-    }
-}
-
-static bool lock_here(struct snapshots_view *view, struct request *request)
-{
-    struct fs_op *op = &request->op;
-    uint64_t session;
-    if (!view->locks)
-        view->locks = lock_table_new();
-    op->lock.ino = op->ino;
-    if (op->flags & FS_LOCK_TEST) {
-        if (!lock_test(view->locks, 0, &op->lock, &request->result.lock, &session))
-            request->result.lock = (struct lock){.type = LOCK_NONE};
-        request->err = OK;
-        return true;
-    }
-    op->wait = (op->flags & FS_LOCK_WAIT) && op->lock.type != LOCK_NONE ? ++view->waits : 0;
-    request->err = op->wait ? lock_wait(view->locks, 0, &op->lock, op->wait)
-                            : lock_take(view->locks, 0, &op->lock);
-    bool queued = request->err == ERR_QUEUED;
-    if (queued) {
-        request->next = view->waiting;
-        view->waiting = request;
-    }
-    answer_granted(view);
-    return !queued;
-}
-
-static void cancel_here(struct snapshots_view *view, struct request *request)
-{
-    if (!take_waiting(view, request->op.wait))
-        return;
-    bool waited = lock_cancel(view->locks, 0, &request->op.lock, request->op.wait);
-    request->err = waited ? ERR_HELD : OK;
-    request->done(request);
-    answer_granted(view); /* others stood behind it */
 }
 
 /* --- a copy out of a snapshot: FS_COPY_SHARE --- */
@@ -429,7 +367,8 @@ static bool execute(struct executor *executor, struct request *request)
     if (slot == LIST)
         return on_list(view, request);
     if (slot)
-        return op->code == FS_LOCK ? lock_here(view, request) : look_back(view, request, slot);
+        return op->code == FS_LOCK ? local_locks_execute(&view->locks, request)
+                                   : look_back(view, request, slot);
     if (op->code != FS_LOOKUP || !is_list_name(op->name))
         return ask(view, request); /* V1 */
     request_push(request, view, looked_up);
@@ -452,15 +391,9 @@ static bool sync_inner(struct executor *executor, struct request *request)
 static void cancel(struct executor *executor, struct request *request)
 {
     if (slot_of(view_of(executor), request->op.ino))
-        cancel_here(view_of(executor), request);
+        local_locks_cancel(&view_of(executor)->locks, request);
     else
         executor->inner->ops->cancel(executor->inner, request);
-}
-
-static bool inner_lock_lost(const struct executor *executor, const struct lock *lock)
-{
-    return executor->inner->ops->lock_lost &&
-           executor->inner->ops->lock_lost(executor->inner, lock);
 }
 
 static const struct executor_ops view_ops = {
@@ -494,12 +427,10 @@ struct executor *snapshots_view_init(struct snapshots_view *view, struct executo
 
 void snapshots_view_give_up(struct snapshots_view *view)
 {
-    while (view->waiting)
-        cancel_here(view, view->waiting);
+    local_locks_give_up(&view->locks);
 }
 
 void snapshots_view_free(struct snapshots_view *view)
 {
-    lock_table_free(view->locks);
-    view->locks = NULL;
+    local_locks_free(&view->locks);
 }

@@ -26,7 +26,7 @@
 #ifndef PACTFS_AGENT_SNAPSHOTS_H
 #define PACTFS_AGENT_SNAPSHOTS_H
 
-#include "core/client/executor.h"
+#include "core/client/local_locks.h"
 #include "core/fs/snapshots.h"
 
 #define SNAPSHOTS_NAME  ".snapshots"
@@ -41,9 +41,7 @@ struct snapshots_view {
     uint64_t times[SNAPSHOTS_SLOTS];    /* which snapshot a number stands for: V2; 0: none yet */
     uint32_t excesses[SNAPSHOTS_SLOTS]; /* V5 */
     uint64_t looks, looked[SNAPSHOTS_SLOTS]; /* counts; and when that was, by this count */
-    struct lock_table *locks;                /* V6; NULL until the first */
-    struct request *waiting;                 /* for those */
-    uint64_t waits;                          /* numbers them */
+    struct local_locks locks;                /* V6 */
 };
 
 /* `inner` stays the caller's and must outlive it. `now`: nanoseconds since 1970. */

@@ -10,7 +10,7 @@
 
 /* Its value is one of these, or else a sentence with the reason why not, and the way out. */
 #define LOCKS_HOLD        "volume"      /* for all machines, and a holder reads the latest data */
-#define LOCKS_TRANSACTION "transaction" /* only among the programs of this transaction */
+#define LOCKS_TRANSACTION "transaction" /* for all machines, but a holder reads its snapshot */
 
 /* Setting it inside a transaction locks the whole file against fcntl locks outside, until the
  * transaction ends. If the file is locked already, both fail with EBUSY. */

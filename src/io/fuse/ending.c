@@ -35,6 +35,7 @@
 #include "io/fuse/private.h"
 #include "io/fuse/users.h"
 #include "io/os/mountinfo.h"
+#include "io/os/process.h"
 
 #define SILENT_MOST_MS 10000u /* the kernel's writes may take longer, but not stand still */
 #define CALLS_MOST_MS  2000u  /* what is under way when the kernel has let go */
@@ -217,9 +218,9 @@ static struct mount *mount_of(struct env_wait *work)
     return OWNER(work, struct mount, work);
 }
 
-static void send_work(struct env_wait *work)
+static void send_all(void *ctx)
 {
-    struct mount *mount = mount_of(work);
+    struct mount *mount = ctx;
     if (mount->ending.polite && look_for_users(mount)) {
         mount->work_error = EBUSY;
         return;
@@ -232,14 +233,24 @@ static void send_work(struct env_wait *work)
     }
 }
 
-static void leave_work(struct env_wait *work)
+static void leave(void *ctx)
 {
-    struct mount *mount = mount_of(work);
+    struct mount *mount = ctx;
     mount->work_error = unmount_patiently(mount);
     if (mount->ending.polite || mount->work_error != EBUSY)
         return;
     mount->how.was_busy = true;
     detach(mount);
+}
+
+static void send_work(struct env_wait *work)
+{
+    process_call_without_files(send_all, mount_of(work));
+}
+
+static void leave_work(struct env_wait *work)
+{
+    process_call_without_files(leave, mount_of(work));
 }
 
 /* --- its steps, on the loop --- */

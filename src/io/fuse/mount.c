@@ -215,7 +215,7 @@ static void op_init(void *userdata, struct fuse_conn_info *conn)
         want |= FUSE_CAP_CACHE_SYMLINKS;
     if (mount->options.editions) /* else the kernel does not say through which open file */
         want |= FUSE_CAP_ATOMIC_O_TRUNC;
-    if (mount->options.shared && !mount->options.read_only && agent_has_locks(mount->agent))
+    if (mount_hears_opens(mount) && !mount->options.read_only && agent_has_locks(mount->agent))
         want |= FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS;
     conn->want = conn->capable & want;
     conn->max_write = FS_IO_MAX;
@@ -486,7 +486,7 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
     error->text[0] = 0;
     const bool inherited = is_inherited(options); /* then a look at `dir` would wait for us */
     enum err err =
-        options->over || inherited ? OK : point_check(options->dir, options->hides, error);
+        options->transacts || inherited ? OK : point_check(options->dir, options->hides, error);
     if (err != OK)
         return err;
     struct mount *mount = calloc(1, sizeof *mount);

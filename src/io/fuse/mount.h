@@ -51,7 +51,7 @@ struct mount_options {
     bool through_pages; /* shared: as on kernels before 6.6, see shared.c; for tests */
     bool read_only;     /* the kernel refuses all changes: EROFS; locks are among its programs */
     bool untrusted;     /* nosuid and nodev, whatever `flags` says: the files are a stranger's */
-    bool over;          /* `dir` may be a mount point, or hold something: that is covered */
+    bool transacts;     /* a transaction's view; it covers whatever is mounted at `dir` */
     bool hides;         /* `dir` may hold something, as with other file systems */
     const char
         *flags;  /* of mount(8), with commas between: ro, nosuid, nodev, noexec, sync, dirsync,

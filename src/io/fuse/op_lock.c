@@ -356,7 +356,7 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
             give_back_published(call);
         return;
     }
-    if (!mount->options.shared || mount->cache.all_open) {
+    if (!mount_hears_opens(mount) || mount->cache.all_open) {
         fuse_reply_err(req, ENOSYS); /* the kernel does without from now on */
     } else if (!user) {
         fuse_reply_err(req, 0);

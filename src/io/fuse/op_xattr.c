@@ -87,7 +87,7 @@ static void reply_locks(fuse_req_t req, size_t room)
 {
     const struct mount_options *options = &((struct mount *)fuse_req_userdata(req))->options;
     const char *gap = options->lock_gap ? options->lock_gap(options->ctx) : NULL;
-    const char *value = gap ? gap : options->over ? LOCKS_TRANSACTION : LOCKS_HOLD;
+    const char *value = gap ? gap : options->transacts ? LOCKS_TRANSACTION : LOCKS_HOLD;
     reply_sized(req, bytes_from(value), room);
 }
 

@@ -271,4 +271,10 @@ void wire_blocking(struct mount *mount, void (*run)(struct env_wait *wait), stru
 /* The arguments of the request being dispatched. */
 const void *wire_arguments(const struct mount *mount);
 
+/* Locks end when files are closed, so a mount with locks must hear of both. */
+static inline bool mount_hears_opens(const struct mount *mount)
+{
+    return mount->options.shared || mount->options.transacts;
+}
+
 #endif

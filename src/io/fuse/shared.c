@@ -123,6 +123,9 @@ void shared_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
             caches_release(mount, ino, fi->fh);
         if (mount->ahead && fi->direct_io && (fi->flags & O_ACCMODE) == O_RDONLY)
             siblings_opened(mount, ino);
+    } else if (mount->options.transacts) {
+        shared_opened(mount, fi);
+        fuse_reply_open(req, fi);
     } else {
         fuse_reply_err(req, ENOSYS);
     }

@@ -416,7 +416,8 @@ void shm_run(struct call *call, void (*reply)(struct call *call))
     if (!op->lock.whole && op->lock.last == GUARD_BYTE && !releases)
         op->lock.last--;
     call->reply = reply;
-    kernel_begin(&call->kernel);
+    if (mount->options.shared)
+        kernel_begin(&call->kernel);
     if (tests && held) {
         execute(mount, &call->request);
     } else if (tests) {

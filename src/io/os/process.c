@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <spawn.h>
 #include <sys/prctl.h>
@@ -123,4 +125,32 @@ void process_keep_only(const int *fds, size_t count)
                 close(from);
         from = next + 1;
     }
+}
+
+struct lone_call {
+    void (*call)(void *ctx);
+    void *ctx;
+};
+
+static void *run_without_files(void *argument)
+{
+    const struct lone_call *lone = argument;
+    sigset_t all;
+    sigfillset(&all);
+    sigdelset(&all, SIGSEGV);
+    pthread_sigmask(SIG_BLOCK, &all, NULL); /* libuv's handler writes to a pipe */
+    if (unshare(CLONE_FILES) == 0)
+        closefrom(STDERR_FILENO + 1);
+    lone->call(lone->ctx);
+    return NULL;
+}
+
+void process_call_without_files(void (*call)(void *ctx), void *ctx)
+{
+    struct lone_call lone = {call, ctx};
+    pthread_t thread;
+    if (pthread_create(&thread, NULL, run_without_files, &lone) == 0)
+        pthread_join(thread, NULL);
+    else
+        call(ctx);
 }

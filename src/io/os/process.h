@@ -34,5 +34,9 @@ pid_t process_fork_tied(int signal);
 void process_isolate(struct streams streams);
 /* Closes all descriptors but these, among which -1 stands for none; async-signal-safe. */
 void process_keep_only(const int *fds, size_t count);
+/* Runs `call` in a thread that has no descriptors but the standard streams, and waits for it. This
+ * is for calls into the process's own FUSE mount: a thread that waits for a reply while it holds
+ * the device outlasts SIGKILL. If no thread can start, the calling one runs it. */
+void process_call_without_files(void (*call)(void *ctx), void *ctx);
 
 #endif

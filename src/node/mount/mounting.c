@@ -520,7 +520,7 @@ static enum err open_mount(struct mounting *mounting)
     options.no_writeback = options.judged; /* such a kernel may not set times: gate.h, A3 */
     options.read_only = mounting->as_of || mounting->connection.guest ||
                         mounting->options->committed || is_nolock(mounting);
-    options.over = mounting->transacting != NULL;
+    options.transacts = mounting->transacting != NULL;
     if (!is_settled(mounting) && !mounting->options->committed)
         options.uuid = mounting->connection.uuid;
     options.editions = mounting->connection.stack.editions;
@@ -637,6 +637,20 @@ static bool refuse_committed(struct mounting *mounting)
     return true;
 }
 
+static bool refuse_in_transaction(struct mounting *mounting)
+{
+    const char *volumes = getenv(TRANSACTION_VOLUMES);
+    char uuid[VOLUME_UUID_TEXT];
+    record_uuid_print(mounting->connection.uuid, uuid);
+    if (mounting->connection.isolated || !volumes || !strstr(volumes, uuid))
+        return false;
+    err_say(&mounting->connection.error, ERR_BUSY,
+            "a new mount of '%s' would bypass the transaction. Mount it before pactfs txn.",
+            mounting->connection.volume);
+    mounting_fail(mounting);
+    return true;
+}
+
 static void reached(void *ctx, enum err err)
 {
     struct mounting *mounting = ctx;
@@ -644,7 +658,8 @@ static void reached(void *ctx, enum err err)
         return;
     if (err != OK)
         mounting_fail(mounting);
-    else if (refuse_guest(mounting) || refuse_committed(mounting))
+    else if (refuse_guest(mounting) || refuse_committed(mounting) ||
+             refuse_in_transaction(mounting))
         return;
     else if (mounting->options->transaction)
         transacting_begin(mounting);

@@ -15,6 +15,7 @@
 #ifndef PACTFS_NODE_MOUNT_MOUNTING_H
 #define PACTFS_NODE_MOUNT_MOUNTING_H
 
+#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -26,14 +27,16 @@
 
 #define MOUNTING_OTHERS 15u /* volumes of one transaction, beside the first */
 
-#define TRANSACTION_VARIABLE "PACTFS_TRANSACTION" /* set for its command: the mount point */
+#define TRANSACTION_VARIABLE "PACTFS_TRANSACTION"         /* set for its command: the mount point */
+#define TRANSACTION_VOLUMES  "PACTFS_TRANSACTION_VOLUMES" /* likewise: their UUIDs */
 
 /* What became of a transaction. */
 enum mounting_outcome {
-    TRANSACTION_NOT_BEGUN = 0, /* `text` says why */
+    TRANSACTION_NOT_BEGUN = 0, /* `error` says why */
     TRANSACTION_COMMITTED,
     TRANSACTION_ROLLED_BACK, /* the command failed: `status`, as waitpid gives it */
-    TRANSACTION_INTERRUPTED, /* the command did not start, or not end; `text` may say why */
+    TRANSACTION_INTERRUPTED, /* the command did not start, or not end; `error` may say why */
+    TRANSACTION_TERMINATED,  /* by `signal` */
     TRANSACTION_OVERTAKEN,   /* others had changed what it read */
     TRANSACTION_GONE,        /* its primary failed */
     TRANSACTION_TOO_LARGE,
@@ -42,30 +45,29 @@ enum mounting_outcome {
     TRANSACTION_UNKNOWN, /* the volume was out of reach before it could be heard */
 };
 
-/* Memory that whoever waits for the process shares with it. */
+/* Memory that the transaction's processes share. */
 struct mounting_end {
     enum mounting_outcome outcome;
     int status;
     enum err err;
     bool parted; /* COMMITTED: a replica is cut off, and it may be undone when that is back */
-    char text[512];
+    volatile sig_atomic_t signal; /* that told one of its processes to terminate, or 0 */
+    struct store_error error;
 };
 
 /* A volume, and where it is mounted. */
 struct mounting_place {
     struct volume_id volume;
-    char dir[4096];          /* absolute */
-    char subdirectory[4096]; /* that is mounted there, as a/b; "": the root */
+    char dir[4096]; /* absolute */
 };
 
 /* A command whose changes take effect together or not at all; see transaction.h. The process is in
  * a mount namespace of its own, where `dir` may be covered. */
 struct mounting_transaction {
-    char *const *command; /* ended by NULL */
-    const char *cwd;      /* of the command; absolute */
-    int stderr_fd, nice;  /* likewise: this process is silent, and urgent */
-    uint64_t timeout_ms;  /* 0: none */
-    bool alone;           /* it lost too often */
+    pid_t supervisor;    /* a child, which runs the command: cli/txn/supervisor.h */
+    int start_fd;        /* a byte here lets it begin */
+    uint64_t timeout_ms; /* 0: none */
+    bool alone;          /* it lost too often */
     const struct mounting_place
         *others; /* more volumes of the same cell, at most MOUNTING_OTHERS */
     uint32_t other_count;

@@ -121,11 +121,11 @@ static bool mount_one(struct other_volume *other)
     struct connection *connection = &other->connection;
     struct mount_options options = mounting_mount_options(connection);
     options.dir = other->dir;
-    options.over = true;
+    options.transacts = true;
     options.on_unmounted = on_unmounted;
     struct agent_limits limits = agent_limits_default();
-    enum err err =
-        agent_new(connection->env, &other->part->isolated.executor, &limits, &other->agent);
+    enum err err = agent_new(connection->env, transacting_view(other->mounting, other->part),
+                             &limits, &other->agent);
     if (err == OK)
         err =
             mount_open(connection->env, other->agent, &options, &other->mount, &connection->error);

@@ -6,8 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,8 +53,7 @@ enum err subdirectory_stage(struct subdirectory *subdirectory, const char *home,
                        "only root can mount a subdirectory. Use sudo, or mount the whole volume "
                        "and change into %.200s.",
                        subdirectory->path);
-    enum err err =
-        options->over ? OK : point_check(options->dir, options->hides, subdirectory->error);
+    enum err err = point_check(options->dir, options->hides, subdirectory->error);
     if (err != OK)
         return err;
     snprintf(subdirectory->staging, sizeof subdirectory->staging, "%s/mounts/.staging-XXXXXX",
@@ -66,20 +63,8 @@ enum err subdirectory_stage(struct subdirectory *subdirectory, const char *home,
         return err_say(subdirectory->error, err_from_errno(errno),
                        "cannot create a directory in %.200s/mounts: %s.", home, strerror(errno));
     }
-    subdirectory->covers = options->over;
     options->dir = subdirectory->staging;
     return OK;
-}
-
-/* 0 or an errno. Another machine may have given a covered directory's path to another directory. */
-static int check_directory(const struct subdirectory *subdirectory, int dir, struct stat *st)
-{
-    struct stat covered;
-    if (fstat(dir, st) != 0 || (subdirectory->covers && stat(subdirectory->point, &covered) != 0))
-        return errno;
-    if (!S_ISDIR(st->st_mode))
-        return ENOTDIR;
-    return subdirectory->covers && covered.st_ino != st->st_ino ? ESTALE : 0;
 }
 
 /* 0 or an errno. Any user of the volume can place symbolic links, so none is followed. */
@@ -89,9 +74,7 @@ static int bind_directory(struct subdirectory *subdirectory)
     struct stat st = {0};
     const int root = open(subdirectory->staging, O_PATH | O_CLOEXEC);
     const int dir = root < 0 ? -1 : open_without_links(root, subdirectory->path);
-    int failure = dir < 0 ? errno : check_directory(subdirectory, dir, &st);
-    if (failure == ENOENT && subdirectory->covers)
-        failure = ESTALE;
+    int failure = dir < 0 || fstat(dir, &st) != 0 ? errno : S_ISDIR(st.st_mode) ? 0 : ENOTDIR;
     snprintf(source, sizeof source, "/proc/thread-self/fd/%d", dir);
     if (dir >= 0 && !failure) {
         subdirectory->top = (struct fs_attr){.ino = st.st_ino,
@@ -110,25 +93,15 @@ static int bind_directory(struct subdirectory *subdirectory)
     return failure;
 }
 
-/* This thread waits for the mount's replies. If it held the device, SIGKILL could not end it. */
-static void *bind_without_device(void *argument)
+static void bind_without_device(void *ctx)
 {
-    struct subdirectory *subdirectory = argument;
-    if (unshare(CLONE_FILES) == 0)
-        process_keep_only(NULL, 0);
+    struct subdirectory *subdirectory = ctx;
     subdirectory->failure = bind_directory(subdirectory);
-    return NULL;
 }
 
 static void bind_in_thread(struct env_wait *wait)
 {
-    struct subdirectory *subdirectory = OWNER(wait, struct subdirectory, wait);
-    pthread_t thread;
-    const int failure = pthread_create(&thread, NULL, bind_without_device, subdirectory);
-    if (failure)
-        subdirectory->failure = failure;
-    else
-        pthread_join(thread, NULL);
+    process_call_without_files(bind_without_device, OWNER(wait, struct subdirectory, wait));
 }
 
 static const char *cause_of(int failure)
@@ -138,8 +111,6 @@ static const char *cause_of(int failure)
         return "it does not exist. Mount the whole volume, and create it there";
     case ENOTDIR:
         return "the path contains a file or a symbolic link. Name the directory itself";
-    case ESTALE:
-        return "it was renamed or removed after it was mounted. Mount it again by its new path";
     case EACCES:
         return "permission denied. Check its mode, and this machine's grants: pactfs grant list";
     default:

@@ -26,8 +26,7 @@ struct subdirectory {
     void (*done)(struct subdirectory *subdirectory, enum err err);
 
     char staging[HOME_PATH_MAX + 32]; /* "": none exists */
-    bool covers;         /* the mount point shows this directory already, as for a transaction */
-    struct mount *mount; /* while it binds; else NULL */
+    struct mount *mount;              /* while it binds; else NULL */
     struct env_wait wait;
     struct fs_attr top;
     int failure; /* an errno */

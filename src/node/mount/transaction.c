@@ -3,31 +3,29 @@
  * transaction.c: the command of a transaction: started, waited for, and what becomes of its work.
  *
  * Law
- *   X1  It commits only if the command ended with exit code 0 by itself, everything that it had
- *       written has come to the primary, and no error was answered that it did not hear of.
+ *   X1  It commits only if the command exited with 0, all its descendants ended by themselves, and
+ *       it was not told to terminate. Everything that they wrote has come to the primary, and no
+ *       error was answered that they did not hear of.
  *   X2  When the transaction cannot commit any more, the command is ended at once: all that it does
  *       is in vain.
  */
 #include "node/mount/transaction.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
 #include "core/client/transaction/editions.h"
 #include "core/client/transaction/joint.h"
+#include "core/client/transaction/txn_view.h"
 #include "core/contract/traits.h"
-#include "core/metrics/shown.h"
+#include "io/os/descendants.h"
 #include "node/mount/mounting_private.h"
 
-#define GRACE_MS 5000u /* between SIGTERM and SIGKILL */
 #define AGAIN_MS 200u
 #define LATE_MS  2000u /* for volumes that do not answer, once the outcome is known */
 
@@ -36,9 +34,10 @@ struct transacting {
     struct isolated *isolated; /* the part of the first volume */
     uv_signal_t child;
     uv_timer_t limit;
-    pid_t pid; /* 0: it does not run */
-    int status;
-    bool begun, ended; /* ended: by itself, with `status` */
+    struct txn_view *views; /* one for each part */
+    uint32_t relocked;      /* of those */
+    enum { COMMAND_WAITS, COMMAND_RUNS, COMMAND_STOPPED, COMMAND_FINISHED } command;
+    bool begun;
     bool timed_out;
     bool joined, settled; /* something was asked of the volumes; nothing is any more */
     void (*next)(void *mounting);
@@ -51,49 +50,13 @@ static struct mounting_end *end_of(const struct mounting *mounting)
 
 /* --- the command --- */
 
-static void say_failure(const char *name, const char *what, int number)
-{
-    struct text shown = {0};
-    text_add_shown(&shown, bytes_from(name));
-    dprintf(STDERR_FILENO, "pactfs: %s %s: %s\n", text_string(&shown), what, strerror(number));
-    text_free(&shown);
-}
-
-_Noreturn static void become(const struct mounting_transaction *transaction)
-{
-    static const int usual[] = {SIGPIPE, SIGHUP, SIGINT, SIGTERM, SIGQUIT, SIGCHLD, SIGALRM};
-    sigset_t none;
-    sigemptyset(&none);
-    for (size_t i = 0; i < sizeof usual / sizeof *usual; i++)
-        signal(usual[i], SIG_DFL);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    setpriority(PRIO_PROCESS, 0, transaction->nice);
-    prctl(PR_SET_PDEATHSIG, SIGTERM);
-    dup2(transaction->stderr_fd, STDERR_FILENO);
-    if (chdir(transaction->cwd) != 0) {
-        say_failure(transaction->cwd, "does not exist in the transaction", errno);
-        _exit(126);
-    }
-    execvp(transaction->command[0], transaction->command);
-    int number = errno;
-    say_failure(transaction->command[0], "cannot be run", number);
-    _exit(number == ENOENT ? 127 : 126);
-}
-
-static void kill_hard(uv_timer_t *timer)
-{
-    const struct transacting *t = ((struct mounting *)timer->data)->transacting;
-    if (t->pid)
-        kill(t->pid, SIGKILL);
-}
-
 static void end_command(struct mounting *mounting)
 {
-    struct transacting *t = mounting->transacting;
-    if (!t->pid)
+    if (mounting->transacting->command != COMMAND_RUNS)
         return;
-    kill(t->pid, SIGTERM);
-    uv_timer_start(&t->limit, kill_hard, GRACE_MS, 0);
+    kill(mounting->options->transaction->supervisor, SIGTERM);
+    if (!mounting->stopping)
+        uv_timer_stop(&mounting->transacting->limit);
 }
 
 static void too_long(uv_timer_t *timer)
@@ -107,12 +70,16 @@ static void on_child(uv_signal_t *handle, int number)
 {
     struct mounting *mounting = handle->data;
     struct transacting *t = mounting->transacting;
+    pid_t supervisor = mounting->options->transaction->supervisor;
+    int status;
     (void)number;
-    if (!t->pid || waitpid(t->pid, &t->status, WNOHANG) != t->pid)
+    if (t->command != COMMAND_RUNS || waitpid(supervisor, &status, WNOHANG) != supervisor)
         return;
-    t->pid = 0;
-    t->ended = true;
-    uv_timer_stop(&t->limit);
+    if (WIFSIGNALED(status)) /* its orphans are this process's children now */
+        descendants_signal(SIGKILL);
+    t->command = status == 0 && !mounting->stopping ? COMMAND_FINISHED : COMMAND_STOPPED;
+    if (!mounting->stopping)
+        uv_timer_stop(&t->limit);
     mounting_stop(mounting);
 }
 
@@ -120,27 +87,27 @@ static void run(struct mounting *mounting)
 {
     struct transacting *t = mounting->transacting;
     const struct mounting_transaction *transaction = mounting->options->transaction;
-    INVARIANT(uv_signal_start(&t->child, on_child, SIGCHLD) == 0);
-    t->pid = fork();
-    if (t->pid == 0)
-        become(transaction);
-    if (t->pid < 0) {
-        t->pid = 0;
-        snprintf(mounting->connection.error.text, sizeof mounting->connection.error.text,
-                 "cannot start a process for the command: %s.", strerror(errno));
+    INVARIANT(t->command == COMMAND_WAITS && uv_signal_start(&t->child, on_child, SIGCHLD) == 0);
+    if (write(transaction->start_fd, "", 1) != 1) { /* the supervisor was terminated */
         mounting_fail(mounting);
-    } else if (transaction->timeout_ms) {
-        uv_timer_start(&t->limit, too_long, transaction->timeout_ms, 0);
+        return;
     }
+    t->command = COMMAND_RUNS;
+    if (transaction->timeout_ms)
+        uv_timer_start(&t->limit, too_long, transaction->timeout_ms, 0);
 }
 
 bool transacting_signal(struct mounting *mounting, int number)
 {
-    const struct transacting *t = mounting->transacting;
-    if (!t || !t->pid)
+    if (!mounting->options->transaction)
         return false;
-    if (number != SIGINT) /* from the terminal, the command has got that itself */
-        end_command(mounting);
+    if (number == SIGINT) /* the parent sends SIGTERM, unless its caller has it ignore this one */
+        return true;
+    if (!end_of(mounting)->signal)
+        end_of(mounting)->signal = number;
+    if (!mounting->transacting || mounting->transacting->command == COMMAND_WAITS)
+        return false;
+    end_command(mounting);
     return true;
 }
 
@@ -158,9 +125,16 @@ void transacting_broken(struct mounting *mounting)
         isolated_break(mounting->transacting->isolated, ERR_IO);
 }
 
+struct executor *transacting_view(struct mounting *mounting, const struct joint_part *part)
+{
+    struct transacting *t = mounting->transacting;
+    INVARIANT(part >= t->joint.parts && part < t->joint.parts + t->joint.count);
+    return &t->views[part - t->joint.parts].snapshots.executor;
+}
+
 struct executor *transacting_executor(struct mounting *mounting)
 {
-    return mounting->transacting ? &mounting->transacting->isolated->executor
+    return mounting->transacting ? transacting_view(mounting, mounting->transacting->joint.parts)
                                  : connection_executor(&mounting->connection);
 }
 
@@ -237,7 +211,9 @@ static void begin(struct mounting *mounting)
     joint->three_phase = true;
     t->isolated = &connection_join(&mounting->connection, joint)->isolated;
     other_volumes_join(mounting->others, joint);
+    t->views = zalloc(joint->count * sizeof *t->views);
     for (uint32_t i = 0; i < joint->count; i++) {
+        txn_view_init(&t->views[i], &joint->parts[i].isolated, env->ops->wall_ns(env));
         joint->parts[i].isolated.lost = lost;
         joint->parts[i].isolated.lost_ctx = mounting;
     }
@@ -257,12 +233,16 @@ void transacting_begin(struct mounting *mounting)
 
 /* --- the end --- */
 
-static enum mounting_outcome outcome_of(const struct transacting *t, enum err err)
+static enum mounting_outcome outcome_of(const struct mounting *mounting, enum err err)
 {
+    const struct transacting *t = mounting->transacting;
+    const struct mounting_end *end = end_of(mounting);
     enum err broken = joint_broken(&t->joint);
     bool gone = broken == ERR_SNAPSHOT_GONE || broken == ERR_SESSION;
     if (t->timed_out)
         return TRANSACTION_TIMED_OUT;
+    if (end->signal && t->command != COMMAND_FINISHED)
+        return TRANSACTION_TERMINATED;
     if (err == ERR_SNAPSHOT_GONE || gone)
         return TRANSACTION_GONE;
     if (err == ERR_ABORTED || broken == ERR_ABORTED)
@@ -271,10 +251,9 @@ static enum mounting_outcome outcome_of(const struct transacting *t, enum err er
         return TRANSACTION_TOO_LARGE;
     if (broken != OK)
         return TRANSACTION_REFUSED;
-    if (!t->ended)
-        return TRANSACTION_INTERRUPTED;
-    if (t->status != 0)
-        return TRANSACTION_ROLLED_BACK;
+    if (t->command != COMMAND_FINISHED)
+        return end->status && !end->error.text[0] ? TRANSACTION_ROLLED_BACK
+                                                  : TRANSACTION_INTERRUPTED;
     return err == OK                            ? TRANSACTION_COMMITTED
            : err == ERR_IO || err == ERR_UNSURE ? TRANSACTION_UNKNOWN
                                                 : TRANSACTION_REFUSED;
@@ -293,11 +272,33 @@ static void decided(void *ctx, enum err err)
     struct mounting *mounting = ctx;
     struct transacting *t = mounting->transacting;
     struct mounting_end *end = end_of(mounting);
-    end->outcome = outcome_of(t, err);
-    end->status = t->status;
+    end->outcome = outcome_of(mounting, err);
     end->err = err != OK ? err : joint_broken(&t->joint);
     end->parted = joint_parted(&t->joint);
     uv_timer_start(&t->limit, no_more, LATE_MS, AGAIN_MS);
+}
+
+static bool has_changed(const struct joint *joint)
+{
+    bool changed = false;
+    for (uint32_t i = 0; i < joint->count; i++)
+        changed |= joint->parts[i].isolated.changed;
+    return changed;
+}
+
+/* X1 */
+static void decide(void *ctx)
+{
+    struct mounting *mounting = ctx;
+    struct transacting *t = mounting->transacting;
+    if (t->command == COMMAND_FINISHED && (t->timed_out || end_of(mounting)->signal))
+        t->command = COMMAND_STOPPED;
+    if (t->command != COMMAND_FINISHED)
+        joint_roll_back(&t->joint, decided, mounting);
+    else if (t->relocked < t->joint.count && has_changed(&t->joint))
+        txn_view_relock(&t->views[t->relocked++], decide, mounting);
+    else
+        joint_commit(&t->joint, decided, mounting);
 }
 
 void transacting_end(struct mounting *mounting, void (*next)(void *mounting))
@@ -312,10 +313,8 @@ void transacting_end(struct mounting *mounting, void (*next)(void *mounting))
     alarm(0);
     if (!t->begun)
         uv_timer_start(&t->limit, no_more, 0, AGAIN_MS); /* until that is answered */
-    else if (t->ended && t->status == 0 && !t->timed_out)
-        joint_commit(&t->joint, decided, mounting);
     else
-        joint_roll_back(&t->joint, decided, mounting);
+        decide(mounting);
 }
 
 void transacting_close(struct mounting *mounting)
@@ -330,11 +329,15 @@ void transacting_close(struct mounting *mounting)
 
 void transacting_free(struct mounting *mounting)
 {
-    if (mounting->options->transaction)
-        snprintf(end_of(mounting)->text, sizeof end_of(mounting)->text, "%s",
-                 mounting->connection.error.text);
-    if (mounting->transacting && mounting->transacting->joined)
-        joint_free(&mounting->transacting->joint);
-    free(mounting->transacting);
+    struct transacting *t = mounting->transacting;
+    if (mounting->options->transaction && !end_of(mounting)->error.text[0])
+        end_of(mounting)->error = mounting->connection.error;
+    if (t && t->joined) {
+        for (uint32_t i = 0; i < t->joint.count; i++)
+            txn_view_free(&t->views[i]);
+        free(t->views);
+        joint_free(&t->joint);
+    }
+    free(t);
     mounting->transacting = NULL;
 }

@@ -14,6 +14,7 @@
 #include "core/client/executor.h"
 #include "node/mount/mounting.h"
 
+struct joint_part;
 struct mounting;
 struct transacting;
 
@@ -21,7 +22,9 @@ struct transacting;
 void transacting_begin(struct mounting *mounting);
 /* The executor that the agent of this process uses: the transaction's, or the remote one. */
 struct executor *transacting_executor(struct mounting *mounting);
-/* True: the signal was for the command. */
+/* The same for one of its volumes. */
+struct executor *transacting_view(struct mounting *mounting, const struct joint_part *part);
+/* True: the signal has been dealt with. */
 bool transacting_signal(struct mounting *mounting, int number);
 /* The mount may not have been written back. */
 void transacting_broken(struct mounting *mounting);

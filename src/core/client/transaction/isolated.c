@@ -9,7 +9,6 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/fs/inode.h"
-#include "core/lock/attribute.h"
 #include "core/txn/repeatable.h"
 
 #define NOTHING ((struct bytes){NULL, 0})
@@ -61,55 +60,6 @@ static void finished(struct request *request)
     request->done(request);
 }
 
-/* --- locks that hold outside: I4 --- */
-
-static bool spells(struct bytes bytes, const char *text)
-{
-    return bytes.len == strlen(text) && memcmp(bytes.data, text, bytes.len) == 0;
-}
-
-/* The request becomes again what the layers above have asked for. */
-static void note_lock(struct isolated *isolated, struct request *request, bool aborts)
-{
-    request->op.code = FS_SETXATTR;
-    isolated->locks |= request->err == OK;
-    if (request->err == ERR_STALE) /* the transaction has made the file, or conflicts anyway */
-        request->err = OK;
-    if (request->err != ERR_HELD)
-        return;
-    request->err = ERR_BUSY; /* Linux would turn an EAGAIN of setxattr into ENOTSUP */
-    if (aborts)
-        isolated_break(isolated, ERR_ABORTED);
-}
-
-static void lock_tried(struct request *request)
-{
-    note_lock(request_pop(request), request, false);
-    request->done(request);
-}
-
-static void lock_needed(struct request *request)
-{
-    note_lock(request_pop(request), request, true);
-    request->done(request);
-}
-
-static bool lock_outside(struct isolated *isolated, struct request *request)
-{
-    struct fs_op *op = &request->op;
-    bool aborts = spells(op->value, LOCKS_OR_ABORT);
-    *op = (struct fs_op){
-        .code = FS_LOCK,
-        .ino = op->ino,
-        .cred = op->cred,
-        .lock = {.ino = op->ino, .owner = isolated->txn, .last = LOCK_END, .type = LOCK_EXCLUSIVE}};
-    request_push(request, isolated, aborts ? lock_needed : lock_tried);
-    if (!isolated->executor.inner->ops->execute(isolated->executor.inner, request))
-        return false;
-    note_lock(request_pop(request), request, aborts);
-    return true;
-}
-
 /* --- operations --- */
 
 /* Nothing of the volume's times of access: reading would be a change. */
@@ -117,8 +67,6 @@ static bool execute(struct executor *executor, struct request *request)
 {
     struct isolated *isolated = isolated_of(executor);
     struct fs_op *op = &request->op;
-    if (op->code == FS_SETXATTR && spells(op->name, LOCKS_ATTRIBUTE))
-        return lock_outside(isolated, request);
     op->txn = isolated->txn;
     isolated->used = true;
     fs_forget_atime(op);

@@ -11,7 +11,7 @@
  *       call and its answer; IO when it is not known; after any other answer nothing of it has.
  *   I3  A transaction that changed nothing is not judged: all that it saw was true at the moment
  *       at which it began, so it commits, whatever has happened since.
- *   I4  A lock that is asked for by core/lock/attribute.h is the session's, and ends with it. A
+ *   I4  A lock of the transaction itself (txn_view.h) is the session's, and ends with it. A
  *       transaction that has lost one does not commit.
  */
 #ifndef PACTFS_AGENT_ISOLATED_H

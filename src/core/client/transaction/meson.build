@@ -9,4 +9,5 @@ core_sources += files(
   'redo.c',
   'revive.c',
   'rewrite.c',
+  'txn_view.c',
 )

@@ -1,0 +1,195 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""pactfs txn around scripts: their processes, signals, input, mounts and locks."""
+import contextlib
+import fcntl
+import os
+import signal
+import socket
+import sqlite3
+import subprocess
+
+import harness
+from harness import PACTFS, PATIENCE_S, site
+
+# In a script: tells the test, and waits until it answers.
+PAUSE = 'echo paused; read word < "$GATE"'
+
+
+def parent_of(pid):
+    with open(f'/proc/{pid}/stat', encoding='utf-8') as file:
+        return int(file.read().rpartition(')')[2].split()[1])
+
+
+def has_ended(pid):
+    try:
+        return not os.listdir(f'/proc/{pid}/fd') and len(os.listdir(f'/proc/{pid}/task')) == 1
+    except OSError:
+        return True
+
+
+class Scripts(site.Case):
+    def setUp(self):
+        super().setUp()
+        self.node = self.machine('n1').init()
+        self.node.run('volume', 'create', 'work', 'replicas=2')
+        self.a, self.b = self.node.mount('work'), self.node.mount('work')
+        os.mkdir(f'{self.a}/dir')
+        site.write(f'{self.a}/file', b'old\n')
+        os.mkfifo(self.path('gate'))
+
+    def begin(self, script, *options, stdin=subprocess.DEVNULL):
+        env = dict(os.environ, PACTFS_HOME=self.node.home, A=self.a, B=self.b, T=self.top, GATE=self.path('gate'), PACTFS=PACTFS)
+        txn = subprocess.Popen(['env', '--default-signal', PACTFS, 'txn', *options, self.a, '--', 'bash', '-ec', script], cwd=self.a, env=env,
+                               text=True, stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, start_new_session=True)
+        self.addCleanup(txn.kill)
+        return txn
+
+    def end(self, txn, code=0):
+        out, err = txn.communicate(timeout=PATIENCE_S)
+        self.assertEqual(txn.returncode, code, err)
+        return out + err
+
+    def txn(self, script, *options, code=0):
+        return self.end(self.begin(script, *options), code)
+
+    @contextlib.contextmanager
+    def paused(self, txn):
+        self.assertEqual(txn.stdout.readline(), 'paused\n')
+        yield
+        self.open_gate()
+
+    def open_gate(self):
+        with open(self.path('gate'), 'w', encoding='ascii') as gate:
+            gate.write('\n')
+
+    def assert_unchanged(self):
+        self.assertEqual((sorted(os.listdir(self.b)), os.listdir(f'{self.b}/dir'), site.read(f'{self.b}/file')), (['dir', 'file'], [], b'old\n'))
+
+    def bind(self, source, target, *options):
+        os.makedirs(target, exist_ok=True)
+        subprocess.run(['mount', '--bind', *options, source, target], check=True)
+        self.addCleanup(subprocess.run, ['umount', target], check=True)
+
+    def test_processes(self):
+        daemon = 'setsid bash -c \'trap "" TERM; echo $$; while :; do rm -f "$A/file"; sleep 0.05; done\' &'
+        with self.subTest('a rollback ends a daemon that ignores SIGTERM'):
+            txn = self.begin(f'{daemon} read word < "$GATE"; exit 3')
+            pid = int(txn.stdout.readline())
+            self.open_gate()
+            self.assertEqual(txn.wait(PATIENCE_S), 3)
+            self.assertTrue(has_ended(pid))
+            self.end(txn, 3)
+            self.assert_unchanged()
+        for victim, code in enumerate((1, 74, -signal.SIGKILL)):
+            with self.subTest('one of its own processes is killed', victim=victim):
+                txn = self.begin('(while :; do rm -f "$A/file" || :; sleep 0.05; done) & echo $PPID; wait')
+                supervisor = int(txn.stdout.readline())
+                os.kill((supervisor, parent_of(supervisor), txn.pid)[victim], signal.SIGKILL)
+                self.end(txn, code)  # no process has the pipes any more
+                self.assert_unchanged()
+        for number, send in ((signal.SIGTERM, os.kill), (signal.SIGHUP, os.kill), (signal.SIGINT, os.killpg)):
+            with self.subTest('the command catches a signal, and exits with 0', number=number):
+                txn = self.begin('trap "exit 0" TERM HUP INT; rm file; echo ready; while :; do sleep 0.05 || :; done', '--retry', '3')
+                txn.stdout.readline()
+                send(txn.pid, number)
+                self.assertIn(f'rolled back: it got the signal {number.name}', self.end(txn, 128 + number))
+                self.assert_unchanged()
+        with self.subTest('the commit waits for the background'):
+            txn = self.begin(f'(echo half > file; {PAUSE}; echo whole > file) &')
+            with self.paused(txn):
+                self.assertIn('background processes have ended: bash (process', txn.stderr.readline())
+                self.assert_unchanged()
+            self.end(txn)
+            self.assertEqual(site.read(f'{self.b}/file'), b'whole\n')
+
+    def test_a_killed_mount_process_ends_during_an_outage(self):
+        txn = self.begin(f'echo new > new; echo $PPID; {PAUSE}')
+        supervisor = int(txn.stdout.readline())
+        server = parent_of(supervisor)
+        with self.paused(txn):
+            self.node.pause()
+            self.addCleanup(self.node.resume)
+        self.wait_for('the command has ended', lambda: not os.path.exists(f'/proc/{supervisor}'))
+        os.kill(server, signal.SIGKILL)
+        self.end(txn, 74)
+
+    def test_every_attempt_gets_the_same_input(self):
+        lines = b''.join(b'%05d\n' % number for number in range(5000))
+        site.write(self.path('input'), lines)
+        pipe, sockets = os.pipe(), [end.detach() for end in socket.socketpair()]
+        for ends in pipe, sockets:
+            os.write(ends[1], lines)
+            os.close(ends[1])
+        for fd in os.open(self.path('input'), os.O_RDONLY), pipe[0], sockets[0]:
+            with self.subTest(os.readlink(f'/proc/self/fd/{fd}')), open(fd, 'rb', buffering=0) as stdin:
+                stdin.read(6)
+                site.write(f'{self.b}/file', b'5000')
+                txn = self.begin(f'count=$(< file); dd bs=$count count=1 iflag=fullblock of=file; {PAUSE}', '--retry', '1', stdin=stdin)
+                with self.paused(txn):
+                    site.write(f'{self.b}/file', b'20000')
+                with self.paused(txn):
+                    pass
+                self.end(txn)
+                self.assertEqual((site.read(f'{self.b}/file'), stdin.read()), (lines[6:20006], lines[20006:]))
+
+    def test_mounts(self):
+        part = self.node.mount('work/dir')
+        self.bind(self.a, self.path('bound'))
+        self.bind(self.b, self.path('fixed'), '-o', 'ro,noexec')
+        self.txn(f'echo new > "$B/file"; touch {part}/x; grep new file "$T/bound/file" "$T/fixed/file" | wc -l | grep 3; ls dir/x; exit 9', code=9)
+        self.assertIn('Read-only', self.txn('rm "$T/fixed/file"', code=1))
+        self.txn('cp /bin/true .; ./true; "$T/fixed/true"', code=126)
+        self.txn('cd /; umount "$A" "$B"; rm -f "$A/file" "$B/file"; exit 9', code=9)
+        self.assertIn('would bypass the transaction', self.txn('"$PACTFS" mount work "$T/fresh"', code=1))
+        self.assert_unchanged()
+
+        self.node.run('snapshot', 'create', 'work', 'before')
+        self.assertEqual(self.txn('echo new > file; ls .snapshots; cat .snapshots/before/file'), 'before\nold\n')
+        self.txn('rmdir .snapshots/before', code=1)
+        self.bind(self.disk('disk'), f'{self.a}/inner')
+        site.write(self.path('disk', 'other'), b'of the disk')
+        self.txn('cp inner/other dir')
+        self.assertEqual(site.read(f'{part}/other'), b'of the disk')
+
+    def test_locks(self):
+        with open(f'{self.b}/file', 'rb') as outside:
+            fcntl.flock(outside, fcntl.LOCK_EX)
+            self.txn('flock -n -E 9 file true', code=9)
+            self.txn('flock file true', '--timeout', '1', code=124)
+            fcntl.flock(outside, fcntl.LOCK_UN)
+            txn = self.begin(f'exec 5< file; flock 5; touch new; {PAUSE}; flock -u 5; {PAUSE}')
+            with self.paused(txn):
+                self.assertRaises(BlockingIOError, fcntl.flock, outside, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            with self.paused(txn):
+                fcntl.flock(outside, fcntl.LOCK_EX)
+            self.end(txn, 75)  # the commit would fall into this critical section
+        self.assert_unchanged()
+        for lock in 'file', 'made':
+            self.txn(f"echo 0 > n; seq 20 | xargs -P 5 -n 1 flock {lock} sh -c 'read n < n; echo $((n + 1)) > n'")
+            self.assertEqual(site.read(f'{self.b}/n'), b'20\n')
+        for mode in 'delete', 'wal':
+            insert = f'sqlite3 {mode}.db "insert into t values (2)"'
+            with self.subTest(mode), contextlib.closing(sqlite3.connect(f'{self.b}/{mode}.db', isolation_level=None)) as db:
+                db.executescript(f'pragma journal_mode = {mode}; create table t (x); begin immediate; insert into t values (1)')
+                self.assertRegex(self.txn(insert + ' || exit 9', code=9), 'locked|locking')
+                db.execute('commit')
+            self.txn(insert)
+            self.assertEqual(self.txn(f'sqlite3 {mode}.db "select * from t"'), '1\n2\n')
+
+    def test_only_related_names_conflict(self):
+        for inside, outside, code in (('touch dir/a', 'touch above', 0), ('mkdir dir/b; rm dir/a', 'mkdir dir/c dir/d', 0),
+                                      ('touch dir/same', 'touch dir/same', 75), ('ls dir > list', 'rm dir/same', 75),
+                                      ('touch dir/e', 'chmod 700 dir', 75), ('rmdir dir/b', 'touch dir/b/x', 75),
+                                      ('touch dir/c/x', 'rmdir dir/c', 75), ('rmdir dir/b || touch full', 'rm dir/b/x', 75)):
+            with self.subTest(inside=inside, outside=outside):
+                txn = self.begin(f'{inside}; {PAUSE}')
+                with self.paused(txn):
+                    subprocess.run(['sh', '-ec', outside], cwd=self.b, check=True)
+                self.end(txn, code)
+        self.assertEqual((sorted(os.listdir(f'{self.b}/dir')), os.stat(f'{self.b}/dir').st_nlink), (['b', 'd'], 4))
+        subprocess.run(['rmdir', 'dir/b', 'dir/d', 'dir'], cwd=self.b, check=True)
+
+
+if __name__ == '__main__':
+    harness.main()
