@@ -14,6 +14,32 @@
 #define BARRIER_NS (3000 * CELL_MS)
 #define STALE_NS   (10000 * CELL_MS) /* nobody has looked for so long: the result is forgotten */
 
+/* --- deleted volumes --- */
+
+/* Changes when a volume with chunks is deleted or restored. */
+static uint64_t deletions_of(const struct catalog *catalog)
+{
+    uint64_t sum = 0;
+    for (const struct cell_volume *v = catalog->volumes; v; v = v->next)
+        if (cell_has_chunks(v) && v->record.deleted)
+            sum += checksum64(v->record.identity.uuid, sizeof v->record.identity.uuid, v->revision);
+    return sum;
+}
+
+/* DR4 */
+static void await_restorable(const struct catalog *catalog, struct drained *result)
+{
+    for (const struct cell_volume *v = catalog->volumes; v && result->empty; v = v->next) {
+        if (!cell_may_restore_chunks(v))
+            continue;
+        result->empty = false;
+        snprintf(result->waits_for, sizeof result->waits_for,
+                 "it may have chunks of the deleted volume '%s'; run pactfs volume restore %s, so "
+                 "that they can move, or pactfs volume purge %s",
+                 v->record.name, v->record.name, v->record.name);
+    }
+}
+
 /* --- a round of questions --- */
 
 /* In the order of UUIDs, because the list changes while answers are awaited. */
@@ -90,6 +116,7 @@ static void end_round(struct drain *drain)
 static void ask_next(struct drain *drain)
 {
     const struct cell_volume *volume = next_volume(drain->plane, drain->volume);
+    drain->sum.empty &= drain->sum.deletions == deletions_of(&drain->plane->catalog); /* DR3 */
     if (!volume || drain->plane->stopping) {
         drain->sum.empty &= !volume;
         end_round(drain);
@@ -114,7 +141,8 @@ static void begin_round(struct drain *drain)
     struct plane *plane = drain->plane;
     bool knows = plane->catalog.known;
     drain->asks = true;
-    drain->sum = (struct drained){.empty = knows, .counted = knows};
+    drain->sum = (struct drained){
+        .empty = knows, .counted = knows, .deletions = deletions_of(&plane->catalog)};
     memset(drain->volume, 0, sizeof drain->volume);
     drain->barrier = (struct barrier){.plane = plane, .timeout_ns = BARRIER_NS, .done = caught_up};
     if (knows && drain->disk != DRAIN_NODE)
@@ -158,7 +186,11 @@ struct drained drain_look(struct plane *plane, uint32_t node, uint32_t disk)
     }
     if (!drain->asks && (!drain->ended_ns || plane_now(plane) - drain->ended_ns >= PAUSE_NS))
         begin_round(drain);
-    return drain->result;
+    struct drained result = drain->result;
+    result.empty &= result.deletions == deletions_of(&plane->catalog); /* DR3 */
+    if (disk == DRAIN_NODE && catalog_alive(&plane->catalog, node))
+        await_restorable(&plane->catalog, &result);
+    return result;
 }
 
 void drain_forget(struct plane *plane, uint32_t node, uint32_t disk)

@@ -8,6 +8,9 @@
  *        has counted no copy there since. A primary that does not answer has not said so.
  *   DR2  The catalog must have every volume from before the draining. For a node it has, because it
  *        shows that the node leaves. For a disk, each round passes a barrier.
+ *   DR3  A round passes over deleted volumes. It proves nothing once one is deleted or restored.
+ *   DR4  No primary counts a deleted volume's chunks. So a running node is not empty while such a
+ *        volume can be restored. For a disk, its node looks (data_disk.h, DK3).
  */
 #ifndef PACTFS_CORE_CELL_DRAIN_H
 #define PACTFS_CORE_CELL_DRAIN_H
@@ -23,6 +26,7 @@ struct drained {
     bool empty;         /* DR1 */
     bool counted;       /* every primary has answered */
     uint64_t copies, bytes;
+    uint64_t deletions;  /* private: DR3 */
     uint64_t bytes_most; /* that were counted so far */
     char waits_for[400]; /* a sentence if it does not get on by itself; or "" */
 };

@@ -146,11 +146,11 @@ static bool is_restorable(const struct storage *s, const struct stored *v)
     return !v->was_live && !view_is_away(&volume_state(s->world, v->uuid)->view);
 }
 
-/* A volume that was deleted or restored since the drain began may have been passed over. */
+/* A dead node and a stalled disk do not wait for deleted volumes, which may be restored since. */
 static void check_empty(struct storage *s, struct stored_chunk where, bool restorable_too)
 {
     for (const struct stored *v = s->volumes; v < s->volumes + STORED_VOLUMES; v++)
-        if (v->had_chunks && v->changed_ns < where.placed_ns &&
+        if (v->had_chunks && (restorable_too || v->changed_ns < where.placed_ns) &&
             (v->was_live || (restorable_too && is_restorable(s, v))) &&
             copies_on(v, where.node, where.disk, where.placed_ns))
             STORAGE_BROKEN(s, "chunks", "%snode %u goes with chunks of %s",
@@ -165,7 +165,8 @@ void storage_check_drained(struct plane *plane, uint32_t node)
     if (s && !plane->departs_unreplaced &&
         catalog_node(&plane->catalog, node)->revision ==
             storage_revision(s, record_key_number(key, "node", node)))
-        check_empty(s, (struct stored_chunk){node, DRAIN_NODE, s->leaving_ns[node]}, false);
+        check_empty(s, (struct stored_chunk){node, DRAIN_NODE, s->leaving_ns[node]},
+                    catalog_alive(&plane->catalog, node));
 }
 
 /* --- a data disk --- */
