@@ -47,5 +47,6 @@ core_sources += files(
   'transfer_target.c',
   'volume_commands.c',
   'volume_rescue.c',
+  'voters.c',
   'writeback.c',
 )

@@ -6,7 +6,9 @@
  *   standing   A node gives up exactly when it has seen its removal, which leaves no incarnation
  *              behind. A restart makes no clone, and the original is never taken for one. At rest,
  *              records are current, and the three lowest nodes that stay hold the authority's key.
+ *              A member of the registry is said to work exactly if its machine runs.
  */
+#include "core/cell/voters.h"
 #include "core/wire/features.h"
 #include "sim/control/control.h"
 
@@ -62,9 +64,22 @@ static void inspect_catalog(const struct world *world, const struct catalog *cat
     }
 }
 
+static void inspect_voters(const struct world *world, const struct catalog *catalog)
+{
+    const enum link_state links[CELL_NODES_MAX] = {LINK_WORKS};
+    struct registry_facts facts = {.count = 0};
+    voters_assess(catalog, links, REGISTRY_FACTS_MAX, &facts);
+    for (const struct voter_facts *v = facts.members; v < facts.members + facts.count; v++)
+        if ((v->state == VOTER_WORKS) != machine_runs(world->nodes[v->node].machine))
+            BROKEN(world, "node %u is wrong about the registry member on node %u", catalog->self,
+                   v->node);
+}
+
 void standing_inspect(const struct world *world)
 {
     for (const struct machine *m = world->machines; m < world->machines + world->machine_count; m++)
-        if (m->plane && catalog_is_own(&m->plane->catalog))
+        if (m->plane && catalog_is_own(&m->plane->catalog)) {
             inspect_catalog(world, &m->plane->catalog);
+            inspect_voters(world, &m->plane->catalog);
+        }
 }

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "core/cell/health_watch.h"
-#include "core/cell/members.h"
 #include "core/cell/stop_lock.h"
+#include "core/cell/voters.h"
 #include "io/json.h"
 #include "node/cell/commands.h"
 #include "node/cell/health/disk_use.h"
@@ -75,41 +75,25 @@ static bool link_is_cut(const struct cell *cell, uint32_t at)
 
 /* --- the registry --- */
 
-static enum voter_state voter_state(const struct cell *cell, uint32_t at)
+static enum link_state link_state(const struct cell *cell, uint32_t at)
 {
-    uint32_t node = cell->catalog->nodes[at].record.number;
-    /* A connection breaks some seconds before the registry notices that a node has died. */
-    bool just_lost = transport_trouble(cell->transport, node)[0] && !link_is_cut(cell, at);
-    if (node != cell->file.node && (just_lost || (cell->catalog->known && !node_alive(cell, node))))
-        return VOTER_DOWN;
-    uint32_t fault = cell->catalog->nodes[at].record.member_fault;
-    bool out = fault == MEMBER_FAULT_UNREACHABLE || fault == MEMBER_FAULT_CRASHES;
-    return out ? VOTER_OUT : VOTER_WORKS;
+    if (link_is_cut(cell, at))
+        return LINK_IS_CUT;
+    const char *trouble =
+        transport_trouble(cell->transport, cell->catalog->nodes[at].record.number);
+    return trouble[0] ? LINK_JUST_BROKE : LINK_WORKS;
 }
 
 struct registry_facts vitals_registry(const struct cell *cell)
 {
     struct registry_facts facts = {
         .unreachable = condition_lasts(&cell->vitals->registry_lost, cell_now(cell))};
-    uint32_t staying = 0, recorded = 0;
+    enum link_state links[CELL_NODES_MAX] = {LINK_WORKS};
     if (cell->file.registry == CELL_REGISTRY_EXTERNAL || !cell->catalog->filled)
         return facts;
-    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
-        const struct record_node *node = &cell->catalog->nodes[i].record;
-        staying += !node->leaving && (node->release[0] || node->wire_version != WIRE_OLDEST);
-        recorded += node->registry;
-    }
-    for (uint32_t i = 0; i < cell->catalog->node_count && facts.count < REGISTRY_FACTS_MAX; i++) {
-        const struct record_node *node = &cell->catalog->nodes[i].record;
-        const struct voter_facts voter = {node->number, node->name, voter_state(cell, i)};
-        /* After a rescue, the records of lost members outnumber those that etcd lists. */
-        if (node->registry && voter.state == VOTER_DOWN && recorded > cell->file.url_count)
-            recorded--;
-        else if (node->registry)
-            facts.members[facts.count++] = voter;
-    }
-    if (facts.count)
-        facts.wanted = staying < REGISTRY_MEMBERS ? 1 : REGISTRY_MEMBERS;
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++)
+        links[i] = link_state(cell, i);
+    voters_assess(cell->catalog, links, cell->file.url_count, &facts);
     return facts;
 }
 
