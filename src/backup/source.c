@@ -176,6 +176,14 @@ static void say_waiting(void *ctx, const char *why)
     fprintf(stderr, "waiting: %s\n", why);
 }
 
+static void say_outdated(void *ctx)
+{
+    (void)ctx;
+    fputs("pactfs: warning: the backup lacks changes that this machine has seen, because no "
+          "reachable replica has them. Back up again when all replicas run\n",
+          stderr);
+}
+
 static enum err open_cell(struct source *source, const char *home, const struct volume_id *volume)
 {
     struct connection *c = &source->connection;
@@ -188,7 +196,7 @@ static enum err open_cell(struct source *source, const char *home, const struct 
                              .waits = say_waiting,
                              .heard = heard,
                              .ready = answered,
-                             .events = {.ctx = source}};
+                             .events = {.forgot = say_outdated, .ctx = source}};
     connection_aim(c, volume);
     mounts_note_seen(home, volume);
     enum err err = connection_open(c);

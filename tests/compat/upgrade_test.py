@@ -61,6 +61,8 @@ def upgrade(old, case):
         during.run([name for name in chores if name not in ('move', 'scrub')], known)
         yield from during.findings
         if during.findings:
+            if logs := os.environ.get('PACTFS_TEST_LOGS'):
+                deployment.save_logs(os.path.join(logs, f'upgrade-{case}'))
             return
         if case == CHUNKS:
             switch = Round(deployment, Switch(deployment, 'switch', 'all', OPTIONS), preset)
