@@ -1393,11 +1393,11 @@ See _docs/guides/kubernetes.md_.
 		list what would be deleted or overwritten
 
 *pactfs txn* _MOUNT_... *--* _COMMAND_...
-	Run a command as a transaction: all of its changes, or none. MOUNT is the mount point of a cell's volume; several volumes of one cell commit together. COMMAND and its children see the files there as they are now, plus their own changes. Exit code 0 commits these atomically. Any other exit code aborts, and is passed on. Standard output is the command's, also with *--json*.
+	Run a command as a transaction: all of its changes, or none. MOUNT is the mount point of a cell's volume; several volumes of one cell commit together. COMMAND and its children see the files there as they are now, plus their own changes. Exit code 0 commits these atomically, once all its background processes have ended. Any other exit code aborts, and is passed on. Standard output is the command's, also with *--json*.
 
 	Exit code 75: aborted by a conflict; it can be retried. 74: it is not known whether the transaction has committed.
 
-	Only the files under the MOUNTs are covered. See docs/guides/transactions.md.
+	Only the files of those volumes are covered. See docs/guides/transactions.md.
 
 	*--retry* _N_
 		run COMMAND again after a conflict, up to N times

@@ -17,11 +17,12 @@ const struct verb program_commands[] = {
      .summary = "run a command as a transaction: all of its changes, or none",
      .text = "MOUNT is the mount point of a cell's volume; several volumes of one cell commit "
              "together. COMMAND and its children see the files there as they are now, plus their "
-             "own changes. Exit code 0 commits these atomically. Any other exit code aborts, and "
+             "own changes. Exit code 0 commits these atomically, once all its background processes "
+             "have ended. Any other exit code aborts, and "
              "is passed on. Standard output is the command's, also with --json.\n"
              "Exit code 75: aborted by a conflict; it can be retried. 74: it is not known whether "
              "the transaction has committed.",
-     .details = "Only the files under the MOUNTs are covered. See docs/guides/transactions.md.",
+     .details = "Only the files of those volumes are covered. See docs/guides/transactions.md.",
      .flags = FLAGS(FLAG("--retry", "N", "run COMMAND again after a conflict, up to N times"),
                     FLAG("--timeout", "SECONDS", "abort after this time, with exit code 124")),
      .examples = "pactfs txn ~/work -- tar -x -C ~/work/site -f site.tar\n"

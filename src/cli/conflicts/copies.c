@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * copies.c: finds the conflict copies of `conflict = keep-both`. Clients make those as ordinary files
+ * copies.c: finds the conflict copies of `conflict = keep-both`. They are ordinary files
  * (core/client/transaction/publish.c), so only their names tell them, and the whole tree is read.
  */
 #include <stdlib.h>

@@ -120,7 +120,7 @@ static enum err note_all(struct txn_covers *covers,
     return err;
 }
 
-/* TC1: another file system may have a live mount inside or on top, which is then covered in turn. */
+/* TC1: another file system may have a live mount inside or on top, which is covered next. */
 static int outer_first(const void *left, const void *right)
 {
     const struct txn_cover *a = left, *b = right;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * input.h: gives each attempt of a transaction the same standard input. A file is rewound. A pipe or
- * a socket is passed on through a pipe, and saved in an unnamed file, the spool.
+ * input.h: gives each attempt of a transaction the same standard input. A file is rewound. A pipe
+ * or a socket is passed on through a pipe, and saved in an unnamed file, the spool.
  *
  * Invariants
  *   TI1  A byte is taken from the original only after the command has read it. So the caller keeps

@@ -22,7 +22,7 @@ static bool is_unit(const char *text, char unit)
     return !*text;
 }
 
-/* Returns what follows the decimals, or NULL. Three are refused: in many countries 1.500 is 1500. */
+/* Returns what follows the decimals, or NULL. Three are refused: 1.500 may mean 1500. */
 static const char *parse_hundredths(const char *text, uint64_t *hundredths)
 {
     *hundredths = 0;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * descendants.h: the processes below this one, from /proc. A subreaper (PR_SET_CHILD_SUBREAPER) finds
- * them all, also those whose parents have ended.
+ * descendants.h: the processes below this one, from /proc. A subreaper (PR_SET_CHILD_SUBREAPER)
+ * finds them all, also those whose parents have ended.
  */
 #ifndef PACTFS_IO_OS_DESCENDANTS_H
 #define PACTFS_IO_OS_DESCENDANTS_H

@@ -51,7 +51,7 @@
 #define SUM_BYTES   5u
 #define TURN        4u /* a part of timing.failover */
 
-/* At once. With session semantics each written file is one, so one client must not take them all. */
+/* At once. With session semantics each written file is one, so no client may take them all. */
 #define VOLUME_TRANSACTIONS_MAX  4096u
 #define SESSION_TRANSACTIONS_MAX 1024u
 
