@@ -220,6 +220,7 @@ class Clones(site.Case):
         n2.resume()
         until('n2 answers', lambda: 'whole' in n1.run('volume', 'rescue', 'v', '--dry-run', code=None).stdout)
         self.assertEqual(self.advice(n1, 'n3')['otherwise']['code'], 'rescue-volume')
+        self.assertNotIn('command volume-rescue', n1.log())
         self.assertIn("only on n3's clone", n1.run('volume', 'rescue', 'v', '--yes').stdout)
         n1.wait_healthy('v')
         self.assertEqual(os.listdir(n1.mount('v')), ['before'])

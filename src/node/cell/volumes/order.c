@@ -65,10 +65,9 @@ static enum err read_nodes(struct order *order, const json_t *list)
         uint32_t node = (uint32_t)json_integer_value(json_array_get(list, i));
         if (!cell_node(order->ask->cell, node) || on->count == GROUP_MAX ||
             (on->count && placement_allows(on, node)))
-            return err_say(
-                &command->why, ERR_USAGE,
-                "The replicas have to be on up to %u different nodes of the cell, by number.",
-                GROUP_MAX);
+            return err_say(&command->why, ERR_USAGE,
+                           "Name up to %u nodes of the cell for the replicas, and each only once.",
+                           GROUP_MAX);
         on->nodes[on->count++] = node;
     }
     return OK;
