@@ -25,6 +25,7 @@
 #define UPDATES_MAX    100u
 #define HURRY_NS       (10 * SECOND)
 #define MEMBER_LIST_NS (5 * SECOND)
+#define COMPARE_NS     (600 * SECOND)
 #define SPARE_LIST_NS  (15 * SECOND)
 
 /* The facts, and what follows from them. */
@@ -160,6 +161,21 @@ static bool can_fill(const struct census *c)
     return c->vacancies && c->candidates >= c->vacancies;
 }
 
+/* ME7 */
+static bool has_diverged(const struct census *c)
+{
+    const struct members_facts *f = c->facts;
+    INVARIANT(c->own);
+    for (const struct members_entry *other = f->list; other < f->list + f->count; other++) {
+        uint32_t alike = 0;
+        for (uint32_t i = 0; i < f->count; i++)
+            alike += f->list[i].digest == other->digest;
+        if (other->digest && alike > c->voters / 2)
+            return c->own->digest && c->own->digest != other->digest;
+    }
+    return false;
+}
+
 /* --- timers --- */
 
 void members_note_process(struct members_state *s, bool launched, uint64_t now_ns)
@@ -168,6 +184,7 @@ void members_note_process(struct members_state *s, bool launched, uint64_t now_n
     if (!launched)
         s->crashes = s->launched_ns && now_ns - s->launched_ns > STABLE_NS ? 1 : s->crashes + 1;
     s->launched_ns = launched ? now_ns : 0;
+    s->compared_ns = 0;
 }
 
 static bool keeps_crashing(const struct census *c, uint32_t times)
@@ -193,6 +210,19 @@ static void observe_list(struct members_state *s, const struct members_facts *f)
         s->listed_ns = f->now_ns;
 }
 
+/* Histories part while a member is away, so each return is followed by a comparison. */
+static void observe_digests(struct members_state *s, const struct census *c)
+{
+    uint32_t known = 0;
+    INVARIANT(c->facts->evidence == MEMBERS_PROBED);
+    for (uint32_t i = 0; i < c->facts->count; i++)
+        known += c->facts->list[i].digest != 0;
+    if (!c->own || c->working < c->voters || has_diverged(c))
+        s->compared_ns = 0;
+    else if (known == c->voters)
+        s->compared_ns = c->facts->now_ns;
+}
+
 static void observe(struct members_state *s, const struct census *c)
 {
     const struct members_facts *f = c->facts;
@@ -203,6 +233,7 @@ static void observe(struct members_state *s, const struct census *c)
     s->vacant_ns = since(f, s->vacant_ns, can_fill(c));
     if (f->evidence != MEMBERS_PROBED)
         return;
+    observe_digests(s, c);
     bool voter = c->own && !c->own->learner;
     s->unreachable_ns =
         since(f, s->unreachable_ns, c->verified && voter && f->supervised && !c->own->works);
@@ -326,6 +357,8 @@ static const char *own_defect(const struct census *c)
     INVARIANT(c->own);
     if (!c->facts->supervised && c->own->started && !c->facts->has_data) /* ME4 */
         return "its data was lost";
+    if (has_diverged(c))
+        return "its keys differ from the other members', as after the restore of a home";
     if (never_starts(c))
         return "it does not reach the other members";
     if (keeps_crashing(c, CRASHES_RENEW) && may_renew)
@@ -500,6 +533,8 @@ struct members_action members_decide(struct members_state *s, const struct membe
         return action;
     }
     action = (struct members_action){.verb = inquiry(&census, action.verb != MEMBERS_WAIT)};
+    action.compares = action.verb == MEMBERS_PROBE && f->supervised &&
+                      (!s->compared_ns || lasted(f, s->compared_ns, COMPARE_NS));
     if (action.verb != MEMBERS_WAIT) {
         s->listed_ns = 0;
         s->listed_revision = f->claims_revision;

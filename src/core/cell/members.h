@@ -23,6 +23,8 @@
  *        It goes into quarantine unless the registry is known to hold all of it.
  *   ME6  Candidates take vacancies by rank: those without a fault first, then by number. Each rank
  *        waits a limited time for those before it.
+ *   ME7  A voter whose keys differ from those of a majority is replaced by a new member. A restored
+ *        home forgets its votes, so one term can have two leaders, and Raft does not notice that.
  */
 #ifndef PACTFS_CORE_CELL_MEMBERS_H
 #define PACTFS_CORE_CELL_MEMBERS_H
@@ -62,6 +64,7 @@ struct members_entry {
     bool learner;
     bool started; /* it has announced itself to the others, once */
     bool works;
+    uint64_t digest; /* of its keys, at the same revision as the others'; 0: not known */
 };
 
 enum members_evidence {
@@ -111,6 +114,7 @@ struct members_action {
     enum members_verb verb;
     uint64_t id;   /* the member to update, promote or remove */
     uint32_t node; /* whose it is */
+    bool compares; /* the probe also reads the digests */
     bool claims;
     enum member_fault fault;
     const char *why; /* of a removal, for the log; static */
@@ -127,10 +131,11 @@ struct members_state {
     uint32_t replaced;           /* the node whose voter this one removed last */
     /* this node's member */
     uint64_t launched_ns, unreachable_ns, unlisted_ns;
-    uint64_t renewed_ns; /* when it was last removed because it crashed */
-    uint32_t crashes;    /* in a row */
-    uint32_t updates;    /* attempts to record its address */
-    bool was_learner;    /* when it was last listed */
+    uint64_t compared_ns; /* when its keys last passed ME7, if all have worked ever since */
+    uint64_t renewed_ns;  /* when it was last removed because it crashed */
+    uint32_t crashes;     /* in a row */
+    uint32_t updates;     /* attempts to record its address */
+    bool was_learner;     /* when it was last listed */
 };
 
 /* Call it once a second, and MEMBERS_STEP_NS after each action; never while one is under way. */

@@ -81,8 +81,9 @@ struct etcd_member {
     uint64_t id;
     char name[64]; /* "": has not started yet */
     char peer_url[288], client_url[288];
-    bool learner; /* gets the log, does not vote yet */
-    bool works;   /* after ETCD_MEMBERS_PROBE: it answered a linearisable read */
+    bool learner;    /* gets the log, does not vote yet */
+    bool works;      /* after ETCD_MEMBERS_PROBE: it answered a linearisable read */
+    uint64_t digest; /* after one that compares: of all keys at a common revision; 0: not known */
 };
 
 /* 100 * major + minor of the first version in the text, such as "3.4.23"; 0: none, or NULL. */
@@ -102,6 +103,7 @@ struct etcd_members {
     enum etcd_members_what what;
     uint64_t id;          /* in; ADD: out, of the new one */
     const char *peer_url; /* must live until done */
+    bool compares;        /* PROBE: also read the digests, if at least three members work */
     void (*done)(struct etcd_members *call);
     void *ctx;
     /* out. OK, TIMEOUT, REGISTRY, or as above; error->text says why */
@@ -112,6 +114,7 @@ struct etcd_members {
     uint32_t version; /* of the cluster, as etcd_version_read gives it; 0: not known */
     /* private */
     size_t awaited;
+    uint64_t common_revision; /* the earliest that a probe has shown */
 };
 void registry_etcd_members(struct registry *registry, struct etcd_members *call);
 

@@ -116,6 +116,13 @@ void etcd_ask_range(struct text *out, const char *prefix, const char *key, bool 
     text_add(out, "}");
 }
 
+void etcd_ask_past(struct text *out, const char *prefix, uint64_t revision)
+{
+    text_add(out, "{");
+    add_all(out, prefix);
+    text_add(out, ",\"revision\":\"%" PRIu64 "\"}", revision);
+}
+
 void etcd_ask_probe(struct text *out, const char *prefix)
 {
     text_add(out, "{");

@@ -20,6 +20,8 @@
 
 /* One key, or all keys that begin so; "" with prefix: all of the registry's (not the base). */
 void etcd_ask_range(struct text *out, const char *prefix, const char *key, bool all);
+/* All of the registry's keys, as they were at one of etcd's revisions. */
+void etcd_ask_past(struct text *out, const char *prefix, uint64_t revision);
 /* The base, from the leader: whether the endpoint is in touch. */
 void etcd_ask_probe(struct text *out, const char *prefix);
 /* A change, its revisions already etcd's own; lease 0: none of the writes may be leased. */

@@ -45,11 +45,57 @@ static void build_nothing(struct ask *ask, struct text *body)
     (void)ask, (void)body;
 }
 
+static void build_past(struct ask *ask, struct text *body)
+{
+    const struct etcd_members *call = ask->ctx;
+    etcd_ask_past(body, ask->client->prefix, call->common_revision);
+}
+
+/* etcd's own hash depends on what each member has compacted. */
+static uint64_t digest_of(const struct etcd_answer *answer)
+{
+    uint64_t digest = 0;
+    for (size_t i = 0; i < answer->count; i++) {
+        const struct registry_item *item = &answer->items[i];
+        uint64_t key = checksum64(item->key, strlen(item->key), item->revision);
+        digest += checksum64(item->value.data, item->value.len, key);
+    }
+    return digest | 1;
+}
+
+static void past_answered(struct ask *ask, enum err err, const struct etcd_answer *answer)
+{
+    struct etcd_members *call = ask->ctx;
+    INVARIANT(call->awaited > 0);
+    for (size_t i = 0; i < call->count && err == OK; i++)
+        if (call->members[i].id == answer->responder)
+            call->members[i].digest = digest_of(answer);
+    if (--call->awaited == 0)
+        call->done(call);
+}
+
+static const struct ask_kind past_kind = {
+    .path = "/v3/kv/range", .build = build_past, .answered = past_answered};
+
+static void read_digests(struct client *client, struct etcd_members *call)
+{
+    call->awaited = 0;
+    for (size_t i = 0; i < call->count; i++)
+        call->awaited += call->members[i].works;
+    if (!call->compares || call->awaited < 3) { /* of two that differ, either may be right */
+        call->done(call);
+        return;
+    }
+    for (size_t i = 0; i < call->count; i++)
+        if (call->members[i].works)
+            ask_direct(client, &past_kind, call, call->members[i].client_url);
+}
+
 static void version_answered(struct ask *ask, enum err err, const struct etcd_answer *answer)
 {
     struct etcd_members *call = ask->ctx;
     call->version = err == OK ? answer->version : 0;
-    call->done(call);
+    read_digests(ask->client, call);
 }
 
 static const struct ask_kind version_kind = {
@@ -91,6 +137,8 @@ static void probe_answered(struct ask *ask, enum err err, const struct etcd_answ
     INVARIANT(call->awaited > 0);
     for (size_t i = 0; i < call->count && err == OK; i++) /* another may have taken its address */
         call->members[i].works |= call->members[i].id == answer->responder;
+    if (err == OK && answer->revision < call->common_revision)
+        call->common_revision = answer->revision;
     if (--call->awaited == 0)
         probes_over(ask->client, call);
 }
@@ -101,6 +149,7 @@ static const struct ask_kind probe_kind = {
 static void probe_all(struct client *client, struct etcd_members *call)
 {
     call->awaited = 0;
+    call->common_revision = UINT64_MAX;
     for (const struct etcd_member *m = call->members; m < call->members + call->count; m++)
         if (!m->learner && m->client_url[0]) {
             ask_direct(client, &probe_kind, call, m->client_url);

@@ -183,6 +183,27 @@ static void a_node_records_its_faults(void **state)
     assert_int_equal(action.fault, MEMBER_FAULT_NONE);
 }
 
+static enum members_verb decide_on_digests(uint64_t own, uint64_t second, uint64_t third)
+{
+    struct trial t;
+    set_up(&t, "VVV", 1);
+    t.facts.list[0].digest = own;
+    t.facts.list[1].digest = second;
+    t.facts.list[2].digest = third;
+    return decide_after(&t, 0).verb;
+}
+
+static void a_voter_that_differs_from_a_majority_leaves(void **state)
+{
+    (void)state;
+    assert_int_equal(decide_on_digests(1, 3, 3), MEMBERS_REMOVE);
+    assert_int_equal(decide_on_digests(1, 1, 3), MEMBERS_WAIT);
+    assert_int_equal(decide_on_digests(1, 3, 5), MEMBERS_WAIT);
+    assert_int_equal(decide_on_digests(1, 3, 0), MEMBERS_WAIT);
+    assert_int_equal(decide_on_digests(1, 0, 0), MEMBERS_WAIT);
+    assert_int_equal(decide_on_digests(0, 3, 3), MEMBERS_WAIT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +214,7 @@ int main(void)
         cmocka_unit_test(nothing_changes_without_a_probe),
         cmocka_unit_test(only_redundant_data_is_erased),
         cmocka_unit_test(a_node_records_its_faults),
+        cmocka_unit_test(a_voter_that_differs_from_a_majority_leaves),
     };
     return cmocka_run_group_tests_name("members", tests, NULL, NULL);
 }

@@ -103,7 +103,8 @@ static void gather_members(const struct registry_manager *manager, struct member
                                                                   : owner,
                                    .learner = member->learner,
                                    .started = member->name[0] != '\0',
-                                   .works = member->works && !member->learner};
+                                   .works = member->works && !member->learner,
+                                   .digest = member->digest};
     }
     data_path(manager, "", dir);
     facts->has_data = etcd_data_there(dir);
@@ -304,6 +305,7 @@ static void call_etcd(struct registry_manager *manager, enum etcd_members_what w
     manager->call = (struct etcd_members){.what = what,
                                           .id = manager->action.id,
                                           .peer_url = manager->peer_url,
+                                          .compares = manager->action.compares,
                                           .done = answered,
                                           .ctx = manager};
     registry_etcd_members(manager->etcd, &manager->call);
