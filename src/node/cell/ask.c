@@ -66,7 +66,7 @@ static void release(struct env_timer *timer)
 void ask_finish(struct ask *ask, json_t *answer)
 {
     INVARIANT(!ask->finished);
-    if (ask->caller[0] && !ask->dry_run)
+    if (ask->caller[0] && !ask->dry_run && !ask->only_plans)
         ask_log(ask, answer);
     ask->finished = true;
     if (ask->dry_run)

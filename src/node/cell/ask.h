@@ -26,6 +26,7 @@ struct ask {
     json_t *json;
     const char *request; /* its declared name; "" until it is validated */
     bool dry_run;        /* the handler checks and answers, but changes nothing */
+    bool only_plans;     /* the command only asks what it would do, so it is not logged */
     bool finished;
     enum gate_role role;          /* of who asks; the control socket's peers are as nodes */
     struct control_peer *control; /* or NULL */

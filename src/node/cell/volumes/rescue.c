@@ -126,8 +126,7 @@ void request_volume_rescue(struct ask *ask)
     struct cell_volume *volume = ask_volume(ask);
     const json_t *seen = json_object_get(ask->json, "view");
     struct store_error why;
-    if (!seen)
-        ask->caller[0] = '\0'; /* it only asks for the plan, so it is no command */
+    ask->only_plans = !seen;
     if (!volume)
         return;
     enum err err = volume_rescue_applies(
