@@ -70,9 +70,11 @@ class Small(Repairing):
         self.cell_on_disks(4, 400)
         first, disk = self.nodes[0], self.disk('second', 4000)
         write(self.create('replace=5s', replicas=2), 0, 34)
-        self.wait_until_whole(self.nodes, 2)
 
-        with open(self.copies()[0], 'r+b') as copy:
+        emptiest = max(self.nodes, key=lambda node: os.statvfs(node.home).f_bavail)  # rebalancing may still take copies from the others
+        self.wait_for('the emptiest disk has a copy', lambda: self.copies(emptiest))
+        self.wait_until_whole(self.nodes, 2)
+        with open(min(self.copies(emptiest), key=os.path.getmtime), 'r+b') as copy:
             copy.seek(MIB)
             copy.write(b'damage')
         self.pactfs(first, 'scrub', 'v', code=4, says=['1 were missing or damaged, and are replaced'])
