@@ -288,8 +288,8 @@ class WholeFile(unittest.TestCase):
     def test_refusals(self):
         self.create('share=session')
         where = f'{self.machines.top}/refused'
-        self.assertIn('access = whole-file', self.pactfs('mount', self.volume, where, '--cache', '1G', code=1))
-        for size in ('50', '1.5G', '1M', '-1G', 'much'):
+        self.assertIn('access = whole-file', self.pactfs('mount', self.volume, where, '--cache', '1.5G', code=1))
+        for size in ('50', '1.5.2G', '1M', '-1G', 'much'):
             self.assertIn('such as 500M', self.pactfs('mount', self.volume, where, f'--cache={size}', code=2))
         self.node.run('volume', 'set', self.volume, 'access=whole-file', '--home', self.node.home)
         here = self.mount('--cache', '1G')
