@@ -3,7 +3,7 @@
 """Runs one of the usual linters on every file that exempt.txt does not list: linters.py TOOL TOP BUILD [FILE...].
 
 TOOL is clang-tidy (C, tests too), shellcheck, pyflakes (Python) or mypy (Python outside tests/, which must be annotated).
-clang-tidy takes minutes, so BUILD/tidy-passed remembers the inputs on which it found nothing.
+clang-tidy takes minutes, so $PACTFS_TIDY_PASSED, or else BUILD/tidy-passed, remembers the inputs on which it found nothing.
 Exit code 77: the tool is not installed, or not in the version whose findings count.
 """
 import hashlib
@@ -89,11 +89,12 @@ def tidy_stamps(top, build, there):
     pathlib.Path(build, 'tidy', 'compile_commands.json').write_text(json.dumps(entries))
     for entry in entries:
         flags.setdefault(os.path.realpath(os.path.join(entry['directory'], entry['file'])), []).append(entry['command'])
-    os.makedirs(f'{build}/tidy-passed', exist_ok=True)
+    passed = os.environ.get('PACTFS_TIDY_PASSED') or f'{build}/tidy-passed'
+    os.makedirs(passed, exist_ok=True)
 
     def stamp(line):
         path = os.path.realpath(os.path.join(top, line[-1]))
-        return pathlib.Path(build, 'tidy-passed', digest([path], shared, line, flags.get(path)))
+        return pathlib.Path(passed, digest([path], shared, line, flags.get(path)))
     return stamp
 
 

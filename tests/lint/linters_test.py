@@ -25,7 +25,8 @@ class Linters(unittest.TestCase):
             os.makedirs((top / name).parent, exist_ok=True)
             (top / name).write_text(contents)
         shutil.copy(HERE.parents[1] / '.clang-tidy', top)
-        done = subprocess.run([sys.executable, HERE / 'linters.py', tool, top, top / 'build'], stdout=subprocess.PIPE, text=True)
+        done = subprocess.run([sys.executable, HERE / 'linters.py', tool, top, top / 'build'], stdout=subprocess.PIPE, text=True,
+                              env={**os.environ, 'PACTFS_TIDY_PASSED': ''})
         (top / path).unlink()
         if done.returncode == 77:
             self.skipTest(done.stdout.strip())
