@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""A restored home lets two majorities of the registry commit different changes. The cell ends with one registry, and keeps the files."""
+"""A restored home lets two majorities of the registry commit different changes. The cell ends with one registry, and keeps the files
+and the revocations."""
 import shutil
 
 import harness
@@ -10,6 +11,10 @@ from harness.processes import run
 
 def volumes(node):
     return {row['name'] for row in node.json('volume', 'list', code=None).get('volumes', [])}
+
+
+def invitations(node):
+    return {row['name'] for row in node.json('invitation', 'list')['invitations']}
 
 
 class RegistryFork(site.Case):
@@ -23,6 +28,7 @@ class RegistryFork(site.Case):
     def test_the_minority_is_replaced(self):
         n1, n2, n3 = self.cell(3)
         self.wait_for_members(n1)
+        n1.invite('--client', '--reusable', '--name', 'leaked')
         self.kill(n1, n2, n3)
         run('cp', '-a', n2.home, self.path('image'))
 
@@ -32,6 +38,7 @@ class RegistryFork(site.Case):
         where = n1.mount('first')
         site.write(f'{where}/file', b'synced')
         n1.umount(where)
+        n1.run('invitation', 'delete', 'leaked')
         self.kill(n1, n2)
 
         shutil.rmtree(n2.home)
@@ -40,11 +47,14 @@ class RegistryFork(site.Case):
         self.change_registry(n3, 60)  # etcd notices a log that is shorter than n1's
         n3.run('volume', 'create', 'second', 'replicas=2', '--on', 'n2,n3')
 
+        self.assertIn('leaked', invitations(n3))
+
         n1.up()
         until('n1 has a new member', lambda: 'this node is a member of the registry' in n1.log())
         self.wait_for_members(n1)
         until('all list the same volumes', lambda: volumes(n1) == volumes(n2) == volumes(n3) == {'first', 'second'})
         self.assertEqual(site.read(n3.mount('first') + '/file'), b'synced')
+        until('the revocation of the minority holds', lambda: not any('leaked' in invitations(node) for node in (n1, n2, n3)))
 
 
 if __name__ == '__main__':
