@@ -43,14 +43,15 @@ int volume_check_owner(const char *home, const char *name, const char *text, con
 {
     struct contract contract;
     struct store_error error = {""};
-    struct charter charter;
+    struct trusted trusted = {.record.len = 0};
+    struct signer *key = NULL;
     struct trust trust = {.home = home, .name = name, .contract = &contract, .said = answer};
     if (!may_lie(text, &contract))
         return EXIT_DONE;
-    enum err err = trust_owner(home, false, &trust.owner, &error);
+    enum err err = trust_check(&trust, &trusted, &error);
     if (err == OK)
-        err = trust_check(&trust, &charter, &error);
-    signer_free(trust.owner);
+        err = trust_key(&trust, &trusted.charter, &key, &error);
+    signer_free(key);
     return err == OK ? EXIT_DONE : complain_error(&error, err);
 }
 

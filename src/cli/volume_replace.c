@@ -40,12 +40,13 @@ static bool follow_plan(const json_t *plan, const json_t *on, struct charter *ch
 }
 
 static int hand_in(const struct arguments *arguments, const struct trust *trust,
-                   const struct cell_home *home, const json_t *plan, const struct charter *next)
+                   struct signer *owner, const struct cell_home *home, const json_t *plan,
+                   const struct charter *next)
 {
     uint8_t before[RECORD_CHARTER_MAX], after[CHARTER_AMENDED_BYTES];
     size_t len;
     charter_json_read(trust->said, before, &len);
-    struct bytes amended = charter_amend(trust->owner, (struct bytes){before, len}, next, after);
+    struct bytes amended = charter_amend(owner, (struct bytes){before, len}, next, after);
     if (!amended.len)
         return complain(
             "too many replicas of '%s' were replaced already; copy its files to a new volume",
@@ -58,7 +59,7 @@ static int hand_in(const struct arguments *arguments, const struct trust *trust,
     json_decref(answer);
     printf("%s replaces %s, and copies '%s' from the other replicas.\n",
            answer_text(plan, "comes_name"), answer_text(plan, "goes_name"), trust->name);
-    printf("Remount the volume everywhere: until then a mount does not use the new replica.\n");
+    printf("Mounts follow by themselves; remount those of release 0.4 or earlier.\n");
     return EXIT_DONE;
 }
 
@@ -71,13 +72,14 @@ int volume_replace(const struct arguments *arguments, const struct cell_home *ho
                           .contract = &contract,
                           .said = volume};
     struct store_error error = {""};
-    struct charter charter;
+    struct trusted trusted = {.record.len = 0};
+    struct signer *owner = NULL;
     if (arguments->words[2])
         return complain(
             "replace the replica with --on first, and change the contract with a second command");
-    if (trust_owner(home->path, false, &trust.owner, &error) != OK)
-        trust.owner = NULL; /* trust_check says what to do */
-    enum err err = trust_check(&trust, &charter, &error);
+    enum err err = trust_check(&trust, &trusted, &error);
+    if (err == OK)
+        err = trust_key(&trust, &trusted.charter, &owner, &error);
     json_t *plan = err != OK ? NULL
                              : cell_ask(home,
                                         json_pack("{s:s, s:s, s:O}", "request", "volume-replace",
@@ -88,7 +90,7 @@ int volume_replace(const struct arguments *arguments, const struct cell_home *ho
         code = complain_error(&error, err);
     else if (!answer_ok(plan))
         code = complain_answer(plan);
-    else if (!follow_plan(plan, on, &charter))
+    else if (!follow_plan(plan, on, &trusted.charter))
         code = complain(
             "the cell proposes another replacement than the requested one; nothing was changed");
     else if (dry_run(arguments))
@@ -96,8 +98,8 @@ int volume_replace(const struct arguments *arguments, const struct cell_home *ho
             dry_run_report(arguments, json_incref(plan), "replace the replica on %s by one on %s",
                            answer_text(plan, "goes_name"), answer_text(plan, "comes_name"));
     else
-        code = hand_in(arguments, &trust, home, plan, &charter);
+        code = hand_in(arguments, &trust, owner, home, plan, &trusted.charter);
     json_decref(plan);
-    signer_free(trust.owner);
+    signer_free(owner);
     return code;
 }

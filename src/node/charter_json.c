@@ -21,11 +21,14 @@ static void add_digits(json_t *json, const char *name, struct bytes bytes)
 
 void charter_json_add(json_t *json, struct bytes charter)
 {
-    struct bytes first = charter_first(charter);
+    struct bytes first = charter_first(charter), keyless = charter_keyless(charter);
     add_digits(json, "charter", first);
-    if (charter.len > first.len)
+    if (keyless.len > first.len)
         add_digits(json, "amendment",
-                   (struct bytes){charter.data + first.len, charter.len - first.len});
+                   (struct bytes){charter.data + first.len, keyless.len - first.len});
+    if (charter.len > keyless.len)
+        add_digits(json, "keys",
+                   (struct bytes){charter.data + keyless.len, charter.len - keyless.len});
 }
 
 /* Appends to the `*len` bytes that are there. */
@@ -42,5 +45,6 @@ bool charter_json_read(const json_t *json, uint8_t bytes[RECORD_CHARTER_MAX], si
 {
     *len = 0;
     return read_digits(json_get_string(json, "charter"), bytes, len) && *len > 0 &&
-           read_digits(json_get_string(json, "amendment"), bytes, len);
+           read_digits(json_get_string(json, "amendment"), bytes, len) &&
+           read_digits(json_get_string(json, "keys"), bytes, len);
 }

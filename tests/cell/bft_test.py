@@ -61,6 +61,7 @@ class Bft(cell.Mounting):
             file.write('before')
         self.whole(a, b, c, d)
         d.end(signal.SIGKILL)
+        first = self.good(a, 'volume-show', volume='v')['uuid']
         self.pactfs('leave', 'd', code=1, says=['--on'])
         self.pactfs('volume', 'set', 'v', '--on', 'a,b,c,e', at=1, code=1, says=['key of its owner'])
         self.pactfs('volume', 'set', 'v', '--on', 'a,b,d,e', code=1, says=['d is unreachable'])
@@ -74,10 +75,12 @@ class Bft(cell.Mounting):
         self.pactfs('leave', 'd')
 
         c.end(signal.SIGKILL)  # now the successor is needed
-        with open(os.path.join(self.mount(a).where, 'file'), 'a+', encoding='utf-8') as file:
+        with open(os.path.join(before.where, 'file'), 'a', encoding='utf-8') as file:
             file.write(' and after')
-            file.seek(0)
+        with open(os.path.join(self.mount(a).where, 'file'), encoding='utf-8') as file:
             self.assertEqual(file.read(), 'before and after')
+        with open(f'{a.home}/charters/{first}', 'rb') as file:
+            self.assertEqual(file.read().hex(), shown['charter'] + shown['amendment'])
 
 
 if __name__ == '__main__':

@@ -62,7 +62,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     switch (data[0] % KINDS) {
     case CHARTER:
         if (charter_decode(bytes, &charter) == OK)
-            INVARIANT(charter_sound(&charter));
+            INVARIANT(charter_sound(&charter) &&
+                      charter.has_keys == (charter_keyless(bytes).len < bytes.len));
         break;
     case LETTER:
         if (letter_read(bytes, &letter) == OK)
@@ -95,7 +96,10 @@ static size_t seed_charter(uint8_t *out)
                                                                       5, 0, 0, 0, 5};
     memcpy(out, record.data, record.len);
     memcpy(out + record.len, amendment, sizeof amendment);
-    return record.len + sizeof amendment;
+    /* its second part: no rotation, a client with a key of zeros and the name "a"; a signature */
+    static const uint8_t keys[4 + SIGN_KEY + SIGN_SIGNATURE] = {0, 1, [2 + SIGN_KEY] = 1, 'a'};
+    memcpy(out + record.len + sizeof amendment, keys, sizeof keys);
+    return record.len + sizeof amendment + sizeof keys;
 }
 
 static size_t seed_votes(uint8_t *out)

@@ -31,6 +31,7 @@
     X(answers_for_ever, "answers to clients that are gone stay in the volume")      \
     X(scrub_unmended, "a replica keeps bytes that the others do not have")          \
     X(votes_unrelayed, "a replica hears votes from nobody but who has given them")  \
+    X(former_owner_amends, "a revoked owner's key signs the next amendment")        \
     X(begins_alone, "a new volume does not wait until all replicas are there")
 
 enum mutant_byzantine {

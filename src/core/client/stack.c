@@ -89,6 +89,15 @@ void stack_open(struct client_stack *stack, const struct stack_options *options)
         jury_resume(stack->jury, remote_jury_note(stack->remote));
 }
 
+void stack_amend(struct client_stack *stack, const struct charter *charter, struct signer *key)
+{
+    struct pass pass;
+    INVARIANT(stack->jury != NULL);
+    if (key)
+        pass_sign(key, stack->options.volume.client.volume, stack->options.signer->key, &pass);
+    jury_amend(stack->jury, charter, key ? &pass : NULL);
+}
+
 void stack_close(struct client_stack *stack)
 {
     INVARIANT(!stack->offline && !stack->editions); /* ST2 */

@@ -19,7 +19,7 @@
 
 struct stack_options {
     struct volume_options volume; /* with all that the caller adds to `client` */
-    /* With volume.jury: the client's key, which outlives it; the owner's key; the replicas. A
+    /* With volume.jury: the client's key, which outlives it; a key of the charter, which signs its pass; the replicas. A
      * journal's session is resumed only with the same key. */
     struct signer *signer, *owner;
     const struct charter *charter;
@@ -70,6 +70,8 @@ void stack_open(struct client_stack *stack, const struct stack_options *options)
 void stack_close(struct client_stack *stack);
 /* As if the process had died. */
 void stack_abandon(struct client_stack *stack);
+/* With volume.jury: a verified successor of the charter, and a key of it; NULL: there is none. */
+void stack_amend(struct client_stack *stack, const struct charter *charter, struct signer *key);
 /* A message about this volume. */
 void stack_deliver(struct client_stack *stack, uint32_t from, const struct message *message);
 /* The connection to the node has broken. */

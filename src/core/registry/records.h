@@ -36,7 +36,7 @@
 
 #define RECORD_NAME_MAX    64u    /* bytes of a name of a cell, node or volume, with its NUL */
 #define RECORD_ADDR_MAX    256u   /* "host:port", with its NUL: printable ASCII without blanks */
-#define RECORD_CHARTER_MAX 1024u  /* bytes of a charter */
+#define RECORD_CHARTER_MAX 7000u  /* bytes of a charter */
 #define CELL_NODES_MAX     256u   /* nodes of a cell that this version can name */
 #define RECORD_NODE_LAST   65535u /* the greatest number of a node; the least is 1 */
 

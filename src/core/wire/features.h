@@ -63,6 +63,8 @@ enum wire_scope {
     X(HOLDINGS, 5, REPLICAS, "cannot tell which files an absent client may have open") \
     X(GRACE, 5, REPLICAS, "gives a silent client no grace period")                     \
     X(TAKEN_LOCKS, 5, REPLICAS, "can revoke only all locks of a client")               \
+    X(BFT_KEYS, 5, CELL, "can neither add nor revoke keys of a Byzantine volume")      \
+    X(BFT_BACKUP, 5, REPLICAS, "cannot back up a Byzantine volume")                    \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

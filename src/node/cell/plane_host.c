@@ -106,11 +106,19 @@ static void tell_renamed(void *ctx, uint32_t peer)
     cell_send(ctx, peer, &(struct message){.kind = MESSAGE_CALL, .call.text = text});
 }
 
+static void tell_amended(void *ctx, uint32_t peer)
+{
+    const struct bytes text = bytes_from("{\"amended\":true}");
+    cell_send(ctx, peer, &(struct message){.kind = MESSAGE_CALL, .call.text = text});
+}
+
 static void volume_changed(void *ctx, struct cell_volume *volume, struct volume_change change)
 {
     struct cell *cell = ctx;
     if (change.renamed)
         transport_clients(cell->transport, tell_renamed, cell);
+    if (change.redefined && trusted_epoch(volume->record.charter))
+        transport_clients(cell->transport, tell_amended, cell);
     if (change.vanished && volume->record.deleted)
         cell_chunks_purge(cell, volume);
     if (change.redefined && volume->host && trusts_nobody(volume)) {

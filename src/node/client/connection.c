@@ -42,7 +42,7 @@ static void called(struct connection *connection, uint32_t from, const struct me
 {
     json_t *call =
         json_loadb((const char *)message->call.text.data, message->call.text.len, 0, NULL);
-    if (json_get_true(call, "grants_changed"))
+    if (json_get_true(call, "grants_changed") || json_get_true(call, "amended"))
         connection->found_ns = 0; /* it asks again */
     else if (json_object_get(call, "new_nodes"))
         location_add_nodes(connection, json_object_get(call, "new_nodes"));
@@ -163,8 +163,8 @@ static struct signer *client_key(const struct connection *connection)
 static void begin(struct connection *connection)
 {
     struct stack_options all = {.volume = connection_options(connection),
-                                .owner = connection->owner,
-                                .charter = &connection->charter,
+                                .owner = connection->home_key,
+                                .charter = &connection->trusted.charter,
                                 .heard = connection->heard};
     struct remote_options *options = &all.volume.client;
     uint64_t within = CONNECTION_OPEN_MS * UINT64_C(1000000);
@@ -213,7 +213,6 @@ void connection_retry(struct connection *connection, uint64_t now)
 /* Where replicas may lie, the cell is believed no more than this machine knows. */
 static enum err believe(struct connection *connection, const json_t *answer)
 {
-    struct store_error none = {""};
     struct trust trust = {.home = connection->home,
                           .name =
                               connection->by_uuid ? forward_volume(connection) : connection->volume,
@@ -226,10 +225,42 @@ static enum err believe(struct connection *connection, const json_t *answer)
             "This machine is bound to one user, and cannot use the volume '%s': its replicas trust "
             "the owner's key to act as any user. Join with a code from: pactfs invite --client",
             connection->volume);
-    if (!connection->owner)
-        trust_owner(connection->home, false, &connection->owner, &none);
-    trust.owner = connection->owner;
-    return trust_check(&trust, &connection->charter, &connection->error);
+    enum err err = trust_check(&trust, &connection->trusted, &connection->error);
+    if (err != OK || !contract_traits(&connection->contract)->byzantine)
+        return err;
+    if (connection->trusted.warning.text[0])
+        connection_say(connection, "%s", connection->trusted.warning.text);
+    signer_free(connection->home_key);
+    return trust_key(&trust, &connection->trusted.charter, &connection->home_key,
+                     &connection->error);
+}
+
+/* Without a key it looks for one each time: the user may have copied it here. */
+void connection_amend(struct connection *connection, const json_t *answer)
+{
+    const struct trust trust = {
+        .home = connection->home, .name = connection->volume, .said = answer};
+    struct trusted *trusted = &connection->trusted;
+    struct store_error why = {""};
+    const bool warned = trusted->warning.text[0];
+    if (!connection->stack.jury)
+        return;
+    const bool amended = trust_follow(&trust, connection->uuid, trusted);
+    if (trusted->warning.text[0] && !warned)
+        connection_say(connection, "%s", trusted->warning.text);
+    if (!amended && connection->home_key)
+        return;
+    if (connection->home_key && !charter_has_key(&trusted->charter, connection->home_key->key)) {
+        signer_free(connection->home_key);
+        connection->home_key = NULL;
+    }
+    if (!connection->home_key &&
+        trust_key(&trust, &trusted->charter, &connection->home_key, &why) != OK && amended)
+        connection_say(connection, "%s", why.text);
+    if (amended)
+        connection_say(connection, "the replicas or keys of the volume have changed (amendment %u)",
+                       trusted->charter.epoch);
+    stack_amend(&connection->stack, &trusted->charter, connection->home_key);
 }
 
 static void found(struct connection *connection, const json_t *answer)
@@ -404,8 +435,8 @@ void connection_close(struct connection *connection, void (*closed)(void *ctx), 
     connection->closed_ctx = ctx;
     seen_file_write(connection, UINT64_MAX);
     end_remote(connection);
-    signer_free(connection->owner);
-    connection->owner = NULL;
+    signer_free(connection->home_key);
+    connection->home_key = NULL;
     whence_free(&connection->whence);
     location_stop(connection);
     if (connection->transport)

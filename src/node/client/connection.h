@@ -25,12 +25,12 @@
 #include "core/client/stack.h"
 #include "core/client/transaction/joint.h"
 #include "core/contract/contract.h"
-#include "core/replica/pbft/charter.h"
 #include "core/store/store.h"
 #include "io/tls/transport.h"
 #include "node/cell_file.h"
 #include "node/client/deletion.h"
 #include "node/client/forward.h"
+#include "node/client/trust.h"
 #include "node/client/volume_id.h"
 #include "node/home.h"
 
@@ -112,10 +112,10 @@ struct connection {
     uint32_t replicas[GROUP_MAX], replica_count;
     struct env_space space;
     struct client_stack stack;
-    /* where replicas may lie: between the agent and them; the volume's first record; the keys of
-     * its owner, and of this connection alone */
-    struct charter charter;
-    struct signer *owner, *signer;
+    /* Where replicas may lie: the volume's charter; this home's key in it, or NULL once that is
+     * revoked; the key of this connection alone. */
+    struct trusted trusted;
+    struct signer *home_key, *signer;
     struct whence whence; /* in front of it, of a guest */
     uint64_t found_ns, check_ns, renew_ns, anew_ns;
     uint64_t begun_ns, again_ns; /* again_ns: when it looks once more; 0: it does not */
@@ -172,6 +172,8 @@ bool location_refused(const json_t *answer);
  * files. After an error nothing has changed. */
 enum err connection_switch(struct connection *connection, struct connection *other,
                            struct store_error *error);
+/* Follows the amendments of a Byzantine volume, by an answer about it. */
+void connection_amend(struct connection *connection, const json_t *answer);
 /* From time to time, while it has patience. */
 void connection_retry(struct connection *connection, uint64_t now);
 

@@ -445,6 +445,7 @@ static void found_again(struct connection *connection, const json_t *answer)
         return;
     }
     location_take_name(connection, answer);
+    connection_amend(connection, answer);
     remote_nodes(connection->stack.remote, connection->replicas, connection->replica_count);
     json_t *request = json_pack("{s:s}", "request", "nodes");
     if (connection->file->node == 0) /* a node keeps the file of its own home */

@@ -5,11 +5,15 @@
 #include "node/client/trust.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/assert.h"
 #include "core/contract/traits.h"
 #include "core/registry/records.h"
 #include "io/json.h"
@@ -18,13 +22,34 @@
 #include "node/charter_json.h"
 #include "node/home.h"
 
-#define NOTED "trusted.json"
+#define NOTED    "trusted.json"
+#define CHARTERS "charters"
 
 enum err trust_owner(const char *home, bool make, struct signer **out, struct store_error *error)
 {
     char dir[HOME_PATH_MAX + 8];
     snprintf(dir, sizeof dir, "%s/tls", home);
     return signer_open(dir, "owner", make, out, error);
+}
+
+enum err trust_key(const struct trust *trust, const struct charter *charter, struct signer **out,
+                   struct store_error *error)
+{
+    *out = NULL;
+    if (trust_owner(trust->home, false, out, error) != OK)
+        return err_say(
+            error, ERR_PERM,
+            "Only machines with the key of its owner may use the volume '%s'. Copy tls/owner.key "
+            "from the home in which the volume was created to %.300s/tls/.",
+            trust->name, trust->home);
+    if (charter_has_key(charter, (*out)->key))
+        return OK;
+    signer_free(*out);
+    *out = NULL;
+    return err_say(error, ERR_PERM,
+                   "The volume '%s' has another owner than the key in %.300s/tls/owner.key. "
+                   "Copy that file from the home in which the volume was created.",
+                   trust->name, trust->home);
 }
 
 /* --- what was noted --- */
@@ -65,37 +90,101 @@ static enum err note(const struct trust *trust, json_t *all, const char *uuid,
     return err;
 }
 
+/* --- the newest charter --- */
+
+struct charter_file {
+    char dir[HOME_PATH_MAX + 16], path[HOME_PATH_MAX + 64];
+    const uint8_t *volume;
+    struct signer *verifier;
+};
+
+/* Takes the stored charter if it is newer. True: it is the one that is known now. */
+static bool load_charter(const struct charter_file *file, struct trusted *trusted)
+{
+    size_t len = 0;
+    char *bytes = whole_file_read(file->path, &len);
+    if (!bytes && errno == ENOENT)
+        return false;
+    enum charter_verdict verdict =
+        bytes ? charter_take(&trusted->record, file->verifier, file->volume,
+                             (struct bytes){(uint8_t *)bytes, len})
+              : CHARTER_FORGED;
+    free(bytes);
+    if (verdict == CHARTER_FORGED)
+        err_say(&trusted->warning, ERR_DECODE,
+                "%.300s cannot be read, so the cell's list of replicas and keys is believed.",
+                file->path);
+    return verdict == CHARTER_TAKEN || verdict == CHARTER_KNOWN;
+}
+
+/* Under a lock, so that no process overwrites the newer charter of another. */
+static void save_charter(const struct charter_file *file, struct trusted *trusted)
+{
+    struct store_error why = {""};
+    (void)mkdir(file->dir, 0755); /* writing reports what is wrong */
+    int lock = open(file->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    while (lock >= 0 && flock(lock, LOCK_EX) != 0 && errno == EINTR)
+        ;
+    if (!load_charter(file, trusted) &&
+        whole_file_write(file->path, charter_bytes(&trusted->record), 0644, &why) != OK)
+        err_say(&trusted->warning, ERR_IO,
+                "This machine cannot remember the volume's replicas and keys: %.300s", why.text);
+    if (lock >= 0)
+        close(lock);
+}
+
+/* The newest of the known, the stored and the offered charter stays. The verdict is on the last. */
+static enum charter_verdict take_newest(const struct trust *trust, const uint8_t volume[16],
+                                        struct trusted *trusted)
+{
+    struct charter_file file = {.volume = volume, .verifier = allocated(signer_new())};
+    struct charter_record offered;
+    char uuid[33];
+    record_uuid_print(volume, uuid);
+    snprintf(file.dir, sizeof file.dir, "%s/" CHARTERS, trust->home);
+    snprintf(file.path, sizeof file.path, "%s/%s", file.dir, uuid);
+    trusted->warning.text[0] = '\0';
+    if (!charter_json_read(trust->said, offered.bytes, &offered.len))
+        offered.len = 0;
+    load_charter(&file, trusted);
+    enum charter_verdict verdict =
+        charter_take(&trusted->record, file.verifier, volume, charter_bytes(&offered));
+    if (verdict == CHARTER_TAKEN && charter_first(charter_bytes(&offered)).len < offered.len)
+        save_charter(&file, trusted);
+    if (verdict == CHARTER_SUPERSEDED)
+        err_say(&trusted->warning, ERR_STALE,
+                "A node names earlier replicas or keys of the volume '%s' than this machine has "
+                "seen, and is ignored. It lags, or the registry was rolled back.",
+                trust->name);
+    signer_free(file.verifier);
+    enum err err = charter_decode(charter_bytes(&trusted->record), &trusted->charter);
+    INVARIANT(err == OK || verdict == CHARTER_FORGED);
+    return verdict;
+}
+
+bool trust_follow(const struct trust *trust, const uint8_t volume[16], struct trusted *trusted)
+{
+    const struct charter before = trusted->charter;
+    INVARIANT(trusted->record.len > 0);
+    take_newest(trust, volume, trusted);
+    return charter_succeeds(&trusted->charter, &before);
+}
+
 /* --- what is said --- */
 
-/* The first record has the volume's UUID for a digest, and this machine's owner in it. */
-static enum err check_charter(const struct trust *trust, const char *uuid, struct charter *out,
+static enum err check_charter(const struct trust *trust, const char *uuid, struct trusted *out,
                               struct store_error *error)
 {
-    uint8_t bytes[RECORD_CHARTER_MAX], digest[16];
-    char print[33];
-    size_t len;
-    if (!trust->owner)
-        return err_say(
-            error, ERR_PERM,
-            "Only machines with the key of its owner may use the volume '%s'. Copy tls/owner.key "
-            "from the home in which the volume was created to %.300s/tls/.",
-            trust->name, trust->home);
-    if (!charter_json_read(trust->said, bytes, &len) ||
-        charter_decode((struct bytes){bytes, len}, out) != OK)
+    uint8_t volume[16];
+    out->record.len = 0; /* the name may have been another volume's at an earlier attempt */
+    if (!json_get_string(trust->said, "charter") || !record_uuid(uuid, volume))
         return err_say(error, ERR_DECODE, "The cell sends no first record for the volume '%s'.",
                        trust->name);
-    charter_uuid(trust->owner, (struct bytes){bytes, len}, digest);
-    record_uuid_print(digest, print);
-    if (strcmp(print, uuid) != 0 || !charter_authentic(trust->owner, (struct bytes){bytes, len}))
+    if (take_newest(trust, volume, out) == CHARTER_FORGED)
         return err_say(error, ERR_PERM,
                        "The cell sends another first record than the one that volume %s was "
                        "created with: a node is faulty, or the registry is damaged.",
                        uuid);
-    if (memcmp(out->administrator, trust->owner->key, SIGN_KEY) != 0)
-        return err_say(error, ERR_PERM,
-                       "The volume '%s' has another owner than the key in %.300s/tls/owner.key. "
-                       "Copy that file from the home in which the volume was created.",
-                       trust->name, trust->home);
     return OK;
 }
 
@@ -136,7 +225,7 @@ enum err trust_rename(const struct trust *trust, const char *uuid, struct store_
     return err;
 }
 
-enum err trust_check(const struct trust *trust, struct charter *out, struct store_error *error)
+enum err trust_check(const struct trust *trust, struct trusted *out, struct store_error *error)
 {
     bool may_lie = contract_traits(trust->contract)->byzantine;
     const char *uuid = json_get_string(trust->said, "uuid");

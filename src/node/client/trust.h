@@ -5,6 +5,7 @@
  *
  *     HOME/tls/owner.key    whoever has it may use the volumes that were made with it
  *     HOME/trusted.json     {"NAME": "UUID"}: which volume it is that this machine knows by a name
+ *     HOME/charters/UUID    the newest amended charter that this machine has seen of that volume
  *
  * A volume is noted when it is made from here, or mounted here first; from then on its name stands
  * for no other one, and for none with another way of agreeing.
@@ -21,16 +22,27 @@
 /* The key of HOME's owner, which is made when `make` says so. An error with a sentence. */
 enum err trust_owner(const char *home, bool make, struct signer **out, struct store_error *error);
 
-/* May this be the volume that a person calls `name`? `said`: {"uuid", "charter"} of the nodes.
- * Where replicas may lie, the first record goes to *out, and the volume is noted. An error with a
- * sentence: the answer is not to be believed, or this machine may not use the volume. */
 struct trust {
-    const char *home, *name;
+    const char *home, *name; /* `name`: what a person calls the volume */
     const struct contract *contract;
-    const json_t *said;
-    struct signer *owner; /* by trust_owner; NULL: there is none */
+    const json_t *said; /* {"uuid", "charter"} of the nodes */
 };
-enum err trust_check(const struct trust *trust, struct charter *out, struct store_error *error);
+
+/* What this machine believes of a volume. It begins zeroed. */
+struct trusted {
+    struct charter_record record;
+    struct charter charter;
+    struct store_error warning; /* of the last check; "": none */
+};
+
+/* May this be the volume of that name? Where replicas may lie, its newest charter goes to *out, and
+ * the volume is noted. An error with a sentence: the answer is not to be believed. */
+enum err trust_check(const struct trust *trust, struct trusted *out, struct store_error *error);
+/* For a later answer about the same volume. True: the charter in *trusted has a successor now. */
+bool trust_follow(const struct trust *trust, const uint8_t volume[16], struct trusted *trusted);
+/* The key with which this home may use the volume. PERM, with what to do: it has none. */
+enum err trust_key(const struct trust *trust, const struct charter *charter, struct signer **out,
+                   struct store_error *error);
 /* This machine has renamed the volume to trust->name. Only `home` and `name` are read. */
 enum err trust_rename(const struct trust *trust, const char *uuid, struct store_error *error);
 

@@ -612,6 +612,69 @@ static void an_old_lock_request_is_overtaken(void **state)
     table_free(t);
 }
 
+/* J9 */
+static void an_amendment_is_followed(void **state)
+{
+    (void)state;
+    struct table *t = table_new();
+    struct pass pass;
+    ask(t, 0, 1, &change);
+    answer(t, 0, &right);
+    answer(t, 1, &right);
+    uint64_t letter = t->asked[0].letter;
+    struct signer *replaced = t->replicas[0], *successor = sim_signer_new(1, 5);
+    memcpy(t->charter.members[0].key, successor->key, SIGN_KEY);
+    t->charter.epoch = 1;
+    assert_true(charter_rotate(&t->charter, t->owner, t->volume, successor->key));
+    pass_sign(successor, t->volume, t->client->key, &pass);
+    jury_amend(t->jury, &t->charter, &pass);
+    assert_int_equal(t->count, 2 * MEMBERS);
+    assert_int_equal(t->asked[MEMBERS].letter, letter);
+    for (uint32_t i = 0; i < MEMBERS - 1; i++)
+        answer(t, i, &right);
+    assert_int_equal(t->told, 0);
+    t->replicas[0] = successor;
+    answer(t, 0, &right);
+    assert_int_equal(t->told, 1);
+    free(replaced);
+    table_free(t);
+}
+
+static void a_revoked_client_fails_at_once(void **state)
+{
+    (void)state;
+    struct table *t = table_new();
+    ask(t, 0, 1, &change);
+    jury_amend(t->jury, &t->charter, NULL);
+    pass_time(0);
+    assert_int_equal(t->last.err, ERR_IO);
+    ask(t, 0, 2, &change);
+    assert_int_equal(t->told, 1);
+    pass_time(0);
+    assert_int_equal(t->last.err, ERR_ACCES);
+    assert_int_equal(t->count, MEMBERS);
+    table_free(t);
+}
+
+/* LT5 */
+static void two_suffice_for_a_pinned_state(void **state)
+{
+    (void)state;
+    struct table *t = table_new();
+    const struct saying gone = {.err = ERR_SNAPSHOT_GONE, .whole = true};
+    ask(t, 0, 1, &(struct fs_op){.code = FS_GETATTR, .ino = 5, .txn = 7});
+    answer(t, 0, &gone);
+    answer(t, 1, &gone);
+    assert_int_equal(t->asked[t->count - 1].how, ASK_ORDERED);
+    answer(t, 0, &wrong);
+    answer(t, 1, &right);
+    assert_int_equal(t->told, 0);
+    answer(t, 2, &right);
+    assert_int_equal(t->told, 1);
+    assert_int_equal(t->last.reply.result.attr.mode, 0644);
+    table_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -629,6 +692,9 @@ int main(void)
         cmocka_unit_test(another_key_inherits_nothing),
         cmocka_unit_test(locks_outlive_the_process),
         cmocka_unit_test(an_old_lock_request_is_overtaken),
+        cmocka_unit_test(an_amendment_is_followed),
+        cmocka_unit_test(a_revoked_client_fails_at_once),
+        cmocka_unit_test(two_suffice_for_a_pinned_state),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -90,6 +90,68 @@ static void test_charter(void **state)
     assert_false(charter_sound(&other));
 }
 
+static enum charter_verdict offer(struct cell *cell, struct charter_record *known,
+                                  struct signer *by, const struct charter *next)
+{
+    uint8_t first[CHARTER_BYTES], amended[CHARTER_AMENDED_BYTES];
+    return charter_take(known, cell->client, cell->volume,
+                        charter_amend(by, charter_encode(&cell->charter, first), next, amended));
+}
+
+/* CR1 */
+static void test_no_amendment_is_taken_back(void **state)
+{
+    struct cell *cell = *state;
+    struct charter_record known = {.len = 0}, other = {.len = 0};
+    struct charter next = cell->charter, read;
+    uint8_t first[CHARTER_BYTES];
+    next.epoch = 2;
+    next.members[1].node = 9;
+    assert_int_equal(offer(cell, &known, cell->client, &next), CHARTER_FORGED);
+    assert_int_equal(offer(cell, &known, cell->administrator, &next), CHARTER_TAKEN);
+    assert_int_equal(offer(cell, &known, cell->administrator, &next), CHARTER_KNOWN);
+    next.epoch = 1;
+    assert_int_equal(offer(cell, &known, cell->administrator, &next), CHARTER_SUPERSEDED);
+    assert_int_equal(
+        charter_take(&known, cell->client, cell->volume, charter_encode(&cell->charter, first)),
+        CHARTER_SUPERSEDED);
+
+    next.epoch = 3;
+    next.has_keys = true;
+    next.clients[next.client_count++] = (struct charter_client){{7}, "laptop"};
+    assert_int_equal(offer(cell, &known, cell->administrator, &next), CHARTER_TAKEN);
+    struct bytes cut = charter_keyless(charter_bytes(&known)); /* as release 0.4 reads it */
+    assert_int_equal(charter_take(&known, cell->client, cell->volume, cut), CHARTER_SUPERSEDED);
+    assert_int_equal(charter_take(&other, cell->client, cell->volume, cut), CHARTER_TAKEN);
+    assert_int_equal(offer(cell, &other, cell->administrator, &next), CHARTER_TAKEN);
+    assert_int_equal(charter_decode(charter_bytes(&other), &read), OK);
+    assert_string_equal(read.clients[0].name, "laptop");
+    known.bytes[known.len - SIGN_SIGNATURE - 1] ^= 1;
+    assert_false(charter_authentic(cell->client, charter_bytes(&known)));
+}
+
+/* CR2 */
+static void test_a_former_owner_signs_no_successor(void **state)
+{
+    struct cell *cell = *state;
+    struct signer *heir = cell->signers[0], *thief = cell->signers[1];
+    struct charter_record known = {.len = 0};
+    struct charter next = cell->charter, fork = cell->charter;
+    next.epoch = 1;
+    assert_true(charter_rotate(&next, cell->administrator, cell->volume, heir->key));
+    assert_int_equal(offer(cell, &known, cell->administrator, &next), CHARTER_FORGED);
+    assert_int_equal(offer(cell, &known, heir, &next), CHARTER_TAKEN);
+    fork.epoch = 2;
+    assert_int_equal(offer(cell, &known, cell->administrator, &fork), CHARTER_SUPERSEDED);
+    assert_true(charter_rotate(&fork, cell->administrator, cell->volume, thief->key));
+    assert_true(charter_rotate(&fork, thief, cell->volume, cell->client->key));
+    assert_int_equal(offer(cell, &known, cell->client, &fork), CHARTER_SUPERSEDED);
+    fork.rotations[0] = next.rotations[0];
+    assert_int_equal(offer(cell, &known, cell->client, &fork), CHARTER_FORGED);
+    next.epoch = 2;
+    assert_int_equal(offer(cell, &known, heir, &next), CHARTER_TAKEN);
+}
+
 /* --- letters --- */
 
 static struct bytes letter_of(struct cell *cell, struct signer *signer, struct pass *pass)
@@ -305,6 +367,8 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_charter, begin, end),
+        cmocka_unit_test_setup_teardown(test_no_amendment_is_taken_back, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_former_owner_signs_no_successor, begin, end),
         cmocka_unit_test_setup_teardown(test_letters, begin, end),
         cmocka_unit_test_setup_teardown(test_certificates, begin, end),
         cmocka_unit_test_setup_teardown(test_proofs, begin, end),

@@ -76,6 +76,7 @@ struct jury {
     struct jury_options options;
     struct env *env;
     struct pass pass;
+    bool revoked; /* J9: `pass` holds no more */
     struct charter charter;
     struct env_timer timer;
     uint64_t timer_at;
@@ -210,6 +211,10 @@ static void send_all(struct jury *jury, struct question *q)
 {
     uint32_t count = jury->charter.count, chosen = (uint32_t)(q->number % count);
     bool all = q->whole || q->asked.request.op.code != FS_READ;
+    if (jury->revoked) { /* the agent must not hear of it from inside its call */
+        wake(jury, q->due_ns = 0);
+        return;
+    }
     for (uint32_t i = 0; i < count; i++)
         send_to(jury, q, i, all || i == chosen);
     q->sent_ns = now_ns(jury);
@@ -437,6 +442,12 @@ static void count_differing(struct jury *jury, const struct question *q)
         jury->status.differed[i] += q->how == ASK_ORDERED && (q->belief.differs >> i & 1);
 }
 
+/* J9. A change that was sent may have taken effect. */
+static enum err refusal_of(const struct question *q)
+{
+    return q->tries && !letter_only_reads(&q->asked.request.op) ? ERR_IO : ERR_ACCES;
+}
+
 /* The question is over before the agent hears of it: it may ask the next one from there. */
 static void finish(struct jury *jury, struct question *q)
 {
@@ -444,7 +455,7 @@ static void finish(struct jury *jury, struct question *q)
     struct bytes contents = q->belief.contents;
     struct arena memory = q->arena;
     uint8_t *bytes = q->bytes;
-    enum err err = wire_decode(contents, &memory, &reply);
+    enum err err = jury->revoked ? refusal_of(q) : wire_decode(contents, &memory, &reply);
     note_lock(jury, q, err ? err : reply.err);
     count_differing(jury, q);
     if (q->letter.len >= LARGE_BYTES)
@@ -456,7 +467,7 @@ static void finish(struct jury *jury, struct question *q)
     q->busy = false;
     q->overtakes &= letter_only_reads(&asked.request.op);
     if (err != OK || reply.kind != MESSAGE_REPLY)
-        reply = (struct message){.err = ERR_IO};
+        reply = (struct message){.err = jury->revoked ? err : ERR_IO};
     if (reply.err == ERR_UNSURE) /* and it is void: J2 */
         reply.err = asked.visit.fence && asked.visit.fence < jury->era ? ERR_LOCK_LOST : ERR_IO;
     reply.kind = MESSAGE_REPLY;
@@ -494,6 +505,17 @@ static bool was_passed_over(struct jury *jury, struct question *q)
     jury->clock_us = apart > (int64_t)CLOCK_US || apart < -(int64_t)CLOCK_US ? apart : 0;
     q->serial = at;
     return true;
+}
+
+/* LT5. A replica that lags has not pinned the state yet; asked in order, it has. */
+static bool may_be_early(struct jury *jury, const struct question *q)
+{
+    struct message m;
+    bool gone = q->belief.pinned && q->how == ASK_NOW &&
+                wire_decode(q->belief.contents, &jury->scratch, &m) == OK &&
+                m.err == ERR_SNAPSHOT_GONE;
+    arena_reset(&jury->scratch);
+    return gone;
 }
 
 /* J5 */
@@ -534,10 +556,13 @@ void jury_deliver(struct jury *jury, uint32_t from, const struct message *messag
     if (q == jury->questions + QUESTIONS)
         return; /* it is over */
     struct letter_name letter = {letter_session(jury->pass.key), q->serial, slot_of(jury, q)};
+    q->belief.pinned = letter_reads_pinned(&q->asked.request.op);
     enum belief_state state =
         belief_take(&q->belief, jury->options.signer, &jury->charter, &letter, message);
     if (state == BELIEF_HELD && was_passed_over(jury, q)) {
         begin(jury, q, q->how);
+    } else if (state == BELIEF_HELD && may_be_early(jury, q)) {
+        begin(jury, q, ASK_ORDERED);
     } else if (state == BELIEF_HELD) {
         finish(jury, q);
     } else if (state == BELIEF_LACKS && !q->whole) {
@@ -565,6 +590,10 @@ static bool is_in_transit(struct jury *jury, struct question *q)
 
 static void late(struct jury *jury, struct question *q)
 {
+    if (jury->revoked) {
+        finish(jury, q);
+        return;
+    }
     if (!q->split && is_in_transit(jury, q)) {
         q->due_ns = now_ns(jury) + q->wait_ns;
         return;
@@ -676,6 +705,34 @@ static void listen(struct net *net, void (*deliver)(void *ctx, uint32_t from, st
 }
 
 static const struct net_ops net_ops = {.send = take, .listen = listen};
+
+/* --- amendments: J9 --- */
+
+static void forget_member(struct jury *jury, uint32_t member)
+{
+    jury->totals[member] = jury->lefts[member] = jury->status.differed[member] = 0;
+    for (uint32_t i = 0; i < GRANTS; i++)
+        jury->grants[i].members &= ~(1u << member);
+}
+
+/* The agent's view stays: it stands for the jury, and nothing is sent by it. */
+void jury_amend(struct jury *jury, const struct charter *charter, const struct pass *pass)
+{
+    INVARIANT(charter->count == jury->charter.count);
+    for (uint32_t i = 0; i < charter->count; i++)
+        if (!charter_same_member(&charter->members[i], &jury->charter.members[i]))
+            forget_member(jury, i);
+    jury->charter = *charter;
+    jury->revoked = !pass;
+    if (pass)
+        jury->pass = *pass;
+    for (struct question *q = jury->questions; q < jury->questions + QUESTIONS; q++) {
+        if (!q->busy)
+            continue;
+        q->letter = letter_with_pass(q->letter, &jury->pass, &q->paper);
+        ask_anew(jury, q);
+    }
+}
 
 /* --- making and ending --- */
 

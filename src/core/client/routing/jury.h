@@ -24,6 +24,8 @@
  *       After a restart with the same key, a change that the agent repeats is the same letter (J2).
  *   J8  The agent repeats a lock request as a new one, which the old letter must not follow. So a
  *       letter without effect overtakes that in its slot, before the agent hears of its session.
+ *   J9  After an amendment only its members count, and open questions go to them as the same
+ *       letters (J2). While the client has no pass, its requests fail at once.
  */
 #ifndef PACTFS_AGENT_JURY_H
 #define PACTFS_AGENT_JURY_H
@@ -59,6 +61,8 @@ struct jury *jury_new(const struct jury_options *options);
 void jury_free(struct jury *jury); /* NULL: nothing */
 /* Before the agent's first message: goes on from the last process's note, if that had this key. */
 void jury_resume(struct jury *jury, struct bytes note);
+/* J9. `charter` is a verified successor. `pass` is for the same key; NULL: it is revoked. */
+void jury_amend(struct jury *jury, const struct charter *charter, const struct pass *pass);
 /* For remote_options.net. */
 struct net *jury_net(struct jury *jury);
 /* A message of a replica, about this volume. */

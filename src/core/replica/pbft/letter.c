@@ -42,8 +42,11 @@ bool pass_holds(struct signer *signer, const struct charter *charter, const uint
                 const struct pass *pass)
 {
     uint8_t text[PASS_TEXT] = {0};
-    return signer->ops->verify(signer, charter->administrator, pass_text(volume, pass->key, text),
-                               pass->signature);
+    struct bytes said = pass_text(volume, pass->key, text);
+    bool holds = signer->ops->verify(signer, charter_owner(charter), said, pass->signature);
+    for (uint32_t i = 0; i < charter->client_count && !holds; i++)
+        holds = signer->ops->verify(signer, charter->clients[i].key, said, pass->signature);
+    return holds;
 }
 
 bool letter_only_reads(const struct fs_op *op)
@@ -97,6 +100,14 @@ struct bytes letter_write(struct signer *client, const struct pass *pass, const 
     put_bytes(&c, signature, SIGN_SIGNATURE);
     INVARIANT(!c.bad && cursor_left(&c) == 0);
     return (struct bytes){out, HEAD + len};
+}
+
+struct bytes letter_with_pass(struct bytes letter, const struct pass *pass, struct arena *arena)
+{
+    INVARIANT(letter.len > HEAD && memcmp(letter.data, pass->key, SIGN_KEY) == 0);
+    uint8_t *out = arena_copy(arena, letter.data, letter.len);
+    memcpy(out + SIGN_KEY, pass->signature, SIGN_SIGNATURE);
+    return (struct bytes){out, letter.len};
 }
 
 enum err letter_read(struct bytes bytes, struct letter *out)
@@ -252,7 +263,8 @@ static bool counts_more(const struct belief *belief, const struct charter *chart
 
 static enum belief_state judge(struct belief *belief, const struct charter *charter)
 {
-    uint32_t heard = 0, most = 0, quorum = charter_quorum(charter);
+    uint32_t heard = 0, most = 0;
+    uint32_t quorum = belief->pinned ? charter_faults(charter) + 1 : charter_quorum(charter);
     if (MUTANT(believes_too_few))
         quorum = charter_faults(charter);
     for (uint32_t i = 0; i < charter->count; i++)

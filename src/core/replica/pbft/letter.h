@@ -35,10 +35,13 @@
  *   LT4  A change is carried out soon after it was written, or never: nobody can keep it back, and
  *        play it when its client has long given up, or lost the locks on which it rests. Its answer
  *        is kept for much longer than that.
+ *   LT5  A pinned state never changes, so f + 1 matching answers about it suffice. Each correct
+ *        replica has it or says that it is gone, so f + 1 of them always match.
  */
 #ifndef PACTFS_BYZANTINE_LETTER_H
 #define PACTFS_BYZANTINE_LETTER_H
 
+#include "core/fs/snapshots.h"
 #include "core/replica/pbft/charter.h"
 #include "core/wire/message.h"
 
@@ -55,7 +58,7 @@ enum ask_how {
 /* Data in transit extends a wait by at most so many times timing.suspect. */
 #define LARGE_GRACE 30u
 
-/* The administrator's word that whoever has this key may use the volume. */
+/* Whoever has this key may use the volume, says the owner's or a client's key of the charter. */
 struct pass {
     uint8_t key[SIGN_KEY], signature[SIGN_SIGNATURE];
 };
@@ -76,6 +79,8 @@ struct letter {
 /* The client's; `request` as for wire_encode. In arena memory. */
 struct bytes letter_write(struct signer *client, const struct pass *pass,
                           const struct message *request, struct arena *arena);
+/* The same letter with another pass for the same key. In arena memory. */
+struct bytes letter_with_pass(struct bytes letter, const struct pass *pass, struct arena *arena);
 /* DECODE: not one. Verifies nothing, and points into the bytes. */
 enum err letter_read(struct bytes bytes, struct letter *out);
 /* LT1: the letter's own signature / that and the pass. */
@@ -96,6 +101,11 @@ static inline bool letter_is_forgotten(uint64_t serial, uint64_t now)
 
 /* It changes nothing, and a replica may answer it at once. A lock is a change here. */
 bool letter_only_reads(const struct fs_op *op);
+/* It reads the state that a backup has pinned: LT5. */
+static inline bool letter_reads_pinned(const struct fs_op *op)
+{
+    return op->txn && !(op->txn & FS_TXN_SNAPSHOT) && fs_only_reads(op) && op->code != FS_LOCK;
+}
 /* The client is still there, and wants to keep its locks: a lock of no file given back. */
 static inline bool letter_renews(const struct fs_op *op)
 {
@@ -149,6 +159,7 @@ struct belief {
     } of[GROUP_MAX];       /* by place in the charter: the last of each */
     struct bytes contents; /* that came last and fit a testimony; its own memory */
     uint8_t digest[SIGN_DIGEST];
+    bool pinned;      /* in: LT5 */
     uint32_t differs; /* out, with HELD and LACKS: bits of members who have answered otherwise */
 };
 
