@@ -459,7 +459,7 @@ The sections above describe *primary*. The other schemes differ as follows.
   There are no snapshots, versions or quotas.
 - *byzantine*: only *replicas*, *failover*, *share* (*unix* or *immutable*) and *size* can be chosen. A client accepts an
   answer that more than two thirds of the replicas give. Using the volume needs the key *tls/owner.key* from the home in
-  which it was created. There are no transactions, snapshots, versions, quotas, backups, guests or spare replicas.
+  which it was created. There are no transactions, snapshots, versions, quotas, guests or spare replicas.
 
 # CHANGING A VOLUME
 

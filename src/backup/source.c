@@ -287,6 +287,11 @@ bool source_revives(const struct source *source)
            (source->connection.contract.apart || contract_is_lazy(&source->connection.contract));
 }
 
+bool source_is_byzantine(const struct source *source)
+{
+    return source->of_cell && source->connection.stack.jury;
+}
+
 bool source_is_bound(const struct source *source)
 {
     return source->of_cell && (source->connection.judged || source->connection.limited);

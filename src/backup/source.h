@@ -91,6 +91,8 @@ bool source_lapsed(const struct source *source);
 bool source_has_common_stamps(const struct source *source);
 /* Can a removed file come back, because another machine has changed it meanwhile? */
 bool source_revives(const struct source *source);
+/* Do its replicas run PBFT? */
+bool source_is_byzantine(const struct source *source);
 /* Is this machine bound to a user? Then it finds files by their names only. */
 bool source_is_bound(const struct source *source);
 /* Keeps the session alive during other work. Does not block. */

@@ -382,6 +382,7 @@ LAZY = (
 )
 # Of replicas that may lie, and their clients (tests/unit/pbft).
 BYZANTINE = (
+    'pin_ignored',
     'former_owner_amends',
     'believes_too_few',
     'signatures_counted',

@@ -32,6 +32,7 @@
     X(scrub_unmended, "a replica keeps bytes that the others do not have")          \
     X(votes_unrelayed, "a replica hears votes from nobody but who has given them")  \
     X(former_owner_amends, "a revoked owner's key signs the next amendment")        \
+    X(pin_ignored, "a backup reads the newest state, not the pinned one")           \
     X(begins_alone, "a new volume does not wait until all replicas are there")
 
 enum mutant_byzantine {

@@ -70,6 +70,8 @@ static void begun(struct request *request)
     request_end(request);
     moment->asking = false;
     moment->done = NULL;
+    if (err == ERR_NOTSUP && moment->named)
+        err = ERR_SNAPSHOT_GONE; /* PBFT replicas pin only the latest state */
     if (err == OK && time == 0)
         err = ERR_NOTSUP; /* a version that knows no earlier states has begun a transaction */
     if (err == OK && moment->of_snapshot && clock)

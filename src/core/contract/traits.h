@@ -18,7 +18,6 @@ enum feature {
     FEATURE_QUOTAS,
     FEATURE_SNAPSHOTS,
     FEATURE_VERSIONS, /* the contract could keep them: --at TIME, trash, versions */
-    FEATURE_BACKUP,
     FEATURE_TRANSACTIONS,
     FEATURE_JOINT_TRANSACTIONS, /* over several volumes */
     FEATURE_RULES,              /* pactfs apply */

@@ -27,6 +27,7 @@ struct looking {
     uint32_t count, looked;
     uint64_t found; /* OBJECT_BLOCK: nothing more of this inode matters */
     bool ended;     /* there are no more objects of the kind */
+    bool brief;     /* as in struct store_walk */
     enum err err;
 };
 
@@ -90,7 +91,7 @@ static enum err look(struct looking *l, struct store *store, struct stamp at)
     bool inodes = op->changes.kind == OBJECT_INODE;
     struct store_walk walk = {.from = {(uint8_t)op->changes.kind, op->ino, op->changes.block},
                               .at = at,
-                              .brief = true,
+                              .brief = l->brief,
                               .more = true};
     while (walk.more && !l->ended && l->looked < CHANGES_LOOK) {
         walk.most = CHANGES_LOOK - l->looked;
@@ -159,13 +160,14 @@ static enum err look_through(struct looking *l, struct store *store, struct stam
     return OK;
 }
 
-enum err changes_list(struct store *store, struct stamp at, struct request *request)
+static enum err list(struct store *store, struct stamp at, struct request *request, bool brief)
 {
     struct arena *arena = &request->ws.arena;
     const struct fs_op *op = &request->op;
     if (op->changes.kind != OBJECT_INODE && op->changes.kind != OBJECT_BLOCK)
         return ERR_INVAL;
-    struct looking l = {.request = request, .arena = arena, .since = op->changes.since};
+    struct looking l = {
+        .request = request, .arena = arena, .since = op->changes.since, .brief = brief};
     l.inos = arena_alloc(arena, sizeof *l.inos * CHANGES_LOOK);
     l.entries = arena_alloc(arena, sizeof *l.entries * CHANGES_LOOK);
     bool extents = op->changes.kind == OBJECT_BLOCK && store_has_chunks(store);
@@ -175,4 +177,14 @@ enum err changes_list(struct store *store, struct stamp at, struct request *requ
     request->result.entries = l.entries;
     request->result.entry_count = err == OK ? l.count : 0;
     return err;
+}
+
+enum err changes_list(struct store *store, struct stamp at, struct request *request)
+{
+    return list(store, at, request, true);
+}
+
+enum err changes_list_alike(struct store *store, struct stamp at, struct request *request)
+{
+    return list(store, at, request, false);
 }

@@ -18,5 +18,8 @@
  * (O_TMPFILE) is among them: nlink 0.
  * INVAL; errors of the store. */
 enum err changes_list(struct store *store, struct stamp at, struct request *request);
+/* The same, but replicas with the same state and no chunks give the same pages. For that, one
+ * request may pass over any number of deleted objects. */
+enum err changes_list_alike(struct store *store, struct stamp at, struct request *request);
 
 #endif

@@ -480,6 +480,38 @@ static void test_a_failed_scrub_can_be_repeated(void **state)
     scene_free(s);
 }
 
+/* --- backups --- */
+
+static const struct said *look_up_pinned(struct scene *s, uint64_t txn)
+{
+    struct message m = {.serial = 900,
+                        .request.op = {.code = FS_LOOKUP, .name = bytes_from("x"), .txn = txn}};
+    s->count = 0;
+    ask(s, MEMBERS, ASK_NOW, letter(s, &s->pass, m));
+    sim_advance(s->sim, 50 * MS);
+    return find_answer(s);
+}
+
+static void test_a_pinned_state_stays(void **state)
+{
+    struct scene *s = scene_new(1, 1);
+    const struct message begin = {
+        .serial = 1,
+        .slot = 1,
+        .request.op = {.code = FS_BEGIN, .flags = FS_BEGIN_AT, .txn = 7, .state_time = UINT64_MAX}};
+    (void)state;
+    assert_int_equal(order_one(s, letter(s, &s->pass, begin), 0)->err, OK);
+    assert_int_equal(order_one(s, letter(s, &s->pass, mkdir_x(2, 0)), 0)->err, OK);
+    order_one(s, letter(s, &s->pass, begin), 0); /* a faulty leader repeats it */
+    assert_int_equal(look_up_x(s)->err, OK);
+    assert_int_equal(look_up_pinned(s, 7)->err, ERR_NOENT);
+    assert_int_equal(look_up_pinned(s, 8)->err, ERR_SNAPSHOT_GONE);
+    end_life(s, false);
+    begin_life(s);
+    assert_int_equal(look_up_pinned(s, 7)->err, ERR_SNAPSHOT_GONE);
+    scene_free(s);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -495,6 +527,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_locks_are_agreed_on),
         cmocka_unit_test(test_all_are_gone),
         cmocka_unit_test(test_answers_go),
+        cmocka_unit_test(test_a_pinned_state_stays),
         cmocka_unit_test(test_wrong_copies_are_not_taken),
         cmocka_unit_test(test_outvoted_bytes_are_replaced),
         cmocka_unit_test(test_pages_pass_deletions),

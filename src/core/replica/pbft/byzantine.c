@@ -117,6 +117,7 @@ static void tick(struct env_timer *timer)
     say_how_it_is(b);
     copy_tick(b);
     give_tick(b);
+    pinned_tick(b);
     if (!b->carrying.sheet && !b->copying && !b->stopped) {
         pool_pass_on(b);
         agree_tick(b);
@@ -305,6 +306,7 @@ static void free_all(struct byzantine *b, bool died)
     copying_free(b);
     heal_free(b, died);
     give_free(b);
+    pinned_release_all(b);
     if (died)
         replica_abandon(b->replica);
     else

@@ -421,6 +421,9 @@ static bool do_letter(struct byzantine *b, struct bytes bytes)
     request->commit_at = next_stamp(b, c->batch.time);
     request->record = record;
     request->done = executed;
+    c->denied = false;
+    if (pinned_takes(&request->op))
+        return pinned_execute(b, c->asked.session, request) && conclude(b, reads);
     request->err = may_ask(&c->asked.request.op);
     c->denied = !request->err && c->batch.full && !reads && !gives_space(&c->asked.request.op);
     if (c->denied)

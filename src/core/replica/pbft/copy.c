@@ -70,6 +70,7 @@ void copy_begin(struct byzantine *b, const char *why)
     if (b->copying)
         return;
     heal_stop(b);
+    pinned_release_all(b);
     tell_node(b, "the volume is copied from the others: %s", why);
     b->env->ops->timer_stop(b->env, &carrying->again);
     sheet_unref(carrying->sheet);

@@ -13,6 +13,7 @@ core_sources += files(
   'letter.c',
   'liar.c',
   'locks.c',
+  'pinned.c',
   'pool.c',
   'progress.c',
   'room.c',

@@ -387,6 +387,11 @@ static void read_now(struct byzantine *b, uint32_t from, const struct message *m
     take_operation(&reading->request, &reading->asked, &reading->arena);
     reading->request.op.now = b->head.time;
     reading->request.done = read_done;
+    if (pinned_takes(&reading->request.op)) {
+        if (pinned_execute(b, reading->asked.session, &reading->request))
+            read_over(reading);
+        return;
+    }
     reading->request.err = may_ask(&reading->asked.request.op);
     if (reading->request.err || replica_execute(b->replica, &reading->request))
         read_over(reading);

@@ -9,6 +9,7 @@
  *   progress.c   timeouts and retransmissions on slow links
  *   keep.c       what has to be on the disk before it is said
  *   carry.c      the batch that was decided is carried out; locks.c: so are locks on files
+ *   pinned.c     the states that backups read
  *   copy.c       a replica that lacks too much copies the volume from others; heal.c: one looks
  *                whether it has what they have; give.c: these
  *
@@ -50,6 +51,7 @@
 #include "core/replica/pbft/copying.h"
 #include "core/replica/pbft/keep.h"
 #include "core/replica/pbft/locks.h"
+#include "core/replica/pbft/pinned.h"
 #include "core/replica/pbft/pool.h"
 #include "core/replica/pbft/progress.h"
 
@@ -169,6 +171,7 @@ struct byzantine {
     uint64_t replaced;       /* objects that the others had otherwise, */
     uint32_t mended_from;    /* and from whom the last came */
     struct giving *giving;
+    struct pinned pinned[PINNED_MOST];
     bool looking;                   /* agree_look is under way */
     bool look_more;                 /* and has to look once more */
     bool was_short;                 /* when it last said how it is */
