@@ -458,8 +458,8 @@ The sections above describe *primary*. The other schemes differ as follows.
   those that read from it, and its writes are kept in a directory in the volume's root. A transaction writes at most 1 MiB.
   There are no snapshots, versions or quotas.
 - *byzantine*: only *replicas*, *failover*, *share* (*unix* or *immutable*) and *size* can be chosen. A client accepts an
-  answer that more than two thirds of the replicas give. Using the volume needs the key *tls/owner.key* from the home in
-  which it was created. There are no transactions, snapshots, versions, quotas, guests or spare replicas.
+  answer that more than two thirds of the replicas give. Using the volume needs the key *tls/owner.key* of the home in
+  which it was created, or one that the owner has added with *pactfs key create*. There are no transactions, snapshots, versions, quotas, guests or spare replicas.
 
 # CHANGING A VOLUME
 

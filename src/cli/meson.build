@@ -58,6 +58,7 @@ cli_sources += files(
   'travellers.c',
   'unmount_preview.c',
   'volume_delete.c',
+  'volume_keys.c',
   'volume_migrate.c',
   'volume_move.c',
   'volume_owner.c',

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * volume_owner.c: volumes whose replicas may lie belong to whoever has the key of the home in which
- * they were made (node/client/trust.h).
+ * they were made (node/client/home_keys.h).
  */
 #include <errno.h>
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #include "core/contract/traits.h"
 #include "io/tls/signer.h"
 #include "io/whole_file.h"
-#include "node/client/trust.h"
+#include "node/client/home_keys.h"
 
 /* Has it an owner at all? */
 static bool may_lie(const char *text, struct contract *contract)
@@ -30,7 +30,7 @@ int volume_add_owner(const char *home, const char *text, json_t *request)
     char key[2 * SIGN_KEY + 1];
     if (!may_lie(text, &contract))
         return EXIT_DONE;
-    enum err err = trust_owner(home, true, &owner, &error);
+    enum err err = home_key_default_owner(home, &owner, &error);
     if (err != OK)
         return complain_error(&error, err);
     signer_key_print(owner->key, key);
@@ -50,7 +50,7 @@ int volume_check_owner(const char *home, const char *name, const char *text, con
         return EXIT_DONE;
     enum err err = trust_check(&trust, &trusted, &error);
     if (err == OK)
-        err = trust_key(&trust, &trusted.charter, &key, &error);
+        err = home_key_any(&trust, &trusted.charter, &key, &error);
     signer_free(key);
     return err == OK ? EXIT_DONE : complain_error(&error, err);
 }

@@ -13,7 +13,7 @@
 #include "io/json.h"
 #include "io/tls/signer.h"
 #include "node/charter_json.h"
-#include "node/client/trust.h"
+#include "node/client/home_keys.h"
 
 #define REPLACE_MS 20000
 
@@ -39,21 +39,33 @@ static bool follow_plan(const json_t *plan, const json_t *on, struct charter *ch
            charter_sound(charter);
 }
 
-static int hand_in(const struct arguments *arguments, const struct trust *trust,
-                   struct signer *owner, const struct cell_home *home, const json_t *plan,
-                   const struct charter *next)
+json_t *volume_amend(const struct cell_home *home, const struct trust *trust, struct signer *owner,
+                     const struct trusted *next)
 {
-    uint8_t before[RECORD_CHARTER_MAX], after[CHARTER_AMENDED_BYTES];
-    size_t len;
-    charter_json_read(trust->said, before, &len);
-    struct bytes amended = charter_amend(owner, (struct bytes){before, len}, next, after);
+    uint8_t after[CHARTER_AMENDED_BYTES], uuid[16];
+    struct bytes amended =
+        charter_amend(owner, charter_bytes(&next->record), &next->charter, after);
     if (!amended.len)
-        return complain(
-            "too many replicas of '%s' were replaced already; copy its files to a new volume",
-            trust->name);
+        return json_refusal(ERR_LIMIT, "Too many replicas of this volume were replaced already. "
+                                       "Copy its files to a new volume.");
     json_t *request = cell_request("volume-replace", "volume", answer_text(trust->said, "uuid"));
     charter_json_add(request, amended);
-    json_t *answer = cell_ask(home, request, REPLACE_MS);
+    json_t *answer = cell_ask(home, json_incref(request), REPLACE_MS);
+    if (answer_ok(answer)) { /* this home remembers it, even if it mounts nothing */
+        struct trusted known = *next;
+        charter_uuid(owner, amended, uuid);
+        trust_follow(&(struct trust){.home = trust->home, .name = trust->name, .said = request},
+                     uuid, &known);
+        if (known.warning.text[0])
+            complain("warning: %s", known.warning.text);
+    }
+    json_decref(request);
+    return answer;
+}
+
+static int report(const struct arguments *arguments, const struct trust *trust, const json_t *plan,
+                  json_t *answer)
+{
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     json_decref(answer);
@@ -79,7 +91,7 @@ int volume_replace(const struct arguments *arguments, const struct cell_home *ho
             "replace the replica with --on first, and change the contract with a second command");
     enum err err = trust_check(&trust, &trusted, &error);
     if (err == OK)
-        err = trust_key(&trust, &trusted.charter, &owner, &error);
+        err = home_key_owner(&trust, &trusted.charter, &owner, &error);
     json_t *plan = err != OK ? NULL
                              : cell_ask(home,
                                         json_pack("{s:s, s:s, s:O}", "request", "volume-replace",
@@ -98,7 +110,7 @@ int volume_replace(const struct arguments *arguments, const struct cell_home *ho
             dry_run_report(arguments, json_incref(plan), "replace the replica on %s by one on %s",
                            answer_text(plan, "goes_name"), answer_text(plan, "comes_name"));
     else
-        code = hand_in(arguments, &trust, owner, home, plan, &trusted.charter);
+        code = report(arguments, &trust, plan, volume_amend(home, &trust, owner, &trusted));
     json_decref(plan);
     signer_free(owner);
     return code;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * charter_json.h: a charter as nodes and clients exchange it: "charter", the first record,
- * and "amendment", if there is one, and "keys", its second part, as hexadecimal digits. Earlier releases read only the first or the first two.
+ * "amendment", if there is one, and "keys", its second part, as hexadecimal digits. Earlier
+ * releases read only the first, or the first two.
  */
 #ifndef PACTFS_NODE_CHARTER_JSON_H
 #define PACTFS_NODE_CHARTER_JSON_H

@@ -39,7 +39,7 @@ sim_sources += files('control/joins.c', 'control/rescues.c', 'control/standing.c
 # the registry's members
 sim_sources += files('members/etcd.c', 'members/machine.c', 'members/system_members.c')
 # replicas that may lie
-sim_sources += files('pbft/bft_client.c', 'pbft/bft_node.c', 'pbft/system_byzantine.c')
+sim_sources += files('pbft/bft_client.c', 'pbft/bft_node.c', 'pbft/bft_owner.c', 'pbft/system_byzantine.c')
 # a group whose members tell each other of every change
 sim_sources += files('multicast/caster.c', 'multicast/judge.c', 'multicast/system_cast.c', 'multicast/table.c')
 # reference systems: the simulator and the checkers are tried on them

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""A volume of preset bft keeps its size, and its owner can replace a replica that is lost for good."""
+"""A volume of preset bft keeps its size, and can be backed up. Its owner can replace a lost replica, and revoke a lost key."""
 import errno
 import os
 import shutil
 import signal
 import subprocess
+import tempfile
 
 from harness import cell
 
@@ -19,6 +20,7 @@ class Bft(cell.Mounting):
         self.assertEqual(done.returncode, code, done.stdout)
         for word in says:
             self.assertIn(word, done.stdout)
+        return done.stdout
 
     def whole(self, *nodes):
         self.wait_for('whole replicas', lambda: all(node.ask('volume-state', volume='v').get('whole') for node in nodes))
@@ -81,6 +83,74 @@ class Bft(cell.Mounting):
             self.assertEqual(file.read(), 'before and after')
         with open(f'{a.home}/charters/{first}', 'rb') as file:
             self.assertEqual(file.read().hex(), shown['charter'] + shown['amendment'])
+
+    def test_keys_and_backups(self):
+        self.cell_of(4)
+        self.pactfs('volume', 'create', 'v', '--contract', 'bft')
+        own = self.mount(self.nodes[0]).where
+        self.back_up_while_written(own)
+        self.revoke(own)
+
+    def back_up_while_written(self, where):
+        """The writer creates file0, file1 and so on, so a consistent state has no gap."""
+        writer, target, key = cell.Writer(where), f'{self.top}/backups', f'{self.top}/backup.key'
+        with open(key, 'wb') as file:
+            file.write(os.urandom(32))
+        with open(f'{where}/large', 'wb') as file:
+            file.write(large := os.urandom(2 * MIB))
+        writer.start()
+        self.addCleanup(writer.ended.set)
+        for says in ('everything', 'what has changed'):
+            count = len(writer.acknowledged) + 3
+            self.wait_for('the writer goes on', lambda least=count: len(writer.acknowledged) >= least)
+            self.pactfs('backup', 'create', 'v', target, '--key', key, says=[says])
+        writer.ended.set()
+        writer.join()
+        self.assertEqual(writer.errors, [])
+        self.pactfs('backup', 'verify', target, '--key', key, says=['2 backups'])
+        restored = f'{self.top}/restored'
+        self.addCleanup(cell.detach, restored)
+        self.pactfs('backup', 'restore', target, restored, '--key', key, '--create', 'w')
+        self.assertIn('charter', self.good(self.nodes[0], 'volume-show', volume='w'))
+        names = set(os.listdir(restored)) - {'large'}
+        self.assertGreaterEqual(len(names), count)
+        self.assertEqual(names, {f'file{i}' for i in range(len(names))})
+        with open(f'{restored}/large', 'rb') as file:
+            self.assertEqual(file.read(), large)
+        self.pactfs('umount', restored)
+
+    def usable(self, where):
+        try:
+            os.rmdir(tempfile.mkdtemp(dir=where))
+        except OSError as error:
+            self.assertIn(error.errno, (errno.EACCES, errno.EIO))
+            return False
+        return True
+
+    def revoke(self, own):
+        """b has a key of its own, and c a copy of the owner's."""
+        a, b, c, d = self.nodes
+        keys = [self.pactfs('key', 'show', at=at).strip() for at in range(3)]
+        self.pactfs('mount', 'v', f'{self.top}/refused', at=1, code=1, says=[f'pactfs key create v NAME {keys[1]}'])
+        self.pactfs('key', 'create', 'v', 'b', keys[1][1:], code=1, says=['64 hexadecimal'])
+        self.pactfs('key', 'create', 'v', 'b', keys[1])
+        self.pactfs('key', 'create', 'v', 'other', keys[0], at=1, code=1, says=['key of its owner'])
+        shutil.copy(f'{a.home}/tls/owner.key', f'{c.home}/tls')
+        added, copied = self.mount(b).where, self.mount(c).where
+        self.assertTrue(self.usable(added) and self.usable(copied))
+
+        d.end(signal.SIGKILL)
+        self.pactfs('key', 'rotate', 'v', says=['replica on d has not confirmed', 'pactfs key rotate w', keys[1]])
+        self.wait_for('the copy is refused', lambda: not self.usable(copied))
+        self.assertTrue(self.usable(own) and self.usable(added))
+        self.pactfs('key', 'rotate', 'v', at=2, code=1, says=['has been revoked'])
+        self.assertTrue(self.usable(self.mount(a, 'w').where))
+
+        self.pactfs('key', 'create', 'v', 'c', keys[2])
+        self.pactfs('key', 'revoke', 'v', 'b')
+        self.wait_for('the mounts follow', lambda: self.usable(copied) and not self.usable(added))
+        self.assertRaises(PermissionError, os.listdir, added)
+        self.assertNotIn(keys[1], self.pactfs('key', 'list', 'v', at=1, says=[keys[2]]))
 
 
 if __name__ == '__main__':

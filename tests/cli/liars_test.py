@@ -59,10 +59,18 @@ class Liars(demo_test.Shown):
             for i in range(4):
                 self.write(f'file{i}', f'written while {node} lies')
             self.read('before', 'by all of them')
+            self.back_up(node)
             self.demo('heal')
         liars = {one['node'] for one in self.see('alpha').get('liars', [])}
         self.assertTrue(liars)  # of those that led while they lied there are proofs
         self.assertIn('FAULTY', self.good('volume', 'show', 'demo', '--home', os.path.join(self.dir, 'alpha')))
+
+    def back_up(self, liar):
+        home, target, restored = ('--home', os.path.join(self.dir, 'alpha')), f'{self.top}/backups', f'{self.top}/restored{liar}'
+        self.good('backup', 'create', 'demo', target, *home)
+        self.good('backup', 'restore', target, restored, '--only', 'file3', *home)
+        with open(os.path.join(restored, 'file3'), encoding='utf-8') as file:
+            self.assertEqual(file.read().strip(), f'written while {liar} lies')
 
     def one_is_killed(self):
         self.demo('kill', '2')

@@ -382,6 +382,10 @@ LAZY = (
 )
 # Of replicas that may lie, and their clients (tests/unit/pbft).
 BYZANTINE = (
+    'revocation_forgotten',
+    'revocation_untold',
+    'revoked_pass_cached',
+    'prepared_judged_again',
     'pin_ignored',
     'former_owner_amends',
     'believes_too_few',

@@ -12,6 +12,7 @@ cli_sources += files(
   'hoard.c',
   'index.c',
   'job.c',
+  'key.c',
   'kubernetes.c',
   'monitoring.c',
   'mount.c',

@@ -165,6 +165,19 @@ static enum err check_place(struct amendment *amendment, struct record_volume re
     return places_have_slots(plane, &record, &amendment->why);
 }
 
+static enum err check_keys(struct amendment *amendment, const struct charter *before)
+{
+    const struct charter *next = &amendment->charter;
+    INVARIANT(next->epoch == before->epoch + 1);
+    if (!charter_succeeds(next, before)) /* AM3 */
+        return err_say(&amendment->why, ERR_PERM,
+                       "The amendment is signed with a revoked key, or by a release that does not "
+                       "know the volume's keys. Make it in the owner's home, with this release.");
+    return next->has_keys ? places_all_have(&amendment->edit.plane->catalog, WIRE_FEATURE_BFT_KEYS,
+                                            &amendment->why) /* AM4 */
+                          : OK;
+}
+
 enum err amendment_make(struct edit *edit)
 {
     struct amendment *amendment = (struct amendment *)edit;
@@ -177,6 +190,9 @@ enum err amendment_make(struct edit *edit)
     if (!volume || charter_decode(volume->record.charter, &before) != OK ||
         before.epoch + 1 != amendment->charter.epoch) /* AM3 */
         return ERR_CONFLICT;
+    enum err refused = check_keys(amendment, &before);
+    if (refused != OK)
+        return refused;
     struct record_volume record = volume->record;
     record.charter = (struct bytes){amendment->bytes, amendment->len};
     record.replica_count = on.count;

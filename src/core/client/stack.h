@@ -19,8 +19,8 @@
 
 struct stack_options {
     struct volume_options volume; /* with all that the caller adds to `client` */
-    /* With volume.jury: the client's key, which outlives it; a key of the charter, which signs its pass; the replicas. A
-     * journal's session is resumed only with the same key. */
+    /* With volume.jury: the client's key, which outlives it; a key of the charter, which signs its
+     * pass; the replicas. A journal's session is resumed only with the same key. */
     struct signer *signer, *owner;
     const struct charter *charter;
     /* Sees each message that the session gets, with volume.client.ctx. May be NULL. */

@@ -46,7 +46,8 @@ static void say_rest(struct speaker *s, const struct contract *c)
         "Any %u of the %u replicas may be lost or compromised without losing or altering an "
         "acknowledged change. With more, nothing is guaranteed.",
         f, c->replicas);
-    say(s, "The holder of the owner's key has full access. Root on a client has that client's "
+    say(s, "The owner's key, and the keys that the owner adds, give full access. Root on a client "
+           "has that client's "
            "access; root on a replica's machine can read all files.");
     say(s, "Deleting a file deletes it on all replicas: keep backups.");
     s->topic = EXPLAIN_PARTITION;

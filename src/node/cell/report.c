@@ -622,6 +622,8 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
     json_object_set_new(json, "registry", json_boolean(registry_trouble(cell)[0] == '\0'));
     if (host_manager(volume))
         json_object_set_new(json, "generation", json_number(volume->host->lineage.view.number));
+    if (host_manager(volume) && volume->host->charter.epoch)
+        json_object_set_new(json, "charter_epoch", json_number(volume->host->charter.epoch));
     if (host_trouble(volume)[0])
         json_object_set_new(json, "trouble", json_string(host_trouble(volume)));
     if (volume->host && cell->home_disk.read_only)

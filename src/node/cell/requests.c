@@ -260,8 +260,11 @@ static const struct row rows[] = {
     {{"volume-release", SINCE_0_3, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_release},
     {{"volume-replace", SINCE_0_3, REQUEST_ONCE,
-      {NEEDS(TEXT, "volume"), MAY(LIST, "on"), MAY(TEXT, "charter"), MAY(TEXT, "amendment")}},
+      {NEEDS(TEXT, "volume"), MAY(LIST, "on"), MAY(TEXT, "charter"), MAY(TEXT, "amendment"),
+       MAY(TEXT, "keys")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_replace},
+    {{"volume-epochs", SINCE_0_5, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_epochs},
     {{"replica-key", SINCE_0_2, REQUEST_REPEATABLE, {MAY(TEXT, "volume")}},
      GATE_NODE, AT_ONCE, request_replica_key},
 

@@ -54,6 +54,7 @@ void request_hand_over(struct ask *ask);
 void request_replica_key(struct ask *ask);
 
 /* replace.c */
+void request_volume_epochs(struct ask *ask);
 void request_volume_replace(struct ask *ask);
 
 /* rescue.c */

@@ -15,9 +15,9 @@
 #include "io/json.h"
 #include "io/tls/signer.h"
 #include "node/cell/machines/discovery.h"
+#include "node/client/home_keys.h"
 #include "node/client/proof.h"
 #include "node/client/seen_file.h"
-#include "node/client/trust.h"
 #include "node/journal.h"
 
 #define GRACE_MS   500u
@@ -231,8 +231,8 @@ static enum err believe(struct connection *connection, const json_t *answer)
     if (connection->trusted.warning.text[0])
         connection_say(connection, "%s", connection->trusted.warning.text);
     signer_free(connection->home_key);
-    return trust_key(&trust, &connection->trusted.charter, &connection->home_key,
-                     &connection->error);
+    return home_key_any(&trust, &connection->trusted.charter, &connection->home_key,
+                        &connection->error);
 }
 
 /* Without a key it looks for one each time: the user may have copied it here. */
@@ -255,7 +255,7 @@ void connection_amend(struct connection *connection, const json_t *answer)
         connection->home_key = NULL;
     }
     if (!connection->home_key &&
-        trust_key(&trust, &trusted->charter, &connection->home_key, &why) != OK && amended)
+        home_key_any(&trust, &trusted->charter, &connection->home_key, &why) != OK && amended)
         connection_say(connection, "%s", why.text);
     if (amended)
         connection_say(connection, "the replicas or keys of the volume have changed (amendment %u)",

@@ -25,33 +25,6 @@
 #define NOTED    "trusted.json"
 #define CHARTERS "charters"
 
-enum err trust_owner(const char *home, bool make, struct signer **out, struct store_error *error)
-{
-    char dir[HOME_PATH_MAX + 8];
-    snprintf(dir, sizeof dir, "%s/tls", home);
-    return signer_open(dir, "owner", make, out, error);
-}
-
-enum err trust_key(const struct trust *trust, const struct charter *charter, struct signer **out,
-                   struct store_error *error)
-{
-    *out = NULL;
-    if (trust_owner(trust->home, false, out, error) != OK)
-        return err_say(
-            error, ERR_PERM,
-            "Only machines with the key of its owner may use the volume '%s'. Copy tls/owner.key "
-            "from the home in which the volume was created to %.300s/tls/.",
-            trust->name, trust->home);
-    if (charter_has_key(charter, (*out)->key))
-        return OK;
-    signer_free(*out);
-    *out = NULL;
-    return err_say(error, ERR_PERM,
-                   "The volume '%s' has another owner than the key in %.300s/tls/owner.key. "
-                   "Copy that file from the home in which the volume was created.",
-                   trust->name, trust->home);
-}
-
 /* --- what was noted --- */
 
 static void noted_path(const struct trust *trust, char path[HOME_PATH_MAX + 32])

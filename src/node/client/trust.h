@@ -3,7 +3,6 @@
  * trust.h: what this machine knows by itself of volumes whose replicas may lie, so that the cell
  * and its registry are believed nothing but addresses.
  *
- *     HOME/tls/owner.key    whoever has it may use the volumes that were made with it
  *     HOME/trusted.json     {"NAME": "UUID"}: which volume it is that this machine knows by a name
  *     HOME/charters/UUID    the newest amended charter that this machine has seen of that volume
  *
@@ -18,9 +17,6 @@
 #include "core/contract/contract.h"
 #include "core/replica/pbft/charter.h"
 #include "core/store/store.h"
-
-/* The key of HOME's owner, which is made when `make` says so. An error with a sentence. */
-enum err trust_owner(const char *home, bool make, struct signer **out, struct store_error *error);
 
 struct trust {
     const char *home, *name; /* `name`: what a person calls the volume */
@@ -40,9 +36,6 @@ struct trusted {
 enum err trust_check(const struct trust *trust, struct trusted *out, struct store_error *error);
 /* For a later answer about the same volume. True: the charter in *trusted has a successor now. */
 bool trust_follow(const struct trust *trust, const uint8_t volume[16], struct trusted *trusted);
-/* The key with which this home may use the volume. PERM, with what to do: it has none. */
-enum err trust_key(const struct trust *trust, const struct charter *charter, struct signer **out,
-                   struct store_error *error);
 /* This machine has renamed the volume to trust->name. Only `home` and `name` are read. */
 enum err trust_rename(const struct trust *trust, const char *uuid, struct store_error *error);
 

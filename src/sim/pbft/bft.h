@@ -6,6 +6,7 @@
  *   system_byzantine.c  as a run sees it: options, faults, what is looked at in the end
  *   bft_node.c          the life of a replica
  *   bft_client.c        clients
+ *   bft_owner.c         revoked keys and backups
  *
  * Law
  *   BFT1  No client ever believes what no order of all requests explains, whatever f replicas do.
@@ -30,6 +31,7 @@
 #define BFT_PATH  "/volume"
 
 struct bft;
+struct bft_owner;
 
 struct bft_node {
     struct bft *bft;
@@ -56,8 +58,9 @@ struct bft_client {
     struct net *net;
     struct signer *signer;
     struct client_stack stack;
-    struct share *share; /* or NULL */
-    struct arena arena;  /* of the message that is delivered */
+    struct share *share;      /* or NULL */
+    struct arena arena;       /* of the message that is delivered */
+    uint64_t correct_answers; /* from replicas that do not lie */
 };
 
 struct bft {
@@ -75,8 +78,9 @@ struct bft {
     struct bft_node nodes[GROUP_MAX];
     struct sim_homes homes;
     struct bft_client clients[SCENARIO_CLIENTS_MAX];
-    uint64_t inos;   /* numbers given to trees */
-    uint64_t newest; /* the last stamp that all had */
+    struct bft_owner *owner; /* or NULL */
+    uint64_t inos;           /* numbers given to trees */
+    uint64_t newest;         /* the last stamp that all had */
     const char *unrest;
     bool gave_up;
 };
@@ -107,11 +111,18 @@ static inline bool bft_node_lies(const struct bft_node *node)
 }
 
 /* --- bft_client.c --- */
-void bft_client_begin(struct bft *bft, uint32_t index);
+void bft_client_begin(struct bft *bft, struct bft_client *client, uint32_t index);
 void bft_client_end(struct bft_client *client);
 void bft_submit(struct system *system, uint32_t client, uint32_t txn, bool durable);
 void bft_give_up(struct system *system);
 /* Runs a request of the system's own to its end. */
 enum err bft_do(void *bft, struct request *request);
+
+/* --- bft_owner.c --- */
+void bft_owner_begin(struct bft *bft);
+void bft_owner_stop(struct bft *bft); /* it begins nothing new */
+void bft_owner_inspect(struct bft *bft);
+void bft_owner_end(struct bft *bft);
+struct bytes bft_charter_for(const struct bft_node *node); /* as the registry shows it */
 
 #endif

@@ -118,6 +118,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     struct bft_client *client = ctx;
     struct message message;
     arena_reset(&client->arena);
+    client->correct_answers += from - BFT_FIRST >= client->bft->liars;
     if (wire_decode(bytes, &client->arena, &message) == OK)
         stack_deliver(&client->stack, from, &message);
 }
@@ -138,9 +139,8 @@ static void on_begun(void *ctx, enum err err)
         run_broken(bft_run(client->bft), "start", "a client gets no session: %s", err_name(err));
 }
 
-void bft_client_begin(struct bft *bft, uint32_t index)
+void bft_client_begin(struct bft *bft, struct bft_client *client, uint32_t index)
 {
-    struct bft_client *client = &bft->clients[index];
     struct remote_options options = bft->options.client;
     uint32_t nodes[GROUP_MAX];
     client->bft = bft;

@@ -222,7 +222,7 @@ static enum err open_all(struct bft_node *node, struct store_error *error)
         .ctx = node,
         .guard = home_start(&node->home, node->env, node->store),
         .signer = node->signer,
-        .charter = bft->record_bytes,
+        .charter = bft_charter_for(node),
     };
     err = byzantine_scheme.make(&options, node->store, &node->manager);
     if (!err)

@@ -5,6 +5,7 @@
  *
  * Options  liars        so many of the replicas lie, at most f
  *          lies         in which ways: the sum of the numbers in core/replica/pbft/liar.h; 255
+ *          owner        1: the owner rotates its key and reads pinned states (bft_owner.c)
  *          failover-ms  of the contract; 1000 where the scenario has none
  *          pad, segment-bytes, overlay-bytes, replay-bytes, unsynced-ms   as of the system volume
  */
@@ -37,14 +38,14 @@ static const char *refuses(const struct scenario *s)
 {
     static const char *const keys[] = {"liars",        "lies",          "failover-ms",
                                        "pad",          "segment-bytes", "overlay-bytes",
-                                       "replay-bytes", "unsynced-ms"};
+                                       "replay-bytes", "unsynced-ms",   "owner"};
     for (uint32_t i = 0; i < s->option_count; i++) {
         size_t k = 0;
         while (k < sizeof keys / sizeof *keys && strcmp(keys[k], s->options[i].key) != 0)
             k++;
         if (k == sizeof keys / sizeof *keys || option(s, keys[k], 0) != option(s, keys[k], 1))
             return "its options are numbers: liars, lies, failover-ms, pad, segment-bytes, "
-                   "overlay-bytes, replay-bytes, unsynced-ms";
+                   "overlay-bytes, replay-bytes, unsynced-ms, owner";
     }
     if (s->nodes % 3 != 1 || s->nodes < 4 || s->nodes > GROUP_MAX)
         return "it has 3f + 1 nodes: nodes = 4, 7, 10, 13 or 16";
@@ -52,7 +53,7 @@ static const char *refuses(const struct scenario *s)
         return "fewer than a third of the nodes may lie: liars";
     if (s->acts > 1 || s->workload == WORKLOAD_BANK)
         return "it has no transactions: acts = 1";
-    if (s->nodes + s->clients > 62)
+    if (s->nodes + s->clients + (option(s, "owner", 0) ? 2 : 0) > 62)
         return "nodes and clients together are at most 62";
     if (s->inspect & (INSPECT_SCRUB | INSPECT_REBUILD))
         return "of check, leave out scrub and rebuild";
@@ -118,6 +119,7 @@ static void free_all(struct system *system)
         bft_node_free(&bft->nodes[i]);
     for (uint32_t i = 0; i < bft->client_count; i++)
         bft_client_end(&bft->clients[i]);
+    bft_owner_end(bft);
     acts_end(&bft->acts);
     bft_homes_end(bft);
     free(bft);
@@ -157,9 +159,11 @@ static struct system *make(struct run *run)
         bft_node_begin(bft, i);
     }
     for (uint32_t i = 0; i < bft->client_count; i++)
-        bft_client_begin(bft, i);
+        bft_client_begin(bft, &bft->clients[i], i);
     if (!run->result->broken)
         acts_make_files(&bft->acts, bft_do, bft);
+    if (option(s, "owner", 0))
+        bft_owner_begin(bft);
     return &bft->system;
 }
 
@@ -259,6 +263,7 @@ static const char *unrest(struct bft *bft)
 static bool at_rest(struct system *system)
 {
     struct bft *bft = of(system);
+    bft_owner_stop(bft);
     const char *why = unrest(bft);
     if (why && why != bft->unrest)
         run_say(system->run, "run", "not at rest: %s", why);
@@ -316,6 +321,8 @@ static void inspect(struct system *system)
     struct bft *bft = of(system);
     struct run *run = system->run;
     uint64_t digest = 0;
+    if (bft->owner)
+        bft_owner_inspect(bft);
     if ((run->scenario->inspect & INSPECT_STRUCTURE) && !run->result->broken)
         sim_advance(run->sim, ORPHANS_NS);
     if (!last_change(bft) || !rest(bft))

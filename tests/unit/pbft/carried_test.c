@@ -512,6 +512,83 @@ static void test_a_pinned_state_stays(void **state)
     scene_free(s);
 }
 
+/* --- revoked keys --- */
+
+/* The charter after a rotation of the owner's key; `pass` is the client's, by the new owner. */
+static struct bytes rotated(struct scene *s, uint8_t into[CHARTER_AMENDED_BYTES], struct pass *pass)
+{
+    struct signer *heir = sim_signer_new(WORLD, 30);
+    struct charter next = s->charter;
+    next.epoch = 1;
+    assert_true(charter_rotate(&next, s->administrator, s->identity.uuid, heir->key));
+    struct bytes amended = charter_amend(heir, s->record_bytes, &next, into);
+    pass_sign(heir, s->identity.uuid, s->client->key, pass);
+    free(heir);
+    return amended;
+}
+
+/* BM1, BM2. The registry of the scene never has the amendment. */
+static void test_a_revoked_key_stays_revoked(void **state)
+{
+    struct scene *s = scene_new(1, 1);
+    uint8_t bytes[CHARTER_AMENDED_BYTES];
+    struct pass next;
+    (void)state;
+    assert_non_null(look_up_x(s));
+    tell_state(s, 0, STATE_CHARTER, rotated(s, bytes, &next));
+    assert_int_not_equal(count_asked(s, STATE_CHARTER), 0);
+    assert_null(look_up_x(s));
+    sim_advance(s->sim, 5000 * MS);
+    end_life(s, true);
+    begin_life(s);
+    tell_state(s, 0, STATE_CHARTER, s->record_bytes);
+    assert_null(look_up_x(s));
+    struct bytes wanted = letter(s, &s->pass, mkdir_x(1, 0));
+    struct sheet *sheet = batch_at(s, 0, 0, &wanted, 1);
+    decide(s, sheet); /* BM3: the others took it before the revocation */
+    assert_int_equal(look_up_by(s, &next)->err, OK);
+    sheet_unref(sheet);
+    scene_free(s);
+}
+
+/* BM3: else no later round could succeed. */
+static void test_a_prepared_batch_outlives_its_key(void **state)
+{
+    static const uint32_t others[] = {0, 2, 3};
+    struct scene *s = scene_new(1, 1);
+    uint8_t bytes[CHARTER_AMENDED_BYTES], body[VOTE_BYTES + 2 * CERTIFICATE_BYTES];
+    struct pass next;
+    struct bytes wanted = letter(s, &s->pass, mkdir_x(1, 0));
+    struct sheet *sheet = batch_at(s, 0, 0, &wanted, 1);
+    (void)state;
+    tell_state(s, 0, STATE_CHARTER, rotated(s, bytes, &next));
+    propose(s, 0, 0, sheet, NULL);
+    assert_null(find(s, VOTE_PREPARE, 0, NULL));
+
+    struct certificate changes = {.count = 3},
+                       prepared = votes_of(s, VOTE_PREPARE, 0, sheet, others);
+    for (uint32_t i = 0; i < 3; i++) {
+        say_change(s, others[i], 2, sheet);
+        changes.votes[i] = vote_of(s, others[i], VOTE_CHANGE, 2, sheet);
+        changes.votes[i].prepared = 1;
+        vote_sign(&(struct voters){&s->charter, s->signers[others[i]], s->identity.uuid},
+                  &changes.votes[i]);
+    }
+    struct cursor c = cursor_over(body, sizeof body);
+    const struct vote proposal = vote_of(s, 2, VOTE_PROPOSE, 2, sheet);
+    vote_put(&c, &proposal);
+    certificate_put(&c, &changes);
+    certificate_put(&c, &prepared);
+    speak(s, 2,
+          &(struct message){.kind = MESSAGE_PBFT_PROPOSE,
+                            .body = {body, sizeof body - cursor_left(&c)}},
+          (struct bytes){sheet->bytes, sheet->len});
+    sim_advance(s->sim, 100 * MS);
+    assert_non_null(find(s, VOTE_PREPARE, 2, sheet->digest));
+    sheet_unref(sheet);
+    scene_free(s);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -527,6 +604,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_locks_are_agreed_on),
         cmocka_unit_test(test_all_are_gone),
         cmocka_unit_test(test_answers_go),
+        cmocka_unit_test(test_a_revoked_key_stays_revoked),
+        cmocka_unit_test(test_a_prepared_batch_outlives_its_key),
         cmocka_unit_test(test_a_pinned_state_stays),
         cmocka_unit_test(test_wrong_copies_are_not_taken),
         cmocka_unit_test(test_outvoted_bytes_are_replaced),

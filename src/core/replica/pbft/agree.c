@@ -253,7 +253,7 @@ static bool fits(struct byzantine *b, uint32_t leader)
     bool anew, good = heard->proposed && batch_read(heard->proposed, batch) == OK &&
                       batch->height == height_next(b) && is_justified(b, heard, &anew) &&
                       (!anew || is_fresh(b, batch, &heard->votes[VOTE_PROPOSE])) &&
-                      items_hold(b, batch);
+                      ((!anew && !MUTANT(prepared_judged_again)) || items_hold(b, batch)); /* BM3 */
     free(batch);
     return good;
 }

@@ -91,6 +91,8 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
     case MESSAGE_PBFT_STATE:
         if (m->pbft_state.step < STATE_ANSWERS)
             give_hear(b, from, m);
+        else if (m->pbft_state.step == STATE_CHARTER)
+            amended_hear(b, from, m);
         else
             copy_hear(b, from, m);
         break;
@@ -117,6 +119,7 @@ static void tick(struct env_timer *timer)
     say_how_it_is(b);
     copy_tick(b);
     give_tick(b);
+    amended_tick(b);
     pinned_tick(b);
     if (!b->carrying.sheet && !b->copying && !b->stopped) {
         pool_pass_on(b);
@@ -191,18 +194,14 @@ static void begin(struct env_timer *timer)
 /* The charter is the volume's; the registry may say what it likes. */
 static enum err look_at_charter(struct byzantine *b)
 {
-    uint8_t uuid[16];
     const struct store_identity *identity = b->options.identity;
-    enum err err = charter_decode(b->options.charter, &b->charter);
+    enum err err = amended_load(b);
     if (err)
         return err;
-    charter_uuid(b->options.signer, b->options.charter, uuid);
     b->self = charter_find(&b->charter, b->options.net->self);
-    bool right = charter_authentic(b->options.signer, b->options.charter) &&
-                 memcmp(uuid, identity->uuid, sizeof uuid) == 0 &&
-                 identity->salt == b->charter.salt && b->self != CHARTER_NOBODY &&
+    bool right = identity->salt == b->charter.salt && b->self != CHARTER_NOBODY &&
                  memcmp(b->charter.members[b->self].key, b->options.signer->key, SIGN_KEY) == 0;
-    memcpy(b->volume, uuid, sizeof uuid);
+    memcpy(b->volume, identity->uuid, sizeof b->volume);
     return right ? OK : ERR_CONTRACT;
 }
 

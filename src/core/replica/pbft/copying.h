@@ -94,6 +94,7 @@ enum state_kind {
     STATE_ENTRIES,              /* end: there are no more; payload: a page */
     STATE_OBJECTS,              /* payload: forms, each behind its length */
     STATE_GONE,                 /* a batch that was wanted is not there any more */
+    STATE_CHARTER,              /* unasked; payload: the sender's charter (amended.c) */
 };
 
 void copy_begin(struct byzantine *b, const char *why);

@@ -1,5 +1,6 @@
 core_sources += files(
   'agree.c',
+  'amended.c',
   'batch.c',
   'byzantine.c',
   'carry.c',

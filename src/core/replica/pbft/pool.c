@@ -526,3 +526,10 @@ void pool_drop_all(struct byzantine *b)
     while (b->pool)
         take_out(b, &b->pool);
 }
+
+void pool_forget_clients(struct byzantine *b)
+{
+    pool_drop_all(b);
+    memset(b->passes, 0, sizeof b->passes);
+    memset(b->readers, 0, sizeof b->readers);
+}

@@ -62,6 +62,8 @@ enum err may_ask(const struct fs_op *op);
 void take_operation(struct request *request, const struct message *asked, struct arena *arena);
 void pool_add_proof(struct byzantine *b, const struct vote *a, const struct vote *other);
 void pool_drop_all(struct byzantine *b);
+/* The keys have changed: forgets all that was verified with the old ones. Clients ask again. */
+void pool_forget_clients(struct byzantine *b);
 /* Sends it to the client with that session, if its machine is still known. */
 void tell_readers(struct byzantine *b, uint64_t session, const struct message *m);
 void reads_abandon(struct byzantine *b);

@@ -10,6 +10,7 @@
  *   keep.c       what has to be on the disk before it is said
  *   carry.c      the batch that was decided is carried out; locks.c: so are locks on files
  *   pinned.c     the states that backups read
+ *   amended.c    the newest charter, and so the keys that are revoked
  *   copy.c       a replica that lacks too much copies the volume from others; heal.c: one looks
  *                whether it has what they have; give.c: these
  *
@@ -46,6 +47,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mutants_byzantine.h"
+#include "core/replica/pbft/amended.h"
 #include "core/replica/pbft/batch.h"
 #include "core/replica/pbft/byzantine.h"
 #include "core/replica/pbft/copying.h"
@@ -124,6 +126,7 @@ struct byzantine {
     struct replica *replica;
     struct timing timing;
     struct charter charter;
+    struct amended amended;
     struct voters voters;
     uint8_t volume[16];
     uint32_t self; /* place in the charter */

@@ -300,7 +300,7 @@ static struct net *speaks_by(struct host *host)
                                    .net = host_net(host),
                                    .signer = host->signer,
                                    .charter = &host->charter};
-    if (!corrupt_may(cell) || charter_decode(host->volume->record.charter, &host->charter) != OK)
+    if (charter_decode(host->volume->record.charter, &host->charter) != OK || !corrupt_may(cell))
         return host_net(host);
     memcpy(options.volume, host->volume->record.identity.uuid, sizeof options.volume);
     host->liar = liar_new(&options);
