@@ -41,7 +41,6 @@
 #ifndef PACTFS_BYZANTINE_LETTER_H
 #define PACTFS_BYZANTINE_LETTER_H
 
-#include "core/fs/snapshots.h"
 #include "core/replica/pbft/charter.h"
 #include "core/wire/message.h"
 
@@ -104,7 +103,7 @@ bool letter_only_reads(const struct fs_op *op);
 /* It reads the state that a backup has pinned: LT5. */
 static inline bool letter_reads_pinned(const struct fs_op *op)
 {
-    return op->txn && !(op->txn & FS_TXN_SNAPSHOT) && fs_only_reads(op) && op->code != FS_LOCK;
+    return op->txn && fs_only_reads(op) && op->code != FS_LOCK;
 }
 /* The client is still there, and wants to keep its locks: a lock of no file given back. */
 static inline bool letter_renews(const struct fs_op *op)
