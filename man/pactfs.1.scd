@@ -260,6 +260,34 @@ See _docs/guides/access.md_.
 	*--dry-run*
 		show what would happen, and change nothing
 
+## key
+
+Add and revoke the keys that may use a bft volume.
+See _docs/guides/byzantine.md_.
+
+*pactfs key list* _VOLUME_
+	List the public keys that may use a bft volume.
+
+*pactfs key show*
+	Show this machine's public key, for pactfs key create.
+
+*pactfs key create* _VOLUME_ _NAME_ _PUBLIC_-_KEY_
+	Let a machine's key use a bft volume. Run it on the owner's machine. PUBLIC-KEY is what pactfs key show prints on the other machine. That machine can use all files, but cannot add or revoke keys.
+
+*pactfs key delete* _VOLUME_ _NAME_
+	Revoke a machine's key, also for its running mounts. Run it on the owner's machine.
+
+	Also spelled: key revoke.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs key rotate* _VOLUME_
+	Replace the owner's key, and revoke all copies of the old one. Run it on the owner's machine. Machines with keys of their own go on; those with a copy of tls/owner.key lose access until you add their keys.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
 ## volume
 
 Create, change, move and delete a cell's file systems.

@@ -71,10 +71,11 @@ static bool begins_with_any(const char *words, const char *const *commands)
 /* For another machine, with a home of its own. */
 static bool is_elsewhere(const char *words)
 {
-    static const char *const joins[] = {"join", "cell join", "node join", NULL};
+    static const char *const always[] = {"join",       "cell join", "node join",
+                                         "key create", "key show",  NULL};
     static const char *const invites[] = {"invite", "cell invite", "invitation create",
                                           "node create", NULL};
-    return begins_with_any(words, joins) || (begins_with_any(words, invites) && !invites_here);
+    return begins_with_any(words, always) || (begins_with_any(words, invites) && !invites_here);
 }
 
 /* What is missing behind the command's name at `word`, of `len` letters. */

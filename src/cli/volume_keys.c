@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "admin/dry_run.h"
+#include "admin/hint.h"
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
@@ -293,13 +294,13 @@ static int revoke_client(struct keys *keys)
     code = code == EXIT_DONE ? hand_in(keys) : code;
     code = code == EXIT_DONE ? confirm(keys) : code;
     if (code == EXIT_DONE && !wants_json(keys))
-        printf("The key '%s' is revoked for the volume '%s'.\n"
-               "If that machine had a copy of the owner's key, also run: pactfs key rotate %s\n",
-               name, volume, volume);
+        say_hint("The key '%s' is revoked for the volume '%s'.\n"
+                 "If that machine had a copy of the owner's key, also run: pactfs key rotate %s\n",
+                 name, volume, volume);
     return code;
 }
 
-int key_delete(const struct arguments *arguments)
+int key_revoke(const struct arguments *arguments)
 {
     return with_keys(arguments, revoke_client);
 }

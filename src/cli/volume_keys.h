@@ -10,7 +10,7 @@
 int key_list(const struct arguments *arguments);
 int key_show(const struct arguments *arguments);
 int key_create(const struct arguments *arguments);
-int key_delete(const struct arguments *arguments);
+int key_revoke(const struct arguments *arguments);
 int key_rotate(const struct arguments *arguments);
 
 #endif

@@ -140,7 +140,7 @@ class Bft(cell.Mounting):
         self.assertTrue(self.usable(added) and self.usable(copied))
 
         d.end(signal.SIGKILL)
-        self.pactfs('key', 'rotate', 'v', says=['replica on d has not confirmed', 'pactfs key rotate w', keys[1]])
+        self.pactfs('key', 'rotate', 'v', says=['replica on d has not confirmed', "still owns the volume 'w'", keys[1]])
         self.wait_for('the copy is refused', lambda: not self.usable(copied))
         self.assertTrue(self.usable(own) and self.usable(added))
         self.pactfs('key', 'rotate', 'v', at=2, code=1, says=['has been revoked'])

@@ -27,7 +27,7 @@ ALLOWED = {
         'node/mount/edition_files.c': 1},
     'a home or file whose creation did not finish': {
         'io/nofollow.c': 1, 'io/whole_file.c': 1, 'node/cell/machines/join.c': 2, 'node/cell/machines/setup.c': 7,
-        'node/client/seen_file.c': 1, 'node/home.c': 6},
+        'node/client/home_keys.c': 2, 'node/client/seen_file.c': 1, 'node/home.c': 6},
     'sockets, markers, hints and temporary certificates': {
         'node/cell/volumes/scrub.c': 1,
         'io/control/control.c': 2, 'node/cell/machines/clones.c': 1, 'node/cell/machines/former.c': 1, 'node/cell/migration/link.c': 1,
