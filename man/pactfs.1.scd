@@ -274,10 +274,10 @@ See _docs/guides/byzantine.md_.
 *pactfs key create* _VOLUME_ _NAME_ _PUBLIC_-_KEY_
 	Let a machine's key use a bft volume. Run it on the owner's machine. PUBLIC-KEY is what pactfs key show prints on the other machine. That machine can use all files, but cannot add or revoke keys.
 
-*pactfs key delete* _VOLUME_ _NAME_
+*pactfs key revoke* _VOLUME_ _NAME_
 	Revoke a machine's key, also for its running mounts. Run it on the owner's machine.
 
-	Also spelled: key revoke.
+	Also spelled: key delete.
 
 	*--dry-run*
 		show what would happen, and change nothing
