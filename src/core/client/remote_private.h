@@ -6,6 +6,7 @@
  *   slots.c      requests: waiting for a slot, in one, sent, sent again, finished
  *   session.c    the session, and the inodes that it holds
  *   locks.c      locks of the programs here
+ *   unstable.c   unsynced changes of locked files, which are sent again after a lapse
  *   routing/     views (locate.h), and whom to ask (route.h)
  *   journal/     what outlives the process, or a suspension of the session
  *   direct/      data that bypasses the primary
@@ -31,6 +32,7 @@
 #include "core/client/session/drain.h"
 #include "core/client/session/locks.h"
 #include "core/client/session/remote.h"
+#include "core/client/session/unstable.h"
 
 #define BACKOFF_MAX  4u /* the wait for an answer doubles this many times */
 #define SLOT_TOUCHED 4u
@@ -77,6 +79,7 @@ struct slot {
     /* journal/restart.c */
     struct unsent_entry *reserved; /* it has no request, and is not free either */
     bool inherited;                /* the last process has sent its request */
+    bool probes;                   /* unstable.c: it only asks whether it was made before a lapse */
     /* leases.c */
     uint64_t first_ns; /* when it was first sent */
     uint64_t touched[SLOT_TOUCHED];
@@ -144,6 +147,7 @@ struct remote {
     /* with options.synced: changes answered; of them synced; the view in which the first that is
      * not was answered */
     uint64_t changes, synced, unsynced_since;
+    struct unstable unstable;
     uint32_t since_sync;  /* syncs.c: changes since the last sync */
     uint32_t before_sync; /* and before it */
     uint32_t usual;
@@ -254,8 +258,10 @@ void syncs_end(struct remote *remote);
 void syncs_tick(struct remote *remote, uint64_t now);
 /* Is a request, which is asked for now, to be answered only when it is on the disks? */
 bool syncs_wait(struct remote *remote, const struct request *request);
-/* The slot's request was answered, in the view with this number. */
-void syncs_note(struct remote *remote, const struct slot *slot, uint64_t number);
+/* The slot's request was answered. */
+void syncs_note(struct remote *remote, const struct slot *slot, const struct message *reply);
+/* Is the reply from before a lapse, so that what it says may be lost? */
+bool syncs_outdated(const struct remote *remote, const struct message *reply);
 /* A later view: is what was answered before it, and not synced, lost? */
 void syncs_lapse(struct remote *remote, const struct view *view);
 

@@ -13,27 +13,37 @@ struct digest {
     uint64_t sum; /* so the order of the inodes does not matter */
 };
 
+static uint64_t digest_of(const struct fs_attr *attr, bool versioned)
+{
+    uint8_t text[28] = {0};
+    struct cursor cur = cursor_over(text, sizeof text);
+    put_u32(&cur, attr->mode);
+    put_u32(&cur, attr->uid);
+    put_u32(&cur, attr->gid);
+    if ((attr->mode & FS_TYPE) != FS_DIR) {
+        put_u64(&cur, attr->size);
+        put_u64(&cur, (uint64_t)(versioned ? fs_version_tag(attr) : attr->ctime));
+    }
+    INVARIANT(!cur.bad);
+    return checksum64(text, sizeof text, attr->ino);
+}
+
 static bool add_inode(void *ctx, const struct ws_found *object)
 {
     struct digest *digest = ctx;
     struct object_version before;
     struct inode inode;
-    uint8_t text[28] = {0};
     if (object->key.kind != OBJECT_INODE || !ws_supplied(digest->ws, object->key, &before) ||
         inode_decode(&digest->ws->arena, object->key.ino, before.value, &inode) != OK)
         return true;
-    struct cursor cur = cursor_over(text, sizeof text);
-    put_u32(&cur, inode.mode);
-    put_u32(&cur, inode.uid);
-    put_u32(&cur, inode.gid);
-    if (!inode_is_dir(&inode)) {
-        const struct fs_attr attr = inode_attr(&inode);
-        put_u64(&cur, inode.size);
-        put_u64(&cur, (uint64_t)(digest->versioned ? fs_version_tag(&attr) : attr.ctime));
-    }
-    INVARIANT(!cur.bad);
-    digest->sum += checksum64(text, sizeof text, inode.ino);
+    const struct fs_attr attr = inode_attr(&inode);
+    digest->sum += digest_of(&attr, digest->versioned);
     return true;
+}
+
+uint64_t fs_precondition_of(const struct fs_attr *attr)
+{
+    return digest_of(attr, true);
 }
 
 uint64_t fs_precondition(struct workspace *ws, bool versioned)

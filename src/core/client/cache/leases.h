@@ -125,6 +125,8 @@ void write_back_restore(struct remote *remote, struct unsent_entry *entry, const
 /* D5: a change of these inodes (zeros do not count) has failed; NULL: of any. */
 void write_back_note_error(struct remote *remote, const uint64_t *inos, uint32_t count,
                            enum err err);
+/* Likewise, but the syncs of other files do not report it. */
+void write_back_note_fenced(struct remote *remote, uint64_t ino, enum err err);
 enum err write_back_error(struct remote *remote, const struct request *sync); /* to report */
 /* The time of a change that is made here: it does not go back. */
 int64_t write_back_time(struct remote *remote);

@@ -532,6 +532,12 @@ void write_back_note_error(struct remote *remote, const uint64_t *inos, uint32_t
     recording_save_errors(remote);
 }
 
+void write_back_note_fenced(struct remote *remote, uint64_t ino, enum err err)
+{
+    write_errors_note_fenced(errors_of(remote), ino, err);
+    recording_save_errors(remote);
+}
+
 /* WE3 of write_errors.h */
 static void note_failure(struct remote *remote, const struct owed *owed, enum err err)
 {
@@ -540,8 +546,7 @@ static void note_failure(struct remote *remote, const struct owed *owed, enum er
         return;
     }
     for (uint32_t i = 0; i < owed->touched_count; i++)
-        write_errors_note_fenced(errors_of(remote), owed->touched[i], err);
-    recording_save_errors(remote);
+        write_back_note_fenced(remote, owed->touched[i], err);
 }
 
 /* The hoard may have lost, with the last process, what that one's changes rest on. */

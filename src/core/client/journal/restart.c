@@ -99,7 +99,7 @@ static void load_promises(struct remote *remote, const struct session_note *note
 {
     const struct bytes errors = unsent_note(remote->journal.file, NOTE_ERRORS);
     remote->locks.claimed = note->claimed;
-    remote->changes = note->changes;
+    remote->changes = remote->unstable.last_unkept = note->changes;
     remote->synced = note->synced;
     remote->unsynced_since = note->unsynced_since;
     remote->seen = (struct stamp){note->seen_time, (uint32_t)note->seen_node};

@@ -82,6 +82,7 @@ static void lose(void *ctx, const struct lock *lock)
 {
     struct remote *remote = ctx;
     struct agent_locks *locks = &remote->locks;
+    unstable_fenced(remote, lock->ino);
     if (find_lost(remote, lock) || MUTANT(lock_loss_untold))
         return;
     locks->lost = grow(locks->lost, locks->lost_count, &locks->lost_room, sizeof *locks->lost);
@@ -337,6 +338,16 @@ static bool answered_here(struct remote *remote, struct request *request)
            count_asks(remote, lock.ino) == 0 && delegation_answer(remote, request);
 }
 
+/* Every close(2) gives back the locks of its owner, who mostly has none. */
+static void note_unlocking(struct remote *remote, const struct fs_op *op)
+{
+    struct lock lock = op->lock;
+    lock.ino = op->ino;
+    if (op->code == FS_LOCK && !(op->flags & FS_LOCK_TEST) &&
+        (lock.type != LOCK_EXCLUSIVE || lock.whole) && lock_holds(remote->locks.table, 0, &lock))
+        unstable_unlocked(remote, op->ino);
+}
+
 bool agent_locks_execute(struct executor *executor, struct request *request)
 {
     struct remote *remote = (struct remote *)(void *)executor;
@@ -344,6 +355,7 @@ bool agent_locks_execute(struct executor *executor, struct request *request)
     bool gives_back = lock->type == LOCK_NONE;
     expire(remote);
     fencing_note_lock(remote, request);
+    note_unlocking(remote, &request->op);
     if (answered_here(remote, request))
         return true;
     if (request->op.code != FS_LOCK || (request->op.flags & FS_LOCK_TEST) || remote->given_up)

@@ -7,4 +7,5 @@ core_sources += files(
   'session.c',
   'slots.c',
   'syncs.c',
+  'unstable.c',
 )

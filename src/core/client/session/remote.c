@@ -129,6 +129,7 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
         break;
     }
     restart_go_on(remote);
+    unstable_go_on(remote);
 }
 
 void remote_lost(struct remote *remote, uint32_t node)
@@ -173,6 +174,7 @@ static void fire(struct env_timer *timer)
     promises_tick(remote, now);
     fencing_tick(remote, now);
     restart_go_on(remote);
+    unstable_go_on(remote);
     bool waits = remote->busy || !remote->session || !remote->route.serves;
     remote_wake(remote, now + (waits ? remote_quick(remote) : session_pause(remote)));
 }
@@ -211,8 +213,9 @@ static const struct cache_policy *policy_of(const struct remote_options *options
 enum err remote_new(const struct remote_options *options, struct remote **out)
 {
     uint32_t slot_count = options->slots ? options->slots : SLOTS_DEFAULT;
-    /* A request may wait for the recall of this client's own lease, and so for its write-back. */
-    if (options->behind && slot_count == 1)
+    /* A request may wait for the recall of this client's own lease, and so for its write-back.
+     * Or it waits for the resending of unsynced changes. */
+    if ((options->behind || options->synced) && slot_count == 1)
         slot_count = 2;
     INVARIANT(slot_count <= REMOTE_SLOTS_MAX && options->node_count > 0);
     INVARIANT(!options->caches || !options->stateless || options->lazy);
@@ -268,6 +271,7 @@ void remote_abandon(struct remote *remote)
     free(remote->hosts.all);
     agent_locks_free(remote);
     write_back_free(remote);
+    unstable_free(remote);
     postponed_free(remote);
     free(remote->holds.inos);
     range_set_free(&remote->near_trees);
@@ -287,6 +291,8 @@ void remote_free(struct remote *remote)
         remote_abandon(remote); /* the journal has them for the next mount */
         return;
     }
+    if (remote->unstable.resending)
+        remote_give_up(remote);
     promises_end(remote);
     INVARIANT(remote->busy == 0 && remote->waiting_count == 0 && remote->sync_count == 0);
     direct_close(remote);

@@ -88,6 +88,7 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
         remote->policy->describe(remote, slot, to, &message);
     recording_sends(remote, slot, to);
     replay_describe(remote, slot, &message);
+    unstable_describe(remote, slot, &message);
     arena_reset(&slot->arena);
     direct_encode(remote, slot, &message);
     slot->payload = op->code == FS_WRITE ? message.request.op.value : (struct bytes){NULL, 0};
@@ -124,7 +125,8 @@ static bool send_to(struct remote *remote, struct slot *slot, uint32_t to, uint6
 
 static void try_send(struct remote *remote, struct slot *slot, uint64_t now)
 {
-    if (remote->full || now < slot->due_ns || replay_delays(remote, slot))
+    if (remote->full || now < slot->due_ns || replay_delays(remote, slot) ||
+        unstable_delays(remote, slot))
         return;
     uint32_t to = remote->policy->whom(remote, slot);
     if (to != 0 && !direct_holds(remote, slot))
@@ -176,7 +178,15 @@ void slots_hasten(struct remote *remote, uint64_t at_ns)
 
 uint32_t slots_reserve(const struct remote *remote)
 {
+    if (remote->options.synced)
+        return 1;
     return remote->write_back.able && remote->slot_count > 1 ? remote->slot_count / 16 + 1 : 0;
+}
+
+/* Is it a change that has been answered, or does it serve to make those again? */
+static bool may_use_reserve(const struct remote *remote, const struct asked *asked)
+{
+    return asked->sequence || unstable_is_own(remote, asked->request);
 }
 
 /* The lowest free one: the primary remembers an answer for each that was ever used. One that is
@@ -184,7 +194,8 @@ uint32_t slots_reserve(const struct remote *remote)
 static struct slot *free_slot(struct remote *remote, const struct asked *asked)
 {
     uint32_t left = remote->slot_count - remote->busy - remote->journal.reserved;
-    if (!asked->sequence && (left <= slots_reserve(remote) || remote_is_recovering(remote)))
+    if (!may_use_reserve(remote, asked) &&
+        (left <= slots_reserve(remote) || remote_is_recovering(remote)))
         return NULL;
     for (uint32_t i = 0; i < remote->slot_count && remote->leases.stray_count; i++)
         if (remote->slots[i].astray && !remote->slots[i].asked.request)
@@ -312,7 +323,7 @@ void slots_ask(struct remote *remote, struct request *request, uint64_t sequence
         return;
     }
     enqueue(remote, &asked);
-    if (sequence)
+    if (may_use_reserve(remote, &asked))
         serve_waiting(remote);
 }
 
@@ -330,7 +341,9 @@ bool slots_execute(struct executor *executor, struct request *request)
     }
     if (causal_wait_applies(&request->op))
         return causal_wait_execute(remote, request);
-    if (!(request->durable && remote->options.synced) && remote->policy->answer(remote, request))
+    const bool must_ask =
+        remote->unstable.resending || (request->durable && remote->options.synced);
+    if (!must_ask && remote->policy->answer(remote, request))
         return true;
     slots_ask(remote, request, 0, NULL);
     return false;
@@ -533,7 +546,7 @@ void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
                     const struct message *message)
 {
     const struct cache_policy *policy = remote->policy;
-    if (!remote->route.ops->counts(remote, slot, message) ||
+    if (!remote->route.ops->counts(remote, slot, message) || syncs_outdated(remote, message) ||
         (policy->believes && !policy->believes(remote, from, message)))
         return;
     if (not_now(message->err)) {
@@ -545,6 +558,10 @@ void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
     bool others_may = remote->route.ops->answered(remote, slot, from);
     remote->replied_ns = remote_now(remote);
     drain_answered(&remote->drain, remote->on_way, slot->payload.len, remote->replied_ns);
+    if (unstable_takes_refusal(remote, slot, message)) {
+        slots_send(remote);
+        return;
+    }
     struct request *request = slot->asked.request;
     answer_take(request, message);
     if (!policy->learn(remote, slot, from, message)) {
@@ -553,7 +570,7 @@ void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
         try_send(remote, slot, remote_now(remote));
         return;
     }
-    syncs_note(remote, slot, message->number);
+    syncs_note(remote, slot, message);
     others_may |= replay_answered(remote, slot);
     finish(remote, slot);
     if (others_may)
@@ -660,7 +677,8 @@ static bool too_long(const struct remote *remote, const struct asked *asked, uin
 {
     uint64_t since = asked->at_ns > moved_ns ? asked->at_ns : moved_ns;
     return !asked->sequence && remote->options.patience_ns &&
-           remote_now(remote) - since >= remote->options.patience_ns;
+           remote_now(remote) - since >= remote->options.patience_ns &&
+           !unstable_outwaits(remote, asked->request);
 }
 
 /* A request that is still crossing a slow link, or whose answer is, is not late. */

@@ -5,9 +5,10 @@
  * Law
  *   W1  A sync ends when all changes that were asked for before it have been answered and, with
  *       options.synced, all that had been answered when it was asked for is on the disks.
- *   W2  When what was answered, and not synced, may be lost, each open file's next sync says so.
+ *   W2  When what was answered, and not synced, may be lost, each open file's next sync says so,
+ *       unless unstable.c makes it again.
  *   W3  A sync that has waited for options.patience_ns without progress ends with IO. The changes
- *       are still under way, and later syncs wait for them, too.
+ *       are still under way, and later syncs wait for them, too. But see unstable_outwaits.
  *   W4  The exception to W1: a file's sync does not wait for a change of other files that has not
  *       returned to its program. That may be waiting for a chunk, or for a silent client.
  */
@@ -29,7 +30,8 @@ bool syncs_wait(struct remote *remote, const struct request *request)
 {
     bool waits = remote->options.synced || remote->write_back.able ||
                  remote->options.sync != SYNC_ALWAYS; /* AQ1 of acquired.c, between sessions too */
-    return waits && (request->durable || is_last_before_sync(remote, request));
+    const bool required = unstable_asked(remote, request);
+    return waits && (request->durable || is_last_before_sync(remote, request) || required);
 }
 
 /* W4. `file` 0: the sync is of the whole volume. */
@@ -76,10 +78,13 @@ static bool end_sync(struct remote *remote, struct request *request)
     return false;
 }
 
-void syncs_note(struct remote *remote, const struct slot *slot, uint64_t number)
+void syncs_note(struct remote *remote, const struct slot *slot, const struct message *reply)
 {
-    bool durable = slot->asked.durable;
-    if (!remote->options.synced || slot->asked.request->err != OK)
+    const bool durable = slot->asked.durable;
+    /* If this process ends while it resends, the next one has to report the lapse. */
+    const uint64_t number = remote->unstable.resending ? remote->unsynced_since : reply->number;
+    if (!remote->options.synced || slot->asked.request->err != OK ||
+        unstable_is_own(remote, slot->asked.request))
         return;
     if (remote->changes == remote->synced)
         remote->unsynced_since = number;
@@ -87,21 +92,23 @@ void syncs_note(struct remote *remote, const struct slot *slot, uint64_t number)
         remote->changes++;
     if (slot->read && durable) /* a sync */
         slot->asked.request->err = write_back_error(remote, slot->asked.request);
-    if (!durable || slot->asked.covers <= remote->synced)
-        return;
-    INVARIANT(slot->asked.covers <= remote->changes);
-    remote->synced = slot->asked.covers;
-    remote->unsynced_since = number;
+    if (durable && slot->asked.covers > remote->synced) {
+        INVARIANT(slot->asked.covers <= remote->changes);
+        remote->synced = slot->asked.covers;
+        remote->unsynced_since = number;
+    }
+    unstable_answered(remote, slot, reply);
+}
+
+bool syncs_outdated(const struct remote *remote, const struct message *reply)
+{
+    return remote->options.synced && reply->number && reply->number < remote->route.view.lapse;
 }
 
 void syncs_lapse(struct remote *remote, const struct view *view)
 {
-    if (remote->changes == remote->synced || view->lapse <= remote->unsynced_since)
-        return;
-    remote->synced = remote->changes;
-    write_back_note_error(remote, NULL, 0, ERR_IO);
-    if (remote->options.failed)
-        remote->options.failed(remote->options.ctx, ERR_IO);
+    if (remote->changes != remote->synced && view->lapse > remote->unsynced_since)
+        unstable_lapse(remote);
 }
 
 bool syncs_begin(struct executor *executor, struct request *request)
@@ -163,9 +170,15 @@ void syncs_tick(struct remote *remote, uint64_t now)
     uint64_t patience = remote->options.patience_ns;
     if (remote->drain.moved_ns && now - remote->drain.moved_ns < patience)
         return;
-    while (patience && remote->sync_count && now - remote->syncs[0].at_ns >= patience) {
-        struct request *request = take(remote, 0);
+    for (uint32_t i = 0; patience && i < remote->sync_count;) {
+        const struct asked *sync = &remote->syncs[i];
+        if (sync->at_ns + patience > now || unstable_outwaits(remote, sync->request)) {
+            i++;
+            continue;
+        }
+        struct request *request = take(remote, i);
         request->err = ERR_IO;
         request->done(request);
+        i = 0;
     }
 }

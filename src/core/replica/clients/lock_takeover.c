@@ -30,7 +30,7 @@ void lock_takeover(struct clients *c, struct session *holder, const struct taken
         else
             lock_drop_owner(c->locks.table, holder->id, lock->ino, lock->owner);
     }
-    c->locks.taken = store_last_stamp(c->store); /* TV3 */
+    c->locks.taken = c->locks.recorded = store_last_stamp(c->store); /* TV3 */
 }
 
 static bool may_hold(const struct session *session, const struct taken_lock *file)

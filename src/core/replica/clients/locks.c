@@ -23,6 +23,8 @@
  *   K4  A silent session loses locks to others that want them: lock_takeover.h.
  *   K5  An answer is kept for the request that comes again, in memory: in another reign the request
  *       is carried out anew, on top of what was claimed.
+ *   K6  With `durable = on-fsync`, no lock request is answered before the disks have the records
+ *       about locks. A restart of all replicas could else undo a mark, or revive a fenced holder.
  *
  * Where replicas remember nothing of their clients, no session is marked: K1 to K3 are as Z4 to Z6
  * of stateless.c say.
@@ -72,7 +74,8 @@ static void look(struct clients *c)
 void locks_begin(struct clients *c)
 {
     locks_end(c);
-    c->locks = (struct locks){.table = lock_table_new(), .claiming = true};
+    c->locks = (struct locks){
+        .table = lock_table_new(), .claiming = true, .recorded = store_last_stamp(c->store)};
 }
 
 void locks_end(struct clients *c)
@@ -238,6 +241,8 @@ void locks_session_ended(struct clients *c, uint64_t id, struct stamp record)
 {
     if (!c->locks.table)
         return;
+    if (stamp_less(c->locks.recorded, record))
+        c->locks.recorded = record;
     if (!locks_held_by(c, id) || stamp_equal(record, STAMP_ZERO)) {
         lock_drop_session(c->locks.table, id); /* what it waited for, too */
         tell_granted(c);
@@ -354,7 +359,7 @@ static bool may_execute(struct clients *c, const struct session *session, const 
                                        (all_claimed(c) || lock_takeover_unclaimed(c, lock->ino)));
 }
 
-struct stamp locks_execute(struct call *call, struct stamp need)
+static struct stamp execute(struct call *call, struct stamp need)
 {
     struct clients *c = call->clients;
     const struct fs_op *op = &call->request.op;
@@ -394,6 +399,19 @@ struct stamp locks_execute(struct call *call, struct stamp need)
     }
     tell_granted(c);
     return need;
+}
+
+struct stamp locks_execute(struct call *call, struct stamp need)
+{
+    struct clients *c = call->clients;
+    const struct stamp before = store_last_stamp(c->store);
+    need = execute(call, need);
+    if (!stamp_equal(before, store_last_stamp(c->store)))
+        c->locks.recorded = store_last_stamp(c->store);
+    if (c->contract.durable != DURABLE_SYNCED || !stamp_less(c->group->stable, c->locks.recorded))
+        return need;
+    call->durable = true; /* K6 */
+    return stamp_less(need, c->locks.recorded) ? c->locks.recorded : need;
 }
 
 void locks_tick(struct clients *c)

@@ -22,6 +22,7 @@ struct locks {
     bool claiming;                 /* not all have said what they hold */
     uint64_t serves_since, looked; /* the lease was held at each look since; the last look */
     struct stamp taken;            /* TV3 of lock_takeover.h */
+    struct stamp recorded;         /* K6 */
     struct last_grant grants[LOCKS_GRANTS];
     struct delegated delegated;
 };
