@@ -162,6 +162,7 @@ struct cluster {
     struct cluster_tolerance *tolerance; /* see cluster_tolerance.h, likewise */
     struct cluster_rescues *rescues;     /* likewise */
     struct cluster_accidents *accidents; /* likewise */
+    struct guests *guests;               /* likewise */
 };
 
 static inline struct cluster *cluster_of(struct system *system)

@@ -74,6 +74,7 @@
 #include "core/contract/traits.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_contract.h"
+#include "sim/cluster/cluster_guests.h"
 #include "sim/cluster/cluster_lazy.h"
 #include "sim/cluster/cluster_past.h"
 #include "sim/cluster/cluster_rescue.h"
@@ -109,6 +110,7 @@ static const char *const option_keys[] = {
     "chunks",         "chunks-after-ms", "chunks-least", "chunk-faults-ms", "cold-data",
     "cold-s3",        "data-nodes",      "racks",        "distance-ms",     "restricted",
     "grace-ms",       "no-journal",      "tolerance",    "guarded",         "rescues",
+    "guests",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -320,6 +322,8 @@ static bool begin(struct cluster *cluster)
         tolerance_begin(cluster);
     if (good)
         rescues_begin(cluster);
+    if (good)
+        guests_begin(cluster);
     return good;
 }
 
@@ -331,6 +335,7 @@ static void cluster_free(struct system *system)
     places_end(cluster);
     away_end(cluster);
     locks_end_all(cluster);
+    guests_end(cluster);
     past_end_all(cluster);
     limits_end(cluster);
     tolerance_end(cluster);
@@ -556,6 +561,8 @@ static bool at_rest(struct system *system)
     const char *why = cluster_unrest(cluster);
     if (!why)
         why = locks_unrest(cluster);
+    if (!why)
+        why = guests_unrest(cluster);
     if (!why)
         why = limits_unrest(cluster);
     if (!why)
