@@ -86,7 +86,7 @@ class Campaign:
     def schedule(self, preset):
         """Yields (fault, target, seed)."""
         options = self.options
-        plan = [(name, target) for name, target in options.plan if faults.applies(name, target, preset == presets.LOCAL)]
+        plan = [(name, target) for name, target in options.plan if faults.applies(name, target, preset)]
         if options.duration is None:
             yield from ((name, target, options.seed) for name, target in plan)
             return

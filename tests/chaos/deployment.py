@@ -236,7 +236,8 @@ class Cell(Deployment):
 class Local(Deployment):
     """`pactfs up`: both users work on the one mount."""
 
-    def start(self, _preset, disks, _keys):
+    def start(self, preset, disks, _keys):
+        self.preset = preset
         node = self.machines.add('a', disk=disks)
         self.nodes, self.volume = [node], node.home
         self.users = [User(name, node, os.path.join(self.machines.top, 'mount')) for name in 'xy']

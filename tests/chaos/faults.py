@@ -10,6 +10,7 @@ import shutil
 import signal
 import threading
 
+import presets
 import shell
 from deployment import mm
 from harness.processes import signal_all
@@ -29,6 +30,7 @@ class Fault:
     at_rest = False  # it strikes before the programs start
     forgets = False  # the victim loses what it had stored
     signals = False  # appenders handle a signal ten times a second
+    total = False  # no node runs meanwhile; only `vm` is tested with that
     large_files = 0  # so many are written before it ends
 
     def __init__(self, deployment, name, target, options):
@@ -57,6 +59,28 @@ class Kill(Fault):
 
     def heal(self):
         self.deployment.restart(self.victim)
+
+
+class Blackout(Fault):
+    """SIGKILL for all nodes and their etcd at once"""
+    local, harmless, total = False, False, True
+
+    def strike(self):
+        signal_all([node.pid for node in self.victims], signal.SIGSTOP)
+        for node in self.victims:
+            node.kill()
+
+    def heal(self):
+        for node in self.victims:
+            self.deployment.restart(node)
+
+
+class Shutdown(Blackout):
+    """all nodes stop in order, one after another"""
+
+    def strike(self):
+        for node in self.victims:
+            node.down()
 
 
 class Stop(Fault):
@@ -274,7 +298,7 @@ class Restore(NetworkFault):
 
 FAULTS = {'none': Fault, 'kill': Kill, 'stop': Stop, 'partition': Partition, 'deaf': Deaf, 'mute': Mute, 'deaf-node': DeafNode,
           'mute-node': MuteNode, 'slow-link': SlowLink, 'starve': Starve, 'full-disk': FullDisk, 'wipe': Wipe, 'restore': Restore,
-          'absence': Absence, 'kill-mount': KillMount, 'stop-mount': StopMount, 'signals': Signals}
+          'absence': Absence, 'kill-mount': KillMount, 'stop-mount': StopMount, 'signals': Signals, 'blackout': Blackout, 'shutdown': Shutdown}
 
 
 def plan(words):
@@ -288,5 +312,7 @@ def plan(words):
         yield from ((name, one) for one in ([target] if target else FAULTS[name].targets))
 
 
-def applies(name, target, local):
-    return not local or (FAULTS[name].local and target in ('primary', 'all'))
+def applies(name, target, preset):
+    if FAULTS[name].total:
+        return preset == presets.VM
+    return preset != presets.LOCAL or (FAULTS[name].local and target in ('primary', 'all'))

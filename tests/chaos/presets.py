@@ -6,7 +6,7 @@ import re
 import subprocess
 import tempfile
 
-LOCAL = 'local'
+LOCAL, VM = 'local', 'vm'
 VARIANTS = {'coded': ('large', 'cold=rs(4+2)', 'cold-after=1s')}  # tested like presets
 
 

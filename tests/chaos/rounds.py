@@ -7,11 +7,13 @@ import time
 
 import content
 import oracle
+import presets
 import shell
 from activity import Wrong
 from chores import Chores, Refused
 from commands import Commands, Divergence
 from deployment import TROUBLE, Unsettled
+from guests import Guest
 from programs import Git, SQLite
 from streams import Appender, Browser, CodedFile, LargeFiles
 
@@ -51,6 +53,9 @@ class Round:
         promise, fault, users = self.deployment.promise, self.fault, self.deployment.users
         if promise.multi_writer and fault.halts:
             users = [user for user in users if user not in self.struck]
+        if self.deployment.preset == presets.VM:  # a host without a guest may lose unsynced changes when all nodes fail
+            for user in users if fault.total else users[:1]:
+                self.add(Guest, f'guest-{user.name}', [user])
         for user in users:
             self.appenders[user] = self.add(Appender, f'append-{user.name}', [user])
             self.deployment.barrier()
@@ -152,7 +157,7 @@ class Round:
     def hold(self):
         """The fault lasts until those who were promised progress have made some."""
         fault, promise, began = self.fault, self.deployment.promise, time.monotonic()
-        promised = [] if fault.harmless or not (promise.tolerates_failure or fault.target == 'client') else [
+        promised = [] if fault.harmless or fault.total or not (promise.tolerates_failure or fault.target == 'client') else [
             appender for user, appender in self.appenders.items() if user not in self.struck or self.diverges]
         large = [activity for activity in self.activities if activity.name == LARGE and fault.large_files]
         finite = [activity for activity in self.activities if activity.steps_max == 1 and self.diverges]

@@ -191,6 +191,45 @@ class Migration(Hosts):
         new.end()
         self.check_image(self.beta, rounds)
 
+    def test_all_nodes_restart(self):
+        self.create('qcow2')
+        guest = self.start(self.alpha)
+        for end in (mm.Machine.kill, mm.Machine.down):
+            for batches in ([self.nodes], [[node] for node in self.nodes]):
+                for batch in batches:
+                    self.works(guest)
+                    for step in (end, mm.Machine.up):
+                        for node in batch:
+                            step(node)
+        rounds = self.works(guest, 10)
+        second = self.start(self.beta)
+        self.assertIsNone(second.expect('^start'))
+        self.assertIn('Failed to get "write" lock', second.text())
+        guest.end()
+        self.check_image(self.beta, rounds)
+
+    def test_snapshot_of_running_guest(self):
+        """The guide's commands, on the guest's host and on another; and guests that run from the snapshot."""
+        self.create('qcow2')
+        guest = self.start(self.alpha)
+        rounds, live = self.works(guest), self.name
+        for host in self.hosts:
+            for _, command, expected in commands('virtual-machines.md', 'Snapshots'):
+                for old, new in (('/srv/guests', host.images), ('web.qcow2', live), ('monday', host.name), ('trial', f'trial-{host.name}')):
+                    command = command.replace(old, new)
+                command = command.replace('pactfs ', f'PACTFS_HOME={self.nodes[0].home} {mm.BINARY} ')
+                said = self.shell(self.nodes[0] if 'snapshot create' in command else host, command)
+                self.assertTrue(not expected or said.splitlines() == expected, said)
+            self.name = f'.snapshots/{host.name}/{live}'
+            self.check_image(host, rounds)
+            reader = self.qemu(host, ['-m', '8', '-drive', f'id=disk,if=virtio,file={self.image(host)},format=qcow2,cache=none,readonly=on'])
+            reader.ask('human-monitor-command', **{'command-line': 'qemu-io disk "read 0 4096"'})
+            reader.process.terminate()
+            self.assertTrue(reader.expect('^read 4096/4096'), reader.text())
+            self.name = f'trial-{host.name}.qcow2'
+            self.take_over(host, rounds).end()
+        self.works(guest)
+
     def test_guide(self):
         """Its commands as they stand, with this guest for the reader's."""
         def said(host):
