@@ -52,7 +52,7 @@ class GuestRestart(unittest.TestCase):
     def test_kill(self):
         """One image is taken by the other host before its own is back."""
         kept, taken = self.start('kept'), self.start('taken')
-        self.assertEqual([taken('write(5)'), kept('write(20)')], [None, None])
+        self.assertEqual([kept('write(20)'), taken('write(5)'), kept('write(2)')], [None] * 3)
         self.kill_all()
         kept.begin('write(3)')
         self.hosts[0].cut()

@@ -243,7 +243,7 @@ void unstable_answered(struct remote *remote, const struct slot *slot, const str
     const struct request *request = slot->asked.request;
     struct unstable_file *file = find_locked(remote, request->op.ino);
     const bool changes = !slot->read && !fs_only_reads(&request->op);
-    INVARIANT(remote->options.synced && request->err == OK);
+    INVARIANT(remote->options.synced && !unstable_is_own(remote, request));
     if (slot->asked.durable && !slot->inherited) {
         if (changes && file && request->result.attr.ino == file->ino)
             advance_base(all, file, request->result.attr);
