@@ -99,6 +99,15 @@ static void fail(struct guest *guest, enum err err)
     guest->phase = GUEST_STOPS;
 }
 
+/* Sometimes all nodes die right after a guest has got its lock. */
+static void note_start(struct guests *all)
+{
+    struct env *env = cluster_env(all->cluster);
+    all->starts++;
+    if (!all->blackout && run_below(cluster_run(all->cluster), 3) == 0)
+        env->ops->timer_start(env, &all->blackout_timer, 1);
+}
+
 static void lock_answered(struct guest *guest, const struct request *request)
 {
     struct image *image = guest->image;
@@ -111,7 +120,7 @@ static void lock_answered(struct guest *guest, const struct request *request)
         guest->phase = GUEST_STOPS;
     } else {
         guest->phase = GUEST_RUNS;
-        guest->host->all->starts++;
+        note_start(guest->host->all);
         image->owner_test = guest->test;
         memset(image->content, 0, sizeof image->content);
         run_say(run_of(guest), "guests", "host %u starts image %" PRIu64, guest->host->number,
