@@ -61,7 +61,7 @@ endif
 if is_variable('byzantine_instrumented')
   test('mutants_byzantine', python, suite: mutant_suites, timeout: 300,
     args: [files('mutants.py'), '--clean', '0', caught, '--byzantine', byzantine_instrumented, '--byzantine', byzantine_replica_instrumented,
-      '--byzantine', byzantine_carried_instrumented])
+      '--byzantine', byzantine_carried_instrumented, '--byzantine', byzantine_lease_instrumented])
 endif
 
 if is_variable('lazy_instrumented')

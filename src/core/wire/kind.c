@@ -101,7 +101,8 @@ LAYOUT(objects, SAME(serial), SAME(payload), AS(objects.at, stamp), AS(objects.l
 LAYOUT(inquiry, AS(inquiry.txn, serial), AS(inquiry.sender, text), AS(inquiry.state, count));
 LAYOUT(probe, AS(probe.txn, serial), AS(probe.initiator, session), AS(probe.began, life));
 LAYOUT(numbered, AS(numbered.term, serial), AS(numbered.numbers, numbers));
-LAYOUT(pbft_ask, SAME(serial), SAME(payload), AS(pbft_ask.how, count), AS(pbft_ask.whole, whole));
+LAYOUT(pbft_ask, SAME(serial), SAME(body), SAME(payload), AS(pbft_ask.how, count),
+       AS(pbft_ask.whole, whole));
 LAYOUT(pbft_answer, SAME(serial), SAME(body), SAME(payload),
        AS(pbft_answer.space.total, space.total), AS(pbft_answer.space.left, space.left),
        AS(pbft_answer.granted, session));

@@ -102,7 +102,9 @@ static enum err hear_ask(struct net *net, uint32_t to, const struct env_iov *pie
         bytes_copy(&at, (struct bytes){pieces[i].data, pieces[i].len});
     assert_int_equal(wire_decode((struct bytes){bytes, (size_t)(at - bytes)}, &arena, &ask), OK);
     assert_int_equal(letter_read(ask.payload, &letter), OK);
-    assert_true(letter_holds(here->replicas[0], here->volume, &letter));
+    assert_true(letter_is_authentic(here->replicas[to - 1], here->volume, &letter, ask.body));
+    assert_true(ask.pbft_ask.how == ASK_NOW ||
+                letter_holds(here->replicas[0], here->volume, &letter));
     assert_true(pass_holds(here->replicas[0], &here->charter, here->volume, &letter.pass));
     assert_int_equal(wire_decode(letter.request, &arena, &request), OK);
     assert_true(here->count < ASKS);
@@ -227,7 +229,7 @@ struct saying {
     enum err err;
     uint32_t mode;
     const char *data;
-    bool whole, forged;
+    bool whole, forged, leased;
     bool old;    /* it is of the first question, and said once more */
     uint64_t at; /* what time it is */
 };
@@ -241,6 +243,8 @@ static void answer(struct table *t, uint32_t by, const struct saying *saying)
     struct testimony testimony = {
         .node = by + 1, .letter = t->asked[saying->old ? 0 : t->count - 1].name, .place = 7};
     arena_init(&arena);
+    testimony.leased = saying->leased;
+    reply.reply.result.attr.ino = saying->leased ? 5 : 0;
     reply.reply.result.attr.mode = saying->mode;
     reply.reply.result.length = data.len;
     reply.reply.result.offset = saying->at;
@@ -627,7 +631,9 @@ static void an_amendment_is_followed(void **state)
     t->charter.epoch = 1;
     assert_true(charter_rotate(&t->charter, t->owner, t->volume, successor->key));
     pass_sign(successor, t->volume, t->client->key, &pass);
+    t->replicas[0] = successor;
     jury_amend(t->jury, &t->charter, &pass);
+    t->replicas[0] = replaced;
     assert_int_equal(t->count, 2 * MEMBERS);
     assert_int_equal(t->asked[MEMBERS].letter, letter);
     for (uint32_t i = 0; i < MEMBERS - 1; i++)
@@ -675,6 +681,30 @@ static void two_suffice_for_a_pinned_state(void **state)
     table_free(t);
 }
 
+/* --- J10 --- */
+
+static void leased_attributes_need_no_message(void **state)
+{
+    (void)state;
+    struct table *t = table_new();
+    const struct fs_op stat = {.code = FS_GETATTR, .ino = 5, .cred.checked = true};
+    ask(t, 0, 1, &stat);
+    pass_time(100 * MS);
+    agree(t, &(struct saying){.mode = 0644, .whole = true, .leased = true});
+    t->count = 0;
+    ask(t, 1, 2, &stat);
+    assert_int_equal(t->told, 1); /* not from inside the call */
+    pass_time(0);
+    assert_int_equal(t->count, 0);
+    assert_int_equal(t->told, 2);
+    assert_int_equal(t->last.slot, 1);
+    assert_int_equal(t->last.reply.result.attr.mode, 0644);
+    pass_time(80 * MS); /* the term began with the request, not with the answer */
+    ask(t, 1, 3, &stat);
+    assert_int_equal(t->count, MEMBERS);
+    table_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -692,6 +722,7 @@ int main(void)
         cmocka_unit_test(another_key_inherits_nothing),
         cmocka_unit_test(locks_outlive_the_process),
         cmocka_unit_test(an_old_lock_request_is_overtaken),
+        cmocka_unit_test(leased_attributes_need_no_message),
         cmocka_unit_test(an_amendment_is_followed),
         cmocka_unit_test(a_revoked_client_fails_at_once),
         cmocka_unit_test(two_suffice_for_a_pinned_state),

@@ -162,7 +162,9 @@ static struct bytes letter_of(struct cell *cell, struct signer *signer, struct p
         .serial = 5,
         .request.op = {.code = FS_WRITE, .ino = 7, .value = {(const uint8_t *)"text", 4}}};
     memcpy(m.volume, cell->volume, sizeof m.volume);
-    return letter_write(signer, pass, &m, &cell->arena);
+    struct written_letter letter = letter_write(signer, pass, &m, &cell->arena);
+    letter_sign(signer, &letter);
+    return letter.bytes;
 }
 
 static void test_letters(void **state)

@@ -546,6 +546,7 @@ static void test_a_revoked_key_stays_revoked(void **state)
     struct bytes wanted = letter(s, &s->pass, mkdir_x(1, 0));
     struct sheet *sheet = batch_at(s, 0, 0, &wanted, 1);
     decide(s, sheet); /* BM3: the others took it before the revocation */
+    sim_advance(s->sim, READ_LEASE_NS);
     assert_int_equal(look_up_by(s, &next)->err, OK);
     sheet_unref(sheet);
     scene_free(s);

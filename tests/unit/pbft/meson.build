@@ -10,3 +10,6 @@ byzantine_replica_instrumented = executable('byzantine_replica_instrumented', 'r
   dependencies: [sim_instrumented_dep, cmocka])
 byzantine_carried_instrumented = executable('byzantine_carried_instrumented', 'carried_test.c', 'scene.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
+test('byzantine leases', executable('byzantine_lease_test', 'lease_test.c', 'scene.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+byzantine_lease_instrumented = executable('byzantine_lease_instrumented', 'lease_test.c', 'scene.c', build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])

@@ -29,6 +29,9 @@ static void hear(void *ctx, uint32_t from, struct bytes bytes)
     struct cursor c = cursor_over(m.body.data, m.body.len);
     if (said->kind == MESSAGE_PBFT_ANSWER) {
         if (m.payload.len && wire_decode(m.payload, &arena, &reply) == OK) {
+            struct testimony testimony;
+            assert_int_equal(testimony_read(m.body, &testimony), OK);
+            said->leased = testimony.leased;
             said->err = reply.err;
             said->attr = reply.reply.result.attr;
             said->in_the_way = reply.reply.result.lock.type;
@@ -140,6 +143,8 @@ struct scene *scene_new(uint32_t self, uint64_t seed)
         s->nets[i]->ops->listen(s->nets[i], hear, &ears[i]);
     }
     begin_life(s);
+    sim_advance(s->sim, READ_LEASE_NS); /* LS2 */
+    s->count = 0;
     s->height = 1;
     s->began_us = s->env->ops->wall_ns(s->env) / 1000;
     say_new(s);
@@ -279,7 +284,9 @@ struct bytes letter_by(struct scene *s, struct signer *client, const struct pass
     m.request.op.cred.checked = true;
     m.request.op.ino = FS_ROOT_INO;
     memcpy(m.volume, s->identity.uuid, sizeof m.volume);
-    return letter_write(client, pass, &m, &s->kept); /* `arena` lasts until a message comes */
+    s->written = letter_write(client, pass, &m, &s->kept); /* `arena` lasts until a message comes */
+    letter_sign(client, &s->written);
+    return s->written.bytes;
 }
 
 struct bytes letter(struct scene *s, const struct pass *pass, struct message m)

@@ -21,6 +21,7 @@
 #include "core/replica/pbft/byzantine.h"
 #include "core/replica/pbft/copying.h"
 #include "core/replica/pbft/letter.h"
+#include "core/replica/pbft/read_lease.h"
 #include "core/replica/pbft/vote.h"
 #include "sim/network.h"
 #include "sim/signer.h"
@@ -39,6 +40,7 @@ struct said {
     enum err err;
     struct fs_attr attr;
     enum lock_type in_the_way;
+    bool leased;
 };
 
 struct scene {
@@ -62,9 +64,10 @@ struct scene {
     uint32_t self;
     struct said said[SAID];
     uint32_t count;
-    uint64_t height;    /* of the batch that comes */
-    uint64_t began_us;  /* serials are times */
-    struct bytes state; /* what it has told last of its volume; in the arena */
+    uint64_t height;               /* of the batch that comes */
+    uint64_t began_us;             /* serials are times */
+    struct bytes state;            /* what it has told last of its volume; in the arena */
+    struct written_letter written; /* the last of letter_by */
     struct arena arena, kept;
 };
 

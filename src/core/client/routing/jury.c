@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/routing/quorum_cache.h"
 #include "core/env/transfer.h"
 
 #define OWN_PING  JURY_SLOTS
@@ -27,6 +28,7 @@
 #define DOUBLINGS 4u
 STATIC_ASSERT(QUESTIONS <= LETTER_SLOTS,
               "each question has a slot of the client's at the replicas");
+STATIC_ASSERT(QUESTIONS <= QUORUM_CACHE_SLOTS, "and one in the cache");
 STATIC_ASSERT(KEPT_NS + JURY_VISIT <= LOCKS_TRUSTED, "J4");
 STATIC_ASSERT(LOCKS_TRUSTED + (LETTER_LIVES + 2 * LETTER_AHEAD) * 1000 < LOCKS_LAST,
               "a change that rests on a lock is void before the lock is");
@@ -39,11 +41,16 @@ struct question {
     uint64_t serial; /* of the slot's last letter: they grow for ever */
     uint64_t number; /* by which its answers are known */
     enum ask_how how;
-    struct bytes letter;
+    struct written_letter letter;
     struct arena paper; /* of the letter */
     struct belief belief;
     bool whole; /* all were asked for the contents */
     bool split; /* what was answered does not count: to be asked anew */
+    struct {
+        bool hit; /* J10: nothing is sent, and the answer is due at once */
+        enum err err;
+        struct fs_attr attr;
+    } cached;
     uint32_t tries;
     uint64_t due_ns;
     uint64_t sent_ns, wait_ns;            /* when it was sent last; how long an answer may take */
@@ -99,6 +106,8 @@ struct jury {
     uint32_t removed_count;
     uint64_t touch_ns;
     uint64_t large_ns; /* how long the last large change took */
+    bool answered;     /* the replicas have seen a signed letter of this process */
+    struct quorum_cache cache;
     struct jury_status status;
 };
 
@@ -172,6 +181,7 @@ void jury_resume(struct jury *jury, struct bytes stored)
         struct question *q = &jury->questions[i];
         q->asked.serial = note.serials[i].request;
         q->serial = note.serials[i].letter;
+        quorum_cache_inherit(&jury->cache, q->serial);
         q->inherited = q->asked.serial != 0;
         q->overtakes = note.locking >> i & 1;
     }
@@ -182,11 +192,14 @@ void jury_resume(struct jury *jury, struct bytes stored)
 
 static void send_to(struct jury *jury, struct question *q, uint32_t member, bool whole)
 {
+    uint8_t mac[SIGN_DIGEST];
     struct message ask = {.kind = MESSAGE_PBFT_ASK,
                           .serial = q->number,
+                          .body = letter_authenticator(jury->options.signer, &q->letter,
+                                                       jury->charter.members[member].key, mac),
                           .pbft_ask.how = q->how,
                           .pbft_ask.whole = whole};
-    struct env_iov letter = {(void *)(uintptr_t)q->letter.data, q->letter.len};
+    struct env_iov letter = {(void *)(uintptr_t)q->letter.bytes.data, q->letter.bytes.len};
     memcpy(ask.volume, jury->options.volume, sizeof ask.volume);
     enum err err = wire_send(jury->options.net, jury->charter.members[member].node, &ask, &letter,
                              1, &jury->scratch);
@@ -201,7 +214,7 @@ static uint64_t timeout_of(const struct jury *jury, const struct question *q)
     const struct timing *timing = &jury->options.timing;
     uint64_t usual = timing->retry << (q->tries < DOUBLINGS ? q->tries : DOUBLINGS);
     uint64_t large = 2 * (jury->large_ns > timing->suspect ? jury->large_ns : timing->suspect);
-    if (q->letter.len < LARGE_BYTES || large < usual)
+    if (q->letter.bytes.len < LARGE_BYTES || large < usual)
         return usual;
     return large < LARGE_GRACE * timing->suspect ? large : LARGE_GRACE * timing->suspect;
 }
@@ -250,8 +263,11 @@ static void write_letter(struct jury *jury, struct question *q, enum ask_how how
     m.request.op.new_ino = 0;
     m.request.op.owner = NULL;
     memcpy(m.volume, jury->options.volume, sizeof m.volume);
+    m.request.caches = quorum_cache_begin(&jury->cache, &m);
     arena_reset(&q->paper);
     q->letter = letter_write(jury->options.signer, &jury->pass, &m, &q->paper);
+    if (how == ASK_ORDERED || !jury->answered) /* release 0.4 knows its readers by one signature */
+        letter_sign(jury->options.signer, &q->letter);
 }
 
 static void begin(struct jury *jury, struct question *q, enum ask_how how)
@@ -259,13 +275,29 @@ static void begin(struct jury *jury, struct question *q, enum ask_how how)
     write_letter(jury, q, how);
     belief_forget(&q->belief);
     q->number = ++jury->numbers;
-    q->whole = q->split = false;
+    q->whole = q->split = q->cached.hit = false;
     q->tries = 0;
     q->busy = true;
     jury->status.questions++;
     jury->status.ordered += how == ASK_ORDERED;
     record(jury);
     send_all(jury, q);
+}
+
+/* J10. False: the replicas have to be asked. */
+static bool begin_cached(struct jury *jury, struct question *q)
+{
+    if (jury->revoked || !quorum_cache_find(&jury->cache, &q->asked.request.op, now_ns(jury),
+                                            &q->cached.err, &q->cached.attr))
+        return false;
+    belief_forget(&q->belief);
+    q->number = ++jury->numbers;
+    q->serial++; /* J7: the next process must not take the slot's last letter for this request */
+    q->letter.bytes = (struct bytes){NULL, 0};
+    q->inherited = false;
+    q->busy = q->cached.hit = true;
+    wake(jury, q->due_ns = 0);
+    return true;
 }
 
 /* The same letter; what was answered so far does not count any more. */
@@ -448,6 +480,18 @@ static enum err refusal_of(const struct question *q)
     return q->tries && !letter_only_reads(&q->asked.request.op) ? ERR_IO : ERR_ACCES;
 }
 
+static enum err read_reply(const struct jury *jury, const struct question *q, struct arena *arena,
+                           struct message *reply)
+{
+    if (jury->revoked)
+        return refusal_of(q);
+    if (!q->cached.hit)
+        return wire_decode(q->belief.contents, arena, reply);
+    *reply = (struct message){
+        .kind = MESSAGE_REPLY, .err = q->cached.err, .reply.result.attr = q->cached.attr};
+    return OK;
+}
+
 /* The question is over before the agent hears of it: it may ask the next one from there. */
 static void finish(struct jury *jury, struct question *q)
 {
@@ -455,10 +499,12 @@ static void finish(struct jury *jury, struct question *q)
     struct bytes contents = q->belief.contents;
     struct arena memory = q->arena;
     uint8_t *bytes = q->bytes;
-    enum err err = jury->revoked ? refusal_of(q) : wire_decode(contents, &memory, &reply);
+    uint64_t leased_ns = q->belief.leased ? q->begun_ns : 0;
+    enum err err = read_reply(jury, q, &memory, &reply);
+    jury->answered = true;
     note_lock(jury, q, err ? err : reply.err);
     count_differing(jury, q);
-    if (q->letter.len >= LARGE_BYTES)
+    if (q->letter.bytes.len >= LARGE_BYTES)
         jury->large_ns = now_ns(jury) - q->sent_ns;
     q->belief.contents = (struct bytes){NULL, 0};
     belief_forget(&q->belief);
@@ -472,8 +518,9 @@ static void finish(struct jury *jury, struct question *q)
         reply.err = asked.visit.fence && asked.visit.fence < jury->era ? ERR_LOCK_LOST : ERR_IO;
     reply.kind = MESSAGE_REPLY;
     reply.session = asked.session;
-    reply.slot = asked.slot;
+    reply.slot = slot_of(jury, q);
     reply.serial = asked.serial;
+    quorum_cache_end(&jury->cache, &asked.request.op, &reply, leased_ns);
     note_result(jury, &asked.request.op, &reply);
     record(jury);
     if (asked.session) /* the jury's own questions have none */
@@ -590,7 +637,7 @@ static bool is_in_transit(struct jury *jury, struct question *q)
 
 static void late(struct jury *jury, struct question *q)
 {
-    if (jury->revoked) {
+    if (jury->revoked || q->cached.hit) {
         finish(jury, q);
         return;
     }
@@ -653,7 +700,8 @@ static void take_request(struct jury *jury, const struct message *message, uint8
     q->taken_ns = now_ns(jury);
     note_era(jury, message->visit.fence);
     fs_forget_atime(&q->asked.request.op); /* a note of each read would be a change */
-    begin(jury, q, letter_only_reads(&q->asked.request.op) ? ASK_NOW : ASK_ORDERED);
+    if (!begin_cached(jury, q))
+        begin(jury, q, letter_only_reads(&q->asked.request.op) ? ASK_NOW : ASK_ORDERED);
 }
 
 static enum err take(struct net *net, uint32_t to, const struct env_iov *pieces, int count)
@@ -723,13 +771,14 @@ void jury_amend(struct jury *jury, const struct charter *charter, const struct p
         if (!charter_same_member(&charter->members[i], &jury->charter.members[i]))
             forget_member(jury, i);
     jury->charter = *charter;
+    quorum_cache_drop(&jury->cache);
     jury->revoked = !pass;
     if (pass)
         jury->pass = *pass;
     for (struct question *q = jury->questions; q < jury->questions + QUESTIONS; q++) {
-        if (!q->busy)
+        if (!q->busy || q->cached.hit)
             continue;
-        q->letter = letter_with_pass(q->letter, &jury->pass, &q->paper);
+        q->letter.bytes = letter_with_pass(q->letter.bytes, &jury->pass, &q->paper);
         ask_anew(jury, q);
     }
 }

@@ -26,6 +26,7 @@
  *       letter without effect overtakes that in its slot, before the agent hears of its session.
  *   J9  After an amendment only its members count, and open questions go to them as the same
  *       letters (J2). While the client has no pass, its requests fail at once.
+ *   J10 Names and attributes that 2f + 1 replicas have leased are answered from quorum_cache.h.
  */
 #ifndef PACTFS_AGENT_JURY_H
 #define PACTFS_AGENT_JURY_H

@@ -4,6 +4,7 @@ core_sources += files(
   'hosts.c',
   'jury.c',
   'locate.c',
+  'quorum_cache.c',
   'relocate.c',
   'route_any.c',
   'route_near.c',

@@ -167,6 +167,7 @@ static void propose(struct byzantine *b)
     struct sheet *sheet = NULL;
     if (leader_of(b, b->round) != b->self || (before && before->round >= b->round) || is_silent(b))
         return;
+    pool_verify(b);
     if (b->round == 0 && ((!b->pool && !b->tidies && !b->nudged) || !keep_has_last(b)))
         return;
     if (b->round > 0 && (!is_kept(b) || !collect_changes(b, &changes)))

@@ -115,6 +115,7 @@ static void tick(struct env_timer *timer)
         lineage_save(b->options.guard->lineage, b->store, now_ns(b));
     progress_tick(b);
     pool_tire(b);
+    pool_verify(b);
     keep_go_on(b);
     say_how_it_is(b);
     copy_tick(b);
@@ -184,6 +185,7 @@ static void begin(struct env_timer *timer)
     struct byzantine *b = OWNER(timer, struct byzantine, tick);
     timer->fire = tick;
     b->began_ns = now_ns(b);
+    lessor_restarted(&b->lessor, b->began_ns); /* a crash can also leave an empty store */
     if (copy_was_torn(b))
         copy_begin(b, "a state transfer was interrupted");
     else

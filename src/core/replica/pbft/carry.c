@@ -256,6 +256,10 @@ static enum err record(struct request *request)
 {
     struct byzantine *b = OWNER(request, struct byzantine, carrying.request);
     struct carrying *c = &b->carrying;
+    struct write_set writes = ws_write_set(&request->ws);
+    if (!lessor_may_write(&b->lessor, &writes, c->tidying ? NULL : &c->asked, &request->result,
+                          now_ns(b)))
+        return ERR_AGAIN;
     link_chain(b, &request->ws);
     if (c->tidying) {
         if (!request->result.again)

@@ -71,6 +71,7 @@ void copy_begin(struct byzantine *b, const char *why)
         return;
     heal_stop(b);
     pinned_release_all(b);
+    lessor_transfer_begins(&b->lessor);
     tell_node(b, "the volume is copied from the others: %s", why);
     b->env->ops->timer_stop(b->env, &carrying->again);
     sheet_unref(carrying->sheet);

@@ -64,7 +64,16 @@ uint64_t letter_session(const uint8_t key[SIGN_KEY])
 
 /* --- letters --- */
 
-#define LETTER_TEXT (8u + 16u + SIGN_DIGEST)
+/* Nobody learns from the time that it takes how much of a guess was right. */
+static bool is_same(const uint8_t *a, const uint8_t *b, size_t len)
+{
+    uint8_t differ = 0;
+    for (size_t i = 0; i < len; i++)
+        differ |= a[i] ^ b[i];
+    return !differ;
+}
+
+#define LETTER_TEXT sizeof(((struct written_letter *)NULL)->text)
 
 static struct bytes letter_text(struct signer *signer, const uint8_t volume[16],
                                 struct bytes request, uint8_t into[LETTER_TEXT])
@@ -79,13 +88,14 @@ static struct bytes letter_text(struct signer *signer, const uint8_t volume[16],
     return (struct bytes){into, LETTER_TEXT};
 }
 
-struct bytes letter_write(struct signer *client, const struct pass *pass, const struct message *m,
-                          struct arena *arena)
+struct written_letter letter_write(struct signer *client, const struct pass *pass,
+                                   const struct message *m, struct arena *arena)
 {
+    static const uint8_t signature[SIGN_SIGNATURE];
+    struct written_letter letter = {0};
     struct message sent = *m;
     sent.visit.noted = m->request.holds_locks; /* as letter_open reads it */
     struct bytes head = wire_encode(&sent, arena), payload = {NULL, 0};
-    uint8_t text[LETTER_TEXT], signature[SIGN_SIGNATURE];
     if (m->request.op.code == FS_WRITE)
         payload = m->request.op.value;
     size_t len = head.len + payload.len;
@@ -93,13 +103,29 @@ struct bytes letter_write(struct signer *client, const struct pass *pass, const 
     struct bytes whole = {at, len};
     bytes_copy(&at, head);
     bytes_copy(&at, payload);
-    client->ops->sign(client, letter_text(client, m->volume, whole, text), signature);
+    letter_text(client, m->volume, whole, letter.text);
     struct cursor c = cursor_over(out, HEAD);
     put_bytes(&c, pass->key, SIGN_KEY);
     put_bytes(&c, pass->signature, SIGN_SIGNATURE);
     put_bytes(&c, signature, SIGN_SIGNATURE);
     INVARIANT(!c.bad && cursor_left(&c) == 0);
-    return (struct bytes){out, HEAD + len};
+    letter.bytes = (struct bytes){out, HEAD + len};
+    return letter;
+}
+
+void letter_sign(struct signer *client, struct written_letter *letter)
+{
+    INVARIANT(letter->bytes.len > HEAD && memcmp(letter->bytes.data, client->key, SIGN_KEY) == 0);
+    uint8_t *signature = (uint8_t *)(uintptr_t)letter->bytes.data + HEAD - SIGN_SIGNATURE;
+    client->ops->sign(client, (struct bytes){letter->text, LETTER_TEXT}, signature);
+}
+
+struct bytes letter_authenticator(struct signer *client, const struct written_letter *letter,
+                                  const uint8_t replica[SIGN_KEY], uint8_t into[SIGN_DIGEST])
+{
+    INVARIANT(letter->bytes.len > HEAD);
+    bool made = client->ops->mac(client, replica, (struct bytes){letter->text, LETTER_TEXT}, into);
+    return (struct bytes){into, made ? SIGN_DIGEST : 0};
 }
 
 struct bytes letter_with_pass(struct bytes letter, const struct pass *pass, struct arena *arena)
@@ -130,9 +156,20 @@ bool letter_holds(struct signer *signer, const uint8_t volume[16], const struct 
                                letter->signature);
 }
 
+bool letter_is_authentic(struct signer *replica, const uint8_t volume[16],
+                         const struct letter *letter, struct bytes authenticator)
+{
+    uint8_t text[LETTER_TEXT] = {0}, mac[SIGN_DIGEST];
+    return authenticator.len == SIGN_DIGEST &&
+           replica->ops->mac(replica, letter->pass.key,
+                             letter_text(replica, volume, letter->request, text), mac) &&
+           (is_same(mac, authenticator.data, SIGN_DIGEST) || MUTANT(any_authenticator_holds));
+}
+
 /* --- answers --- */
 
-#define ANSWER_TEXT (8u + 16u + 20u + 8u + SIGN_DIGEST)
+#define ANSWER_TEXT (8u + 16u + 20u + 8u + SIGN_DIGEST + 1u) /* at most */
+#define LEASED      1u
 
 static void put_name(struct cursor *c, const struct letter_name *name)
 {
@@ -150,8 +187,10 @@ static struct bytes answer_text(const uint8_t volume[16], const struct testimony
     put_name(&c, &testimony->letter);
     put_u64(&c, testimony->place);
     put_bytes(&c, testimony->digest, SIGN_DIGEST);
-    INVARIANT(!c.bad && cursor_left(&c) == 0);
-    return (struct bytes){into, ANSWER_TEXT};
+    if (testimony->leased)
+        put_u8(&c, LEASED);
+    INVARIANT(!c.bad);
+    return (struct bytes){into, ANSWER_TEXT - cursor_left(&c)};
 }
 
 struct bytes testimony_give(struct signer *replica, const uint8_t volume[16], const uint8_t *client,
@@ -168,16 +207,21 @@ struct bytes testimony_give(struct signer *replica, const uint8_t volume[16], co
     put_u64(&c, testimony->place);
     put_bytes(&c, testimony->digest, SIGN_DIGEST);
     put_bytes(&c, testimony->signature, testimony->by_mac ? SIGN_DIGEST : SIGN_SIGNATURE);
+    if (testimony->leased)
+        put_u8(&c, LEASED);
     INVARIANT(!c.bad);
     return (struct bytes){into, TESTIMONY_BYTES - cursor_left(&c)};
 }
 
 enum err testimony_read(struct bytes bytes, struct testimony *out)
 {
-    struct cursor c = cursor_over(bytes.data, bytes.len);
-    if (bytes.len != TESTIMONY_BYTES && bytes.len != TESTIMONY_HEAD + SIGN_DIGEST)
+    STATIC_ASSERT(TESTIMONY_HEAD % 2 == 0, "only the mark of a lease makes the length odd");
+    out->leased = bytes.len % 2 && bytes.data[bytes.len - 1] == LEASED;
+    size_t len = bytes.len - out->leased;
+    struct cursor c = cursor_over(bytes.data, len);
+    out->by_mac = len == TESTIMONY_HEAD + SIGN_DIGEST;
+    if (!out->by_mac && len != TESTIMONY_HEAD + SIGN_SIGNATURE)
         return ERR_DECODE;
-    out->by_mac = bytes.len < TESTIMONY_BYTES;
     out->node = get_u32(&c);
     out->letter.session = get_u64(&c);
     out->letter.serial = get_u64(&c);
@@ -187,15 +231,6 @@ enum err testimony_read(struct bytes bytes, struct testimony *out)
     size_t rest = cursor_left(&c);
     memcpy(out->signature, get_bytes(&c, rest), rest);
     return OK;
-}
-
-/* Nobody learns from the time that it takes how much of a guess was right. */
-static bool is_same(const uint8_t *a, const uint8_t *b, size_t len)
-{
-    uint8_t differ = 0;
-    for (size_t i = 0; i < len; i++)
-        differ |= a[i] ^ b[i];
-    return !differ;
 }
 
 /* Did the owner of this key give it to the client? */
@@ -261,6 +296,14 @@ static bool counts_more(const struct belief *belief, const struct charter *chart
                                         bits_count(alike(belief, charter->count, belief->digest));
 }
 
+static bool is_leased(const struct belief *belief, const struct charter *charter, uint32_t same)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < charter->count; i++)
+        count += (same >> i & 1) && belief->of[i].leased;
+    return count + MUTANT(lease_of_too_few) >= charter_quorum(charter);
+}
+
 static enum belief_state judge(struct belief *belief, const struct charter *charter)
 {
     uint32_t heard = 0, most = 0;
@@ -277,6 +320,7 @@ static enum belief_state judge(struct belief *belief, const struct charter *char
         if (count < quorum)
             continue;
         belief->differs = heard & ~same;
+        belief->leased = is_leased(belief, charter, same);
         bool here = belief->contents.len && memcmp(belief->digest, digest, SIGN_DIGEST) == 0;
         return here ? BELIEF_HELD : BELIEF_LACKS;
     }
@@ -308,6 +352,7 @@ enum belief_state belief_take(struct belief *belief, struct signer *signer,
     if (heard->heard && t.place < heard->place)
         return judge(belief, charter); /* it has said something newer since */
     heard->heard = true;
+    heard->leased = t.leased;
     heard->place = t.place;
     memcpy(heard->digest, t.digest, SIGN_DIGEST);
     if (answer->payload.len) {

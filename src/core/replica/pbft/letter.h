@@ -5,7 +5,7 @@
  *
  *   ASK     client -> every replica. serial: the client's number for this question, echoed (0: no
  *           answer is wanted); how: enum ask_how; whole: answer with the contents, not only with
- *           their digest; payload: a letter
+ *           their digest; payload: a letter; body: its authenticator for this replica, or nothing
  *   ANSWER  replica -> client. serial as it came; body: a testimony; payload: the contents, a
  *           message REPLY as wire_encode makes it with its payload behind, where they were asked
  *           for
@@ -23,7 +23,7 @@
  * number of the wait, and it does well to ask again now.
  *
  * Law
- *   LT1  What a replica carries out was signed by a client that the administrator has let in.
+ *   LT1  What a replica carries out was written by a client that the administrator has let in.
  *   LT2  A client believes what 2f + 1 replicas have answered alike: f + 1 of them are not faulty,
  *        and one of these has every change that was believed before (Castro and Liskov; Berger,
  *        Reiser and Bessani, "Making reads in BFT state machine replication fast, linearizable,
@@ -37,6 +37,8 @@
  *        is kept for much longer than that.
  *   LT5  A pinned state never changes, so f + 1 matching answers about it suffice. Each correct
  *        replica has it or says that it is gone, so f + 1 of them always match.
+ *   LT6  An authenticator, a MAC of the letter, convinces its one replica as the signature would.
+ *        A letter that is asked in order is signed too, since replicas forward it (pool.c, BP5).
  */
 #ifndef PACTFS_BYZANTINE_LETTER_H
 #define PACTFS_BYZANTINE_LETTER_H
@@ -75,15 +77,28 @@ struct letter {
     struct bytes request; /* head and payload */
 };
 
-/* The client's; `request` as for wire_encode. In arena memory. */
-struct bytes letter_write(struct signer *client, const struct pass *pass,
-                          const struct message *request, struct arena *arena);
+/* A letter at its client. Its signature and its authenticators all cover `text`. */
+struct written_letter {
+    struct bytes bytes;
+    uint8_t text[8u + 16u + SIGN_DIGEST];
+};
+
+/* Without a signature yet; `request` as for wire_encode. In arena memory. */
+struct written_letter letter_write(struct signer *client, const struct pass *pass,
+                                   const struct message *request, struct arena *arena);
+void letter_sign(struct signer *client, struct written_letter *letter);
+/* LT6, for the replica with that key. Empty: these bytes are no key. */
+struct bytes letter_authenticator(struct signer *client, const struct written_letter *letter,
+                                  const uint8_t replica[SIGN_KEY], uint8_t into[SIGN_DIGEST]);
 /* The same letter with another pass for the same key. In arena memory. */
 struct bytes letter_with_pass(struct bytes letter, const struct pass *pass, struct arena *arena);
 /* DECODE: not one. Verifies nothing, and points into the bytes. */
 enum err letter_read(struct bytes bytes, struct letter *out);
 /* LT1: the letter's own signature / that and the pass. */
 bool letter_holds(struct signer *signer, const uint8_t volume[16], const struct letter *letter);
+/* LT6: the letter's client has made this authenticator for the signer. Ignores the pass. */
+bool letter_is_authentic(struct signer *replica, const uint8_t volume[16],
+                         const struct letter *letter, struct bytes authenticator);
 
 /* LT4. All in microseconds of the time that batches have. */
 #define LETTER_LIVES UINT64_C(60000000)
@@ -128,9 +143,10 @@ struct testimony {
     uint64_t place; /* so many batches of the volume's order it had carried out */
     uint8_t digest[SIGN_DIGEST], signature[SIGN_SIGNATURE];
     bool by_mac; /* `signature` begins with a MAC, and that is all */
+    bool leased; /* read_lease.h; one more byte, so only for a client that has asked for it */
 };
 #define TESTIMONY_HEAD  (4u + 20u + 8u + SIGN_DIGEST)
-#define TESTIMONY_BYTES (TESTIMONY_HEAD + SIGN_SIGNATURE) /* at most */
+#define TESTIMONY_BYTES (TESTIMONY_HEAD + SIGN_SIGNATURE + 1u) /* at most */
 
 /* `client`: its key, for a MAC; NULL: it is not known, and the testimony is signed. */
 struct bytes testimony_give(struct signer *replica, const uint8_t volume[16], const uint8_t *client,
@@ -152,13 +168,14 @@ enum belief_state {
 
 struct belief {
     struct heard_answer {
-        bool heard;
+        bool heard, leased;
         uint64_t place;
         uint8_t digest[SIGN_DIGEST];
     } of[GROUP_MAX];       /* by place in the charter: the last of each */
     struct bytes contents; /* that came last and fit a testimony; its own memory */
     uint8_t digest[SIGN_DIGEST];
     bool pinned;      /* in: LT5 */
+    bool leased;      /* out, with HELD: 2f + 1 of the matching answers have a lease */
     uint32_t differs; /* out, with HELD and LACKS: bits of members who have answered otherwise */
 };
 

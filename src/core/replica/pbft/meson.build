@@ -11,6 +11,7 @@ core_sources += files(
   'heal.c',
   'hear.c',
   'keep.c',
+  'lessor.c',
   'letter.c',
   'liar.c',
   'locks.c',

@@ -11,6 +11,11 @@
  *        the number of the session, which nobody knows but that client and the replicas.
  *   BP4  What waits for long is passed on to the leader: it may never have come there, be it that
  *        its client is cut off, or wanted to see replicas quarrel.
+ *   BP5  An authenticator suffices to support a letter. The signature is verified before the letter
+ *        is proposed or passed on, and before the leader is blamed for its absence. So a client
+ *        whose signature only some would accept cannot cause a view change.
+ *   BP6  A client gets no read lease while one of its changes waits here. This replica lags, and
+ *        that change would have to wait for the lease.
  */
 #include "core/fs/quota.h"
 #include "core/replica/pbft/private.h"
@@ -37,9 +42,10 @@ void answer(struct byzantine *b, const struct saying *saying)
     const struct message *asked = saying->asked;
     struct testimony t = {.node = b->options.net->self,
                           .letter = {asked->session, asked->serial, asked->slot},
-                          .place = b->head.height};
+                          .place = b->head.height,
+                          .leased = saying->leased};
     uint8_t body[TESTIMONY_BYTES] = {0};
-    if (!saying->to)
+    if (!saying->to || !lessor_may_answer(&b->lessor, now_ns(b)))
         return;
     arena_reset(&b->arena);
     reply.session = asked->session;
@@ -124,6 +130,16 @@ bool letter_signed(struct byzantine *b, struct bytes bytes)
             letter_holds(b->options.signer, b->volume, &letter));
 }
 
+/* LT6 */
+static bool is_authenticated(struct byzantine *b, const struct message *ask)
+{
+    struct letter letter;
+    INVARIANT(ask->kind == MESSAGE_PBFT_ASK);
+    return ask->body.len && letter_read(ask->payload, &letter) == OK &&
+           pass_good(b, &letter.pass) &&
+           letter_is_authentic(b->options.signer, b->volume, &letter, ask->body);
+}
+
 /* --- the pool --- */
 
 static void take_out(struct byzantine *b, struct item **link)
@@ -180,6 +196,23 @@ void pool_drop_done(struct byzantine *b)
             take_out(b, link);
         else
             link = &(*link)->next;
+    }
+}
+
+void pool_verify(struct byzantine *b)
+{
+    for (struct item **link = &b->pool; *link && !MUTANT(leader_trusts_mac);) {
+        struct item *item = *link;
+        struct letter letter;
+        INVARIANT(item->kind == ITEM_LETTER || !item->only_authenticated);
+        if (item->only_authenticated &&
+            (letter_read((struct bytes){item->bytes, item->len}, &letter) != OK ||
+             !letter_holds(b->options.signer, b->volume, &letter))) {
+            take_out(b, link);
+            continue;
+        }
+        item->only_authenticated = false;
+        link = &item->next;
     }
 }
 
@@ -356,14 +389,26 @@ void tell_readers(struct byzantine *b, uint64_t session, const struct message *m
 
 /* BP3 */
 static bool may_read(struct byzantine *b, uint32_t from, const struct message *asked,
-                     struct bytes letter)
+                     const struct message *ask)
 {
     if (is_reader(b, from, asked->session))
         return true;
-    if (!letter_signed(b, letter))
+    if (!is_authenticated(b, ask) && !letter_signed(b, ask->payload))
         return false;
     note_reader(b, from, asked->session);
     return true;
+}
+
+/* Of a read that did not have to wait, and so shows the present state. */
+static bool grants_lease(struct byzantine *b, const struct reading *reading)
+{
+    const struct request *request = &reading->request;
+    if (request->err != OK && request->err != ERR_NOENT)
+        return false;
+    for (const struct item *item = b->pool; item; item = item->next)
+        if (item->kind == ITEM_LETTER && item->session == reading->asked.session) /* BP6 */
+            return false;
+    return lessor_grant(&b->lessor, &reading->asked, &request->result, now_ns(b));
 }
 
 static void read_now(struct byzantine *b, uint32_t from, const struct message *m)
@@ -378,7 +423,7 @@ static void read_now(struct byzantine *b, uint32_t from, const struct message *m
     reading->saying =
         (struct saying){.to = from, .question = m->serial, .whole = m->pbft_ask.whole};
     if (err || !letter_only_reads(&reading->asked.request.op) ||
-        !may_read(b, from, &reading->asked, m->payload)) {
+        !may_read(b, from, &reading->asked, m)) {
         reading->saying.to = 0;
         reading->request.err = ERR_DECODE;
         read_over(reading);
@@ -393,8 +438,10 @@ static void read_now(struct byzantine *b, uint32_t from, const struct message *m
         return;
     }
     reading->request.err = may_ask(&reading->asked.request.op);
-    if (reading->request.err || replica_execute(b->replica, &reading->request))
-        read_over(reading);
+    if (!reading->request.err && !replica_execute(b->replica, &reading->request))
+        return;
+    reading->saying.leased = grants_lease(b, reading);
+    read_over(reading);
 }
 
 void reads_abandon(struct byzantine *b)
@@ -484,6 +531,22 @@ void pool_pass_on(struct byzantine *b)
     }
 }
 
+/* NULL: the letter is not its client's or is outdated, or the pool is full. */
+static struct item *admit(struct byzantine *b, uint32_t from, const struct message *m,
+                          const struct message *asked)
+{
+    bool by_mac = leader_of(b, b->round) != b->self && is_authenticated(b, m); /* BP5 */
+    if ((!by_mac && !letter_signed(b, m->payload)) || !replace(b, asked))
+        return NULL;
+    b->requests++;
+    if (m->serial)
+        note_reader(b, from, asked->session);
+    struct item *item = put_in(b, ITEM_LETTER, m->payload);
+    if (item)
+        item->only_authenticated = by_mac;
+    return item;
+}
+
 void pool_ask(struct byzantine *b, uint32_t from, const struct message *m)
 {
     struct arena arena;
@@ -502,12 +565,8 @@ void pool_ask(struct byzantine *b, uint32_t from, const struct message *m)
     enum err err = letter_open(b, m->payload, &arena, &asked);
     if (!err && !answer_again(b, from, m, &asked, &arena)) {
         struct item *item = pool_find(b, &asked);
-        if (!item && letter_signed(b, m->payload) && replace(b, &asked)) {
-            b->requests++;
-            item = put_in(b, ITEM_LETTER, m->payload);
-            if (m->serial)
-                note_reader(b, from, asked.session);
-        }
+        if (!item)
+            item = admit(b, from, m, &asked);
         if (item) {
             item->session = asked.session;
             item->slot = asked.slot;

@@ -39,6 +39,7 @@ struct item {
     struct wait_start since, heard; /* when it came; when it was asked for last */
     uint64_t session, serial;
     uint32_t slot;
+    bool only_authenticated; /* BP5: its signature has not been verified */
     struct asker askers[ASKERS];
     size_t len;
     uint8_t bytes[];
@@ -55,6 +56,8 @@ struct item *pool_find(struct byzantine *b, const struct message *asked);
 size_t letter_weight(struct byzantine *b, struct bytes bytes);
 void pool_done(struct byzantine *b, const struct item *done);
 void pool_tire(struct byzantine *b); /* what nobody asks for any more */
+/* BP5: drops the letters whose signatures are not valid. */
+void pool_verify(struct byzantine *b);
 void pool_pass_on(struct byzantine *b);
 void pool_drop_done(struct byzantine *b); /* what was carried out */
 enum err may_ask(const struct fs_op *op);
@@ -71,7 +74,7 @@ void reads_abandon(struct byzantine *b);
 struct saying {
     uint32_t to;
     uint64_t question;
-    bool whole;
+    bool whole, leased;
     const struct message *asked;
     enum err err;
     const struct fs_result *result;

@@ -9,6 +9,7 @@
  *   progress.c   timeouts and retransmissions on slow links
  *   keep.c       what has to be on the disk before it is said
  *   carry.c      the batch that was decided is carried out; locks.c: so are locks on files
+ *   lessor.c     the read leases of clients
  *   pinned.c     the states that backups read
  *   amended.c    the newest charter, and so the keys that are revoked
  *   copy.c       a replica that lacks too much copies the volume from others; heal.c: one looks
@@ -52,6 +53,7 @@
 #include "core/replica/pbft/byzantine.h"
 #include "core/replica/pbft/copying.h"
 #include "core/replica/pbft/keep.h"
+#include "core/replica/pbft/lessor.h"
 #include "core/replica/pbft/locks.h"
 #include "core/replica/pbft/pinned.h"
 #include "core/replica/pbft/pool.h"
@@ -164,6 +166,7 @@ struct byzantine {
     struct pass passes[PASSES];
     struct reader readers[PASSES];
     uint32_t next_pass, next_reader;
+    struct lessor lessor;
     struct holdings *holdings; /* locks; NULL: to be made from the volume */
     struct reading *readings, *free_readings;
     uint32_t reading_count;
