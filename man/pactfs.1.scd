@@ -868,8 +868,14 @@ See _docs/guides/jobs.md_.
 
 	Also spelled: job logs.
 
+	*--follow*
+		keep printing until the job has ended
+
 *pactfs job wait* _QUEUE_ _JOB_
 	Wait for a job, and pass on its output and exit code.
+
+	*--buffer*
+		print the output at the end, from the result only
 
 *pactfs job move* _QUEUE_ _JOB_
 	Checkpoint a job, and continue it on another worker.
@@ -878,8 +884,10 @@ See _docs/guides/jobs.md_.
 		the machine of that worker
 
 *pactfs job cancel* _QUEUE_ _JOB_
-	End a job that waits or runs.
+	End a job that waits or runs. Its processes get SIGTERM, and SIGKILL after a grace period. The command waits for that. The job's output and files are kept.
 
+	*--grace* _DURATION_
+		that period (default: the job's own, or 10s)
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -904,6 +912,8 @@ See _docs/guides/jobs.md_.
 		the machine is busy while this shell command succeeds
 	*--bind* _PATH_
 		show jobs another directory, read-only, or a device
+	*--lost-after* _DURATION_
+		take over a silent worker's job after this (default: 30s)
 	*--checkpoint* *criu*
 		accept jobs that criu saves
 
@@ -1470,11 +1480,9 @@ See _docs/guides/kubernetes.md_.
 		how long to wait (default: 10)
 
 *pactfs run* _QUEUE_ *--* _COMMAND_...
-	Run a command near its data, or on an idle machine. QUEUE is a directory in a volume; pactfs job serve creates it. A worker runs the job as you, in a sandbox without network or standard input. Its output and exit code are passed on.
+	Run a command near its data, or on an idle machine. QUEUE is a directory in a volume; pactfs job serve creates it. A worker runs the job as you, in a sandbox. Its output and exit code are passed on; exit code 125 means that it was cancelled or lost.
 
-	Exit code 125: the job was cancelled, or its workers failed three times.
-
-	The job sees the volumes that it names at the same paths. Files in $PACTFS\_OUT join its result. With *--with*, it starts in the directory of the copies. With *--checkpoint*, it saves its state into $PACTFS\_OUT at SIGNAL and exits with 85, or criu saves its processes. See docs/guides/jobs.md.
+	The job has no network or standard input. It gets your exported variables, except secrets. It sees the volumes that it names at the same paths. Files in $PACTFS\_OUT join its result. With *--with*, it starts in the directory of the copies. With *--checkpoint*, it saves its state into $PACTFS\_OUT at SIGNAL and exits with 85, or criu saves its processes. See docs/guides/jobs.md.
 
 	*--on* _NODE_
 		only on this machine
@@ -1485,7 +1493,17 @@ See _docs/guides/kubernetes.md_.
 	*--with* _FILE_
 		copy a file or directory for the job; can be repeated
 	*--env* _NAME_[=_VALUE_]
-		pass an environment variable; can be repeated
+		set a variable, or pass a secret; can be repeated
+	*--clean-env*
+		pass no variables but PATH and those of *--env*
+	*--memory* _SIZE_
+		kill it when it uses more; exit code 137
+	*--timeout* _DURATION_
+		terminate it after this time; exit code 124
+	*--grace* _DURATION_
+		from SIGTERM to SIGKILL (default: 10s)
+	*--buffer*
+		print the output at the end, from the result only
 	*--checkpoint* _SIGNAL_|*criu*
 		how the job saves its state, so that it can move
 	*--detach*

@@ -81,6 +81,11 @@ static json_t *why_json(const struct job *job, const struct queue_workers *worke
 void print_why(FILE *stream, const json_t *job)
 {
     const json_t *why = json_object_get(job, "why");
+    if (json_is_true(json_object_get(job, "worker_silent")))
+        fprintf(stream,
+                "the worker of job %s is silent. Unless it is back soon, another worker starts the "
+                "job again\n",
+                answer_text(job, "job"));
     fprintf(stream, "job %s waits%s\n", answer_text(job, "job"),
             json_array_size(why) ? ":"
                                  : ": the queue has no worker. Start one with: pactfs job serve "
@@ -88,6 +93,57 @@ void print_why(FILE *stream, const json_t *job)
     for (size_t i = 0; i < json_array_size(why); i++)
         fprintf(stream, "  %s %s\n", answer_text(json_array_get(why, i), "worker"),
                 answer_text(json_array_get(why, i), "reason"));
+}
+
+__attribute__((format(printf, 2, 3))) static void add_note(struct fields *notes, const char *format,
+                                                           ...)
+{
+    char text[2 * HOME_PATH_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    fields_add(notes, "note", text);
+}
+
+static void locate_on_worker(const struct job *job, const char *entry, struct fields *notes)
+{
+    struct fields status;
+    job_status(job, entry, &status);
+    const char *node = fields_get(&status, "node"), *scratch = fields_get(&status, "scratch");
+    const bool runs = strncmp(entry, "attempt.", strlen("attempt.")) == 0 && job_runs(job);
+    if (fields_get(&status, "kept")[0])
+        add_note(
+            notes,
+            "the files that the queue could not take are on %s in %s, until you delete the job",
+            node, fields_get(&status, "kept"));
+    if (scratch[0] && !fields_get(&status, "stored")[0] && !runs)
+        add_note(notes,
+                 "any files that %s left in its private directories are still on %s in %s. A "
+                 "worker there will store them; see: pactfs job log %s %s",
+                 entry, node, scratch, shell_word(job->queue->name), job->id);
+    fields_free(&status);
+}
+
+void job_locate_files(const struct job *job, const char *entry, struct fields *notes)
+{
+    struct text path = {0};
+    int dir = dir_open(job->dir, entry);
+    text_add(&path, "%s/%s/%s/%s", job->queue->path,
+             file_exists(job->queue->done, job->id) ? "done" : "waiting", job->id, entry);
+    if (file_exists(dir, area_names[AREA_OUT]))
+        add_note(notes, "the job's files are in %s/out", path.data);
+    if (file_exists(dir, JOB_WORKDIR))
+        add_note(notes,
+                 "the files that the job wrote in its working directory are in %s/" JOB_WORKDIR,
+                 path.data);
+    for (int area = AREA_TMP; area < AREAS; area++)
+        if (file_exists(dir, area_names[area]))
+            add_note(notes, "the files that the job left in %s are in %s/%s", area_paths[area],
+                     path.data, area_names[area]);
+    locate_on_worker(job, entry, notes);
+    text_free(&path);
+    file_close(&dir);
 }
 
 static json_t *values_json(const struct fields *fields, const char *key)
@@ -138,6 +194,10 @@ json_t *job_json(const struct job *job, const struct queue_workers *workers)
     }
     if (strcmp(state, "done") == 0)
         json_object_set_new(json, "exit_code", json_number(fields_number(&status, "exit") & 255));
+    if (fields_get(&status, "limit")[0])
+        json_object_set_new(json, "limit", json_name(fields_get(&status, "limit")));
+    if (waits && job->state.newest[ENTRY_ATTEMPT])
+        json_object_set_new(json, "worker_silent", json_true());
     if (error[0] || (waits && job->damage.text[0]))
         json_object_set_new(json, "error", json_name(error[0] ? error : job->damage.text));
     if (fields_get(&status, "warning")[0])

@@ -104,6 +104,19 @@ bool file_copy(int from, int to)
     return len == 0;
 }
 
+uint64_t file_digest(const char *path)
+{
+    static uint8_t piece[PIECE];
+    struct stat st;
+    uint64_t digest = 0;
+    ssize_t len = -1;
+    int fd = stat(path, &st) == 0 && S_ISREG(st.st_mode) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    while (fd >= 0 && (len = read(fd, piece, sizeof piece)) > 0)
+        digest = checksum64(piece, (size_t)len, digest);
+    file_close(&fd);
+    return len == 0 ? digest | 1 : 0;
+}
+
 bool rename_new(int dir, const char *name, int to_dir, const char *to_name)
 {
     return renameat2(dir, name, to_dir, to_name, RENAME_NOREPLACE) == 0;

@@ -27,6 +27,8 @@ bool file_exists(int dir, const char *name);
 bool file_write(int fd, const void *data, size_t len);
 /* All that is left to read in `from`. */
 bool file_copy(int from, int to);
+/* A checksum of the file at a path, whose links are followed. 0: it cannot be read. */
+uint64_t file_digest(const char *path);
 /* EEXIST: the new name is taken. */
 bool rename_new(int dir, const char *name, int to_dir, const char *to_name);
 

@@ -21,6 +21,7 @@
 
 #define SHARED_MODE 01777
 
+const char *const stream_names[2] = {"stdout", "stderr"};
 const char *const area_names[AREAS] = {"out", "in", "tmp", "vartmp", "shm"};
 const char *const area_paths[AREAS] = {JOB_OUT, JOB_IN, "/tmp", "/var/tmp", "/dev/shm"};
 
@@ -234,14 +235,17 @@ int job_lock(const struct job *job, int kind)
     return fd;
 }
 
-bool job_runs(const struct job *job)
+bool job_is_locked(const struct job *job)
 {
-    if (job->state.finished || !job->state.newest[ENTRY_ATTEMPT])
-        return false;
     int fd = job_lock(job, LOCK_SH);
     bool held = fd < 0 && errno == EWOULDBLOCK;
     file_close(&fd);
     return held;
+}
+
+bool job_runs(const struct job *job)
+{
+    return !job->state.finished && job->state.newest[ENTRY_ATTEMPT] && job_is_locked(job);
 }
 
 void job_status(const struct job *job, const char *entry, struct fields *status)
@@ -299,6 +303,15 @@ bool job_entry_has_output(const struct job *job, const char *entry)
     return has;
 }
 
+bool job_entry_has_files(const struct job *job, const char *entry)
+{
+    struct fields notes = {0};
+    job_locate_files(job, entry, &notes);
+    bool has = notes.count > 0;
+    fields_free(&notes);
+    return has;
+}
+
 void job_returned_by(const struct job *job, struct fields *workers)
 {
     struct fields names = {0}, status;
@@ -316,33 +329,60 @@ void job_returned_by(const struct job *job, struct fields *workers)
     fields_free(&names);
 }
 
-bool job_conclude(const struct job *job, const char *key, const char *value)
+static bool conclude(const struct job *job, const struct fields *status)
 {
-    struct fields status = {0};
     char name[JOB_ID_LEN + 1];
     queue_new_id(name);
-    fields_add(&status, key, value);
     int dir = dir_make(job->dir, name, 0700);
-    bool renamed = dir >= 0 && fields_store(dir, "status", &status) &&
+    bool renamed = dir >= 0 && fields_store(dir, "status", status) &&
                    rename_new(job->dir, name, job->dir, JOB_RESULT); /* J2 */
     int number = errno;
     if (!renamed)
         tree_remove(job->dir, name);
     file_close(&dir);
-    fields_free(&status);
     errno = number;
     return renamed && fsync(job->dir) == 0;
 }
 
-enum job_cancelling job_cancel(const struct job *job)
+bool job_conclude(const struct job *job, const char *key, const char *value)
+{
+    struct fields status = {0};
+    fields_add(&status, key, value);
+    bool concluded = conclude(job, &status);
+    fields_free(&status);
+    return concluded;
+}
+
+static enum job_cancelling cancel_with(const struct job *job, const struct fields *status)
 {
     if (!volume_state_of(job->dir).hoarded)
-        return job_conclude(job, "cancelled", "yes") ? CANCEL_DONE : CANCEL_FAILED;
+        return conclude(job, status) ? CANCEL_DONE : CANCEL_FAILED;
     if (file_exists(job->dir, JOB_RESULT)) {
         errno = EEXIST;
         return CANCEL_FAILED;
     }
-    return fields_store(job->dir, JOB_CANCEL, &(struct fields){0}) ? CANCEL_ASKED : CANCEL_FAILED;
+    return fields_store(job->dir, JOB_CANCEL, status) ? CANCEL_ASKED : CANCEL_FAILED;
+}
+
+enum job_cancelling job_cancel(const struct job *job, const uint64_t *grace_ms)
+{
+    struct fields status = {0};
+    fields_add(&status, "cancelled", "yes");
+    if (grace_ms)
+        fields_add_number(&status, "grace", *grace_ms);
+    enum job_cancelling how = cancel_with(job, &status);
+    fields_free(&status);
+    return how;
+}
+
+static bool has_left_nothing(const struct job *job, const char *entry)
+{
+    struct text caches = {0};
+    text_add(&caches, "%s/" JOB_CACHES, entry);
+    bool nothing = !job_entry_has_output(job, entry) && !job_entry_has_files(job, entry) &&
+                   !file_exists(job->dir, caches.data);
+    text_free(&caches);
+    return nothing;
 }
 
 void job_prune(const struct job *job, uint32_t below)
@@ -353,8 +393,8 @@ void job_prune(const struct job *job, uint32_t below)
         const char *name = names.list[i].value;
         struct job_state one = {0};
         job_state_add(&one, name);
-        if (one.last < below && (one.newest[ENTRY_SAVED] ||
-                                 (one.newest[ENTRY_STOPPED] && !job_entry_has_output(job, name))))
+        if (one.last < below &&
+            (one.newest[ENTRY_SAVED] || (one.newest[ENTRY_STOPPED] && has_left_nothing(job, name))))
             tree_remove(job->dir, name);
     }
     fields_free(&names);
@@ -366,10 +406,10 @@ void job_retire(struct job *job)
     if (!job_look(job) || !job->state.finished)
         return;
     if (job->state.newest[ENTRY_SAVED] || job->state.newest[ENTRY_STOPPED]) {
-        /* The last checkpoint is all that a cancelled or failed job has achieved. */
+        /* The last checkpoint stays unless the result has continued it, and so has its files. */
         job_status(job, JOB_RESULT, &status);
         job_prune(job,
-                  fields_get(&status, "exit")[0] ? UINT32_MAX : job->state.newest[ENTRY_SAVED]);
+                  fields_number(&status, "moves") ? UINT32_MAX : job->state.newest[ENTRY_SAVED]);
         fields_free(&status);
     }
     rename_new(job->queue->waiting, job->id, job->queue->done, job->id);

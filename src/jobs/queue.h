@@ -9,9 +9,17 @@
  *     checkpoints/      root's: CRIU images
  *
  * The first four are sticky and writable by all; a job's directory is its owner's alone. An
- * attempt has stdout, stderr, out/, workdir/, tmp/, vartmp/, shm/, and `status` with the fields
- * worker, node, moves and warning..., and at its end exit, error or cancelled, or the wish of a
- * move.
+ * attempt has stdout, stderr, out/, workdir/, tmp/, vartmp/, shm/, caches/, and `status`:
+ *
+ *     worker, node, version, moves, warning...
+ *     scratch          the path of its private directories on that node (J13)
+ *     stored           "yes": nothing is left there
+ *     kept             the path on that node of the files that the queue could not take
+ *     elapsed          of a checkpoint: how long the job has run, in milliseconds
+ *     exit, limit      of a result; the limit that ended it is "memory" or "time"
+ *     error            why it was lost, or why the job has failed
+ *     cancelled, grace of the result of a cancellation
+ *     saved, from, to  of a checkpoint, with the wish of a move
  */
 #ifndef PACTFS_JOBS_QUEUE_H
 #define PACTFS_JOBS_QUEUE_H
@@ -23,8 +31,10 @@
 #include "jobs/volumes.h"
 
 #define JOB_WORKDIR "workdir" /* in an attempt: what the job has made or changed in $PACTFS_IN */
+#define JOB_CACHES  "caches"  /* likewise: temporary files that nobody is likely to miss */
 
 /* queue.c */
+extern const char *const stream_names[2];
 /* A job's own directories: their names in an attempt, and their paths in the sandbox. Those from
  * AREA_TMP on are for temporary files. */
 enum { AREA_OUT, AREA_IN, AREA_TMP, AREA_VAR_TMP, AREA_SHM, AREAS };
@@ -74,6 +84,8 @@ void job_close(struct job *job);
 bool job_look(struct job *job);
 /* Takes the job's lock without waiting: LOCK_EX or LOCK_SH. Closing the descriptor releases it. */
 int job_lock(const struct job *job, int kind);
+/* Does a worker hold that lock? */
+bool job_is_locked(const struct job *job);
 /* Does a worker run it? */
 bool job_runs(const struct job *job);
 /* `status` is empty if the entry has none. */
@@ -83,6 +95,8 @@ const char *job_latest(const struct job *job, char name[JOB_NAME_MAX]);
 /* Adds the names of its attempts, however they ended, oldest first, with the key "name". */
 void job_entries(const struct job *job, struct fields *names);
 bool job_entry_has_output(const struct job *job, const char *entry);
+/* In the queue, or on its worker's disk. */
+bool job_entry_has_files(const struct job *job, const char *entry);
 /* Adds the worker of each returned attempt, with the key "from". */
 void job_returned_by(const struct job *job, struct fields *workers);
 /* Gives it a result without running it, whose status has this field. EEXIST: it has one. */
@@ -92,10 +106,12 @@ enum job_cancelling {
     CANCEL_DONE,
     CANCEL_ASKED, /* a worker will do it (J11) */
 };
-enum job_cancelling job_cancel(const struct job *job);
+/* The result comes first; the worker then terminates the command. `grace_ms` NULL: the job's
+ * own. */
+enum job_cancelling job_cancel(const struct job *job, const uint64_t *grace_ms);
 /* Of a job with a result: drops the checkpoints that this outdates, and moves it to done/. */
 void job_retire(struct job *job);
-/* Removes the checkpoints below this number, and such stopped attempts as have no output. */
+/* Removes the checkpoints below this number, and such stopped attempts as have left nothing. */
 void job_prune(const struct job *job, uint32_t below);
 
 /* explain.c */
@@ -108,6 +124,8 @@ enum job_fit job_best_fit(const struct job *job, const struct queue_workers *wor
 /* Should this worker leave the job to another? It should if the job has moved away from it, has met
  * a fault on it, or would get a read-only mount, and a worker without that drawback fits. */
 bool job_prefers_others(const struct job *job, const struct fields *worker);
+/* Adds sentences that say where an attempt's files are, with the key "note" (J13). */
+void job_locate_files(const struct job *job, const char *entry, struct fields *notes);
 /* Prints the "why" of job_json. */
 void print_why(FILE *stream, const json_t *job);
 

@@ -89,6 +89,14 @@ static bool mentions(const char *text, const char *dir)
     return false;
 }
 
+bool reach_mentions_volume(const struct mounted_volumes *mounts, const char *text)
+{
+    for (uint32_t i = 0; i < mounts->count; i++)
+        if (mentions(text, mounts->list[i].dir))
+            return true;
+    return false;
+}
+
 /* The innermost, or NULL. */
 static struct mounted_volume *mount_of(const struct reach *reach, const char *path)
 {

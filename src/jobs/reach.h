@@ -17,5 +17,7 @@ void reach_require(struct fields *job, const struct mounted_volume *volume);
  * A script can reach further volumes in ways that no command line shows. So a job that names a
  * volume, or `uses_files` for another reason, gets all other mounts as optional ones. */
 void reach_add_volumes(struct fields *job, bool uses_files);
+/* Does the text contain the mount point of a volume? */
+bool reach_mentions_volume(const struct mounted_volumes *mounts, const char *text);
 
 #endif

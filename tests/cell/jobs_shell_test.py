@@ -16,6 +16,7 @@ import subprocess
 
 import jobs_test
 from harness import cell
+from harness.processes import family_of, signal_all
 from jobs_test import ANNA, BEN, read, write
 
 
@@ -66,14 +67,125 @@ class Shell(jobs_test.Case):
     def release(self, name):
         write(f'{self.queue}.{name}', '')
 
+    def attached(self, *words):
+        """A command whose output the check reads while it runs."""
+        process = self.ending.enter_context(subprocess.Popen([self.program, *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                                             stderr=subprocess.PIPE, text=True, cwd='/'))
+        self.ending.callback(process.kill)
+        return process
+
+    def with_variables(self, variables, *words, code=0):
+        done = subprocess.run([self.program, 'run', self.queue, *words], env={'PATH': '/usr/bin', **variables}, stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, timeout=cell.PATIENCE_S, check=False, cwd='/')
+        self.assertEqual(done.returncode, code, done)
+        return done
+
+    def found(self, said, name):
+        """The contents of the files of this name in the places that a message names."""
+        return [path.read_text() for place in re.findall(r' are (?:on alpha )?in ([^\s,]+)', said) for path in pathlib.Path(place).rglob(name)]
+
+    # --- programs and variables ---
+
     def check_search_path(self):
         self.serve()
-        for folder, output in (f'{self.data}/bin', 'mine\n'), (f'{self.top}/bin', 'Linux\n'):
-            write(f'{self.directory(folder)}/uname', '#!/bin/sh\necho mine\n')
-            os.chmod(f'{folder}/uname', 0o755)
-            done = subprocess.run([self.program, 'run', self.queue, '--', 'uname'], env={**os.environ, 'PATH': f'{folder}:/usr/bin'},
-                                  stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=cell.PATIENCE_S, check=True)
-            self.assertEqual((done.stdout, f'cannot see {folder}' in done.stderr), (output, output != 'mine\n'))
+        for folder in f'{self.data}/bin', f'{self.top}/bin':
+            write(f'{self.directory(folder)}/uname', '#!/bin/sh\necho mine\n', mode=0o755)
+        for command in ['uname'], ['sh', '-c', 'uname']:
+            self.assertEqual(self.with_variables({'PATH': f'{self.data}/bin:/usr/bin'}, '--', *command).stdout, 'mine\n')
+        for words, code in (['--', 'uname'], 2), (['--', 'sh', '-c', 'uname'], 127), (['--env', 'PATH', '--', 'uname'], 127):
+            done = self.with_variables({'PATH': f'{self.top}/bin:/usr/bin'}, *words, code=code)
+            self.assertEqual((done.stdout, f'cannot see {self.top}/bin/uname' in done.stderr), ('', True))
+        os.symlink(f'{self.top}/bin/uname', f'{self.data}/bin/arch')
+        for command, code in (['arch'], 2), (['sh', '-c', 'arch'], 127):
+            self.assertIn('cannot see', self.with_variables({'PATH': f'{self.data}/bin:/usr/bin'}, '--', *command, code=code).stderr)
+        self.assertEqual(self.with_variables({'PATH': f'{self.top}/bin:/usr/bin'}, '--env', 'PATH=/usr/bin', '--', 'uname').stdout, 'Linux\n')
+        done = subprocess.run(['unshare', '--mount', 'sh', '-c', f'mount --bind {self.top}/bin/uname /usr/bin/uname && exec "$@"', 'sh', self.program, 'run',
+                               self.queue, '--', 'uname'], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=cell.PATIENCE_S, check=True)
+        self.assertIn('another version of /usr/bin/uname', done.stderr)
+
+    def check_variables(self):
+        self.serve()
+        write(f'{self.directory(f"{self.data}/lib")}/module', 'found')
+        variables = {'MINE': 'a b', 'TZ': 'XYZ-3', 'PYTHONPATH': f'{self.data}/lib', 'TMPDIR': '/nowhere', 'API_TOKEN': 'hush', 'DB': 'pg://u:hush@h'}
+        done = self.with_variables(variables, '--', 'sh', '-c', 'echo $MINE $(date +%Z) $(cat $PYTHONPATH/module) $TMPDIR $API_TOKEN')
+        self.assertEqual(done.stdout, 'a b XYZ found\n')
+        self.assertIn('--env API_TOKEN', done.stderr)
+        self.assertNotIn('hush', ''.join(path.read_text() for path in pathlib.Path(self.queue).glob('done/*/job')))
+        self.assertEqual(self.with_variables(variables, '--clean-env', '--env', 'API_TOKEN', '--', 'sh', '-c', 'echo $MINE $API_TOKEN').stdout, 'hush\n')
+        self.assertIn(f'cannot see {self.top}, which is in PYTHONPATH', self.with_variables({'PYTHONPATH': self.top}, '--', 'true').stderr)
+
+    # --- output ---
+
+    def check_output_as_it_is_written(self):
+        self.serve()
+        job = self.submit(f'echo early; echo note >&2; {self.until("go")}; seq 100000; printf end; exit 3')
+        readers = [self.attached('job', 'wait', self.queue, job), self.attached('job', 'log', self.queue, job, '--follow')]
+        for reader in readers:
+            self.assertEqual((reader.stdout.readline(), reader.stderr.readline()), ('early\n', 'note\n'))
+        self.release('go')
+        for reader, code in zip(readers, (3, 0)):
+            self.assertEqual((reader.stdout.read(), reader.stderr.read(), reader.wait()), (''.join(f'{n + 1}\n' for n in range(100000)) + 'end', '', code))
+        run = self.attached('run', self.queue, '--', 'sh', '-c', 'while echo $PACTFS_JOB; do sleep 0.05; done')
+        job = run.stdout.readline().strip()
+        run.stdout.close()
+        self.assertEqual((run.wait(cell.PATIENCE_S), self.job(job)['state']), (141, 'cancelled'))
+
+    def check_output_of_lost_attempts(self):
+        worker = self.serve('--slots', '2')
+        same, other = (self.attached('run', self.queue, '--', 'sh', '-c', f'{first}; {self.until("go")}; echo last')
+                       for first in ('echo first', f'[ -e {self.queue}.go ] && echo again || echo first'))
+        self.assertEqual((same.stdout.readline(), other.stdout.readline()), ('first\n', 'first\n'))
+        worker.kill()
+        self.wait_for('both are lost', lambda: read(worker.log).count(': lost: ') == 2)
+        self.release('go')
+        self.serve()
+        for run, rest in (same, 'last\n'), (other, 'again\nlast\n'):
+            output, said = run.stdout.read(), run.stderr.read()
+            self.assertEqual((output, run.wait(), 'was lost on' in said, 'starts again from the beginning' in said), (rest, 0, True, run is other), said)
+
+    # --- cancellation and limits ---
+
+    def check_grace_period(self):
+        self.serve()
+        run = self.attached('run', self.queue, '--', 'sh', '-c',
+                            '(trap "sleep 0.3; echo child | tee $PACTFS_OUT/last; exit" TERM; echo runs; sleep 1000 & wait) & wait')
+        self.assertEqual(run.stdout.readline(), 'runs\n')
+        run.send_signal(signal.SIGINT)
+        self.assertEqual((run.stdout.read(), self.found(run.stderr.read(), 'last'), run.wait()), ('child\n', ['child\n'], 130))
+        job = self.submit('trap "" TERM; echo runs; sleep 1000', '--grace', '1h')
+        self.printed(job, 'runs')
+        self.assertIn('had not ended within the grace period', self.jobs('--cancel', job, '--grace', '100ms').stderr)
+
+    def check_limits(self):
+        self.serve('--allow', f'root,{ANNA}')
+        done = self.shell('trap "echo term; exit 0" TERM; echo kept >/tmp/f; sleep 1000 & wait', '--timeout', '500ms', code=124)
+        self.assertEqual((done.stdout, self.found(done.stderr, 'f'), 'time limit of 500ms' in done.stderr), ('term\n', ['kept\n'], True))
+        self.shell('trap "" TERM; setsid sleep 1000 & wait', '--timeout', '300ms', '--grace', '0', code=124)
+        hog = 'dd if=/dev/zero bs=20M count=1 status=none | sleep 1000'
+        done = self.shell(f'for n in 1 2 3; do setsid sh -c "{hog}" & done; wait', '--memory', '50M', code=137, user=ANNA)
+        self.assertIn('more memory than 50M', done.stderr)
+        shared = 'x=$(head -c 8M /dev/zero | tr "\\0" x); for n in $(seq 12); do (sleep 0.5; :) & done; wait'
+        self.shell(shared, '--memory', '60M', user=ANNA)
+        for words in ['--memory', '100'], ['--memory', '0M'], ['--timeout', '0'], ['--timeout', 'soon'], ['--grace', '-1']:
+            self.assertIn(f'{words[0]} takes', self.shell('true', *words, code=2).stderr)
+
+    def check_silent_worker(self):
+        self.volume('through', 'least = 1\ncache = write-through+invalidate\n', replicas=2)
+        mounts = [self.mount(node, 'through', f'through-{node.name}') for node in self.nodes]
+        self.queue = f'{mounts[1].where}/queue'
+        first = self.serve()
+        self.queue = f'{mounts[0].where}/queue'
+        job = self.submit(f'echo runs; {self.until("go")}')
+        self.printed(job, 'runs')
+        other = self.serve()
+        mounts[1].process.send_signal(signal.SIGSTOP)
+        try:
+            self.wait_for('it has lost its lock', lambda: 'is silent' in read(other.log))
+        finally:
+            mounts[1].process.send_signal(signal.SIGCONT)
+        self.wait_for('it has its lock again', lambda: self.job(job)['state'] == 'running')
+        self.release('go')
+        self.assertEqual((self.jobs('--wait', job).stdout, self.job(job)['lost_attempts'], self.job(job)['worker']), ('runs\n', 0, first.name))
 
     # --- durability ---
 
@@ -152,11 +264,42 @@ class Shell(jobs_test.Case):
         self.assertEqual(self.shell('cd; mkdir -p empty/d .cache hsperfdata_root; mkfifo pipe; mktemp >.cache/f; echo 1 >hsperfdata_root/1').stderr, '')
         self.assertEqual(self.shell('[ -e /dev/shm/n ] && exec cat /dev/shm/n; echo kept >/dev/shm/n; exit 85', '--checkpoint', 'USR1').stdout, 'kept\n')
 
-    def check_temporary_files_beyond_the_bound(self):
+    def check_moved_files_that_look_unimportant(self):
         self.serve()
-        result, warnings = self.result('cd /tmp; truncate -s 257M big; mkdir many; seq 1000 | split -l1 -a3 - many/; echo small >small')
-        self.assertIn('were deleted: /tmp/big, /tmp/many.', warnings)
-        self.assertEqual(os.listdir(result / 'tmp'), ['small'])
+        source = f'{self.queue}.precious'
+        for text, place, words in ('', '/tmp', []), ('text', '~/.cache', []), ('text', '$PACTFS_IN', ['--with', source]):
+            write(source, text)
+            self.assertEqual(self.found(self.shell(f'mkdir -p {place}; mv {source} {place}', *words).stderr, '*.precious'), [text], place)
+        result, _ = self.result('mkdir ~/.cache; echo copied >~/.cache/f')
+        self.assertEqual(read(result / 'caches/tmp/.cache/f'), 'copied\n')
+
+    def check_moved_files_of_a_crashed_worker(self):
+        worker = self.serve(scratch=self.directory(f'{self.top}/crashes'))
+        write(f'{self.queue}.precious', 'precious')
+        job = self.submit(f'mv {self.queue}.precious /dev/shm/f || exit 0; echo moved; sleep 1000')
+        self.printed(job, 'moved')
+        family = family_of(worker.pid)
+        signal_all(family, signal.SIGSTOP)
+        signal_all(family, signal.SIGKILL)
+        self.serve('--lost-after', '100ms')
+        place = re.search(r'are still on alpha in (\S+)\.', self.jobs('--wait', job).stderr)[1]
+        self.assertEqual(read(f'{place}/shm/f'), 'precious')
+        self.serve(scratch=f'{self.top}/crashes')
+        self.assertEqual((self.found(self.jobs('--log', job).stderr, 'f'), os.path.exists(place)), (['precious'], False))
+
+    def check_temporary_files_beyond_the_bound(self):
+        self.serve('--allow', str(ANNA))
+        job = json.loads(self.shell('cd /tmp; truncate -s 257M big; mkdir many; seq 1000 | split -l1 -a3 - many/; echo small >small', '--json',
+                                    user=ANNA).stdout)
+        self.assertIn('stay on the worker: /tmp/big, /tmp/many.', '\n'.join(job['warnings']))
+        self.assertEqual(os.listdir(f'{job["result"]}/tmp'), ['small'])
+        self.assertIn(job['kept'], self.jobs('--log', job['job']).stderr)
+        self.assertEqual(subprocess.check_output(['cat', f'{job["kept"]}/tmp/many/aab'], **jobs_test.as_user(ANNA)), b'2\n')
+        self.serve()  # it sweeps when it starts
+        self.assertEqual(os.path.getsize(f'{job["kept"]}/tmp/big'), 257 << 20)
+        self.jobs('--remove', job['job'])
+        self.serve()
+        self.assertFalse(os.path.exists(job['kept']))
 
     def check_log_right_after_cancel(self):
         self.serve()
@@ -186,7 +329,7 @@ class Shell(jobs_test.Case):
         self.wait_for('the worker has ended it', lambda: f'{job}: ended' in read(worker.log))
         log = self.jobs('--log', job)
         self.assertEqual(log.stdout, 'first\nruns\nsecond\nruns\n')
-        self.assertEqual(read(log.stderr.split("files are in ")[1].strip() + '/part'), 'part\n')
+        self.assertEqual(self.found(log.stderr, 'part'), ['part\n'] * 2)
         log = self.listed('--log', job)
         self.assertEqual((log['stdout'], [one['stdout'] for one in log['earlier_attempts']]), ('second\nruns\n', ['first\nruns\n']))
         self.assertIn('pactfs job log', self.jobs('--wait', job, code=125).stderr)

@@ -144,7 +144,7 @@ class Use(Case):
                                   timeout=cell.PATIENCE_S, **options)
             self.assertEqual((done.returncode, plain(done.stdout.splitlines())), (0, plain(expected)), command)
             ids.update(zip(JOB_ID.findall('\n'.join(expected)), JOB_ID.findall(done.stdout)))
-        self.assertEqual(len(ids), 3)
+        self.assertEqual(len(ids), 5)
 
     def test_commands(self):
         self.assertIn('no queue', self.shell('true', code=1).stderr)
@@ -324,7 +324,7 @@ class Faults(Case):
         silent = self.worker(1)
         job = self.submit(f'echo runs; until [ -e {self.work}/go ]; do sleep 0.02; done; cat /proc/sys/kernel/random/uuid')
         self.printed(job, 'runs')
-        worker = self.worker(0)
+        worker = self.worker(0, '--lost-after', '1s')
         self.sides[1].process.send_signal(signal.SIGSTOP)
         try:
             self.mount(self.nodes[2], name='another')  # the worker looks at the machine's mounts again, and not at the silent one
@@ -370,7 +370,7 @@ class Faults(Case):
         kills = {'worker': 0, 'primary': 0}
 
         def run(number):
-            return self.shell(f'sleep 0.{number % 3}; echo {number} $PACTFS_JOB $(cat /proc/sys/kernel/random/uuid)', code=None)
+            return self.shell(f'sleep 0.{number % 3}; echo {number} $PACTFS_JOB $(cat /proc/sys/kernel/random/uuid)', '--buffer', code=None)
         with concurrent.futures.ThreadPoolExecutor(12) as pool, contextlib.ExitStack() as ending:
             ending.callback(pool.shutdown, wait=False, cancel_futures=True)
             runs = [pool.submit(run, number) for number in range(count)]

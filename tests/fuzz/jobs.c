@@ -67,6 +67,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (job_check(&fields, &error) == OK) {
         check_volumes(&fields);
         check_paths(&fields);
+        INVARIANT(job_grace_ms(&fields, &fields) < UINT64_MAX / 2);
         job_gets_write_access(&fields, &fields);
         /* It is its own worker, since the keys of both can be in one file. */
         enum job_fit fit = job_fit(&fields, 7, &fields, &error);
@@ -92,7 +93,9 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         ("version 2\narg ../l/f\ndir /x\nvolume " UUID
          " /a\nsubdir /b\nreadonly yes\noptional " UUID
          " /c\nlink /l\ntarget a/..\nuser 7\nmount " UUID " rw /b\ndeferred 7 full\n"),
-        "name attempt.3\nname lost.1\nname saved.2\n", "name stopped.999999999\nname result\n"};
+        "version 3\narg x\ndir /x\nmemory 9\ntimeout 8\ngrace 0\nshadow /a/x\nuser 7\n",
+        "name attempt.3\nname lost.1\nname saved.2\n",
+        "name stopped.999999999\nname result\n"};
     if (number >= sizeof seeds / sizeof *seeds)
         return 0;
     memcpy(out, seeds[number], strlen(seeds[number]));

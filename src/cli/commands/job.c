@@ -4,24 +4,31 @@
  */
 #include "cli/commands/table.h"
 
+#define BUFFER FLAG("--buffer", NULL, "print the output at the end, from the result only")
+
 const struct verb job_commands[] = {
     {.name = "run",
      .words = "QUEUE -- COMMAND...",
      .summary = "run a command near its data, or on an idle machine",
      .text = "QUEUE is a directory in a volume; pactfs job serve creates it. A worker runs the job "
-             "as you, in a sandbox without network or standard input. Its output and exit code are "
-             "passed on.\n"
-             "Exit code 125: the job was cancelled, or its workers failed three times.",
-     .details = "The job sees the volumes that it names at the same paths. Files in $PACTFS_OUT "
-                "join its result. With --with, it starts in the directory of the copies. With "
-                "--checkpoint, it saves its state into $PACTFS_OUT at SIGNAL and exits with 85, or "
-                "criu saves its processes. See docs/guides/jobs.md.",
+             "as you, in a sandbox. Its output and exit code are passed on; exit code 125 means "
+             "that it was cancelled or lost.",
+     .details =
+         "The job has no network or standard input. It gets your exported variables, except "
+         "secrets. It sees the volumes that it names at the same paths. Files in $PACTFS_OUT "
+         "join its result. With --with, it starts in the directory of the copies. With "
+         "--checkpoint, it saves its state into $PACTFS_OUT at SIGNAL and exits with 85, or "
+         "criu saves its processes. See docs/guides/jobs.md.",
      .flags = FLAGS(
          FLAG("--on", "NODE", "only on this machine"),
          FLAG("--near", "PATH", "only on a machine that answers the reads of PATH"),
          FLAG("--needs", "LABELS", "only on a node with these labels"),
          FLAG("--with", "FILE", "copy a file or directory for the job; can be repeated"),
-         FLAG("--env", "NAME[=VALUE]", "pass an environment variable; can be repeated"),
+         FLAG("--env", "NAME[=VALUE]", "set a variable, or pass a secret; can be repeated"),
+         FLAG("--clean-env", NULL, "pass no variables but PATH and those of --env"),
+         FLAG("--memory", "SIZE", "kill it when it uses more; exit code 137"),
+         FLAG("--timeout", "DURATION", "terminate it after this time; exit code 124"),
+         FLAG("--grace", "DURATION", "from SIGTERM to SIGKILL (default: 10s)"), BUFFER,
          FLAG("--checkpoint", "SIGNAL|criu", "how the job saves its state, so that it can move"),
          FLAG("--detach", NULL, "print the job's ID, and do not wait")),
      .examples = "pactfs run ~/work/queue --near ~/work/logs -- grep -r timeout ~/work/logs",
@@ -51,11 +58,13 @@ static const struct verb verbs[] = {
     {.name = "log logs",
      .words = "QUEUE JOB",
      .summary = "print a job's output so far",
+     .flags = FLAGS(FLAG("--follow", NULL, "keep printing until the job has ended")),
      .examples = "pactfs job log ~/work/queue 1a3c5e7f9012b4d6",
      .as = "jobs $1 --log $2"},
     {.name = "wait",
      .words = "QUEUE JOB",
      .summary = "wait for a job, and pass on its output and exit code",
+     .flags = FLAGS(BUFFER),
      .examples = "pactfs job wait ~/work/queue 1a3c5e7f9012b4d6",
      .as = "jobs $1 --wait $2"},
     {.name = "move",
@@ -67,7 +76,10 @@ static const struct verb verbs[] = {
     {.name = "cancel",
      .words = "QUEUE JOB",
      .summary = "end a job that waits or runs",
-     .flags = FLAGS(DRY_RUN),
+     .text = "Its processes get SIGTERM, and SIGKILL after a grace period. The command waits for "
+             "that. The job's output and files are kept.",
+     .flags = FLAGS(FLAG("--grace", "DURATION", "that period (default: the job's own, or 10s)"),
+                    DRY_RUN),
      .examples = "pactfs job cancel ~/work/queue 1a3c5e7f9012b4d6",
      .as = "jobs $1 --cancel $2"},
     {.name = "delete",
@@ -88,6 +100,8 @@ static const struct verb verbs[] = {
          FLAG("--idle-after", "DURATION", "how long the terminals must be idle (default: 5m)"),
          FLAG("--busy-if", "COMMAND", "the machine is busy while this shell command succeeds"),
          FLAG("--bind", "PATH", "show jobs another directory, read-only, or a device"),
+         FLAG("--lost-after", "DURATION",
+              "take over a silent worker's job after this (default: 30s)"),
          FLAG("--checkpoint", "criu", "accept jobs that criu saves")),
      .examples = "pactfs job serve ~/work/queue --slots 2",
      .as = "run --serve $1"},

@@ -3,13 +3,11 @@
  * jobs.c: pactfs jobs: lists the jobs and workers of a queue, and acts on one job.
  */
 #include <errno.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
-#include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
 #include "cli/run/run.h"
@@ -17,7 +15,6 @@
 #include "io/json_name.h"
 
 #define COMMAND_COLUMNS 60u
-#define ENDING_MS       30000u /* for the worker of a cancelled job to store its output */
 
 /* --- listing --- */
 
@@ -163,10 +160,14 @@ static int show(const struct queue *queue, const struct job *job, const struct a
 static int cancel(struct job *job, const struct arguments *arguments)
 {
     bool json = option_given(arguments, "--json");
+    uint64_t grace_ms;
+    if (!option_ms(arguments, "--grace", &grace_ms))
+        return EXIT_USAGE;
     if (dry_run(arguments))
         return job->state.finished ? complain("job %s cannot be cancelled: it has ended", job->id)
                                    : dry_run_report(arguments, NULL, "cancel job %s", job->id);
-    enum job_cancelling how = job_cancel(job);
+    enum job_cancelling how =
+        job_cancel(job, option_given(arguments, "--grace") ? &grace_ms : NULL);
     if (how == CANCEL_FAILED && errno == EDQUOT)
         return complain("job %s cannot be cancelled, because a quota is used up. Free some space "
                         "first: pactfs job delete %s",
@@ -175,6 +176,9 @@ static int cancel(struct job *job, const struct arguments *arguments)
         return complain("job %s cannot be cancelled: %s", job->id,
                         errno == EEXIST ? "it has ended" : strerror(errno));
     job_retire(job);
+    if (how == CANCEL_DONE)
+        job_await_worker(job);
+    job_print_other_notes(job);
     if (json)
         print_json(
             json_pack("{s:b, s:s, s:b}", "ok", 1, "job", job->id, "pending", how == CANCEL_ASKED));
@@ -183,16 +187,6 @@ static int cancel(struct job *job, const struct arguments *arguments)
                "queue\n",
                job->id);
     return EXIT_DONE;
-}
-
-static void await_worker(const struct job *job)
-{
-    struct wait wait = {.interval_ms = 50, .deadline_ms = ENDING_MS};
-    int lock = -1;
-    while (job->state.newest[ENTRY_ATTEMPT] && wait_next(&wait))
-        if ((lock = job_lock(job, LOCK_SH)) >= 0 || errno != EWOULDBLOCK)
-            break;
-    file_close(&lock);
 }
 
 /* It leaves done/ first, so that nobody sees half of it. */
@@ -204,7 +198,9 @@ static int remove_job(struct job *job, const struct arguments *arguments)
                         shell_word(queue->name), job->id);
     if (dry_run(arguments))
         return EXIT_DONE;
-    await_worker(job);
+    if (!job_await_worker(job))
+        return complain("job %s is not removed while its worker is at it. Try again later",
+                        job->id);
     job_retire(job);
     if (!rename_new(queue->done, job->id, queue->fresh, job->id) ||
         !tree_remove(queue->fresh, job->id))
@@ -246,9 +242,10 @@ static int act(struct job *job, const struct arguments *arguments)
     bool json = option_given(arguments, "--json");
     become_user(job->owner); /* what root writes there has to be the owner's */
     if (option_given(arguments, "--log"))
-        return job_print_log(job, json);
+        return option_given(arguments, "--follow") ? job_follow_log(job) : job_print_log(job, json);
     if (option_given(arguments, "--wait"))
-        return job_wait(job, json, false);
+        return job_wait(
+            job, (struct waiting){.json = json, .buffer = option_given(arguments, "--buffer")});
     if (option_given(arguments, "--cancel"))
         return cancel(job, arguments);
     if (option_given(arguments, "--move"))
@@ -280,6 +277,14 @@ static int check_options(const struct arguments *arguments)
         return dry_run_unsupported("jobs --why|--log|--wait|--move");
     if (option_given(arguments, "--on") && !option_given(arguments, "--move"))
         return complain("--on is for a move: pactfs jobs QUEUE --move JOB --on NODE");
+    static const char *const details[][2] = {
+        {"--follow", "--log"}, {"--buffer", "--wait"}, {"--grace", "--cancel"}};
+    for (size_t i = 0; i < sizeof details / sizeof *details; i++)
+        if (option_given(arguments, details[i][0]) && !option_given(arguments, details[i][1]))
+            return complain("%s is for: pactfs job %s QUEUE JOB", details[i][0], details[i][1] + 2);
+    if (option_given(arguments, "--follow") && option_given(arguments, "--json"))
+        return complain(
+            "--follow prints text. For JSON at the end, use: pactfs job wait QUEUE JOB --json");
     return EXIT_DONE;
 }
 

@@ -4,26 +4,13 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/file.h>
 #include <unistd.h>
 
-#include "admin/wait.h"
 #include "cli/run/run.h"
 #include "io/json.h"
 #include "io/json_name.h"
 
-#define TRIES      3 /* an attempt is renamed when it ends */
-#define STORING_MS 10000u
-
-static bool has_files(const struct job *job, const char *entry)
-{
-    int dir = dir_open(job->dir, entry);
-    bool has = file_exists(dir, "out") || file_exists(dir, JOB_WORKDIR);
-    for (int area = AREA_TMP; area < AREAS; area++)
-        has |= file_exists(dir, area_names[area]);
-    file_close(&dir);
-    return has;
-}
+#define TRIES 3 /* an attempt is renamed when it ends */
 
 void job_logged_entries(const struct job *job, struct fields *names)
 {
@@ -39,7 +26,7 @@ void job_logged_entries(const struct job *job, struct fields *names)
         bool continued = false; /* an attempt that resumes a checkpoint repeats its output */
         for (uint32_t later = i + 1; strcmp(name, saved) == 0 && later < all.count; later++)
             continued |= job_entry_has_output(job, all.list[later].value);
-        if (!continued && (job_entry_has_output(job, name) || has_files(job, name)))
+        if (!continued && (job_entry_has_output(job, name) || job_entry_has_files(job, name)))
             fields_add(names, "name", name);
     }
     fields_free(&all);
@@ -95,6 +82,22 @@ static int print_as_json(const struct job *job, const struct fields *names)
     return EXIT_DONE;
 }
 
+static bool print_file(int dir, const char *name, int to)
+{
+    int fd = file_open(dir, name, O_RDONLY);
+    bool good = fd < 0 ? errno == ENOENT : file_copy(fd, to);
+    file_close(&fd);
+    return good;
+}
+
+static int print_output(const struct job *job, int dir)
+{
+    bool good = dir >= 0 && print_file(dir, "stdout", STDOUT_FILENO) &&
+                print_file(dir, "stderr", STDERR_FILENO);
+    return good ? EXIT_DONE
+                : complain("the output of job %s cannot be printed: %s", job->id, strerror(errno));
+}
+
 /* -1: the attempt has been renamed meanwhile. Else an exit code. */
 static int print_attempt(const struct job *job, const char *entry, bool with_heading)
 {
@@ -107,7 +110,7 @@ static int print_attempt(const struct job *job, const char *entry, bool with_hea
     if (with_heading || error[0])
         fprintf(stderr, "pactfs: output of %s on %s%s%s:\n", entry, fields_get(&status, "worker"),
                 error[0] ? ", which ended because " : "", error);
-    int code = job_print_output(job, dir);
+    int code = print_output(job, dir);
     job_print_notes(job, entry);
     fields_free(&status);
     file_close(&dir);
@@ -125,32 +128,11 @@ static int print_as_text(const struct job *job, const struct fields *names, uint
     return EXIT_DONE;
 }
 
-static bool is_locked(const struct job *job)
-{
-    int fd = job_lock(job, LOCK_SH);
-    bool held = fd < 0 && errno == EWOULDBLOCK;
-    file_close(&fd);
-    return held;
-}
-
-/* The worker of a cancelled job stores its files when it notices, and holds the lock until then. */
-static void await_files(struct job *job)
-{
-    if (!job_look(job) || !job->state.finished || !job->state.newest[ENTRY_ATTEMPT])
-        return;
-    for (struct wait wait = {.interval_ms = 20, .deadline_ms = STORING_MS}; wait_next(&wait);)
-        if (!is_locked(job))
-            return;
-    fprintf(stderr,
-            "pactfs: warning: the worker has not stored all files of job %s yet. Try again later\n",
-            job->id);
-}
-
 int job_print_log(struct job *job, bool json)
 {
     uint32_t done = 0;
     int code = -1;
-    await_files(job);
+    job_await_worker(job);
     for (int i = 0; i < TRIES && code < 0 && job_look(job); i++) {
         struct fields names = {0};
         const struct job_state before = job->state;
@@ -164,4 +146,22 @@ int job_print_log(struct job *job, bool json)
                      : complain("the output of job %s cannot be read, because the job has just "
                                 "changed its state or was removed. Try again",
                                 job->id);
+}
+
+/* A checkpoint's output comes with the attempt that continues it. */
+int job_follow_log(struct job *job)
+{
+    struct fields names = {0};
+    int code = EXIT_DONE;
+    if (job->state.finished)
+        return job_print_log(job, false);
+    job_logged_entries(job, &names);
+    for (uint32_t i = 0; i < names.count && code != EXIT_FAILED; i++) {
+        struct job_state one = {0};
+        job_state_add(&one, names.list[i].value);
+        if (!one.newest[ENTRY_ATTEMPT] && !one.newest[ENTRY_SAVED])
+            code = print_attempt(job, names.list[i].value, true);
+    }
+    fields_free(&names);
+    return code == EXIT_FAILED ? code : job_wait(job, (struct waiting){.as_log = true});
 }

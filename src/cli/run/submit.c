@@ -14,6 +14,8 @@
 #include "cli/cli.h"
 #include "cli/run/run.h"
 #include "core/base/assert.h"
+#include "core/contract/duration.h"
+#include "core/contract/size.h"
 #include "jobs/reach.h"
 #include "jobs/worker/serve.h"
 
@@ -88,14 +90,67 @@ static int add_repeated_options(struct fields *job, const struct arguments *argu
     return code;
 }
 
-static void raise_version(struct fields *job)
+bool option_ms(const struct arguments *arguments, const char *name, uint64_t *ms)
 {
-    struct job_volume volume;
-    STATIC_ASSERT(JOB_VERSION_SUBDIR < 10, "one digit");
+    const char *text = option_value(arguments, name), *end = text ? number_parse(text, ms) : NULL;
+    uint64_t ns;
+    if (!text)
+        return true;
+    if (end && !*end && *ms <= DURATION_MAX / DURATION_S) /* seconds, as for timeout(1) */
+        *ms *= 1000;
+    else if (duration_parse(text, &ns))
+        *ms = ns / DURATION_MS;
+    else
+        return !complain("%s takes a time of up to a year, such as 30s, 10m or 2h, not '%s'", name,
+                         text);
+    return true;
+}
+
+static int add_limits(struct fields *job, const struct arguments *arguments)
+{
+    const char *memory = option_value(arguments, "--memory");
+    uint64_t bytes = 0, timeout = 0, grace = 0;
+    if (memory && (!size_parse(memory, &bytes) || !bytes))
+        return complain("--memory takes a size such as 500M or 1.5G, not '%s'", memory);
+    if (!option_ms(arguments, "--timeout", &timeout) || !option_ms(arguments, "--grace", &grace))
+        return EXIT_FAILED;
+    if (option_given(arguments, "--timeout") && !timeout)
+        return complain("--timeout takes a time above 0; without the option there is no limit");
+    if (bytes)
+        fields_add_number(job, "memory", bytes);
+    if (timeout)
+        fields_add_number(job, "timeout", timeout);
+    if (option_given(arguments, "--grace"))
+        fields_add_number(job, "grace", grace);
+    return EXIT_DONE;
+}
+
+/* Most variables come last, so that the job does not wait for each volume that one of them names.
+ * It gets those that the worker has. */
+static int add_surroundings(struct fields *job, bool inherits, bool uses_files)
+{
+    struct fields variables = {0};
+    struct mounted_volumes mounts;
+    int code = choose_search_path(job, &variables);
+    if (code == EXIT_DONE && inherits)
+        inherit_environment(job, &variables);
+    volumes_list(&mounts);
+    for (uint32_t i = 0; i < variables.count; i++)
+        uses_files |= reach_mentions_volume(&mounts, variables.list[i].value);
+    if (code == EXIT_DONE)
+        reach_add_volumes(job, uses_files);
+    for (uint32_t i = 0; i < variables.count; i++)
+        fields_add(job, "env", variables.list[i].value);
+    volumes_free(&mounts);
+    fields_free(&variables);
+    return code;
+}
+
+static void set_version(struct fields *job)
+{
+    STATIC_ASSERT(JOB_VERSION_NEWEST < 10, "one digit");
     INVARIANT(strcmp(job->list[0].key, "version") == 0);
-    for (uint32_t at = 0; job_next_volume(job, &at, &volume);)
-        if (!volume.optional && volume.subdir[0])
-            job->list[0].value[0] = '0' + JOB_VERSION_SUBDIR;
+    job->list[0].value[0] = (char)('0' + job_version(job));
 }
 
 static int describe(struct fields *job, const struct arguments *arguments,
@@ -118,13 +173,11 @@ static int describe(struct fields *job, const struct arguments *arguments,
     if (add_repeated_options(job, arguments) != EXIT_DONE ||
         (near && add_near(job, near) != EXIT_DONE))
         return EXIT_FAILED;
-    struct text path = {0};
-    choose_search_path(job, arguments->rest[0], &path);
-    reach_add_volumes(job, in_volume || near || option_given(arguments, "--with"));
-    if (path.len) /* only now, so that it is not searched for mount points */
-        fields_add(job, "env", path.data);
-    text_free(&path);
-    raise_version(job);
+    if (add_limits(job, arguments) != EXIT_DONE ||
+        add_surroundings(job, !option_given(arguments, "--clean-env"),
+                         in_volume || near || option_given(arguments, "--with")) != EXIT_DONE)
+        return EXIT_USAGE;
+    set_version(job);
     if (job_check(job, &error) == OK)
         return EXIT_DONE;
     complain("the job is refused: %s", error.text);
@@ -201,7 +254,9 @@ static int follow(const struct queue *queue, const char *id, const struct argume
     }
     int code =
         job_open(queue, id, &job)
-            ? job_wait(&job, json, true)
+            ? job_wait(&job, (struct waiting){.json = json,
+                                              .buffer = option_given(arguments, "--buffer"),
+                                              .attached = true})
             : complain("job %s is in the queue, but cannot be read: %s", id, strerror(errno));
     job_close(&job);
     return code;
@@ -211,8 +266,10 @@ static int follow(const struct queue *queue, const char *id, const struct argume
 
 static int check_options(const struct arguments *arguments, bool serves)
 {
-    const char *wrong = serves ? " --on --near --needs --with --env --detach "
-                               : " --allow --slots --idle --idle-after --busy-if --bind ";
+    const char *wrong = serves
+                            ? " --on --near --needs --with --env --clean-env --memory --timeout "
+                              "--grace --buffer --detach "
+                            : " --allow --slots --idle --idle-after --busy-if --bind --lost-after ";
     char spaced[32];
     for (unsigned i = 0; i < arguments->given_count; i++) {
         snprintf(spaced, sizeof spaced, " %s ", arguments->given[i].option->name);

@@ -4,7 +4,12 @@
  */
 #include "core/jobs/job.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
 #include "core/base/assert.h"
+#include "core/contract/duration.h"
+#include "core/contract/size.h"
 #include "core/labels/labels.h"
 
 #define HEX_DIGITS     "0123456789abcdef"
@@ -46,6 +51,41 @@ bool job_path_within(const char *inner, const char *outer)
 {
     size_t len = strlen(outer);
     return strncmp(inner, outer, len) == 0 && (!inner[len] || inner[len] == '/');
+}
+
+bool job_path_of_system(const char *path)
+{
+    for (const char *const *dir = job_system_dirs; *dir; dir++)
+        if (job_path_within(path, *dir))
+            return true;
+    return false;
+}
+
+const char *job_shadow_dir(const char *dir, size_t len, char name[JOB_ID_LEN + 1])
+{
+    snprintf(name, JOB_ID_LEN + 1, "%016llx", (unsigned long long)checksum64(dir, len, 0));
+    return name;
+}
+
+uint32_t job_version(const struct fields *job)
+{
+    struct job_volume volume;
+    if (fields_get(job, "memory")[0] || fields_get(job, "timeout")[0] ||
+        fields_get(job, "grace")[0])
+        return JOB_VERSION_LIMITS;
+    for (uint32_t at = 0; job_next_volume(job, &at, &volume);)
+        if (!volume.optional && volume.subdir[0])
+            return JOB_VERSION_SUBDIR;
+    return JOB_VERSION;
+}
+
+uint64_t job_grace_ms(const struct fields *job, const struct fields *cancellation)
+{
+    const struct fields *source =
+        cancellation && fields_get(cancellation, "grace")[0] ? cancellation : job;
+    const uint64_t ms =
+        fields_get(source, "grace")[0] ? fields_number(source, "grace") : JOB_GRACE_MS;
+    return ms < DURATION_MAX / DURATION_MS ? ms : DURATION_MAX / DURATION_MS;
 }
 
 static bool is_volume(const struct field *field)
@@ -166,10 +206,21 @@ static enum err check_links(const struct fields *job, struct places *places,
 static enum err check_environment(const struct fields *job, struct store_error *error)
 {
     uint32_t at = 0;
-    for (const char *one; (one = fields_next(job, "env", &at));)
+    const char *one;
+    while ((one = fields_next(job, "env", &at)))
         if (one[0] == '=' || !strchr(one, '='))
             return err_say(error, ERR_DECODE, "its variable '%.200s' is not NAME=VALUE", one);
+    for (at = 0; (one = fields_next(job, "shadow", &at));)
+        if (!is_clean(one))
+            return err_say(error, ERR_DECODE, "its program '%.200s' is malformed", one);
     return OK;
+}
+
+/* A limit that cannot be read must not pass for none. */
+static bool is_limit(const char *text, uint64_t most)
+{
+    return !text[0] || (text[0] != '0' && !text[strspn(text, "0123456789")] &&
+                        strtoull(text, NULL, 10) <= most);
 }
 
 enum err job_check(const struct fields *job, struct store_error *error)
@@ -190,6 +241,9 @@ enum err job_check(const struct fields *job, struct store_error *error)
         return err_say(error, ERR_DECODE,
                        "--checkpoint takes criu, USR1, USR2, TERM, INT or HUP, not '%.100s'",
                        checkpoint);
+    if (!is_limit(fields_get(job, "memory"), SIZE_MOST) ||
+        !is_limit(fields_get(job, "timeout"), DURATION_MAX / DURATION_MS))
+        return err_say(error, ERR_DECODE, "its limit of memory or time is malformed");
     if (needs[0] && selector_check(needs, error) != OK)
         return ERR_DECODE;
     enum err err = check_environment(job, error);

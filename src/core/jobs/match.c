@@ -79,6 +79,10 @@ static enum err check_type(const struct fields *job, const struct fields *worker
         return err_say(why, ERR_NOENT, "has no labels that match '%.400s' (--needs)", needs);
     if (job_uses_criu(job) && !job_uses_criu(worker))
         return err_say(why, ERR_NOENT, "was not started with --checkpoint criu");
+    if (job_version(job) >= JOB_VERSION_LIMITS &&
+        fields_number(worker, "version") < JOB_VERSION_LIMITS)
+        return err_say(why, ERR_NOENT,
+                       "is too old for --memory, --timeout and --grace; upgrade it");
     return OK;
 }
 

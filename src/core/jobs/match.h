@@ -4,6 +4,7 @@
  * explains with it, from the worker's advertisement:
  *
  *     id, node    its own name and its machine's
+ *     version     the newest of job descriptions that it knows; not in releases 0.3 and 0.4
  *     labels      of the node (core/labels/labels.h)
  *     user...     whose jobs it runs, by number
  *     volume...   the UUIDs of the volumes that its machine has mounted whole

@@ -10,7 +10,8 @@
  *                          -> lost.N       it has failed, or the next worker fenced it
  *
  * A worker holds a lock on the job during its attempt. The lock only detects failures and avoids
- * duplicate work; safety rests on the renames.
+ * duplicate work; safety rests on the renames. A short silence can cost a worker its lock, so one
+ * that gets it only puts the link `suspected` into the attempt. A worker that lives removes that.
  *
  * Invariants
  *   J1  A job appears whole, by one rename.
@@ -32,6 +33,10 @@
  *   J10 A fault of the machine is no lost attempt. But a job that meets one JOB_RETURNS_MAX times
  *       while it runs on one worker may be the cause, so the next counts as the job's own.
  *   J11 No result is made through a mount that could make it without the volume's replicas.
+ *   J12 Another worker fences an attempt only after one suspicion has lasted for its --lost-after.
+ *   J13 A file in a job's private directories may be the only copy. The worker deletes it only when
+ *       it is in the queue, or when its owner has deleted the job. The attempt's status says where
+ *       it is, from before the command starts.
  */
 #ifndef PACTFS_CORE_JOBS_STATE_H
 #define PACTFS_CORE_JOBS_STATE_H
@@ -40,7 +45,8 @@
 
 #define JOB_LOST_MAX    3u
 #define JOB_RETURNS_MAX 2u
-#define JOB_CANCEL      "cancel" /* a file that asks workers to cancel the job (J11) */
+#define JOB_CANCEL      "cancel"    /* a file that asks workers to cancel the job (J11) */
+#define JOB_SUSPECTED   "suspected" /* in an attempt (J12) */
 #define JOB_RESULT      "result"
 #define JOB_NAME_MAX    32u
 

@@ -19,21 +19,21 @@
 #include "io/os/clock.h"
 #include "jobs/worker/worker.h"
 
-#define POLL_MS  200
-#define SAVE_S   60u /* for a program to write its checkpoint */
-#define RETRY_S  60u /* after a failed checkpoint on a machine that is in use */
-#define FENCES   8   /* more attempts than this at a time are not a worker's doing */
-#define PIPE_MAX (1u << 20)
-#define HEAD_MAX 4096 /* of each stream stays when the output has filled the volume */
-#define ROOM_S   10u  /* for that space to come back */
-
-static const char *const stream_names[2] = {"stdout", "stderr"};
+#define POLL_MS   200
+#define REFUTE_MS 1000u /* between two looks whether it still has the lock */
+#define SAVE_S    60u   /* for a program to write its checkpoint */
+#define RETRY_S   60u   /* after a failed checkpoint on a machine that is in use */
+#define FENCES    8     /* more attempts than this at a time are not a worker's doing */
+#define PIPE_MAX  (1u << 20)
+#define HEAD_MAX  4096 /* of each stream stays when the output has filled the volume */
+#define ROOM_S    10u  /* for that space to come back */
 
 enum phase {
     PHASE_RESTORING,
     PHASE_RUNNING,
     PHASE_SAVING,
-    PHASE_ENDED, /* it has been renamed, or has to be left to the next worker */
+    PHASE_TERMINATING, /* it was cancelled or has exceeded a limit; init ends its processes */
+    PHASE_ENDED,       /* it has been renamed, or has to be left to the next worker */
 };
 
 struct attempt {
@@ -42,14 +42,15 @@ struct attempt {
     struct attempt_report *report;
     uint32_t number;
     char name[JOB_NAME_MAX];
-    int dir, streams[2];
+    int lock, dir, streams[2];
     struct sandbox box;
     struct fields status, wish;
     struct store_error error; /* of the checkpoint under way */
     enum phase phase;
-    bool stopping;
+    bool stopping, cancelled;
     int asked_with;
-    uint64_t saving_ms, refused_ms;
+    uint64_t saving_ms, refused_ms, refuted_ms;
+    uint64_t started_ms, elapsed_ms; /* the latter until its checkpoint */
 };
 
 /* --- output --- */
@@ -77,13 +78,6 @@ static bool store_output(struct attempt *attempt)
     return true;
 }
 
-static void remove_files(const struct attempt *attempt)
-{
-    for (int area = 0; area < AREAS; area++)
-        tree_remove(attempt->dir, area_names[area]);
-    tree_remove(attempt->dir, JOB_WORKDIR);
-}
-
 /* --- endings --- */
 
 /* J2, J3, J6: the one way in which an attempt has an effect. */
@@ -95,7 +89,19 @@ static bool rename_to(struct attempt *attempt, const char *name)
     if (!stored || !rename_new(job->dir, attempt->name, job->dir, name))
         return false;
     attempt->phase = PHASE_ENDED;
-    return fsync(job->dir) == 0;
+    if (fsync(job->dir) != 0)
+        return false;
+    if (fields_get(&attempt->status, "stored")[0])
+        salvage_end(&attempt->box, job);
+    return true;
+}
+
+/* J13: of an attempt that ends without a result or a checkpoint. */
+static void keep_remains(struct attempt *attempt)
+{
+    sandbox_stop(&attempt->box);
+    store_output(attempt);
+    salvage_attempt(&attempt->box, attempt->job, attempt->dir, &attempt->status);
 }
 
 /* If the rename fails, the next worker fences the attempt. */
@@ -110,7 +116,7 @@ static void give_back(struct attempt *attempt, enum job_entry kind, const char *
     if (kind != ENTRY_STOPPED)
         fields_add(&attempt->status, "error", why);
     if (attempt->phase != PHASE_ENDED) {
-        store_output(attempt);
+        keep_remains(attempt);
         rename_to(attempt, job_entry_name(kind, attempt->number, name));
     }
     attempt->phase = PHASE_ENDED;
@@ -183,7 +189,8 @@ static void lose(struct attempt *attempt, enum unstored what)
     bool cut = false;
     sandbox_stop(&attempt->box);
     if ((number == ENOSPC || number == EDQUOT) && attempt->phase != PHASE_ENDED) {
-        remove_files(attempt);
+        if (!fields_get(&attempt->status, "stored")[0])
+            results_remove(attempt->dir);
         cut = what == UNSTORED_OUTPUT && truncate_output(attempt);
         await_space(attempt);
     }
@@ -201,25 +208,37 @@ static bool is_superseded(const struct attempt *attempt)
             (errno == ENOENT || errno == ESTALE || errno == ENOTCONN));
 }
 
-static void abandon(struct attempt *attempt, const char *why)
+/* A job that was cancelled keeps what it has made so far, as after Ctrl-C in a shell. */
+static void abandon(struct attempt *attempt)
 {
-    worker_log("job %s: ended: %s", attempt->job->id, why);
+    sandbox_stop(&attempt->box);
+    if (bindings_sync(&attempt->box, &attempt->status, &attempt->error) != OK)
+        status_warn(&attempt->status, "%s", attempt->error.text);
+    keep_remains(attempt);
+    worker_log("job %s: ended: it was cancelled, or another worker has taken it", attempt->job->id);
     attempt->phase = PHASE_ENDED;
 }
 
-/* A job that was cancelled keeps what it has made so far, as after Ctrl-C in a shell. */
+/* A fenced attempt gets no grace period, since its successor runs. Nor does a job that CRIU
+ * holds. */
 static void on_superseded(struct attempt *attempt)
 {
     const struct job *job = attempt->job;
-    sandbox_stop(&attempt->box);
-    if (store_output(attempt) && file_exists(job->dir, attempt->name)) {
-        remove_files(attempt);
-        if (!results_store(&attempt->box, job, attempt->dir, &attempt->status))
-            status_warn(&attempt->status, "not all of the job's files were stored: %s",
-                        strerror(errno));
-        fields_store(attempt->dir, "status", &attempt->status);
+    char order[INIT_LINE_MAX];
+    struct fields cancellation;
+    if (!file_exists(job->dir, attempt->name) || attempt->phase == PHASE_RESTORING ||
+        (attempt->phase == PHASE_SAVING && !attempt->asked_with)) {
+        abandon(attempt);
+        return;
     }
-    abandon(attempt, "it was cancelled, or another worker has taken it");
+    if (!fields_load(job->dir, JOB_CANCEL, &cancellation))
+        job_status(job, JOB_RESULT, &cancellation);
+    snprintf(order, sizeof order, "terminate %llu",
+             (unsigned long long)job_grace_ms(&job->fields, &cancellation));
+    fields_free(&cancellation);
+    sandbox_order(&attempt->box, order);
+    attempt->phase = PHASE_TERMINATING;
+    attempt->cancelled = true;
 }
 
 /* --- files --- */
@@ -267,8 +286,30 @@ static bool load_checkpoint(const struct attempt *attempt, uint32_t number)
     for (int area = 0; area < AREAS && good; area++)
         good = load_area(attempt, saved, area_names[area], area);
     good = good && load_area(attempt, saved, JOB_WORKDIR, AREA_IN);
+    int caches = dir_open(saved, JOB_CACHES);
+    for (int area = AREA_TMP; area < AREAS && good && caches >= 0; area++)
+        good = load_area(attempt, caches, area_names[area], area);
+    file_close(&caches);
     file_close(&saved);
     return good;
+}
+
+/* J13: first its status and its sandbox's directory name each other, durably. IO: the machine's
+ * fault. */
+static enum err release_command(struct attempt *attempt, const char *order)
+{
+    struct text path = {0};
+    text_add(&path, "%s/%s", attempt->worker->scratch_path, attempt->box.name);
+    fields_add(&attempt->status, "scratch", path.data);
+    text_free(&path);
+    if (!fields_store(attempt->dir, "status", &attempt->status))
+        return err_say(&attempt->error, ERR_IO, "the queue cannot be written: %s", strerror(errno));
+    if (!salvage_begin(&attempt->box, attempt->job))
+        return err_say(&attempt->error, ERR_IO, "%.300s cannot be written: %s",
+                       attempt->worker->scratch_path, strerror(errno));
+    attempt->started_ms = monotonic_ms();
+    sandbox_order(&attempt->box, order);
+    return OK;
 }
 
 /* --- checkpoints --- */
@@ -279,6 +320,10 @@ static bool commit_checkpoint(struct attempt *attempt)
     char name[JOB_NAME_MAX];
     uint32_t count = attempt->status.count;
     fields_add(&attempt->status, "saved", "yes");
+    fields_add_number(&attempt->status, "elapsed",
+                      attempt->elapsed_ms + monotonic_ms() - attempt->started_ms);
+    if (!fields_get(&attempt->status, "stored")[0]) /* CRIU's has all areas */
+        fields_add(&attempt->status, "stored", "yes");
     for (uint32_t i = 0; i < attempt->wish.count; i++)
         if (!strcmp(attempt->wish.list[i].key, "from") || !strcmp(attempt->wish.list[i].key, "to"))
             fields_add(&attempt->status, attempt->wish.list[i].key, attempt->wish.list[i].value);
@@ -355,7 +400,8 @@ static void on_dumped(struct attempt *attempt)
     if (err == OK)
         err_say(&attempt->error, ERR_IO, "its files cannot be stored: %s", strerror(errno));
     if (attempt->phase != PHASE_ENDED) {
-        remove_files(attempt);
+        if (fields_store(attempt->dir, "status", &attempt->status)) /* without "stored" */
+            results_remove(attempt->dir);
         sandbox_order(&attempt->box, "no");
     }
 }
@@ -366,8 +412,8 @@ static void on_restored(struct attempt *attempt)
     enum err err = criu_verify(&attempt->box, &attempt->error);
     become_user(attempt->job->owner);
     if (err == OK)
-        sandbox_order(&attempt->box, "go");
-    else
+        err = release_command(attempt, "go");
+    if (err != OK)
         give_back(attempt, ENTRY_LOST, attempt->error.text); /* J7 */
 }
 
@@ -418,7 +464,7 @@ static void fail_to_store(struct attempt *attempt, enum unstored what)
 {
     int number = errno;
     if (is_superseded(attempt)) {
-        on_superseded(attempt);
+        abandon(attempt);
         return;
     }
     errno = number;
@@ -442,8 +488,15 @@ static void on_exited(struct attempt *attempt, int code)
 {
     struct job *job = attempt->job;
     bool own = job_signal_index(fields_get(&job->fields, "checkpoint")) >= 0;
+    const char *limit = fields_get(&attempt->status, "limit");
+    if (limit[0])
+        code = strcmp(limit, "time") == 0 ? JOB_EXIT_TIMEOUT : JOB_EXIT_MEMORY;
     enum job_outcome outcome = job_outcome((struct job_end){code, attempt->asked_with, own});
     sandbox_stop(&attempt->box);
+    if (attempt->cancelled) {
+        abandon(attempt);
+        return;
+    }
     if (outcome == OUTCOME_STOPPED) {
         give_back(attempt, ENTRY_STOPPED, "the checkpoint signal has killed it");
         return;
@@ -462,6 +515,13 @@ static void on_exited(struct attempt *attempt, int code)
         fail_to_store(attempt, UNSTORED_FILES);
 }
 
+static void on_limit(struct attempt *attempt, const char *limit)
+{
+    fields_add(&attempt->status, "limit", limit);
+    attempt->phase = PHASE_TERMINATING;
+    worker_log("job %s: has exceeded its %s limit", attempt->job->id, limit);
+}
+
 static void on_event(struct attempt *attempt)
 {
     char line[INIT_LINE_MAX];
@@ -472,6 +532,11 @@ static void on_event(struct attempt *attempt)
                     "background processes outlived the command by 5 s and were killed:%s. Their "
                     "output may be incomplete; end the script with 'wait'",
                     line + 6);
+    else if (strcmp(line, "grace-over") == 0)
+        status_warn(&attempt->status, "the job was killed, because it had not ended within the "
+                                      "grace period after SIGTERM (--grace)");
+    else if (strncmp(line, "limit ", 6) == 0)
+        on_limit(attempt, line + 6);
     else if (strncmp(line, "exit ", 5) == 0)
         on_exited(attempt, (int)strtol(line + 5, NULL, 10));
     else if (strcmp(line, "criu-failed") == 0)
@@ -501,6 +566,12 @@ static void on_signal(struct attempt *attempt)
 static void look_for_orders(struct attempt *attempt)
 {
     bool movable = fields_get(&attempt->job->fields, "checkpoint")[0];
+    if (monotonic_ms() - attempt->refuted_ms >= REFUTE_MS) {
+        suspicion_refute(attempt->job, attempt->dir, &attempt->lock);
+        attempt->refuted_ms = monotonic_ms();
+    }
+    if (attempt->cancelled)
+        return;
     if (file_exists(attempt->job->dir, JOB_CANCEL) &&
         queue_check_mount(attempt->job->queue, NULL) == OK &&
         job_conclude(attempt->job, "cancelled", "yes"))
@@ -526,12 +597,10 @@ static void supervise(struct attempt *attempt)
     for (uint64_t looked = monotonic_ms(); attempt->phase != PHASE_ENDED;) {
         poll(fds, COUNT, POLL_MS);
         if (fds[ALIVE].revents) {
-            sandbox_stop(&attempt->box);
-            store_output(attempt);
-            abandon(attempt, "its worker has died");
+            give_back(attempt, ENTRY_LOST, "its worker has died");
         } else if ((fds[OUT].revents && !pump(attempt, OUT)) ||
                    (fds[ERR].revents && !pump(attempt, ERR))) {
-            lose(attempt, UNSTORED_OUTPUT);
+            fail_to_store(attempt, UNSTORED_OUTPUT);
         } else if (fds[EVENTS].revents) {
             on_event(attempt);
         } else if (fds[SIGNALS].revents) {
@@ -632,6 +701,11 @@ static bool make_directory(struct attempt *attempt, uint32_t resumes)
     job_status(job, resumes ? job_entry_name(ENTRY_SAVED, resumes, name) : NULL, &before);
     fields_add(&attempt->status, "worker", attempt->worker->id);
     fields_add(&attempt->status, "node", fields_get(&attempt->worker->fixed, "node"));
+    fields_add_number(&attempt->status, "version", JOB_VERSION_NEWEST);
+    attempt->elapsed_ms = fields_number(&before, "elapsed");
+    if (fields_get(&before, "kept")[0])
+        status_warn(&attempt->status, "the files that a checkpoint could not take are on %s in %s",
+                    fields_get(&before, "node"), fields_get(&before, "kept"));
     fields_add_number(&attempt->status, "moves", fields_number(&before, "moves") + (resumes != 0));
     for (uint32_t at = 0; (warning = fields_next(&before, "warning", &at));)
         fields_add(&attempt->status, "warning", warning);
@@ -678,6 +752,7 @@ static enum err restore(struct attempt *attempt, uint32_t number)
 static void start_job(struct attempt *attempt, uint32_t resumes)
 {
     struct job *job = attempt->job;
+    char order[INIT_LINE_MAX];
     bool restores = resumes && job_uses_criu(&job->fields);
     become_user(0);
     enum err err = sandbox_make(&attempt->box, attempt->worker, job, &attempt->error);
@@ -685,10 +760,11 @@ static void start_job(struct attempt *attempt, uint32_t resumes)
     if (err == OK)
         err = load_files(attempt, resumes, restores);
     attempt->phase = restores ? PHASE_RESTORING : PHASE_RUNNING;
-    if (err == OK && restores)
-        err = restore(attempt, resumes);
-    else if (err == OK)
-        sandbox_order(&attempt->box, "start");
+    snprintf(order, sizeof order, "elapsed %llu", (unsigned long long)attempt->elapsed_ms);
+    if (err == OK) {
+        sandbox_order(&attempt->box, order);
+        err = restores ? restore(attempt, resumes) : release_command(attempt, "start");
+    }
     if (err == OK) {
         worker_log("job %s: %s", job->id, resumes ? "resumed" : "started");
     } else if (err == ERR_NOENT) {
@@ -699,9 +775,15 @@ static void start_job(struct attempt *attempt, uint32_t resumes)
     }
 }
 
-void attempt_run(const struct worker *worker, struct job *job, struct attempt_report *report)
+void attempt_run(const struct worker *worker, struct job *job, int lock,
+                 struct attempt_report *report)
 {
-    struct attempt attempt = {.worker = worker, .job = job, .report = report, .dir = -1};
+    struct attempt attempt = {.worker = worker,
+                              .job = job,
+                              .report = report,
+                              .lock = lock,
+                              .dir = -1,
+                              .refuted_ms = monotonic_ms()};
     become_user(job->owner);
     if (!clear_the_way(&attempt))
         return;

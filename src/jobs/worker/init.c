@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: MIT
  *
  * init.c: pactfs job-init UID GID JOB, process 1 of a sandbox. It starts the command without
- * privileges, reaps orphans, and runs CRIU. worker.h has its orders and events.
+ * privileges, enforces its limits, reaps orphans, and runs CRIU. worker.h has its orders and
+ * events.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/capability.h>
 #include <linux/keyctl.h>
+#include <locale.h>
 #include <poll.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -26,10 +27,13 @@
 #include "jobs/worker/serve.h"
 #include "jobs/worker/worker.h"
 
-#define HANDLER_MS  3000u
-#define LINGER_MS   5000u /* for processes that outlive the command */
-#define CRIU_HOOK   INIT_CRIU_DIR "/hook"
-#define CRIU_IMAGES INIT_CRIU_DIR "/images"
+#define HANDLER_MS      3000u
+#define LINGER_MS       5000u /* for processes that outlive the command */
+#define SAMPLE_LEAST_MS 10u   /* between two samples of the memory in use */
+#define SAMPLE_MOST_MS  200u
+#define GROWTH_PER_MS   (8u << 20) /* bytes; few programs allocate faster */
+#define CRIU_HOOK       INIT_CRIU_DIR "/hook"
+#define CRIU_IMAGES     INIT_CRIU_DIR "/images"
 
 /* CRIU calls it at each stage. Init waits for CRIU meanwhile, so the hook can use its pipes. */
 static const char hook[] = "#!/bin/sh\n"
@@ -45,7 +49,15 @@ struct init {
     gid_t group;
     const char *id;
     pid_t command;
-    uint64_t started_ms;
+    uint64_t started_ms, elapsed_ms; /* the latter before this attempt */
+    enum {
+        TREE_RUNS,
+        TREE_LINGERS,     /* the command has ended */
+        TREE_TERMINATING, /* all have got SIGTERM */
+        TREE_KILLED,
+    } tree;
+    uint64_t kill_ms; /* when lingering or terminating ends */
+    int code;         /* of the command; -1: it has not ended */
 };
 
 bool init_read_line(int fd, char line[INIT_LINE_MAX])
@@ -56,50 +68,6 @@ bool init_read_line(int fd, char line[INIT_LINE_MAX])
             return true;
         }
     return false;
-}
-
-/* --- /dev/shm --- */
-
-/* One byte and one descriptor. */
-struct parcel {
-    struct msghdr message;
-    struct iovec data;
-    char byte;
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
-};
-
-static struct cmsghdr *parcel_prepare(struct parcel *parcel)
-{
-    *parcel = (struct parcel){.message = {.msg_iov = &parcel->data,
-                                          .msg_iovlen = 1,
-                                          .msg_control = parcel->control,
-                                          .msg_controllen = sizeof parcel->control},
-                              .data = {&parcel->byte, 1}};
-    return (struct cmsghdr *)(void *)parcel->control;
-}
-
-static void send_shm(void)
-{
-    struct parcel parcel;
-    struct cmsghdr *header = parcel_prepare(&parcel);
-    int dir = dir_open(AT_FDCWD, area_paths[AREA_SHM]);
-    header->cmsg_len = CMSG_LEN(sizeof dir);
-    header->cmsg_level = SOL_SOCKET;
-    header->cmsg_type = SCM_RIGHTS;
-    memcpy(CMSG_DATA(header), &dir, sizeof dir);
-    sendmsg(INIT_SHM, &parcel.message, MSG_NOSIGNAL); /* the worker reports a failure */
-    file_close(&dir);
-}
-
-int init_receive_shm(int socket)
-{
-    struct parcel parcel;
-    struct cmsghdr *header = parcel_prepare(&parcel);
-    int dir = -1;
-    if (recvmsg(socket, &parcel.message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) == 1 &&
-        header->cmsg_type == SCM_RIGHTS && header->cmsg_len == CMSG_LEN(sizeof dir))
-        memcpy(&dir, CMSG_DATA(header), sizeof dir);
-    return dir;
 }
 
 /* --- the command --- */
@@ -139,6 +107,20 @@ static void set_environment(const struct init *init)
         putenv(allocated(strdup(variable)));
 }
 
+/* These go to the job's standard error, ahead of the output that they may explain. */
+static void warn_of_differences(const struct init *init, const char *program)
+{
+    const uint64_t wanted = fields_number(&init->job, "digest");
+    const uint64_t found = wanted ? file_digest(program) : 0;
+    if (found && found != wanted)
+        complain("warning: the worker has another version of %s than the submitter. To run yours, "
+                 "put it into a volume",
+                 program);
+    if (fields_get(&init->job, "locale")[0] && !setlocale(LC_ALL, ""))
+        complain("warning: the worker lacks the locale that LANG or LC_* names, so the job runs in "
+                 "the C locale");
+}
+
 static _Noreturn void fail_to_start(const char *what, int code)
 {
     complain("%s: %s", what, strerror(errno));
@@ -161,8 +143,15 @@ static _Noreturn void exec_command(const struct init *init)
     if (fields_get(&init->job, "umask")[0])
         umask(fields_number(&init->job, "umask") & 0777);
     set_environment(init);
-    execvp(words[0], (char *const *)(uintptr_t)words);
-    fail_to_start(words[0], errno == ENOENT ? 127 : 126);
+    const char *program = fields_get(&init->job, "program");
+    warn_of_differences(init, program);
+    execvp(program[0] ? program : words[0], (char *const *)(uintptr_t)words);
+    if (!program[0] || errno != ENOENT)
+        fail_to_start(words[0], errno == ENOENT ? 127 : 126);
+    complain("the job cannot see %s, or the interpreter or file that it refers to. Put the program "
+             "into a volume, or install it on the worker",
+             program);
+    _exit(127);
 }
 
 /* For CRIU it skips the low numbers. The file that sets the next number is read-only here. */
@@ -275,31 +264,10 @@ static void restore(struct init *init, const char *pipes)
     if (run_criu((const char *const[]){"restore", "--restore-detached", "--inherit-fd", out,
                                        "--inherit-fd", err, NULL}))
         init->command = INIT_JOB_PID;
+    init->started_ms = monotonic_ms();
 }
 
-/* --- the loop --- */
-
-static void obey(struct init *init, const char *order)
-{
-    if (strcmp(order, "start") == 0)
-        start_command(init);
-    else if (strncmp(order, "restore ", 8) == 0)
-        restore(init, order + 8);
-    else if (strncmp(order, "signal ", 7) == 0 && init->command > 0)
-        signal_command(init, (int)strtol(order + 7, NULL, 10));
-    else if (strcmp(order, "dump") == 0)
-        dump(init);
-    else if (strcmp(order, "check") == 0)
-        run_criu((const char *const[]){"cpuinfo", "dump", NULL});
-}
-
-static bool has_children(void)
-{
-    pid_t pid;
-    while ((pid = waitpid(-1, NULL, WNOHANG)) > 0)
-        continue;
-    return pid == 0;
-}
+/* --- ending the process tree --- */
 
 static void name_processes(void)
 {
@@ -320,43 +288,112 @@ static void name_processes(void)
     file_close(&proc);
 }
 
-/* J9: the `gzip` of `tee >(gzip >file)` still writes when its shell has ended. A daemon would never
- * end, so the wait has a limit. */
-static void await_background(void)
+/* As process 1 of its namespace, init reaches all of the job with -1, and nothing else. */
+static void kill_tree(struct init *init)
 {
-    for (struct wait wait = {.interval_ms = 10, .deadline_ms = LINGER_MS}; wait_next(&wait);)
-        if (!has_children())
-            return;
-    name_processes();
+    INVARIANT(getpid() == 1);
+    kill(-1, SIGKILL);
+    init->tree = TREE_KILLED;
 }
 
-static bool command_has_ended(const struct init *init, int children)
+static void terminate_tree(struct init *init, uint64_t grace_ms)
+{
+    const uint64_t kill_ms = monotonic_ms() + grace_ms;
+    INVARIANT(getpid() == 1);
+    if (init->tree < TREE_TERMINATING) {
+        kill(-1, SIGTERM);
+        kill(-1, SIGCONT);
+        init->tree = TREE_TERMINATING;
+        init->kill_ms = kill_ms;
+    } else if (kill_ms < init->kill_ms) {
+        init->kill_ms = kill_ms;
+    }
+}
+
+/* Returns the milliseconds until the next look. */
+static uint64_t enforce_memory(struct init *init)
+{
+    const uint64_t limit = fields_number(&init->job, "memory");
+    const uint64_t used = limit ? memory_in_use(init->user, init->group, limit) : 0;
+    if (used > limit) {
+        kill_tree(init);
+        dprintf(INIT_EVENTS, "limit memory\n");
+    }
+    const uint64_t ms = !limit ? SAMPLE_MOST_MS : used > limit ? 0 : (limit - used) / GROWTH_PER_MS;
+    return ms < SAMPLE_LEAST_MS ? SAMPLE_LEAST_MS : ms > SAMPLE_MOST_MS ? SAMPLE_MOST_MS : ms;
+}
+
+/* Returns the timeout for poll. */
+static int enforce(struct init *init)
+{
+    const uint64_t now = monotonic_ms(), timeout = fields_number(&init->job, "timeout");
+    if (init->command <= 0 || init->tree == TREE_KILLED)
+        return -1;
+    if (init->tree < TREE_TERMINATING && timeout &&
+        init->elapsed_ms + now - init->started_ms >= timeout) {
+        dprintf(INIT_EVENTS, "limit time\n");
+        terminate_tree(init, job_grace_ms(&init->job, NULL));
+    }
+    if (init->tree == TREE_RUNS || now < init->kill_ms)
+        return (int)enforce_memory(init);
+    if (init->tree == TREE_LINGERS)
+        name_processes();
+    else
+        dprintf(INIT_EVENTS, "grace-over\n");
+    kill_tree(init);
+    return -1;
+}
+
+/* --- the loop --- */
+
+static void obey(struct init *init, const char *order)
+{
+    if (strcmp(order, "start") == 0)
+        start_command(init);
+    else if (strncmp(order, "elapsed ", 8) == 0)
+        init->elapsed_ms = strtoull(order + 8, NULL, 10);
+    else if (strncmp(order, "restore ", 8) == 0)
+        restore(init, order + 8);
+    else if (strncmp(order, "terminate ", 10) == 0)
+        terminate_tree(init, strtoull(order + 10, NULL, 10));
+    else if (strncmp(order, "signal ", 7) == 0 && init->command > 0 && init->tree == TREE_RUNS)
+        signal_command(init, (int)strtol(order + 7, NULL, 10));
+    else if (strcmp(order, "dump") == 0 && init->tree == TREE_RUNS)
+        dump(init);
+    else if (strcmp(order, "check") == 0)
+        run_criu((const char *const[]){"cpuinfo", "dump", NULL});
+}
+
+/* True: the command and all other processes have ended. J9: the `gzip` of `tee >(gzip >file)` still
+ * writes when its shell has ended. A daemon would never end, so the wait has a limit. */
+static bool reap(struct init *init, int children)
 {
     struct signalfd_siginfo info;
     int status;
+    pid_t pid;
     while (read(children, &info, sizeof info) > 0)
         continue;
-    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
-        if (pid == init->command) {
-            await_background();
-            dprintf(INIT_EVENTS, "exit %d\n",
-                    WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
-            return true;
-        }
-    return false;
+    while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
+        if (pid == init->command && init->code < 0)
+            init->code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+    if (init->code >= 0 && init->tree == TREE_RUNS) {
+        init->tree = TREE_LINGERS;
+        init->kill_ms = monotonic_ms() + LINGER_MS;
+    }
+    return init->code >= 0 && pid < 0;
 }
 
 int sandbox_init(const struct arguments *arguments)
 {
     struct init init = {.user = (uid_t)strtoul(arguments->words[0], NULL, 10),
                         .group = (gid_t)strtoul(arguments->words[1], NULL, 10),
-                        .id = arguments->words[2]};
+                        .id = arguments->words[2],
+                        .code = -1};
     char order[INIT_LINE_MAX];
     sigset_t signals;
     if (getpid() != 1 || !fields_read(INIT_JOB, &init.job))
         return complain("only a worker starts job-init; see: pactfs run --help");
     prctl(PR_SET_DUMPABLE, 0); /* a job of the same user cannot reach its descriptors */
-    send_shm();
     close_range(INIT_JOB, ~0u, 0);
     sigemptyset(&signals);
     sigaddset(&signals, SIGCHLD);
@@ -366,7 +403,11 @@ int sandbox_init(const struct arguments *arguments)
     if (fds[1].fd < 0)
         fail_to_start("signalfd", EXIT_FAILED);
     dprintf(INIT_EVENTS, "ready\n");
-    while (poll(fds, 2, -1) >= 0 && !command_has_ended(&init, fds[1].fd)) {
+    while (poll(fds, 2, enforce(&init)) >= 0) {
+        if (reap(&init, fds[1].fd)) {
+            dprintf(INIT_EVENTS, "exit %d\n", init.code);
+            break;
+        }
         if (fds[0].revents && !init_read_line(INIT_ORDERS, order))
             break;
         if (fds[0].revents)

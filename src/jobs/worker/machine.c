@@ -26,6 +26,7 @@
 
 #define ASK_MS       1000
 #define IDLE_AFTER_S 300u
+#define LOST_AFTER_S 30u
 #define FULL_BYTES   (64u << 10) /* a disk with less free space is full */
 #define SLOTS_MAX    256u
 
@@ -98,7 +99,8 @@ static int read_options(struct worker *worker, const struct arguments *arguments
     static const struct option_range slots = {"--slots", 1, SLOTS_MAX};
     const char *after = option_value(arguments, "--idle-after");
     const char *checkpoint = option_value(arguments, "--checkpoint");
-    uint64_t after_ns = IDLE_AFTER_S * DURATION_S;
+    const char *lost = option_value(arguments, "--lost-after");
+    uint64_t after_ns = IDLE_AFTER_S * DURATION_S, lost_ns = LOST_AFTER_S * DURATION_S;
     worker->slots = 1;
     worker->busy_if = option_value(arguments, "--busy-if");
     worker->idle = option_given(arguments, "--idle") || after;
@@ -108,6 +110,9 @@ static int read_options(struct worker *worker, const struct arguments *arguments
     if (after && !duration_parse(after, &after_ns))
         return complain("--idle-after takes a time such as 30s or 5m, not '%s'", after);
     worker->idle_after_s = after_ns / DURATION_S;
+    if (lost && !duration_parse(lost, &lost_ns))
+        return complain("--lost-after takes a time such as 30s or 5m, not '%s'", lost);
+    worker->lost_after_ms = lost_ns / DURATION_MS;
     if (checkpoint && strcasecmp(checkpoint, JOB_CRIU) != 0)
         return complain("a worker takes only --checkpoint criu; a signal is named with each job");
     if (checkpoint && geteuid() != 0)
@@ -179,8 +184,10 @@ int machine_configure(struct worker *worker, const struct arguments *arguments)
     const char *top = getenv("TMPDIR");
     if (read_options(worker, arguments) != EXIT_DONE)
         return EXIT_USAGE;
-    snprintf(worker->scratch_path, sizeof worker->scratch_path, "%s/pactfs-jobs-%u",
-             top && top[0] == '/' ? top : "/var/tmp", geteuid());
+    top = top && top[0] == '/' ? top : "/var/tmp";
+    snprintf(worker->scratch_path, sizeof worker->scratch_path, "%s/pactfs-jobs-%u", top,
+             geteuid());
+    snprintf(worker->kept_path, sizeof worker->kept_path, "%s/pactfs-kept-%u", top, geteuid());
     worker->scratch = -1;
     if (open_scratch(worker, &error) != OK)
         return complain("%s", error.text);

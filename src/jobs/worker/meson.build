@@ -1,2 +1,2 @@
-cli_sources += files('attempt.c', 'bindings.c', 'criu.c', 'deferrals.c', 'homes.c', 'init.c', 'machine.c', 'results.c', 'sandbox.c',
-  'system.c', 'worker.c')
+cli_sources += files('attempt.c', 'bindings.c', 'criu.c', 'deferrals.c', 'homes.c', 'init.c', 'machine.c', 'memory.c', 'results.c',
+  'salvage.c', 'sandbox.c', 'suspicions.c', 'system.c', 'worker.c')

@@ -62,6 +62,12 @@ static int open_own(int dir, const char *name, const struct stat *st)
     return S_ISDIR(st->st_mode) ? dir_open(dir, name) : file_open(dir, name, O_RDONLY);
 }
 
+/* mv(1) gives its copy the original's mtime. A file that was only written has the same ctime. */
+static bool was_moved(const struct stat *st)
+{
+    return st->st_mtim.tv_sec != st->st_ctim.tv_sec || st->st_mtim.tv_nsec != st->st_ctim.tv_nsec;
+}
+
 static bool same_link(int dir, int other, const char *name)
 {
     char one[JOB_PATH_MAX] = "", two[JOB_PATH_MAX] = "";
@@ -69,20 +75,26 @@ static bool same_link(int dir, int other, const char *name)
            readlinkat(other, name, two, sizeof two - 1) > 0 && strcmp(one, two) == 0;
 }
 
-static bool is_unchanged(int dir, int inputs, const char *name);
+static bool is_unchanged(const struct sandbox *box, int dir, int inputs, const char *name);
 
-static bool all_unchanged(int dir, int inputs)
+static bool is_later(struct timespec a, struct timespec b)
+{
+    return a.tv_sec != b.tv_sec ? a.tv_sec > b.tv_sec : a.tv_nsec > b.tv_nsec;
+}
+
+static bool all_unchanged(const struct sandbox *box, int dir, int inputs)
 {
     struct fields names = {0};
     bool all = dir_names(dir, &names);
     for (uint32_t i = 0; all && i < names.count; i++)
-        all = is_unchanged(dir, inputs, names.list[i].value);
+        all = is_unchanged(box, dir, inputs, names.list[i].value);
     fields_free(&names);
     return all;
 }
 
-/* An input was copied with its mode and time. The inputs' depth bounds the recursion. */
-static bool is_unchanged(int dir, int inputs, const char *name)
+/* An input was copied with its mode and time. So is its original if the job moves that here, which
+ * only the ctime shows. The inputs' depth bounds the recursion. */
+static bool is_unchanged(const struct sandbox *box, int dir, int inputs, const char *name)
 {
     struct stat now, was;
     if (inputs < 0 || fstatat(dir, name, &now, AT_SYMLINK_NOFOLLOW) != 0 ||
@@ -92,11 +104,11 @@ static bool is_unchanged(int dir, int inputs, const char *name)
     if (S_ISLNK(now.st_mode))
         return same_link(dir, inputs, name);
     if (!S_ISDIR(now.st_mode))
-        return now.st_mode == was.st_mode && now.st_size == was.st_size &&
-               now.st_mtim.tv_sec == was.st_mtim.tv_sec &&
+        return !is_later(now.st_ctim, box->loaded) && now.st_mode == was.st_mode &&
+               now.st_size == was.st_size && now.st_mtim.tv_sec == was.st_mtim.tv_sec &&
                now.st_mtim.tv_nsec == was.st_mtim.tv_nsec;
     int inner = dir_open(dir, name), inner_inputs = dir_open(inputs, name);
-    bool all = all_unchanged(inner, inner_inputs);
+    bool all = all_unchanged(box, inner, inner_inputs);
     file_close(&inner);
     file_close(&inner_inputs);
     return all;
@@ -115,9 +127,8 @@ static bool is_in_volume(const struct job *job, const char *path)
 
 static bool is_of_machine(const struct worker *worker, const char *path)
 {
-    for (const char *const *dir = job_system_dirs; *dir; dir++)
-        if (job_path_within(path, *dir))
-            return true;
+    if (job_path_of_system(path))
+        return true;
     for (uint32_t i = 0; i < worker->shown.count; i++)
         if (job_path_within(path, worker->shown.list[i].value))
             return true;
@@ -232,7 +243,8 @@ static bool store_entries(const struct storing *storing, struct place from, int 
         text_add(&path, "%s/%s", from.path, name);
         struct place inner = {from.dir,    name,           path.data,
                               from.inputs, from.depth + 1, from.followed};
-        good = is_unchanged(from.dir, from.inputs, name) || store_entry(storing, inner, to, name);
+        good = is_unchanged(storing->box, from.dir, from.inputs, name) ||
+               store_entry(storing, inner, to, name);
     }
     text_free(&path);
     fields_free(&names);
@@ -247,7 +259,7 @@ static bool store_entry(const struct storing *storing, struct place from, int to
     if (S_ISLNK(st.st_mode))
         return store_link(storing, from, to, name);
     if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) {
-        if (storing->area < AREA_TMP)
+        if (storing->area < AREA_TMP || was_moved(&st))
             status_warn(storing->status, "%s is a %s, and is not in the result", from.path,
                         S_ISFIFO(st.st_mode)   ? "named pipe"
                         : S_ISSOCK(st.st_mode) ? "socket"
@@ -277,7 +289,7 @@ static bool store_area(const struct storing *storing, int inputs, int attempt, c
 {
     const int dir = storing->box->areas[storing->area];
     fchmod(dir, 0755); /* the job may have locked itself out */
-    if (all_unchanged(dir, inputs))
+    if (all_unchanged(storing->box, dir, inputs))
         return true;
     int to = dir_make(attempt, name, 0700);
     struct place from = {.dir = dir, .path = area_paths[storing->area], .inputs = inputs};
@@ -292,13 +304,20 @@ struct amount {
     uint64_t bytes, files;
 };
 
+struct survey {
+    struct amount size;
+    bool has_data; /* more than directories and special files */
+    bool has_moved;
+};
+
 struct keeping {
+    int attempt;
     struct amount room;
-    struct fields kept, too_large; /* "path" */
+    struct fields stored, on_worker; /* "path" */
 };
 
 /* What ordinary programs leave at the top of /tmp, which is also $HOME, and of /dev/shm. */
-static bool is_litter(const char *name)
+static bool is_cache(const char *name)
 {
     static const char *const patterns[] = {"hsperfdata_*", ".java",    ".cache",
                                            ".npm",         ".nv",      ".wget-hsts",
@@ -311,15 +330,18 @@ static bool is_litter(const char *name)
 }
 
 /* Adds a tree to *sum. False: not all of it could be read. */
-static bool measure(int dir, const char *name, unsigned depth, struct amount *sum)
+static bool measure(int dir, const char *name, unsigned depth, struct survey *sum)
 {
     struct fields names = {0};
     struct stat st;
     if (depth == TREE_DEPTH_MAX || fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
         return false;
-    sum->files++;
-    if (S_ISREG(st.st_mode) && __builtin_add_overflow(sum->bytes, st.st_size, &sum->bytes))
-        sum->bytes = UINT64_MAX;
+    sum->size.files++;
+    sum->has_data |= S_ISREG(st.st_mode) || S_ISLNK(st.st_mode);
+    sum->has_moved |= was_moved(&st);
+    if (S_ISREG(st.st_mode) &&
+        __builtin_add_overflow(sum->size.bytes, st.st_size, &sum->size.bytes))
+        sum->size.bytes = UINT64_MAX;
     if (!S_ISDIR(st.st_mode))
         return true;
     int inner = open_own(dir, name, &st);
@@ -331,48 +353,73 @@ static bool measure(int dir, const char *name, unsigned depth, struct amount *su
     return good;
 }
 
-/* A failure costs only this entry: another attempt would repeat the job's writes. */
-static bool store_temporary(const struct storing *storing, struct place from, int attempt)
+/* Into the area's directory in `parent`. A failure leaves nothing there. */
+static bool store_temporary(const struct storing *storing, struct place from, int parent)
 {
-    int to = dir_make(attempt, area_names[storing->area], 0700);
+    int to = dir_make(parent, area_names[storing->area], 0700);
     bool good = to >= 0 && store_entry(storing, from, to, from.name) && fsync(to) == 0;
     if (!good) {
-        status_warn(storing->status,
-                    "the job's temporary %.300s was deleted, because it cannot be stored: %s",
-                    from.path, strerror(errno));
         tree_remove(to, from.name);
-        unlinkat(attempt, area_names[storing->area], AT_REMOVEDIR);
+        unlinkat(parent, area_names[storing->area], AT_REMOVEDIR);
     }
     file_close(&to);
     return good;
 }
 
-/* Each entry at the top is kept whole or not at all. One without any data is left out. */
-static void keep_area(const struct storing *storing, int attempt, struct keeping *keeping)
+/* An entry at the top of an area goes whole into the queue, or else stays on the worker: another
+ * attempt would repeat the job's writes. Caches and empty files are stored without a warning,
+ * unless something was moved there. False: it is in neither place. */
+static bool keep_entry(const struct storing *storing, struct place from, struct keeping *keeping)
+{
+    struct survey survey = {0};
+    const bool whole = measure(from.dir, from.name, 1, &survey);
+    const bool dull = whole && !survey.has_moved && (is_cache(from.name) || !survey.size.bytes);
+    if (dull && !survey.has_data)
+        return true;
+    const bool fits =
+        survey.size.bytes <= keeping->room.bytes && survey.size.files <= keeping->room.files;
+    int caches = fits && dull ? dir_make(keeping->attempt, JOB_CACHES, 0700) : -1;
+    const bool stored = fits && store_temporary(storing, from, dull ? caches : keeping->attempt);
+    file_close(&caches);
+    if (!stored) {
+        fields_add(&keeping->on_worker, "path", from.path);
+        return salvage_keep(storing->box, storing->job, storing->area, from.name);
+    }
+    if (!dull)
+        fields_add(&keeping->stored, "path", from.path);
+    keeping->room.bytes -= survey.size.bytes;
+    keeping->room.files -= survey.size.files;
+    return true;
+}
+
+/* The sandbox has made it. */
+static bool is_submitters_link(const struct storing *storing, const char *path)
+{
+    const char *link, *target;
+    for (uint32_t at = 0; job_next_link(&storing->job->fields, &at, &link, &target);)
+        if (strcmp(link, path) == 0)
+            return true;
+    return false;
+}
+
+/* Either the caches, or all others. */
+static bool keep_area(const struct storing *storing, bool caches, struct keeping *keeping)
 {
     const int dir = storing->box->areas[storing->area];
     struct fields names = {0};
     struct text path = {0};
     fchmod(dir, 0755); /* the job may have locked itself out */
-    dir_names(dir, &names);
-    for (uint32_t i = 0; i < names.count; i++) {
+    bool good = dir_names(dir, &names);
+    for (uint32_t i = 0; good && i < names.count; i++) {
         const char *name = names.list[i].value;
-        struct amount size = {0};
-        if (is_litter(name) || (measure(dir, name, 1, &size) && !size.bytes))
-            continue;
         text_clear(&path);
         text_add(&path, "%s/%s", area_paths[storing->area], name);
-        if (size.bytes > keeping->room.bytes || size.files > keeping->room.files) {
-            fields_add(&keeping->too_large, "path", path.data);
-        } else if (store_temporary(storing, (struct place){dir, name, path.data, -1, 1, 0},
-                                   attempt)) {
-            fields_add(&keeping->kept, "path", path.data);
-            keeping->room.bytes -= size.bytes;
-            keeping->room.files -= size.files;
-        }
+        if (is_cache(name) == caches && !is_submitters_link(storing, path.data))
+            good = keep_entry(storing, (struct place){dir, name, path.data, -1, 1, 0}, keeping);
     }
     text_free(&path);
     fields_free(&names);
+    return good;
 }
 
 static const char *list_paths(const struct fields *paths, struct text *list)
@@ -395,27 +442,31 @@ static uint64_t room_in_bytes(int attempt)
     return half < most ? half : most;
 }
 
-static void keep_temporary_files(const struct sandbox *box, const struct job *job, int attempt,
+static bool keep_temporary_files(const struct sandbox *box, const struct job *job, int attempt,
                                  struct fields *status)
 {
     const uint64_t bytes = room_in_bytes(attempt);
-    struct keeping keeping = {.room = {bytes, KEPT_FILES}};
+    struct keeping keeping = {.attempt = attempt, .room = {bytes, KEPT_FILES}};
     struct text list = {0};
-    for (int area = AREA_TMP; area < AREAS; area++)
-        keep_area(&(struct storing){box, job, status, area}, attempt, &keeping);
-    if (keeping.kept.count)
+    bool good = true;
+    for (int caches = 0; caches < 2; caches++)
+        for (int area = AREA_TMP; good && area < AREAS; area++)
+            good = keep_area(&(struct storing){box, job, status, area}, caches, &keeping);
+    if (good && keeping.stored.count)
         status_warn(status,
                     "the job's temporary directories are private, so these files are only in its "
                     "result: %s",
-                    list_paths(&keeping.kept, &list));
-    if (keeping.too_large.count)
-        status_warn(status,
-                    "the result has space for %u MiB in %u temporary files, so these were deleted: "
-                    "%s. Write results to a volume or to $PACTFS_OUT",
-                    (unsigned)(bytes >> 20), KEPT_FILES, list_paths(&keeping.too_large, &list));
+                    list_paths(&keeping.stored, &list));
+    if (good && keeping.on_worker.count)
+        status_warn(
+            status,
+            "the result has space for %u MiB in %u temporary files, so these stay on the worker: "
+            "%s. Write results to a volume or to $PACTFS_OUT",
+            (unsigned)(bytes >> 20), KEPT_FILES, list_paths(&keeping.on_worker, &list));
     text_free(&list);
-    fields_free(&keeping.kept);
-    fields_free(&keeping.too_large);
+    fields_free(&keeping.stored);
+    fields_free(&keeping.on_worker);
+    return good;
 }
 
 bool results_store(const struct sandbox *box, const struct job *job, int attempt,
@@ -426,9 +477,20 @@ bool results_store(const struct sandbox *box, const struct job *job, int attempt
     bool good =
         store_area(&(struct storing){box, job, status, AREA_OUT}, -1, attempt,
                    area_names[AREA_OUT]) &&
-        store_area(&(struct storing){box, job, status, AREA_IN}, inputs, attempt, JOB_WORKDIR);
-    file_close(&inputs);
-    if (good)
+        store_area(&(struct storing){box, job, status, AREA_IN}, inputs, attempt, JOB_WORKDIR) &&
         keep_temporary_files(box, job, attempt, status);
+    file_close(&inputs);
+    if (good) {
+        salvage_note_kept(box, status);
+        fields_add(status, "stored", "yes");
+    }
     return good;
+}
+
+void results_remove(int attempt)
+{
+    for (int area = 0; area < AREAS; area++)
+        tree_remove(attempt, area_names[area]);
+    tree_remove(attempt, JOB_WORKDIR);
+    tree_remove(attempt, JOB_CACHES);
 }

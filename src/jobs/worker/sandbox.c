@@ -10,18 +10,14 @@
 #include <sys/file.h>
 #include <sys/fsuid.h>
 #include <sys/mman.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
 #include "io/json.h"
 #include "io/os/process.h"
 #include "jobs/worker/worker.h"
-
-#define SWEEP_AFTER_S 10 /* a new directory is locked by then */
 
 /* --- the command line --- */
 
@@ -98,10 +94,9 @@ static void add_mounts(struct fields *line, const struct sandbox *box, const str
     struct fields scaffolds = {0};
     find_scaffolds(box, job, &scaffolds);
     for (int area = 0; area < AREAS; area++)
-        if (area == AREA_SHM)
-            LINE_ADD(line, "--perms", "1777", "--tmpfs", area_paths[area]);
-        else
-            sandbox_add_own(line, box, "--bind", area_names[area], area_paths[area]);
+        sandbox_add_own(line, box, "--bind", area_names[area], area_paths[area]);
+    if (fields_get(&job->fields, "shadow")[0])
+        sandbox_add_own(line, box, "--ro-bind", SANDBOX_SHADOWS, JOB_SHADOWS);
     for (uint32_t i = 0; i < scaffolds.count; i++)
         LINE_ADD(line, "--perms", "0755", "--tmpfs", scaffolds.list[i].value);
     system_add(line, box, job->owner);
@@ -218,36 +213,49 @@ static enum err await_init(struct sandbox *box, int info, struct store_error *er
                    len > 0 ? said : "");
 }
 
-/* With --bind /dev/shm, that directory is the machine's, and the job's own stays empty. */
-static enum err adopt_shm(struct sandbox *box, int socket, struct store_error *error)
-{
-    if (is_bound(box, area_paths[AREA_SHM]))
-        return OK;
-    file_close(&box->areas[AREA_SHM]);
-    box->areas[AREA_SHM] = init_receive_shm(socket);
-    return box->areas[AREA_SHM] >= 0
-               ? OK
-               : err_say(error, ERR_IO, "the sandbox cannot be created: its /dev/shm is missing");
-}
-
 static enum err start(struct sandbox *box, const struct job *job, struct store_error *error)
 {
-    int fds[INIT_FDS], shm[2] = {-1, -1};
+    int fds[INIT_FDS];
     memset(fds, -1, sizeof fds);
-    const bool paired = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, shm) == 0;
-    fds[INIT_SHM] = shm[1];
-    if (paired && open_descriptors(box, job, fds) && (box->bwrap = fork()) == 0)
+    if (open_descriptors(box, job, fds) && (box->bwrap = fork()) == 0)
         exec_bwrap(box, job, fds);
     for (int i = 0; i < INIT_INFO; i++)
         file_close(&fds[i]);
     enum err err = box->bwrap > 0
                        ? await_init(box, fds[INIT_INFO], error)
                        : err_say(error, ERR_IO, "the sandbox cannot start: %s", strerror(errno));
-    if (err == OK)
-        err = adopt_shm(box, shm[0], error);
-    file_close(&shm[0]);
     file_close(&fds[INIT_INFO]);
     return err;
+}
+
+static bool write_shadow(int shadows, const char *program)
+{
+    const char *slash = strrchr(program, '/');
+    char name[JOB_ID_LEN + 1];
+    struct text script = {0};
+    text_add(&script, "#!/bin/sh\nprogram=");
+    text_add_shell(&script, program);
+    text_add(&script, "\necho \"pactfs: the job cannot see $program, which your shell would run, "
+                      "or the file that it links to. Put it into a volume, or name the worker's "
+                      "program by its full path\" >&2\nexit 127\n");
+    int dir = dir_make(shadows, job_shadow_dir(program, (size_t)(slash - program), name), 0755);
+    int fd = dir < 0 ? -1 : file_open(dir, slash + 1, O_WRONLY | O_CREAT | O_TRUNC);
+    bool good = fd >= 0 && fchmod(fd, 0755) == 0 && file_write(fd, script.data, script.len);
+    file_close(&fd);
+    file_close(&dir);
+    text_free(&script);
+    return good;
+}
+
+static bool write_shadows(const struct sandbox *box, const struct job *job)
+{
+    const char *program;
+    int dir = dir_make(box->dir, SANDBOX_SHADOWS, 0755);
+    bool good = dir >= 0;
+    for (uint32_t at = 0; good && (program = fields_next(&job->fields, "shadow", &at));)
+        good = write_shadow(dir, program) || errno == ENAMETOOLONG;
+    file_close(&dir);
+    return good;
 }
 
 static bool make_directories(struct sandbox *box, const struct job *job)
@@ -262,7 +270,7 @@ static bool make_directories(struct sandbox *box, const struct job *job)
         if ((box->areas[i] = dir_make(box->dir, area_names[i], 0755)) < 0 ||
             fchown(box->areas[i], job->owner, group) != 0)
             return false;
-    return system_write_hosts(box->dir) &&
+    return system_write_hosts(box->dir) && write_shadows(box, job) &&
            (!job_uses_criu(&job->fields) || (box->criu = dir_make(box->dir, "criu", 0700)) >= 0);
 }
 
@@ -309,28 +317,13 @@ void sandbox_remove(struct sandbox *box)
 {
     sandbox_stop(box);
     bindings_close(&box->bindings);
-    if (box->dir >= 0)
+    if (box->dir >= 0 && !file_exists(box->dir, SANDBOX_ORIGIN))
         tree_remove(box->worker->scratch, box->name);
     for (int i = 0; i < AREAS; i++)
         file_close(&box->areas[i]);
     int *rest[] = {&box->dir, &box->criu, &box->orders, &box->events, box->output, box->output + 1};
     for (size_t i = 0; i < sizeof rest / sizeof *rest; i++)
         file_close(rest[i]);
-}
-
-void sandbox_sweep(const struct worker *worker)
-{
-    struct fields names = {0};
-    struct stat st;
-    dir_names(worker->scratch, &names);
-    for (uint32_t i = 0; i < names.count; i++) {
-        int dir = dir_open(worker->scratch, names.list[i].value);
-        if (dir >= 0 && fstat(dir, &st) == 0 && time(NULL) - st.st_mtime > SWEEP_AFTER_S &&
-            flock(dir, LOCK_EX | LOCK_NB) == 0)
-            tree_remove(worker->scratch, names.list[i].value);
-        file_close(&dir);
-    }
-    fields_free(&names);
 }
 
 enum err sandbox_probe(const struct worker *worker, struct store_error *error)

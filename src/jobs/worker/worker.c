@@ -34,6 +34,7 @@
 #define RETRY_MS      500u   /* until a job that was not to be had is looked at again */
 #define LOOK_MS       1000u  /* at the machine */
 #define RENEW_MS      10000u /* of an advertisement, whose lock a partition may have taken */
+#define SALVAGE_MS    5000u  /* between two looks for the files of dead attempts */
 #define ADVERTISE_MS  200u   /* at least between two that differ only in the number of jobs */
 
 static const struct backoff machine_backoff = {1000, 30000}; /* until it is checked again */
@@ -58,10 +59,11 @@ struct serving {
     unsigned stops;    /* signals that asked it to end */
     struct fields ids; /* of the waiting jobs; the pass through them is at `next` */
     uint32_t next;
-    json_t *retry_at; /* id: time */
+    json_t *retry_at;   /* id: time */
+    json_t *suspicions; /* by id */
     struct fields advertisement;
     int advertised, noted, alive; /* locked files, and the other end of worker.alive */
-    uint64_t advertised_ms, looked_ms, swept_ms, reaped_ms;
+    uint64_t advertised_ms, looked_ms, swept_ms, salvaged_ms, reaped_ms;
     bool changed;
 };
 
@@ -84,6 +86,7 @@ static void describe(struct serving *serving)
     const char *user;
     fields_free(out);
     fields_add(out, "id", worker->id);
+    fields_add_number(out, "version", JOB_VERSION_NEWEST);
     fields_add(out, "node", fields_get(&worker->fixed, "node"));
     for (uint32_t at = 0; (user = fields_next(&worker->fixed, "user", &at));)
         fields_add(out, "user", user);
@@ -212,11 +215,14 @@ static void reap(struct serving *serving)
         serving->running--;
         serving->reaped_ms = monotonic_ms();
         serving->changed = true;
+        if (status != 0)
+            salvage_sweep(&serving->worker);
         take_report(serving, slot, status == 0 ? &serving->reports[i] : &killed);
     }
 }
 
-static enum err start_attempt(struct serving *serving, struct job *job, struct store_error *error)
+static enum err start_attempt(struct serving *serving, struct job *job, int lock,
+                              struct store_error *error)
 {
     uint64_t at = 0;
     INVARIANT(serving->running < serving->worker.slots);
@@ -231,7 +237,7 @@ static enum err start_attempt(struct serving *serving, struct job *job, struct s
         file_close(&serving->alive);
         if (serving->worker.idle || serving->worker.busy_if)
             setpriority(PRIO_PROCESS, 0, PRIO_MAX);
-        attempt_run(&serving->worker, job, &serving->reports[at]);
+        attempt_run(&serving->worker, job, lock, &serving->reports[at]);
         _exit(0);
     }
     if (pid < 0)
@@ -267,27 +273,34 @@ static void try_job(struct serving *serving, const char *id)
     struct store_error error = {""};
     int lock = -1;
     if (job_open(&serving->worker.queue, id, &job) && wants(serving, &job) &&
-        (lock = job_lock(&job, LOCK_EX)) >= 0 &&
+        (lock = job_lock(&job, LOCK_EX)) >= 0 && job_look(&job) &&
+        !suspicion_is_young(serving->suspicions, &job, serving->worker.lost_after_ms) &&
         (machine_prepare(&serving->worker, &error) != OK ||
-         start_attempt(serving, &job, &error) != OK))
+         start_attempt(serving, &job, lock, &error) != OK))
         note_fault(serving, &error);
     file_close(&lock); /* the attempt's process has it */
     job_close(&job);
 }
 
-static bool begin_pass(struct serving *serving)
+static void forget_others(json_t **by_id, const struct fields *ids)
 {
     json_t *kept = json_object();
+    for (uint32_t i = 0; i < ids->count; i++) {
+        json_t *value = json_object_get(*by_id, ids->list[i].value);
+        if (value)
+            json_object_set(kept, ids->list[i].value, value);
+    }
+    json_decref(*by_id);
+    *by_id = kept;
+}
+
+static bool begin_pass(struct serving *serving)
+{
     fields_free(&serving->ids);
     serving->next = 0;
     bool listed = dir_names(serving->worker.queue.waiting, &serving->ids);
-    for (uint32_t i = 0; i < serving->ids.count; i++) {
-        json_t *at = json_object_get(serving->retry_at, serving->ids.list[i].value);
-        if (at)
-            json_object_set(kept, serving->ids.list[i].value, at);
-    }
-    json_decref(serving->retry_at);
-    serving->retry_at = kept;
+    forget_others(&serving->retry_at, &serving->ids);
+    forget_others(&serving->suspicions, &serving->ids);
     return listed;
 }
 
@@ -313,6 +326,15 @@ static bool take_jobs(struct serving *serving)
 
 /* --- the loop --- */
 
+static bool is_due(uint64_t *last_ms, uint64_t interval_ms)
+{
+    const uint64_t now = monotonic_ms();
+    if (*last_ms && now - *last_ms < interval_ms)
+        return false;
+    *last_ms = now;
+    return true;
+}
+
 static void look_around(struct serving *serving)
 {
     struct text before = {0}, after = {0};
@@ -328,15 +350,15 @@ static void look_around(struct serving *serving)
     if (serving->in_use)
         signal_attempts(serving, SIGNAL_VACATE);
     serving->looked_ms = monotonic_ms();
-    if (serving->looked_ms - serving->swept_ms < 6 * (uint64_t)RENEW_MS && serving->swept_ms)
+    if (is_due(&serving->salvaged_ms, SALVAGE_MS))
+        salvage_sweep(&serving->worker);
+    if (!is_due(&serving->swept_ms, 6 * (uint64_t)RENEW_MS))
         return;
     struct queue_workers workers;
     queue_workers(&serving->worker.queue, true, &workers);
     queue_workers_free(&workers);
-    sandbox_sweep(&serving->worker);
     if (serving->worker.criu)
         criu_prune(&serving->worker.queue, NULL, 0);
-    serving->swept_ms = serving->looked_ms;
 }
 
 static void await_signal(struct serving *serving)

@@ -30,7 +30,7 @@ struct worker {
     struct queue queue;
     struct cell_home *home; /* NULL: a local volume, or a home that this user cannot read */
     char id[128];
-    uint64_t slots, idle_after_s;
+    uint64_t slots, idle_after_s, lost_after_ms;
     bool idle, criu;
     const char *busy_if;
     struct fields fixed;   /* of its advertisement; also "bind" and "hide" for the sandbox */
@@ -40,7 +40,7 @@ struct worker {
     struct home_index *homes;
     struct mounted_volumes mounts; /* the queue's is first */
     int mount_table;               /* tells when they change */
-    char scratch_path[HOME_PATH_MAX];
+    char scratch_path[HOME_PATH_MAX], kept_path[HOME_PATH_MAX];
     int scratch; /* on the local disk; this user's alone */
     int signals; /* a signalfd */
     int alive;   /* a pipe that is closed when the worker has died */
@@ -61,20 +61,22 @@ enum err machine_check_disk(const struct worker *worker, struct store_error *err
 
 /* --- sandbox.c and init.c --- */
 
-/* The descriptors of init. It reads lines "start", "restore PIPE PIPE", "signal N", "dump" and
- * "check". It writes "ready", "killed NAMES" of background processes, "exit CODE", and "criu-ok" or
- * "criu-failed" when CRIU has ended. At "frozen" (dumped, or restored but not yet running) CRIU
- * waits for the line "go" or "no". Before "ready" it sends a descriptor of its /dev/shm through the
- * socket INIT_SHM, so that the files there outlive the sandbox. */
-enum { INIT_ORDERS = 3, INIT_EVENTS, INIT_JOB, INIT_PROGRAM, INIT_SHM, INIT_INFO, INIT_FDS };
+/* The descriptors of init. It reads lines "elapsed MS" (before a checkpoint), "start", "restore
+ * PIPE PIPE", "signal N", "terminate GRACE_MS", "dump" and "check". It writes "ready", "limit time"
+ * or "limit memory", "killed NAMES" of background processes, "grace-over", "exit CODE", and
+ * "criu-ok" or "criu-failed" when CRIU has ended. At "frozen" (dumped, or restored but not yet
+ * running) CRIU waits for the line "go" or "no". Init enforces the limits, since it never waits for
+ * a volume. */
+enum { INIT_ORDERS = 3, INIT_EVENTS, INIT_JOB, INIT_PROGRAM, INIT_INFO, INIT_FDS };
 #define INIT_LINE_MAX 128u
 #define INIT_JOB_PID  300 /* Linux never reuses lower numbers, so they are free for a restore */
 #define INIT_CRIU_DIR "/run/criu"
 
 /* False at the end of the pipe. */
 bool init_read_line(int fd, char line[INIT_LINE_MAX]);
-/* From the other end of INIT_SHM, without waiting. -1: there is none. */
-int init_receive_shm(int socket);
+/* memory.c, for init: the bytes that all other processes use, in RAM or swap, without the page
+ * cache. Up to `exact_above` it counts shared pages several times, which is much cheaper. */
+uint64_t memory_in_use(uid_t user, gid_t group, uint64_t exact_above);
 
 /* The volumes of a sandbox. */
 struct bindings {
@@ -98,6 +100,7 @@ struct sandbox {
     const struct worker *worker;
     char name[JOB_ID_LEN + 1]; /* in the worker's scratch directory */
     int dir, areas[AREAS], criu;
+    struct timespec loaded; /* the local disk's time when the command could start; 0: not yet */
     struct bindings bindings;
     pid_t bwrap, init;
     uint64_t pid_namespace;        /* its inode */
@@ -112,15 +115,17 @@ enum err sandbox_make(struct sandbox *box, const struct worker *worker, const st
 bool sandbox_order(const struct sandbox *box, const char *line);
 /* Returns when all its processes have ended. Its pipes can still be read. */
 void sandbox_stop(struct sandbox *box);
+/* Its directory stays from salvage_begin until salvage_end. */
 void sandbox_remove(struct sandbox *box);
-/* Removes what workers that were killed have left on the local disk. */
-void sandbox_sweep(const struct worker *worker);
 /* Can a sandbox be made here, and does CRIU work in it if the worker offers that? */
 enum err sandbox_probe(const struct worker *worker, struct store_error *error);
 
 /* --- system.c, bindings.c: bubblewrap's command line, as fields with the key "word" --- */
 
-#define SANDBOX_HOSTS "hosts" /* in its directory */
+/* In its directory. */
+#define SANDBOX_HOSTS   "hosts"
+#define SANDBOX_SHADOWS "shadows"
+#define SANDBOX_ORIGIN  "origin" /* names the job, while the directory has files of it (J13) */
 
 #define LINE_ADD(line, ...) line_add_words(line, (const char *const[]){__VA_ARGS__, NULL})
 void line_add_words(struct fields *line, const char *const *words);
@@ -149,12 +154,40 @@ void bindings_close(struct bindings *bindings);
 /* --- results.c --- */
 
 /* Stores $PACTFS_OUT, the changes in $PACTFS_IN and temporary files in an attempt's directory,
- * durably. Adds warnings to its status. Call it as the job's owner, after sandbox_stop. False: with
+ * durably, and says so in `status`. Call it as the job's owner, after sandbox_stop. False: with
  * errno. */
 bool results_store(const struct sandbox *box, const struct job *job, int attempt,
                    struct fields *status);
+/* Removes from an attempt's directory what results_store, or a checkpoint, has put there. */
+void results_remove(int attempt);
 __attribute__((format(printf, 2, 3))) void status_warn(struct fields *status, const char *format,
                                                        ...);
+
+/* --- salvage.c (J13); all but the sweep are called as the job's owner --- */
+
+/* Before the command runs: the sandbox's directory now outlives the worker. False: with errno. */
+bool salvage_begin(struct sandbox *box, const struct job *job);
+/* Its files are safe, and a status in the queue says where. */
+void salvage_end(const struct sandbox *box, const struct job *job);
+/* Moves a file of an area, or with NULL the whole area, to where its owner can get it on this
+ * machine. False: with errno. */
+bool salvage_keep(const struct sandbox *box, const struct job *job, int area, const char *name);
+/* Adds "kept" to the status, if anything was. */
+void salvage_note_kept(const struct sandbox *box, struct fields *status);
+/* For an attempt that ends without a result or a checkpoint. Stores its files, or else keeps them,
+ * writes its status, and calls salvage_end. What fails is left to the sweep. */
+void salvage_attempt(const struct sandbox *box, const struct job *job, int attempt,
+                     struct fields *status);
+/* Salvages the sandboxes of dead attempts, and removes the kept files of deleted jobs. */
+void salvage_sweep(const struct worker *worker);
+
+/* --- suspicions.c (J12) --- */
+
+/* Of a job whose lock this worker has got: may its unfinished attempt still be alive? `suspicions`
+ * is an object in which the function notes what it has seen. */
+bool suspicion_is_young(json_t *suspicions, const struct job *job, uint64_t lost_after_ms);
+/* For a running attempt, from time to time. Replaces *lock if the job's lock was lost. */
+void suspicion_refute(const struct job *job, int attempt, int *lock);
 
 /* --- criu.c; all need root's access to files --- */
 
@@ -183,7 +216,8 @@ struct attempt_report {
     struct store_error why;
 };
 /* In a process of its own that holds the job's lock. */
-void attempt_run(const struct worker *worker, struct job *job, struct attempt_report *report);
+void attempt_run(const struct worker *worker, struct job *job, int lock,
+                 struct attempt_report *report);
 
 /* A line of the worker's log, on stderr. */
 __attribute__((format(printf, 1, 2))) void worker_log(const char *format, ...);

@@ -65,7 +65,12 @@ static void descriptions(void **state)
         {JOB "link /a\n", ERR_DECODE},
         {JOB "env =x\n", ERR_DECODE},
         {JOB "checkpoint KILL\n", ERR_DECODE},
-        {"version 3\narg true\ndir /a\n", ERR_DECODE},
+        {JOB "memory 1048576\ntimeout 1\ngrace 0\nshadow /a/b\n", OK},
+        {JOB "memory 1G\n", ERR_DECODE},
+        {JOB "timeout 0\n", ERR_DECODE},
+        {JOB "timeout 99999999999999999999\n", ERR_DECODE},
+        {JOB "shadow /a/..\n", ERR_DECODE},
+        {"version 4\narg true\ndir /a\n", ERR_DECODE},
         {"version 1\ndir /a\n", ERR_DECODE},
     };
     for (size_t i = 0; i < COUNT(cases); i++) {
@@ -89,6 +94,9 @@ static void matching(void **state)
         {JOB "on a\n", "user 7\nnode b\n", FIT_NOT},
         {JOB "needs gpu=yes\n", "user 7\nlabels gpu=no\\n\n", FIT_NOT},
         {JOB "needs gpu=yes\n", "user 7\nlabels gpu=yes\\n\n", FIT_LATER},
+        {JOB "memory 1\n", "user 7\nslots 1\n", FIT_NOT},
+        {JOB "timeout 1\n", "user 7\nslots 1\n", FIT_NOT},
+        {JOB "timeout 1\n", "user 7\nslots 1\nversion 3\n", FIT_NOW},
         {JOB "checkpoint criu\n", "user 7\n", FIT_NOT},
         {JOB VOLUME("/a"), "user 7\n", FIT_NOT},
         {JOB "optional " UUID " /a\n", "user 7\n", FIT_LATER},
