@@ -3,20 +3,17 @@
  * command_txn.c: a command whose changes to a volume take effect together, or not at all.
  *
  * Each attempt has two processes. One serves the transaction's view (node/mount/transaction.h), and
- * its child runs the command (txn/supervisor.h). This one waits for both, and tries again.
+ * its child runs the command (txn/supervisor.h). This one waits for both, and tries again. On
+ * root's mounts, another user has a proxy in place of the first (txn/proxy.h).
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/mount.h>
-#undef BLOCK_SIZE /* ours is meant */
 #include <sys/wait.h>
-#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -24,10 +21,11 @@
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
+#include "cli/txn/namespaces.h"
+#include "cli/txn/places.h"
+#include "cli/txn/proxy.h"
 #include "cli/txn/supervisor.h"
 #include "core/base/assert.h"
-#include "core/base/hash_table.h"
-#include "io/fuse/volume_attribute.h"
 #include "io/os/process.h"
 #include "node/mount/mounting.h"
 
@@ -39,6 +37,8 @@ struct attempt {
     struct mounting_options options;
     struct mounting_transaction transaction;
     struct txn_command command;
+    struct txn_places places;
+    struct txn_proxy proxy;
     uint32_t number; /* from 0 */
 };
 
@@ -78,40 +78,6 @@ static void catch_endings(sigset_t *caught)
 
 /* --- one attempt --- */
 
-static bool write_text(const char *path, const char *text)
-{
-    int fd = open(path, O_WRONLY | O_CLOEXEC);
-    bool good = fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text);
-    if (fd >= 0)
-        close(fd);
-    return good;
-}
-
-/* Others than root get the right to mount in a user namespace, in which they are who they are. */
-static bool enter_users(uid_t uid, gid_t gid)
-{
-    char users[64], groups[64];
-    snprintf(users, sizeof users, "%u %u 1", uid, uid);
-    snprintf(groups, sizeof groups, "%u %u 1", gid, gid);
-    return write_text("/proc/self/setgroups", "deny") && write_text("/proc/self/uid_map", users) &&
-           write_text("/proc/self/gid_map", groups);
-}
-
-static bool enter_namespace(struct store_error *error)
-{
-    uid_t uid = geteuid();
-    gid_t gid = getegid();
-    if (unshare(CLONE_NEWNS | (uid == 0 ? 0 : CLONE_NEWUSER)) == 0 &&
-        (uid == 0 || enter_users(uid, gid)) &&
-        mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0)
-        return true;
-    err_say(error, ERR_MOUNT,
-            "cannot create a mount namespace (%s). Run the command as root, or allow user "
-            "namespaces (sysctl user.max_user_namespaces).",
-            strerror(errno));
-    return false;
-}
-
 /* What libraries and the mount say is for nobody here. */
 static void be_silent(void)
 {
@@ -125,9 +91,13 @@ _Noreturn static void carry_out(struct attempt *attempt)
     struct mounting_transaction *transaction = &attempt->transaction;
     struct store_error *error = &transaction->end->error;
     transaction->alone = attempt->number >= ALONE_AFTER;
-    attempt->options.transaction = transaction;
+    if (attempt->proxy.count) {
+        setenv(TRANSACTION_VARIABLE, attempt->proxy.mounts[0].point, 1);
+        txn_proxy_run(&attempt->proxy, &attempt->command, transaction);
+        _exit(EXIT_DONE);
+    }
     setenv(TRANSACTION_VARIABLE, attempt->options.dir, 1);
-    if (!enter_namespace(error) ||
+    if (txn_namespaces_create(error) != OK ||
         txn_supervisor_start(&attempt->command, transaction, error) != OK)
         _exit(EXIT_FAILED);
     be_silent();
@@ -245,7 +215,14 @@ static int run(struct attempt *attempt, uint64_t retry)
     }
     if (end->signal && (may_succeed_again(end->outcome) || end->outcome == TRANSACTION_NOT_BEGUN))
         end->outcome = TRANSACTION_TERMINATED;
-    return report(end, attempt->number + 1);
+    txn_inherited_finish(&attempt->command.inherited, end->outcome == TRANSACTION_COMMITTED);
+    const int code = report(end, attempt->number + 1);
+    if (end->outcome == TRANSACTION_ROLLED_BACK &&
+        txn_inherited_was_reopened(&attempt->command.inherited, STDERR_FILENO))
+        complain("transaction rolled back, with the command's output to this file: its exit code "
+                 "is %d",
+                 code);
+    return code;
 }
 
 static int choose_numbers(const struct arguments *arguments, uint64_t *retry, uint64_t *seconds)
@@ -255,31 +232,6 @@ static int choose_numbers(const struct arguments *arguments, uint64_t *retry, ui
     return option_number(arguments, &retries, retry) && option_number(arguments, &timeout, seconds)
                ? EXIT_DONE
                : EXIT_USAGE;
-}
-
-/* Everything that belongs to the transaction. */
-struct places {
-    char home[HOME_PATH_MAX];
-    struct mounting_place items[MOUNTING_OTHERS + 1];
-    uint32_t count;
-    struct hash_table mounts; /* of any volume, whose processes this user can see */
-};
-
-static bool lies_in(const char *inner, const char *outer)
-{
-    size_t len = strlen(outer);
-    return strncmp(inner, outer, len) == 0 && inner[len] == '/';
-}
-
-/* 0: they may be in one transaction, or are one and the same. */
-static int compare_places(const struct mounting_place *a, const struct mounting_place *b)
-{
-    if (strcmp(a->dir, b->dir) != 0 && strcmp(volume_key(&a->volume), volume_key(&b->volume)) == 0)
-        return complain("%s and %s are mounts of the same volume; name one of them", a->dir,
-                        b->dir);
-    if (lies_in(a->dir, b->dir) || lies_in(b->dir, a->dir))
-        return complain("%s and %s are nested; mount one of them elsewhere", a->dir, b->dir);
-    return EXIT_DONE;
 }
 
 /* Where the view is mounted: over the mount that was named, also if it is a bind mount. */
@@ -300,86 +252,50 @@ static int choose_mount(const struct volume_ref *ref, struct mounting_place *pla
     return EXIT_DONE;
 }
 
-static int add_place(const struct arguments *arguments, const char *word, struct places *places)
+static int add_place(const struct arguments *arguments, const char *word, struct txn_places *places)
 {
     const unsigned flags = RESOLVE_PATH_FIRST | RESOLVE_OFFLINE;
-    char home[HOME_PATH_MAX];
+    struct mounting_place place = {0};
+    struct store_error error;
     struct volume_ref ref;
-    if (places->count > MOUNTING_OTHERS)
-        return complain("a transaction can span at most %u volumes", MOUNTING_OTHERS + 1);
-    struct mounting_place *place = &places->items[places->count];
     if (volume_resolve(arguments, word, flags, &ref) != EXIT_DONE)
         return EXIT_STOPPED;
-    const int chosen = choose_mount(&ref, place);
-    if (chosen == EXIT_DONE)
-        memcpy(home, ref.cell->path, sizeof home);
+    int code = choose_mount(&ref, &place);
+    if (code == EXIT_DONE && txn_places_add(places, &place, ref.cell->path, &error) != OK)
+        code = complain("%s", error.text);
     volume_ref_free(&ref);
-    if (chosen != EXIT_DONE)
-        return chosen;
-    if (places->count == 0)
-        memcpy(places->home, home, sizeof home);
-    else if (strcmp(home, places->home) != 0)
-        return complain("%s and %s belong to different cells, or to two homes of one cell; mount "
-                        "all volumes of a transaction from one home",
-                        places->items[0].dir, place->dir);
-    for (uint32_t i = 0; i < places->count; i++) {
-        int code = compare_places(&places->items[i], place);
-        if (code != EXIT_DONE || strcmp(places->items[i].dir, place->dir) == 0)
+    return code;
+}
+
+/* Without a proxy, this user's own process serves the views. */
+static int choose_places(const struct arguments *arguments, struct attempt *attempt)
+{
+    struct txn_places *places = &attempt->places;
+    struct text volumes = {0};
+    for (uint32_t i = 0; arguments->words[i]; i++) {
+        int code = add_place(arguments, arguments->words[i], places);
+        if (code != EXIT_DONE)
             return code;
     }
-    places->count++;
+    attempt->options = (struct mounting_options){.home = places->home,
+                                                 .volume = places->items[0].volume,
+                                                 .dir = places->items[0].dir,
+                                                 .transaction = &attempt->transaction,
+                                                 .ready_fd = -1};
+    attempt->transaction.others = places->items + 1;
+    attempt->transaction.other_count = places->count - 1;
+    attempt->command.covers = (struct txn_covers){.view_of = txn_places_view_of, .ctx = places};
+    txn_places_find_mounts(places, NULL);
+    txn_places_volumes(places, &volumes);
+    setenv(TRANSACTION_VOLUMES, text_string(&volumes), 1);
+    text_free(&volumes);
     return EXIT_DONE;
-}
-
-/* --- other mounts of the volumes --- */
-
-struct known_mount {
-    uint64_t device;
-    const char *view; /* NULL: it shows another volume, or an earlier state */
-};
-
-#define KNOWN_MOUNTS ((struct hash_shape){sizeof(uint64_t), sizeof(struct known_mount)})
-
-static void note_mount(void *ctx, const char *home, const struct mount_entry *entry)
-{
-    struct places *places = ctx;
-    struct path_mount mount = {.device = entry->device};
-    (void)home;
-    if (!entry->device) /* of release 0.3 or older */
-        (void)path_mount_find(entry->dir, &mount);
-    struct known_mount *known = hash_add(&places->mounts, KNOWN_MOUNTS, &mount.device, NULL);
-    for (uint32_t i = 0; i < places->count && !entry->at[0] && !entry->committed; i++)
-        if (mounts_shows(entry, &places->items[i].volume))
-            known->view = places->items[i].dir;
-}
-
-/* A mount may hang. So it is asked only if its process is unknown, as another user's is. */
-static const char *view_of(void *ctx, const struct path_mount *mount)
-{
-    const struct places *places = ctx;
-    const struct known_mount *known = hash_find(&places->mounts, KNOWN_MOUNTS, &mount->device);
-    char uuid[VOLUME_UUID_TEXT] = "";
-    if (!known)
-        (void)getxattr(mount->point, VOLUME_ATTRIBUTE, uuid, sizeof uuid - 1);
-    for (const struct mounting_place *p = places->items; p < places->items + places->count; p++)
-        if (strcmp(mount->point, p->dir) == 0 || strcmp(uuid, volume_key(&p->volume)) == 0)
-            return p->dir;
-    return known ? known->view : NULL;
-}
-
-static void name_volumes(const struct places *places)
-{
-    struct text uuids = {0};
-    for (uint32_t i = 0; i < places->count; i++)
-        text_add(&uuids, "%s%s", i ? "," : "", volume_key(&places->items[i].volume));
-    setenv(TRANSACTION_VOLUMES, text_string(&uuids), 1);
-    text_free(&uuids);
 }
 
 int command_txn(const struct arguments *arguments)
 {
-    static struct places places;
-    char cwd[HOME_PATH_MAX];
+    static struct attempt attempt;
+    static char cwd[HOME_PATH_MAX];
     uint64_t retry = 0, seconds = 0;
     if (choose_numbers(arguments, &retry, &seconds) != EXIT_DONE)
         return EXIT_USAGE;
@@ -393,27 +309,16 @@ int command_txn(const struct arguments *arguments)
             getenv(TRANSACTION_VARIABLE));
     if (!getcwd(cwd, sizeof cwd))
         return complain("the current directory cannot be named: %s", strerror(errno));
-    for (uint32_t i = 0; arguments->words[i]; i++) {
-        int code = add_place(arguments, arguments->words[i], &places);
-        if (code != EXIT_DONE)
-            return code;
-    }
     shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (shared == MAP_FAILED)
         return complain("out of memory");
-    struct attempt attempt = {.options = {.home = places.home,
-                                          .volume = places.items[0].volume,
-                                          .dir = places.items[0].dir,
-                                          .ready_fd = -1},
-                              .transaction = {.timeout_ms = seconds * 1000,
-                                              .others = places.items + 1,
-                                              .other_count = places.count - 1,
-                                              .end = &shared->end},
-                              .command = {.words = arguments->rest,
-                                          .cwd = cwd,
-                                          .covers = {.view_of = view_of, .ctx = &places},
-                                          .input = &shared->input}};
-    mounts_everywhere(note_mount, &places);
-    name_volumes(&places);
-    return run(&attempt, retry);
+    attempt.transaction =
+        (struct mounting_transaction){.timeout_ms = seconds * 1000, .end = &shared->end};
+    attempt.command =
+        (struct txn_command){.words = arguments->rest, .cwd = cwd, .input = &shared->input};
+    if (txn_inherited_find(&attempt.command.inherited, &shared->end.error) != OK)
+        return complain("%s", shared->end.error.text);
+    txn_proxy_choose(&attempt.proxy, arguments->words);
+    const int code = attempt.proxy.count ? EXIT_DONE : choose_places(arguments, &attempt);
+    return code == EXIT_DONE ? run(&attempt, retry) : code;
 }

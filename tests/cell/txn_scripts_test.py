@@ -4,6 +4,7 @@
 import contextlib
 import fcntl
 import os
+import shutil
 import signal
 import socket
 import sqlite3
@@ -38,9 +39,9 @@ class Scripts(site.Case):
         site.write(f'{self.a}/file', b'old\n')
         os.mkfifo(self.path('gate'))
 
-    def begin(self, script, *options, stdin=subprocess.DEVNULL):
+    def begin(self, script, *options, stdin=subprocess.DEVNULL, caller=()):
         env = dict(os.environ, PACTFS_HOME=self.node.home, A=self.a, B=self.b, T=self.top, GATE=self.path('gate'), PACTFS=PACTFS)
-        txn = subprocess.Popen(['env', '--default-signal', PACTFS, 'txn', *options, self.a, '--', 'bash', '-ec', script], cwd=self.a, env=env,
+        txn = subprocess.Popen(['env', '--default-signal', *(caller or [PACTFS]), 'txn', *options, self.a, '--', 'bash', '-ec', script], cwd=self.a, env=env,
                                text=True, stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, start_new_session=True)
         self.addCleanup(txn.kill)
         return txn
@@ -50,8 +51,8 @@ class Scripts(site.Case):
         self.assertEqual(txn.returncode, code, err)
         return out + err
 
-    def txn(self, script, *options, code=0):
-        return self.end(self.begin(script, *options), code)
+    def txn(self, script, *options, code=0, caller=()):
+        return self.end(self.begin(script, *options, caller=caller), code)
 
     @contextlib.contextmanager
     def paused(self, txn):
@@ -176,6 +177,76 @@ class Scripts(site.Case):
                 db.execute('commit')
             self.txn(insert)
             self.assertEqual(self.txn(f'sqlite3 {mode}.db "select * from t"'), '1\n2\n')
+
+    def test_inherited_descriptors(self):
+        def shell(script):
+            """The caller. There "$@" is pactfs txn."""
+            return ['bash', '-c', script, 'bash', PACTFS]
+
+        site.write(f'{self.a}/in', b'1\n2\n3\n')
+        caller = shell('{ read a; echo before; "$@"; code=$?; read c; echo "after $c"; } < in > out 2>&1 3>> "$B/file" 4< dir; exit $code')
+        script = 'read b; echo "out $b"; echo error >&2; echo more >&3; touch /proc/self/fd/4/new'
+        with self.subTest('a rollback'):
+            self.txn(f'{script}; exit 3', code=3, caller=caller)
+            self.assertRegex(site.read(f'{self.b}/out'), b'^before\npactfs: transaction rolled back.* 3.?\nafter 3\n$')
+            self.assertEqual((site.read(f'{self.b}/file'), os.listdir(f'{self.b}/dir')), (b'old\n', []))
+        with self.subTest('a commit at the second attempt'):
+            txn = self.begin(f'{script}; mkdir "$T/tried" 2> /dev/null || exit 0; echo > "$GATE"; read word < "$GATE"', '--retry', '1', caller=caller)
+            site.read(self.path('gate'))
+            self.assertEqual(site.read(f'{self.b}/out'), b'before\n')
+            site.write(f'{self.b}/file', b'other\n')
+            self.open_gate()
+            self.end(txn)
+            self.assertEqual([site.read(f'{self.b}/out'), site.read(f'{self.b}/file'), os.listdir(f'{self.b}/dir')],
+                             [b'before\nout 2\nerror\nafter 3\n', b'other\nmore\n', ['new']])
+        with self.subTest('another volume stays outside'):
+            self.node.run('volume', 'create', 'closed', 'replicas=2', 'share=session')
+            other = self.node.mount('closed')
+            self.txn('echo stays; exit 3', code=3, caller=shell(f'"$@" > {other}/out'))
+            self.assertEqual(site.read(f'{other}/out'), b'stays\n')
+        for why, before in (('session semantics', f'exec 3> {other}/out; set -- "$1" txn {other} -- false'),
+                            ('No such file', 'exec 3>> file; ln file link; rm file'),
+                            ('detached', 'mkdir "$T/bound"; mount --bind dir "$T/bound"; exec 3>> "$T/bound/new"; '
+                                         'umount -l "$T/bound"')):
+            with self.subTest(why):
+                self.assertRegex(self.txn('echo lost >&3', code=1, caller=shell(f'{before}; "$@"')), 'descriptor 3, .* cannot be opened in the transaction')
+
+    def test_another_user_on_roots_mount(self):
+        os.chmod(self.top, 0o755)
+        os.chmod(self.path('gate'), 0o666)
+        program = shutil.copy(PACTFS, self.top)
+        user = ['setpriv', '--reuid=1234', '--regid=1234', '--groups=77', 'env', '-u', 'PACTFS_HOME', 'HOME=/nonexistent', program]
+        subprocess.run(['sh', '-ec', 'chmod 755 .; mkdir -m 770 team; chgrp 77 team; chown 1234:1234 dir; echo secret > secret; chmod 600 secret'],
+                       cwd=self.a, check=True)
+        self.bind(f'{self.a}/dir', self.path('readonly'), '-o', 'ro')
+        with self.subTest('a commit'):
+            txn = self.begin(f'echo 1 > dir/own; echo 2 > "$B/team/shared"; {PAUSE}', caller=user)
+            with self.paused(txn):
+                self.assertEqual(os.listdir(f'{self.b}/dir') + os.listdir(f'{self.b}/team'), [])
+            self.end(txn)
+            self.assertEqual([os.stat(f'{self.b}/{name}')[4:7] for name in ('dir/own', 'team/shared')], [(1234, 1234, 2)] * 2)
+        with self.subTest('no more rights than outside'):
+            for command in 'cat secret', 'tee file', 'rm -f file', 'chmod 666 file', 'chown 0 dir/own', 'touch "$T/readonly/new"':
+                self.assertRegex(self.txn(command, code=1, caller=user), 'denied|not permitted|Read-only|Invalid argument')
+        with self.subTest('rollbacks'):
+            self.txn('rm dir/own; exit 3', code=3, caller=user)
+            self.txn('rm dir/own; sleep 60', '--timeout', '1', code=124, caller=user)
+            for number, code in (signal.SIGTERM, 143), (signal.SIGKILL, -9):
+                txn = self.begin('trap "exit 0" TERM; rm dir/own; echo ready; while :; do sleep 0.05 || :; done', caller=user)
+                txn.stdout.readline()
+                txn.send_signal(number)
+                self.end(txn, code)
+            txn = self.begin(f'echo 3 >> dir/own; {PAUSE}', caller=user)
+            with self.paused(txn):
+                site.write(f'{self.b}/dir/own', b'other\n')
+            self.end(txn, 75)
+            self.assertEqual(site.read(f'{self.b}/dir/own'), b'other\n')
+        with self.subTest('refusals'):
+            self.assertIn('sandbox', self.txn('true', code=1, caller=['unshare', '--mount', *user]))
+            os.mkdir(self.path('theirs'))
+            os.chown(self.path('theirs'), 1234, 1234)
+            self.bind(self.a, self.path('theirs', 'work'))
+            self.assertIn('other users can change', self.txn('true', code=1, caller=user))
 
     def test_only_related_names_conflict(self):
         for inside, outside, code in (('touch dir/a', 'touch above', 0), ('mkdir dir/b; rm dir/a', 'mkdir dir/c dir/d', 0),

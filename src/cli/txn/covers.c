@@ -14,9 +14,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "admin/admin.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "core/metrics/shown.h"
 #include "io/nofollow.h"
 #include "io/os/mountinfo.h"
 
@@ -27,7 +27,8 @@ struct txn_cover {
     const char *view; /* NULL: it is another file system, inside a volume */
     unsigned long id, flags;
     uint64_t ino; /* of the directory that it shows */
-    int tree;     /* the detached mount that takes its place, or -1 */
+    bool id_mapped;
+    int tree; /* the detached mount that takes its place, or -1 */
 };
 
 /* --- planning --- */
@@ -62,6 +63,7 @@ static int note_volume(struct txn_covers *covers, const struct mount_entry *entr
     if (!mount_type_is_pactfs(entry->type) || entry->dir[0] != '/' ||
         path_mount_find(entry->dir, &cover.mount) != PATH_IN_VOLUME || cover.mount.id != entry->id)
         return 0;
+    cover.id_mapped = mount_option(entry->options, "idmapped") != NULL;
     cover.view = covers->view_of(covers->ctx, &cover.mount);
     if (!cover.view)
         return 0;
@@ -131,12 +133,57 @@ static int outer_first(const void *left, const void *right)
 enum err txn_covers_plan(struct txn_covers *covers, struct store_error *error)
 {
     INVARIANT(covers->count == 0);
+    if (!covers->view_of)
+        return OK;
     enum err err = note_all(covers, note_volume, error);
     if (err == OK)
         err = note_all(covers, note_inner, error);
     if (covers->count)
         qsort(covers->all, covers->count, sizeof *covers->all, outer_first);
     return err;
+}
+
+bool txn_covers_replace(const struct txn_covers *covers, const char *point)
+{
+    for (uint32_t i = 0; i < covers->count; i++)
+        if (covers->all[i].view && strcmp(covers->all[i].mount.point, point) == 0)
+            return true;
+    return false;
+}
+
+/* Could another user than root rename or replace an entry of the directory, other than its own? */
+static bool is_open_to_others(const struct stat *dir)
+{
+    return dir->st_uid != 0 || ((dir->st_mode & (S_IWGRP | S_IWOTH)) && !(dir->st_mode & S_ISVTX));
+}
+
+/* The mount hides the owner of its mount point, so a sticky directory will not do as the parent. */
+static bool only_root_changes(const char *point)
+{
+    char path[HOME_PATH_MAX];
+    struct stat st;
+    bool is_parent = true;
+    (void)snprintf(path, sizeof path, "%s", point);
+    for (char *slash; (slash = strrchr(path, '/')); is_parent = false) {
+        *slash = 0;
+        if (lstat(path[0] ? path : "/", &st) != 0 || is_open_to_others(&st) ||
+            (is_parent && (st.st_mode & (S_IWGRP | S_IWOTH))))
+            return false;
+    }
+    return true;
+}
+
+enum err txn_covers_are_roots(const struct txn_covers *covers, struct store_error *error)
+{
+    for (const struct txn_cover *one = covers->all; one < covers->all + covers->count; one++)
+        if (one->id_mapped || !only_root_changes(one->mount.point))
+            return err_say(error, ERR_PERM,
+                           "the mount at %.300s %s. Run the command as root, or have root mount it "
+                           "plainly at a path such as /srv/NAME.",
+                           one->mount.point,
+                           one->id_mapped ? "maps user IDs"
+                                          : "is below a directory that other users can change");
+    return OK;
 }
 
 /* --- covering; each step returns 0 or an errno --- */
@@ -185,23 +232,24 @@ static void detach_live(const char *point)
         ;
 }
 
-static int hide(const char *point)
+static int hide(const char *point, struct text *warnings)
 {
     if (mount("pactfs-txn", point, "tmpfs", MS_RDONLY, "mode=0") != 0)
         return errno;
-    complain("warning: %s is empty in the transaction: the directory that is mounted there was "
-             "renamed or removed, or this client may not open it",
-             point);
+    text_add(warnings, "pactfs: warning: ");
+    text_add_shown(warnings, bytes_from(point));
+    text_add(warnings, " is empty in the transaction: the directory that is mounted there was "
+                       "renamed or removed, or this client may not open it.\n");
     return 0;
 }
 
-static int attach(const struct txn_cover *cover)
+static int attach(const struct txn_cover *cover, struct text *warnings)
 {
     const char *point = cover->mount.point;
     if (cover->view)
         detach_live(point);
     if (cover->tree < 0)
-        return hide(point);
+        return hide(point, warnings);
     if (move_mount(cover->tree, "", AT_FDCWD, point, MOVE_MOUNT_F_EMPTY_PATH) != 0 ||
         (cover->flags && mount(NULL, point, NULL, MS_REMOUNT | MS_BIND | cover->flags, NULL) != 0))
         return errno;
@@ -218,7 +266,7 @@ enum err txn_covers_enter(struct txn_covers *covers, struct store_error *error)
             return refuse(error, covers->all[i].mount.point, failure);
     }
     for (uint32_t i = 0; i < covers->count; i++) {
-        int failure = attach(&covers->all[i]);
+        int failure = attach(&covers->all[i], &covers->warnings);
         if (failure && (is_named(&covers->all[i]) || failure != EACCES))
             return refuse(error, covers->all[i].mount.point, failure);
     }
@@ -231,6 +279,7 @@ void txn_covers_free(struct txn_covers *covers)
         if (covers->all[i].tree >= 0)
             close(covers->all[i].tree);
     free(covers->all);
+    text_free(&covers->warnings);
     covers->all = NULL;
     covers->count = covers->room = 0;
 }

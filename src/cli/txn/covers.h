@@ -15,19 +15,25 @@
 #define PACTFS_CLI_TXN_COVERS_H
 
 #include "admin/path_mount.h"
+#include "core/base/text.h"
 
 struct txn_cover;
 
 struct txn_covers {
-    /* Where the view of this mount's volume will be mounted; NULL: it is not in the transaction. */
+    /* Where the view of this mount's volume will be mounted; NULL: it is not in the transaction.
+     * Without this function there are no covers. */
     const char *(*view_of)(void *ctx, const struct path_mount *mount);
     void *ctx;
     struct txn_cover *all; /* outer ones first */
     uint32_t count, room;
+    struct text warnings; /* lines, of txn_covers_enter */
 };
 
 /* Notes the mounts of this namespace, before the views hide some. Errors come with a sentence. */
 enum err txn_covers_plan(struct txn_covers *covers, struct store_error *error);
+bool txn_covers_replace(const struct txn_covers *covers, const char *point);
+/* Refuses mounts that root cannot cover safely for another user: TU4 of service.h. */
+enum err txn_covers_are_roots(const struct txn_covers *covers, struct store_error *error);
 /* The views are mounted. Moves the calling process into the command's namespace. */
 enum err txn_covers_enter(struct txn_covers *covers, struct store_error *error);
 void txn_covers_free(struct txn_covers *covers);

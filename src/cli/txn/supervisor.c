@@ -162,8 +162,11 @@ static int supervise(struct txn_command *command, struct mounting_end *end, int 
     char start;
     (void)signal(SIGTERM, SIG_DFL); /* until there is a command to stop */
     prctl(PR_SET_CHILD_SUBREAPER, 1);
-    if (read(start_fd, &start, 1) != 1 || txn_covers_enter(&command->covers, &end->error) != OK)
+    if (read(start_fd, &start, 1) != 1 || txn_covers_enter(&command->covers, &end->error) != OK ||
+        txn_inherited_reopen(&command->inherited, &end->error) != OK)
         return EXIT_FAILED;
+    if (command->covers.warnings.len)
+        dprintf(STDERR_FILENO, "%s", text_string(&command->covers.warnings));
     txn_covers_free(&command->covers);
     if (launch(&s, command) != OK)
         return EXIT_FAILED;
@@ -171,6 +174,7 @@ static int supervise(struct txn_command *command, struct mounting_end *end, int 
         await_event(&s);
     read_signals(&s); /* the command may have caught the same one, and exited with 0 */
     txn_feed_end(&s.feed);
+    txn_inherited_note_offsets(&command->inherited);
     INVARIANT(s.state != COMMAND_RUNS && (s.state == STOPPING || end->status == 0)); /* TS2 */
     return s.state == STOPPING ? EXIT_FAILED : EXIT_DONE;
 }

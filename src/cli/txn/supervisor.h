@@ -14,6 +14,7 @@
 #include <signal.h>
 
 #include "cli/txn/covers.h"
+#include "cli/txn/inherited.h"
 #include "cli/txn/input.h"
 #include "node/mount/mounting.h"
 
@@ -23,6 +24,7 @@ struct txn_command {
     sigset_t endings;   /* the signals that terminate the transaction */
     struct txn_covers covers;
     struct txn_input *input;
+    struct txn_inherited inherited;
 };
 
 /* Forks it, from a process that has no threads yet, and sets `supervisor` and `start_fd`. Errors

@@ -131,6 +131,7 @@ static void reply_state(fuse_req_t req, size_t room)
     struct fields fields = {0};
     unpublished_describe(&mount->unpublished, &fields);
     fields_add_number(&fields, "stalled", options->stalled && options->stalled(options->ctx));
+    fields_add_number(&fields, "editions", options->editions != NULL);
     if (options->describe_state)
         options->describe_state(options->ctx, &fields);
     reply_fields(req, &fields, room);

@@ -18,6 +18,7 @@
  *     unpublished   how often publishing has failed. The latest follow as "NUMBER PIDNS", with
  *                   the key "refused" if close(2) returned the error, and else "dropped"
  *     failures      changes that were acknowledged and then lost, since its process started
+ *     editions      its volume has session semantics
  *     stalled       the volume does not answer
  *     hoarded       it has an offline copy, which takes changes by itself in a partition
  *     disconnected  that copy does so now
@@ -26,7 +27,8 @@
 /* Its machine, for users who cannot read the home. Only mounts of a cell's volume have it.
  *     node    the machine's name in the cell
  *     labels  the node's (core/labels/labels.h), as of the previous read of this attribute
- *     near    1: the node answers reads of the volume */
+ *     near    1: the node answers reads of the volume
+ *     transactions   where other users begin one: node/mount/txn_listener.h */
 #define NODE_ATTRIBUTE "system.pactfs.node"
 
 #endif

@@ -262,6 +262,8 @@ void mounting_stop(struct mounting *mounting)
     if (mounting->stopping)
         return;
     mounting->stopping = true;
+    txn_listener_close(mounting->txn_listener);
+    mounting->txn_listener = NULL;
     restarts_stop(mounting);
     if (!mounting->mount) {
         end(mounting);
@@ -567,6 +569,8 @@ static void announce(struct mounting *mounting)
         setsid(); /* before, it may have been in the group of whoever mounts (admin/start.c) */
     remote_status(mounting->connection.stack.remote, &status);
     mounting->ready = true;
+    if (geteuid() == 0 && !mounting->options->transaction)
+        mounting->txn_listener = txn_listener_open(&mounting->loop, mounting->options->home);
     restarts_mounted(mounting);
     entry_update(mounting);
     if (mounting->options->inherited)

@@ -11,6 +11,7 @@
  *   sharing.c         files that are seen as they were closed
  *   caching.c         whole files on the local disk
  *   transaction.c     a command whose changes take effect together
+ *   txn_listener.c    such commands of other users
  *   other_volumes.c   the other volumes that it goes over
  *   subdirectory.c    a mount of one directory
  *   as_of.c           the volume as it was
@@ -49,6 +50,7 @@
 #include "node/mount/sharing.h"
 #include "node/mount/subdirectory.h"
 #include "node/mount/transaction.h"
+#include "node/mount/txn_listener.h"
 #include "node/mount/unsent_file.h"
 
 #define MOUNTING_WAITERS 16u
@@ -89,6 +91,7 @@ struct mounting {
     void (*mounted)(struct mounting *mounting); /* or NULL */
     struct activity activity;                   /* of the mount */
     struct control *control;
+    struct txn_listener *txn_listener;              /* or NULL */
     struct control_peer *waiters[MOUNTING_WAITERS]; /* for the end of the unmount */
     uint32_t waiter_count;
     char waits_for[sizeof((struct store_error){0}.text)]; /* while it starts; "": nothing */
