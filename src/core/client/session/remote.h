@@ -7,8 +7,9 @@
  * Law
  *   R1  Every request is finished exactly once. The mount sees an error only when the operation
  *       itself gives one, when the volume could not be reached for `patience_ns` (TIMEOUT for what
- *       certainly did not happen, IO otherwise; but see unstable_outwaits), or when the session ended meanwhile (IO, for what
- *       may have happened; with `stateless` UNSURE, see replica/clients/answers.c).
+ *       certainly did not happen, IO otherwise; but see unstable_outwaits), or when the session
+ *       ended meanwhile (IO, for what may have happened; with `stateless` UNSURE, see
+ *       replica/clients/answers.c).
  *   R2  A slot has one request at a time; its serial grows by one with each new request, and a
  *       request that is sent again is the same, but for the view that it names, the newest known,
  *       and for a reference to its bytes (direct/direct.h).
