@@ -5,8 +5,8 @@
  *
  * Invariants
  *   TD1  The command inherits no descriptor of a named file or a directory in the live volumes.
- *   TD2  A new descriptor has the same number, inode, flags and offset, or the command does not run.
- *        Descriptors that shared an offset still do.
+ *   TD2  A new descriptor has the same number, inode, flags and offset, or the command does not
+ *        run. Descriptors that shared an offset still do.
  *   TD3  The caller's offset moves when the transaction has ended: that of a writable descriptor
  *        only after a commit.
  */
