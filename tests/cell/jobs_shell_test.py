@@ -139,9 +139,10 @@ class Shell(jobs_test.Case):
         self.wait_for('both are lost', lambda: read(worker.log).count(': lost: ') == 2)
         self.release('go')
         self.serve()
-        for run, rest in (same, 'last\n'), (other, 'again\nlast\n'):
+        for run, rest, code in (same, 'last\n', 0), (other, 'again\nlast\n', 125):
             output, said = run.stdout.read(), run.stderr.read()
-            self.assertEqual((output, run.wait(), 'was lost on' in said, 'starts again from the beginning' in said), (rest, 0, True, run is other), said)
+            self.assertEqual((output, run.wait(), 'was lost on' in said, 'starts again from the beginning' in said), (rest, code, True, run is other), said)
+        self.assertEqual(self.attached(*said.split('result: pactfs ')[1].splitlines()[0].split()[:4]).stdout.read(), 'again\nlast\n')
 
     # --- cancellation and limits ---
 

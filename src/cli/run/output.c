@@ -99,6 +99,7 @@ static void start_again(const struct job_output *output, struct output_stream *s
     INVARIANT(stream->matched < stream->count);
     stream->saved = stream->matched >= stream->saved ? stream->saved : 0;
     stream->count = stream->matched = stream->saved;
+    stream->mixed = true;
     complain("warning: the %s of job %s starts again from %s, because this attempt's differs from "
              "the lost one's. With --buffer, only the last attempt's is printed",
              stream_names[stream - output->streams], output->job->id,

@@ -25,6 +25,7 @@ struct job_output {
         uint32_t matched; /* so many pieces are known to be in this attempt's file */
         uint32_t saved;   /* so many are part of a checkpoint */
         uint64_t held_ms; /* since when it holds back an unfinished line; 0: it does not */
+        bool mixed;       /* JO2: it has printed something that is not in the result */
         int error;        /* the errno of a write; nothing more is printed */
     } streams[2];
 };

@@ -256,6 +256,18 @@ static void report_as_json(const struct job *job, const struct fields *status, j
     fields_free(notes);
 }
 
+/* A person has read the warning, but the next program of a pipeline has not. */
+static bool has_spoiled_output(const struct waiter *waiter)
+{
+    const struct job *job = waiter->job;
+    if (!waiter->output.streams[0].mixed || waiter->how.as_log || isatty(STDOUT_FILENO))
+        return false;
+    complain("job %s has succeeded, but the output above includes a lost attempt's. Print only the "
+             "result: pactfs job wait %s %s",
+             job->id, shell_word(job->queue->name), job->id);
+    return true;
+}
+
 static int report(struct waiter *waiter)
 {
     const struct job *job = waiter->job;
@@ -275,6 +287,8 @@ static int report(struct waiter *waiter)
             complain("the output of job %s cannot be printed: %s", job->id, strerror(errno));
             code = EXIT_NO_RESULT;
         }
+        if (code == EXIT_DONE && has_spoiled_output(waiter))
+            code = EXIT_NO_RESULT;
         add_other_notes(job, &notes);
         add_notes(job, JOB_RESULT, &notes);
         print_notes(&notes);
