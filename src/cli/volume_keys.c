@@ -153,6 +153,9 @@ static int begin_change(struct keys *keys)
     enum err err = home_key_owner(&keys->trust, charter, &keys->owner, &error);
     if (err != OK)
         return complain_error(&error, err);
+    if (charter->epoch == UINT32_MAX)
+        return complain("'%s' can be amended no more; restore a backup into a new volume",
+                        keys->trust.name);
     json_t *answer =
         cell_ask_patiently(keys->ref.cell, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
     const json_t *nodes = json_object_get(answer, "nodes");

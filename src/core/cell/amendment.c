@@ -168,7 +168,7 @@ static enum err check_place(struct amendment *amendment, struct record_volume re
 static enum err check_keys(struct amendment *amendment, const struct charter *before)
 {
     const struct charter *next = &amendment->charter;
-    INVARIANT(next->epoch == before->epoch + 1);
+    INVARIANT(next->epoch > before->epoch);
     if (!charter_succeeds(next, before)) /* AM3 */
         return err_say(&amendment->why, ERR_PERM,
                        "The amendment is signed with a revoked key, or by a release that does not "
@@ -188,7 +188,7 @@ enum err amendment_make(struct edit *edit)
     INVARIANT(charter_sound(&amendment->charter)); /* it has been verified */
     amendment->why.text[0] = '\0';
     if (!volume || charter_decode(volume->record.charter, &before) != OK ||
-        before.epoch + 1 != amendment->charter.epoch) /* AM3 */
+        before.epoch >= amendment->charter.epoch) /* AM3 */
         return ERR_CONFLICT;
     enum err refused = check_keys(amendment, &before);
     if (refused != OK)

@@ -8,7 +8,8 @@
  *   AM1  One replica is replaced at a time, and only while all that stay are whole: the successor
  *        counts as faulty until it has copied the volume.
  *   AM2  The successor begins with an empty store, on a node that stays and may have one more.
- *   AM3  The record's charter is authentic, and is replaced only by a successor of the next epoch.
+ *   AM3  The record's charter is authentic, and is replaced only by a successor of a later epoch.
+ *        That may skip some: the owner remembers those that a restored registry has lost.
  *   AM4  A charter gets keys only when all nodes can read them.
  */
 #ifndef PACTFS_CORE_CELL_AMENDMENT_H

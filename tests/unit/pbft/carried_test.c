@@ -527,7 +527,7 @@ static struct bytes rotated(struct scene *s, uint8_t into[CHARTER_AMENDED_BYTES]
     return amended;
 }
 
-/* BM1, BM2. The registry of the scene never has the amendment. */
+/* BMA1, BMA2. The registry of the scene never has the amendment. */
 static void test_a_revoked_key_stays_revoked(void **state)
 {
     struct scene *s = scene_new(1, 1);
@@ -545,14 +545,14 @@ static void test_a_revoked_key_stays_revoked(void **state)
     assert_null(look_up_x(s));
     struct bytes wanted = letter(s, &s->pass, mkdir_x(1, 0));
     struct sheet *sheet = batch_at(s, 0, 0, &wanted, 1);
-    decide(s, sheet); /* BM3: the others took it before the revocation */
+    decide(s, sheet); /* BMA3: the others took it before the revocation */
     sim_advance(s->sim, READ_LEASE_NS);
     assert_int_equal(look_up_by(s, &next)->err, OK);
     sheet_unref(sheet);
     scene_free(s);
 }
 
-/* BM3: else no later round could succeed. */
+/* BMA3: else no later round could succeed. */
 static void test_a_prepared_batch_outlives_its_key(void **state)
 {
     static const uint32_t others[] = {0, 2, 3};

@@ -251,10 +251,11 @@ static bool fits(struct byzantine *b, uint32_t leader)
 {
     const struct heard *heard = &b->heard[leader];
     struct batch *batch = zalloc(sizeof *batch);
-    bool anew, good = heard->proposed && batch_read(heard->proposed, batch) == OK &&
-                      batch->height == height_next(b) && is_justified(b, heard, &anew) &&
-                      (!anew || is_fresh(b, batch, &heard->votes[VOTE_PROPOSE])) &&
-                      ((!anew && !MUTANT(prepared_judged_again)) || items_hold(b, batch)); /* BM3 */
+    bool anew,
+        good = heard->proposed && batch_read(heard->proposed, batch) == OK &&
+               batch->height == height_next(b) && is_justified(b, heard, &anew) &&
+               (!anew || is_fresh(b, batch, &heard->votes[VOTE_PROPOSE])) &&
+               ((!anew && !MUTANT(prepared_judged_again)) || items_hold(b, batch)); /* BMA3 */
     free(batch);
     return good;
 }

@@ -3,11 +3,11 @@
  * amended.c: a revoked key stays revoked, whatever the registry says.
  *
  * Invariants
- *   BM1  A replica stores the newest charter that it has seen, and starts with that unless the
+ *   BMA1 A replica stores the newest charter that it has seen, and starts with that unless the
  *        registry has a successor (CR1 of charter.h).
- *   BM2  Replicas send each other a charter that has keys. So one that the registry deceives, or
+ *   BMA2 Replicas send each other a charter that has keys. So one that the registry deceives, or
  *        whose disk is new, learns of a revocation from any correct replica.
- *   BM3  Keys decide only which requests a replica reads for, pools and supports. A batch that a
+ *   BMA3 Keys decide only which requests a replica reads for, pools and supports. A batch that a
  *        quorum has prepared or decided is not judged again, so replicas that learn of a revocation
  *        at different times still execute the same.
  */
@@ -23,7 +23,7 @@ static enum charter_verdict take(struct byzantine *b, struct bytes offered)
     return charter_take(&b->amended.record, b->options.signer, b->options.identity->uuid, offered);
 }
 
-/* BM1 */
+/* BMA1 */
 enum err amended_load(struct byzantine *b)
 {
     struct bytes stored;
@@ -53,7 +53,7 @@ void amended_tick(struct byzantine *b)
         return;
     amended->tell_ns = now_ns(b) + TELL_NS;
     m.pbft_state.step = STATE_CHARTER;
-    say_all(b, &m, charter_bytes(&amended->record)); /* BM2 */
+    say_all(b, &m, charter_bytes(&amended->record)); /* BMA2 */
 }
 
 /* The members change only at a start, because votes under way refer to them. */
