@@ -103,6 +103,8 @@ static void cell_lag(struct table *table, const json_t *replica)
     unsigned long long commit_s = answer_number(replica, "commit_lag_ms") / 1000;
     if (commit_s && !part_is(replica, "away") && !part_is(replica, "joining"))
         table_cell(table, "at least %llu s", commit_s);
+    else if (json_get_true(replica, "needs_transfer"))
+        table_cell(table, "%s", "needs a state transfer");
     else if (lacks)
         table_cell(table, "%llu %s", lacks, lacks == 1 ? "change" : "changes");
     else if (part_is(replica, "primary") || (lag == 0 && ms == 0))

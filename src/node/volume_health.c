@@ -194,6 +194,7 @@ static struct replica_facts read_replica(const json_t *report, const json_t *row
         .faulty = lists_node(json_object_get(report, "liars"), node),
         .full = lists_node(json_object_get(report, "no_space"), node),
         .store_full = json_get_true(own, "full"),
+        .needs_transfer = json_get_true(row, "needs_transfer"),
         .lag_ms = number(row, "commit_lag_ms"),
         .stalls = {stalls != NULL, number(stalls, "count"), number(stalls, "ms")}};
 }

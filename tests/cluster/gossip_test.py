@@ -103,6 +103,37 @@ class Gossip(unittest.TestCase):
         self.until_alike()
         self.one_order()
 
+    def test_long_absence(self):
+        """Both sides of a partition write more than the volume holds."""
+        first, _, third = self.nodes
+        first.run('volume', 'set', 'work', 'size=64M', '--home', first.home)
+        one, _, away = self.dirs
+        for name in ('both', 'removed', 'unwanted', 'log'):
+            write(f'{one}/{name}', 'as it was\n')
+        self.until_alike()
+        third.cut()
+        os.unlink(f'{one}/removed')
+        os.unlink(f'{away}/unwanted')
+        write(f'{away}/removed', 'still needed\n')
+        for where, text in ((one, 'at home\n'), (away, 'on the way\n')):
+            for _ in range(20):
+                write(f'{where}/both', 'x' * (2 << 20))
+            write(f'{where}/both', text)
+            with open(f'{where}/log', 'a', encoding='utf-8') as file:
+                file.write(text)
+        self.assertEqual([row['name'] for row in self.shown(first)['replicas'] if row.get('needs_transfer')], [third.name])
+        self.assertIn('STATE TRANSFER', self.shown(first)['health_text'])
+
+        third.heal_network()
+        write(f'{away}/after', 'back\n')
+        mm.until('it is rebuilt', lambda: not any(row.get('needs_transfer') or row['part'] != 'replica' for row in self.shown(first)['replicas']))
+        found = self.until_alike()
+        copy, = (name for name in found if name.startswith('both.'))
+        self.assertEqual({name: read(f'{away}/{name}') for name in os.listdir(away)},
+                         {'both': 'at home\n', copy: 'on the way\n', 'removed': 'still needed\n', 'after': 'back\n',
+                          'log': 'as it was\nat home\non the way\n'})
+        self.assertEqual(sorted(one['path'] for one in first.json('conflicts', 'work')['conflicts']), ['/' + copy, '/removed'])
+
     def state(self, path):
         return os.getxattr(path, 'system.pactfs.state').decode()
 

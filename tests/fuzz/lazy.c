@@ -9,7 +9,9 @@
 
 #include "core/base/assert.h"
 #include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/omitted.h"
 #include "core/replica/gossip/optimistic/bundle.h"
+#include "core/wire/notices.h"
 
 static void check_past(const struct past *past)
 {
@@ -75,8 +77,21 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         }
     } else if (have_decode(value, &arena, &have) == OK) {
         check_past(&have.past);
-        INVARIANT(have.count <= GROUP_MAX);
+        check_past(&have.retention.omitted);
+        check_past(&have.retention.unbased);
+        INVARIANT(have.count <= GROUP_MAX && have.retention.absent.count <= GROUP_MAX);
     }
+    struct omitted *omitted = ARENA_NEW(&arena, struct omitted);
+    if (omitted_decode(value, &arena, omitted) == OK)
+        check_past(&omitted->clock);
+    const struct fs_op notice = {
+        .code = FS_UNLINK, .ino = FS_TOLD_INO, .flags = UINT32_MAX, .value = value};
+    struct kept_notice kept;
+    struct reroute_notice reroute;
+    if (reroute_notice_decode(&notice, &reroute))
+        INVARIANT(reroute.from != 0);
+    if (kept_notice_decode(&notice, &kept))
+        INVARIANT(kept.name.len <= FS_NAME_MAX);
     arena_free(&arena);
     return 0;
 }

@@ -115,6 +115,8 @@ PRIMARY = (
     'rule_own_numbers',
     'rule_loses_late',
     'lazy_client_goes_back',
+    'lazy_omits_without_base',
+    'lazy_retains_all',
     'any_asks_same_replica',
     'any_waits_long',
     'any_prefers_late',

@@ -48,6 +48,8 @@
     X(lazy_taken_twice, "an update that is known is taken again")                               \
     X(lazy_calls_twice, "a request takes effect at each replica that it was asked of")          \
     X(lazy_trims_early, "what an update replaced is forgotten before all have it")              \
+    X(lazy_omits_without_base, "a minority omits updates, and keeps no base for their salvage") \
+    X(lazy_retains_all, "updates are kept for an absent replica until the volume is full")      \
     X(lazy_remembers_removed, "what removed files leave is there for ever")                     \
     X(lazy_client_goes_back, "a replica answers who has seen more than it has")                 \
     X(lazy_same_author, "what a restored backup does is taken for what was done before")        \

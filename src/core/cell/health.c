@@ -269,6 +269,16 @@ static void is_fragile(struct subject *s)
 
 /* --- remarks --- */
 
+static void needs_transfer(struct subject *s)
+{
+    const struct health_facts *f = s->facts;
+    for (const struct replica_facts *r = f->replicas; r < f->replicas + f->replica_count; r++)
+        if (r->needs_transfer)
+            line_add(remark(s, r->standing == STANDING_AWAY ? SYMPTOM_LACKS_REPLICAS
+                                                            : SYMPTOM_REPAIRING),
+                     "%.40s was away too long: a STATE TRANSFER is needed", r->name);
+}
+
 static void has_cut_link(struct subject *s)
 {
     const struct health_facts *f = s->facts;
@@ -320,7 +330,8 @@ struct volume_health health_assess(const struct health_facts *facts)
                                                       is_changing,      chunks_need_work,
                                                       lacks_snapshots,  lacks_evidence /* HE3 */,
                                                       is_fragile,       has_cut_link,
-                                                      has_slow_disk,    has_silent_client};
+                                                      has_slow_disk,    has_silent_client,
+                                                      needs_transfer};
     struct subject s = {.facts = facts};
     s.line = (struct line){.buf = s.verdict.text, .size = sizeof s.verdict.text};
     cannot_be_judged(&s);

@@ -39,9 +39,10 @@ struct replica_facts {
     enum statement statement;
     uint32_t votes;
     bool witness;
-    bool faulty;     /* it has been caught equivocating */
-    bool full;       /* other data fills its disk */
-    bool store_full; /* as it says itself; the volume may be what fills that disk */
+    bool faulty;         /* it has been caught equivocating */
+    bool full;           /* other data fills its disk */
+    bool store_full;     /* as it says itself; the volume may be what fills that disk */
+    bool needs_transfer; /* it has been away from a multi-site volume for too long */
     uint64_t lag_ms;
     struct disk_stalls stalls;
     uint32_t unreachable; /* bit i: it has not reached the running node of replica i for a while */

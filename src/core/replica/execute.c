@@ -369,7 +369,7 @@ static enum err room(struct request *request)
     /* Replicas that have fixed a request's stamp have agreed on the size, too (pbft/room.c). */
     bool agreed = stamp_compare(request->commit_at, STAMP_ZERO) != 0;
     agreed |= replica->rules && !request->record; /* another replica's update: gossip/space.h */
-    if (!frees && !agreed && !store_may_grow(replica->store, GROWTH_MOST) &&
+    if (!frees && !agreed && !request->merges && !store_may_grow(replica->store, GROWTH_MOST) &&
         !store_may_grow(replica->store,
                         growth_of(request, &writes, store_keeps_old(replica->store))))
         return ERR_NOSPC;

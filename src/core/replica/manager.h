@@ -78,6 +78,7 @@ struct rm_peer {
     struct stamp durable;  /* what it said it has */
     uint64_t behind_bytes; /* of records it has not acknowledged; while repairing: an estimate */
     uint64_t lacks;        /* where each answers alone: updates that it is not known to have */
+    bool needs_transfer;   /* likewise: updates no longer bring it and this replica together */
     uint64_t repaired_bytes, repaired_objects, repair_ns; /* of the repair under way */
     uint64_t repair_left_ns;                              /* estimate; UINT64_MAX: not known */
 };

@@ -47,6 +47,7 @@ struct request {
                         executes sets the time */
     bool durable;    /* finish only after everything committed so far, this included, is durable */
     bool track;      /* `seen` is wanted */
+    bool merges;     /* it carries another replica's changes, which `size` does not limit */
     bool answered;   /* whoever asks for the change has answered it already */
     uint64_t token;  /* names the call across a restart: client/journal/restart.h; or 0 */
     struct sync_target target;

@@ -7,9 +7,12 @@
 #include "core/fs/snapshots.h"
 
 /* Flags of the operation; 1 is FS_TOLD_MACHINES. */
-#define EXPIRES 0x2u
-#define TAKES   0x100u
-#define DELETES 0x200u
+#define EXPIRES  0x2u
+#define TAKES    0x100u
+#define DELETES  0x200u
+#define KEPT     0x400u /* from here on: WIRE_FEATURE_OMISSION */
+#define MERGED   0x800u
+#define REROUTES 0x1000u
 
 static struct fs_op encode(uint32_t flags, uint64_t number, struct bytes bytes)
 {
@@ -51,4 +54,68 @@ bool expiry_notice_decode(const struct fs_op *op, struct expiry_notice *out)
         return false;
     *out = (struct expiry_notice){.until = op->length, .names = op->value};
     return true;
+}
+
+struct fs_op kept_notice_encode(const struct kept_notice *notice, struct arena *arena)
+{
+    size_t room = 16 + notice->name.len;
+    struct cursor c = cursor_over(arena_alloc(arena, room), room);
+    const struct bytes value = {c.at, room};
+    put_u64(&c, notice->dir);
+    put_u64(&c, notice->ino);
+    put_bytes(&c, notice->name.data, notice->name.len);
+    return encode(KEPT, 0, value);
+}
+
+struct fs_op reroute_notice_encode(const struct reroute_notice *notice, struct arena *arena)
+{
+    const size_t room = 37;
+    struct cursor c = cursor_over(arena_alloc(arena, room), room);
+    const struct bytes value = {c.at, room};
+    put_u64(&c, notice->from);
+    put_u64(&c, notice->to);
+    put_u64(&c, notice->head.time);
+    put_u32(&c, notice->head.node);
+    put_u64(&c, notice->unshared);
+    put_u8(&c, notice->replaces);
+    return encode(REROUTES, 0, value);
+}
+
+struct fs_op merge_notice_encode(const struct merge_notice *notice)
+{
+    return encode(MERGED, 0, notice->clock);
+}
+
+bool kept_notice_decode(const struct fs_op *op, struct kept_notice *out)
+{
+    if (!is_notice(op, KEPT))
+        return false;
+    struct cursor c = cursor_over(op->value.data, op->value.len);
+    out->dir = get_u64(&c);
+    out->ino = get_u64(&c);
+    out->name = (struct bytes){c.at, cursor_left(&c)};
+    return !c.bad && out->name.len <= FS_NAME_MAX;
+}
+
+bool reroute_notice_decode(const struct fs_op *op, struct reroute_notice *out)
+{
+    struct cursor c = cursor_over(op->value.data, op->value.len);
+    out->from = get_u64(&c);
+    out->to = get_u64(&c);
+    out->head.time = get_u64(&c);
+    out->head.node = get_u32(&c);
+    out->unshared = get_u64(&c);
+    out->replaces = get_u8(&c);
+    return is_notice(op, REROUTES) && !c.bad && out->from && !((out->from | out->to) >> 62);
+}
+
+bool merge_notice_decode(const struct fs_op *op, struct merge_notice *out)
+{
+    out->clock = op->value;
+    return is_notice(op, MERGED);
+}
+
+bool is_salvage_notice(const struct fs_op *op)
+{
+    return is_notice(op, KEPT | MERGED | REROUTES);
 }

@@ -24,10 +24,36 @@ struct expiry_notice {
     struct bytes names; /* as replica/gossip/removed.c lists them */
 };
 
+/* A salvage has found a file removed on one side and changed on the other: it is listed. */
+struct kept_notice {
+    uint64_t dir, ino;
+    struct bytes name;
+};
+
+/* A salvage has copied a version of the file `from` into `to`. Programs that have it open follow. */
+struct reroute_notice {
+    uint64_t from, to;
+    struct stamp head; /* the last update of that version */
+    uint64_t unshared; /* its author's updates from this time on were only on that side */
+    bool replaces;     /* `to` takes the place of `from`, so all its writers follow */
+};
+
+/* A salvage is complete: the volume has the effects of the updates that the clock covers. */
+struct merge_notice {
+    struct bytes clock; /* as put_past writes it */
+};
+
+struct fs_op kept_notice_encode(const struct kept_notice *notice, struct arena *arena);
+struct fs_op reroute_notice_encode(const struct reroute_notice *notice, struct arena *arena);
+struct fs_op merge_notice_encode(const struct merge_notice *notice);
 struct fs_op snapshot_notice_encode(const struct snapshot_notice *notice);
 struct fs_op expiry_notice_encode(const struct expiry_notice *notice);
 /* False: the update's operation is something else. */
 bool snapshot_notice_decode(const struct fs_op *op, struct snapshot_notice *out);
 bool expiry_notice_decode(const struct fs_op *op, struct expiry_notice *out);
+bool kept_notice_decode(const struct fs_op *op, struct kept_notice *out);
+bool reroute_notice_decode(const struct fs_op *op, struct reroute_notice *out);
+bool merge_notice_decode(const struct fs_op *op, struct merge_notice *out);
+bool is_salvage_notice(const struct fs_op *op); /* one of these three */
 
 #endif

@@ -552,6 +552,8 @@ static json_t *replica_json(struct cell *cell, const struct places_view *view,
             json_object_set_new(json, "commit_lag_ms", json_number(lag_ms));
         if (is_lazy(volume))
             json_object_set_new(json, "lacks", json_number(peer->lacks));
+        if (peer->needs_transfer)
+            json_object_set_new(json, "needs_transfer", json_true());
         if (peer->joining)
             json_object_set_new(json, "repair", repair_json(peer));
     }

@@ -158,6 +158,7 @@ struct cluster {
     struct cluster_locks *locks;         /* see cluster_locks.c; NULL: none */
     struct cluster_past *past;           /* see cluster_past.h, likewise */
     struct cluster_chunks *chunks;       /* see cluster_chunks.h, likewise */
+    struct savers *savers;               /* see cluster_savers.h, likewise */
     struct cluster_limits *limits;       /* see cluster_limits.c, likewise */
     struct cluster_tolerance *tolerance; /* see cluster_tolerance.h, likewise */
     struct cluster_rescues *rescues;     /* likewise */

@@ -79,6 +79,9 @@ const char *cluster_lazy_unrest(struct cluster *cluster)
             return "a node does not serve";
         if (stamp_compare(status.committed, status.last))
             return "a replica has records in memory alone";
+        for (uint32_t k = 0; k < status.peer_count; k++)
+            if (status.peers[k].needs_transfer || !status.member)
+                return "a replica needs a state transfer";
         if (status.waiting)
             return "requests wait";
         if (has_old_leases(node))

@@ -60,6 +60,8 @@
  *          sole            1: the one node has the smallest replica manager (cluster_sole.c)
  *          chunks, chunks-after-ms   see cluster_chunks.h
  *          tolerance       1: nodes fail as far as the volume's health allows: cluster_tolerance.h
+ *          savers-ms       programs write many times the volume's size: cluster_savers.h
+ *          size-bytes      the volume's size, which may be less than a contract allows
  *          rescues         1: nodes are lost, and the volume is rescued: cluster_rescue.h
  *          messages        1: each message is in the transcript; 2: heartbeats, too
  *          segment-bytes, overlay-bytes, replay-bytes, pending-bytes, clean-percent,
@@ -78,6 +80,7 @@
 #include "sim/cluster/cluster_lazy.h"
 #include "sim/cluster/cluster_past.h"
 #include "sim/cluster/cluster_rescue.h"
+#include "sim/cluster/cluster_savers.h"
 #include "sim/cluster/cluster_tolerance.h"
 #include "sim/scenario/contract.h"
 
@@ -110,7 +113,7 @@ static const char *const option_keys[] = {
     "chunks",         "chunks-after-ms", "chunks-least", "chunk-faults-ms", "cold-data",
     "cold-s3",        "data-nodes",      "racks",        "distance-ms",     "restricted",
     "grace-ms",       "no-journal",      "tolerance",    "guarded",         "rescues",
-    "guests",
+    "guests",         "savers-ms",       "size-bytes",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -203,6 +206,7 @@ static void set_contract(struct cluster *cluster, const struct scenario *s)
     if (option(s, "look-back-ms", 0) && !option(s, "snapshots", 0) &&
         cluster->options.versions.keep_ns < KEPT_NS)
         cluster->options.versions.keep_ns = KEPT_NS;
+    cluster->options.size_bytes = option(s, "size-bytes", cluster->options.size_bytes);
     cluster->patience_ns = option(s, "patience-ms", 0) * MS;
     cluster->sole = option(s, "sole", 0) > 0;
     cluster->fsyncs = cluster->options.client.behind && scenario_has_contract(s);
@@ -324,6 +328,8 @@ static bool begin(struct cluster *cluster)
         rescues_begin(cluster);
     if (good)
         guests_begin(cluster);
+    if (good)
+        cluster->savers = savers_new(cluster);
     return good;
 }
 
@@ -340,6 +346,7 @@ static void cluster_free(struct system *system)
     limits_end(cluster);
     tolerance_end(cluster);
     rescues_end(cluster);
+    savers_free(cluster->savers);
     cluster_chunks_end(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_free(&cluster->nodes[i]);
@@ -567,6 +574,8 @@ static bool at_rest(struct system *system)
         why = limits_unrest(cluster);
     if (!why)
         why = rescues_unrest(cluster);
+    if (!why)
+        why = savers_unrest(cluster->savers);
     if (why && why != cluster->unrest)
         run_say(system->run, "run", "not at rest: %s", why);
     cluster->unrest = why;

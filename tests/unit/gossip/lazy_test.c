@@ -703,14 +703,14 @@ static void the_log_is_cut_behind_all(void **state)
     l.neighbour_count = 2;
     neighbour_has(&l.neighbours[0], 2, second);
     l.neighbours[1] = (struct neighbour){.node = 3};
-    assert_int_equal(gossip_floor(&l), 0); /* it has never been heard of */
+    assert_int_equal(gossip_floor(&l).time, 0); /* it has never been heard of */
     neighbour_has(&l.neighbours[1], 3, first);
-    assert_int_equal(gossip_floor(&l), first.time);
+    assert_int_equal(gossip_floor(&l).time, first.time);
     neighbour_has(&l.neighbours[1], 3, second);
-    assert_int_equal(gossip_floor(&l), second.time);
+    assert_int_equal(gossip_floor(&l).time, second.time);
     l.neighbours[1].count = 1; /* it knows of one more replica */
     l.neighbours[1].nodes[0] = 4;
-    assert_int_equal(gossip_floor(&l), 0);
+    assert_int_equal(gossip_floor(&l).time, 0);
     parts_end(&l);
 }
 

@@ -10,7 +10,8 @@ test('whole versions', executable('whole_versions_test', versions_sources, depen
   timeout: 120)
 # Whom they tell, and when: real replicas in the simulator.
 test('spread', executable('spread_test', 'spread_test.c', 'sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
-test('upkeep', executable('upkeep_test', 'upkeep_test.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+test('upkeep', executable('upkeep_test', 'upkeep_test.c', 'three_sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+test('long absence', executable('long_absence_test', 'absence_test.c', 'three_sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 spread_instrumented = executable('spread_instrumented', 'spread_test.c', 'sites.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
 # Their clients' leases.

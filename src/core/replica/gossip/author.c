@@ -3,6 +3,7 @@
  * author.c: what is asked for here. It is done once to have the answer, and undone; then the
  * update that it is takes effect, as it will everywhere.
  */
+#include "core/base/same_bytes.h"
 #include "core/fs/inode.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/clients/lessees.h"
@@ -259,6 +260,7 @@ static enum err add_update(struct journal *j, struct workspace *ws, struct updat
     j->plan.time = update->id.time;
     blob_put(ws, blob_key(BLOB_UPDATE, record->seq), &blob);
     j->made = record->plan.body = blob.body;
+    record->update_bytes = blob.body.len;
     return OK;
 }
 
@@ -278,10 +280,28 @@ enum err make_update(struct journal *j, struct workspace *ws, struct apart_chang
 
 #define STATE_NAME "system.pactfs.state"
 
-static bool asks_state(const struct fs_op *op)
+static bool asks_for(const struct fs_op *op, const char *name)
 {
-    return op->code == FS_GETXATTR && op->name.len == strlen(STATE_NAME) &&
-           memcmp(op->name.data, STATE_NAME, op->name.len) == 0;
+    return op->code == FS_GETXATTR && same_bytes(op->name, bytes_from(name));
+}
+
+/* Has an omitted update changed the file, which some replica lacks, or which is not committed? */
+static enum err has_omitted_change(struct journal *j, struct workspace *ws, uint64_t ino, bool *yes)
+{
+    static const uint64_t parts[] = {TRACE_CONTENTS, TRACE_APPENDED, TRACE_PLACE, TRACE_RIGHTS};
+    const struct omitted *o = &j->omitted;
+    *yes = false;
+    for (size_t i = 0; o->clock.count && i < sizeof parts / sizeof *parts; i++) {
+        struct object_version version;
+        struct trace trace;
+        enum err err = look(j, ws, trace_key(ino, parts[i]), &version);
+        if (err != OK)
+            return err;
+        *yes |= version.present && trace_decode(version.value, &trace) == OK &&
+                trace.other.time > j->state.past.floor && past_has(&o->clock, trace.other) &&
+                !(j->options.commits && past_has(&o->unbased, trace.other));
+    }
+    return OK;
 }
 
 /* May others' changes still come before one that is known of this file? */
@@ -299,10 +319,29 @@ static const char *state_of(const struct journal *j, uint64_t ino)
 static enum err tell_state(struct journal *j, struct workspace *ws, struct fs_op *op,
                            struct fs_result *result)
 {
+    bool omitted = false;
     op->code = FS_GETATTR;
     enum err err = run_known(j, ws, op, result);
     if (err == OK)
-        result->value = bytes_from(state_of(j, op->ino));
+        err = has_omitted_change(j, ws, op->ino, &omitted);
+    if (err == OK)
+        result->value = bytes_from(omitted ? "tentative" : state_of(j, op->ino));
+    return err;
+}
+
+bool asks_head(const struct fs_op *op)
+{
+    return asks_for(op, HEAD_ATTRIBUTE);
+}
+
+enum err tell_head(struct workspace *ws, uint64_t ino, struct fs_result *result)
+{
+    struct trace head = {0};
+    struct cursor c = cursor_over(arena_alloc(&ws->arena, 12), 12);
+    enum err err = version_head(ws, ino, &head);
+    result->value = (struct bytes){c.at, 12};
+    put_u64(&c, head.other.time);
+    put_u32(&c, head.other.node);
     return err;
 }
 
@@ -494,6 +533,25 @@ static enum err take_number(struct journal *j, struct workspace *ws, uint64_t *n
     return err == OK && version.present ? ERR_EXIST : err;
 }
 
+/* FS_NAME_UNCHANGED, which is then taken out of the operation. */
+static enum err check_unchanged(struct journal *j, struct workspace *ws, struct fs_op *op)
+{
+    bool renames = op->code == FS_RENAME;
+    if ((!renames && op->code != FS_UNLINK) || !(op->flags & FS_NAME_UNCHANGED))
+        return OK;
+    const struct fs_op lookup = {.code = FS_LOOKUP,
+                                 .cred = op->cred,
+                                 .ino = renames ? op->ino2 : op->ino,
+                                 .name = renames ? op->name2 : op->name};
+    struct fs_result found;
+    enum err err = run(j, ws, &lookup, &found);
+    if (err == OK && (uint64_t)found.attr.ctime != op->offset)
+        return ERR_EXIST;
+    op->flags &= ~FS_NAME_UNCHANGED;
+    op->offset = 0;
+    return err;
+}
+
 /* What others see, too. */
 static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op,
                        const struct update_call *call, struct fs_result *result)
@@ -507,6 +565,8 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
         undo_want(j, ws, op->ino, (struct apart_piece){op->offset, op->value}))
         return ERR_NEED;
     enum err err = plan_begin(j, ws);
+    if (err == OK)
+        err = check_unchanged(j, ws, op);
     if (err == OK && fs_takes_number(op))
         err = take_number(j, ws, &op->new_ino);
     if (err == OK)
@@ -580,8 +640,10 @@ static enum err apply(struct journal *j, struct workspace *ws, const struct fs_o
         return ERR_MOVED; /* LZ4 */
     if (op.txn == FS_TXN_COMMITTED)
         return read_committed(j, ws, &op, result);
-    if (asks_state(&op))
+    if (asks_for(&op, STATE_NAME))
         return tell_state(j, ws, &op, result);
+    if (asks_head(&op))
+        return tell_head(ws, op.ino, result);
     enum err err = describe_open(j, ws, &op, call ? update_client(call) : 0);
     if (err != OK)
         return err;

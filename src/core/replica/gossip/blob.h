@@ -15,7 +15,9 @@ enum blob_part {
     BLOB_CALL,
     BLOB_NUMBER,
     BLOB_DEED,
-    BLOB_STEPS
+    BLOB_STEPS,
+    BLOB_OMITTED,
+    BLOB_IMAGE
 };
 struct object_key blob_key(enum blob_part part, uint64_t seq);
 struct blob {

@@ -8,6 +8,7 @@
 
 #include "core/contract/duration.h"
 #include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/omitted.h"
 
 #define FIRST_NS        (DURATION_H / 12) /* after a start, and after a run that did not end */
 #define EVERY_NS        DURATION_H
@@ -83,6 +84,8 @@ static void pin(struct lazy *l, void *ctx, enum err err)
 static bool may_undo(const struct lazy *l, const struct task *task)
 {
     uint32_t later = journal_lacks(l->journal, &task->clock, 0);
+    if (!past_covers(&task->clock, &journal_omitted(l->journal)->clock))
+        return false;
     return !later || (!l->orderer && (!task->gentle || later <= GENTLE_UNDO_MAX) &&
                       !causal_cut_is_reordered(l, &task->clock));
 }

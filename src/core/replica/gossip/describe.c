@@ -295,6 +295,23 @@ enum err describe_versions(struct journal *j, struct workspace *ws, struct apart
 
 /* --- open files --- */
 
+/* No program has replaced the file, so one that has it open must not write into the void. */
+static enum err find_successor(struct author *a, uint64_t *ino)
+{
+    for (uint32_t i = 0; i < DEPTH_MOST; i++) {
+        struct inode inode = {0};
+        struct trace successor;
+        enum err err = get_trace(a, *ino, TRACE_SUCCESSOR, &successor);
+        if (err != OK || !trace_is(&successor))
+            return err;
+        err = get_inode(a, *ino, &inode);
+        if (err != OK || inode.nlink)
+            return err;
+        *ino = successor.ino;
+    }
+    return OK;
+}
+
 enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op, uint32_t client)
 {
     struct author a = {.j = j, .ws = ws};
@@ -302,9 +319,10 @@ enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op
     struct fs_attr holder = {0};
     struct trace contest;
     uint64_t ino;
-    enum err err;
-    if (!token.time)
-        return OK;
+    enum err err =
+        open_version_applies(op) && op->code != FS_READ ? find_successor(&a, &op->ino) : OK;
+    if (err != OK || !token.time)
+        return err;
     if (token.time == OPEN_VERSION_BY_NAME.time) {
         err = get_trace(&a, op->ino, TRACE_CONTEST, &contest);
         if (err == OK && trace_is(&contest))

@@ -9,6 +9,9 @@
 
 /* --- describe.c --- */
 
+/* A trace, as TRACE_REROUTED of no author: a salvage has put `ino` in the place of this file. */
+#define TRACE_SUCCESSOR TRACE_REROUTED
+
 /* May updates be made that release 0.2 refuses? */
 bool describes_versions(const struct journal *j);
 /* Says nothing but who the author is; in the arena. */

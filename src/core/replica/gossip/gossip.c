@@ -8,6 +8,7 @@
  *   LG1  What a replica says that it has is on its disk.
  *   LG2  An update is forgotten when every replica that the volume shall have has said that it has
  *        it, and all that any of them had made before it said so is here (LZ5 of journal.h).
+ *        Replicas that are excused do not count (retention.h).
  *   LG3  While something is proposed, or accepted and not known to be decided, its time may come
  *        yet: nobody says that it makes nothing earlier.
  *   LG4  Who lacks something that the others have forgotten is rebuilt (rebuild/rebuild.h).
@@ -28,6 +29,7 @@
 
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/merging.h"
+#include "core/replica/gossip/omitted.h"
 #include "core/replica/gossip/optimistic/orderer.h"
 #include "core/store/replicate.h"
 
@@ -37,6 +39,7 @@ enum { HAVE_ASKS = 1, HAVE_WHOLE = 2, HAVE_LUA = 4 };
 struct bytes have_encode(const struct have *have, struct arena *arena)
 {
     size_t room = 21 + PAST_BYTES(have->past.count) + 4 * (size_t)have->count;
+    room += have->retention.present ? retention_report_bytes(&have->retention) : 0;
     struct cursor c = cursor_over(arena_alloc(arena, room), room);
     struct bytes bytes = {c.at, room};
     put_u8(&c, (uint8_t)((have->asks ? HAVE_ASKS : 0) | (have->whole ? HAVE_WHOLE : 0) | HAVE_LUA));
@@ -46,6 +49,8 @@ struct bytes have_encode(const struct have *have, struct arena *arena)
     put_u32(&c, have->count);
     for (uint32_t i = 0; i < have->count; i++)
         put_u32(&c, have->nodes[i]);
+    if (have->retention.present)
+        put_retention_report(&c, &have->retention);
     INVARIANT(!c.bad && cursor_left(&c) == 0);
     return bytes;
 }
@@ -63,6 +68,8 @@ enum err have_decode(struct bytes bytes, struct arena *arena, struct have *out)
         return ERR_DECODE;
     for (uint32_t i = 0; i < out->count; i++)
         out->nodes[i] = get_u32(&c);
+    if (!c.bad && cursor_left(&c))
+        out->retention = get_retention_report(&c, arena);
     return c.bad || cursor_left(&c) ? ERR_DECODE : OK;
 }
 
@@ -82,7 +89,8 @@ static void add_fields(const struct lazy *l, const struct neighbour *to, struct 
     uint64_t floor = journal_past(l->journal)->floor;
     m->have.incarnation = l->incarnation;
     m->have.your_incarnation = to ? to->incarnation : 0;
-    m->have.floor = l->trim.busy && l->trim.floor.time > floor ? l->trim.floor.time : floor;
+    bool rises = l->trim.busy && l->trim.floor.among == AMONG_ALL;
+    m->have.floor = rises && l->trim.floor.time > floor ? l->trim.floor.time : floor;
     m->have.rebuilding = rebuild_isolates(l);
     m->have.seen_time = m->have.rebuilding ? journal_time(l->journal) : 0;
     m->have.space_state = l->refused == ERR_NOSPC ? SPACE_NONE : SPACE_THERE;
@@ -107,6 +115,7 @@ void gossip_tell(struct lazy *l, uint32_t to, bool asks)
         have.time = acknowledged_time(l);
         have.past = l->durable_past;
         have.numbered = l->durable_numbered;
+        have.retention = retention_report(l, neighbour_find(l, to));
     }
     have.nodes[have.count++] = l->group.net->self;
     for (uint32_t i = 0; i < l->neighbour_count && have.count < GROUP_MAX; i++)
@@ -140,6 +149,8 @@ static void note_fields(struct lazy *l, struct neighbour *n, const struct messag
     n->version = m->version;
     n->incarnation = m->have.incarnation;
     n->full = m->have.space_state != 0;
+    n->rebuilding = m->have.rebuilding;
+    n->retention.refused &= !news;
     if (!l->serves)
         return;
     if (m->have.rebuilding) /* its clients have seen that time, and will come here */
@@ -193,6 +204,7 @@ void gossip_have(struct lazy *l, uint32_t from, const struct message *m)
     if (err == OK) {
         note_neighbour(l, n, &have);
         note_fields(l, n, m);
+        retention_heard(l, n, &have, m->have.your_incarnation == l->incarnation);
     }
     arena_free(&arena);
     if (err != OK || !l->serves || rebuild_isolates(l))
@@ -202,7 +214,7 @@ void gossip_have(struct lazy *l, uint32_t from, const struct message *m)
     council_repeat(&l->deciding.council);
     if (n->wants)
         gossip_tell(l, from, false);
-    if (n->whole && l->spread.how != PROPAGATE_PUSH &&
+    if (n->whole && !n->retention.parted && l->spread.how != PROPAGATE_PUSH &&
         !past_covers(journal_past(l->journal), &n->has))
         gossip_ask(l, n);
     gossip_pump(l);
@@ -212,7 +224,7 @@ void gossip_updates(struct lazy *l, uint32_t from, const struct message *m)
 {
     const struct neighbour *n = neighbour_find(l, from);
     bool unchecked = l->rebuild.unconfirmed && n && !n->known; /* this replica may be stale */
-    if (l->serves && !unchecked)
+    if (l->serves && !unchecked && !(n && n->retention.parted))
         work_take(l, from, m->payload);
 }
 
@@ -234,8 +246,8 @@ static bool may_tell(const struct lazy *l, const struct neighbour *n, uint64_t n
     bool wanted = n->wants || spread_tells(&l->spread, l->interested);
     if (MUTANT(gossip_tells_unasked) || MUTANT(gossip_tells_only_asked))
         wanted = n->wants || MUTANT(gossip_tells_unasked);
-    return n->known && n->whole && now >= n->wait && wanted && !rebuild_isolates(l) &&
-           !transfer_pending(&n->told, l->group.net) &&
+    return n->known && n->whole && !n->retention.parted && now >= n->wait && wanted &&
+           !rebuild_isolates(l) && !transfer_pending(&n->told, l->group.net) &&
            !past_covers(&n->has, journal_past(l->journal));
 }
 
@@ -279,25 +291,25 @@ static bool knows_all(const struct lazy *l, const struct neighbour *n)
     return true;
 }
 
-uint64_t gossip_floor(const struct lazy *l)
+struct journal_floor gossip_floor(const struct lazy *l)
 {
-    uint64_t time = acknowledged_time(l);
+    struct journal_floor floor = {.committed = l->durable_numbered};
+    retention_scope(l, &floor);
+    bool all = floor.among == AMONG_ALL, stuck = false;
+    floor.time = all ? acknowledged_time(l) : retention_time(l);
     for (uint32_t i = 0; i < l->neighbour_count; i++) {
         const struct neighbour *n = &l->neighbours[i];
-        if (!n->known || !n->whole || !knows_all(l, n) || !past_covers(&l->durable_past, &n->has))
-            return MUTANT(lazy_trims_early) ? time : 0;
-        time = n->time < time ? n->time : time;
-        time = common(&l->durable_past, &n->has, time);
+        uint64_t time = all ? n->time : n->retention.time;
+        if (n->retention.excused)
+            continue;
+        floor.committed = n->numbered < floor.committed ? n->numbered : floor.committed;
+        stuck |= !n->known || !n->whole || n->retention.parted || !knows_all(l, n) ||
+                 !past_covers(&l->durable_past, &n->has);
+        if (!stuck)
+            floor.time = common(&l->durable_past, &n->has, time < floor.time ? time : floor.time);
     }
-    return time;
-}
-
-uint64_t gossip_numbered(const struct lazy *l)
-{
-    uint64_t least = l->durable_numbered;
-    for (uint32_t i = 0; i < l->neighbour_count; i++)
-        least = l->neighbours[i].numbered < least ? l->neighbours[i].numbered : least;
-    return least;
+    floor.time = stuck && !MUTANT(lazy_trims_early) ? 0 : floor.time;
+    return floor;
 }
 
 uint64_t gossip_lacks(const struct lazy *l, const struct neighbour *n)
@@ -318,9 +330,12 @@ uint64_t gossip_unsent(const struct lazy *l)
 {
     static const struct past nothing;
     uint32_t whose = l->leaves ? 0 : l->group.net->self;
-    uint32_t least = journal_lacks(l->journal, &nothing, whose);
+    const struct omitted *omitted = journal_omitted(l->journal);
+    uint64_t least = journal_lacks(l->journal, &nothing, whose) + omitted->unshared;
     for (uint32_t i = 0; i < l->neighbour_count; i++) {
-        uint32_t lacks = journal_lacks(l->journal, &l->neighbours[i].has, whose);
+        const struct past *has = &l->neighbours[i].has;
+        uint64_t lacks = journal_lacks(l->journal, has, whose) +
+                         (past_covers(has, &omitted->clock) ? 0 : omitted->unshared);
         least = lacks < least ? lacks : least;
     }
     if (rebuild_isolates(l))
@@ -341,12 +356,13 @@ static void ask_for_copy(struct lazy *l, uint64_t now)
         if (silent || !repair_copies(l->repair))
             l->donor = l->neighbours[l->env->ops->random(l->env) % l->neighbour_count].node;
     }
-    gossip_tell(l, l->donor, true);
+    for (uint32_t i = 0; i < l->neighbour_count; i++) /* the others keep their updates for it */
+        gossip_tell(l, l->neighbours[i].node, l->neighbours[i].node == l->donor);
     repair_copy_tick(l->repair);
 }
 
-/* What all the others have: the sandbox; that and the revised merges. */
-enum { NOTED_LUA = 'L', NOTED_REVISED = 'R' };
+/* What all the others have: the sandbox; that and the revised merges; those and omission. */
+enum { NOTED_LUA = 'L', NOTED_REVISED = 'R', NOTED_OMISSION = 'O' };
 
 /* `before`: the answer for those that have not been heard. */
 static bool anybody_lacks(const struct lazy *l, enum wire_feature feature, bool before)
@@ -367,9 +383,19 @@ static void check_releases(struct lazy *l)
     uint8_t noted = note.len > 1 ? note.data[1] : 0;
     bool before = l->releases_checked ? l->subset_only : !noted && journal_time(l->journal);
     l->releases_checked = true;
+    for (uint32_t i = 0; i < l->neighbour_count; i++)
+        before &= !l->neighbours[i].retention.allowed;
     l->subset_only = anybody_lacks(l, WIRE_FEATURE_LUA, before);
-    bool unrevised = anybody_lacks(l, WIRE_FEATURE_REVISED_MERGES, noted != NOTED_REVISED);
-    uint8_t now = l->subset_only ? 0 : unrevised ? NOTED_LUA : NOTED_REVISED;
+    bool omits = noted == NOTED_OMISSION;
+    for (uint32_t i = 0; i < l->neighbour_count; i++) /* it has heard those that this one has not */
+        omits |= l->neighbours[i].retention.allowed;
+    bool unrevised =
+        anybody_lacks(l, WIRE_FEATURE_REVISED_MERGES, !omits && noted != NOTED_REVISED);
+    l->retention.allowed = !l->subset_only && !anybody_lacks(l, WIRE_FEATURE_OMISSION, !omits);
+    uint8_t now = l->subset_only          ? 0
+                  : unrevised             ? NOTED_LUA
+                  : !l->retention.allowed ? NOTED_REVISED
+                                          : NOTED_OMISSION;
     journal_limit_merges(l->journal, unrevised);
     journal_limit_rules(l->journal, l->subset_only);
     if (!l->serves || l->stopped || !note.len || noted == now)
@@ -395,10 +421,14 @@ static void trim(struct lazy *l)
 {
     struct journal_status status;
     journal_status(l->journal, &status);
-    uint64_t floor = status.updates ? gossip_floor(l) : 0;
-    if (floor && !l->trim.busy && !l->cutting.busy && !rebuild_isolates(l) &&
+    retention_tick(l);
+    if (!status.updates && !journal_omitted(l->journal)->parts)
+        return;
+    const struct journal_floor floor = gossip_floor(l);
+    bool due = floor.time || omitted_names(journal_omitted(l->journal), &floor.present);
+    if (due && !l->trim.busy && !l->cutting.busy && !rebuild_isolates(l) &&
         !lazy_snapshots_pending(l))
-        work_trim(l, &(struct journal_floor){floor, gossip_numbered(l)});
+        work_trim(l, &floor);
 }
 
 /* LG6. Of two halves, that with the lowest node counts as the majority. */

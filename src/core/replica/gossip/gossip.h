@@ -22,6 +22,7 @@
 #include "core/replica/gossip/journal.h"
 #include "core/replica/gossip/lazy.h"
 #include "core/replica/gossip/rebuild/rebuild.h"
+#include "core/replica/gossip/retention.h"
 #include "core/replica/gossip/snapshots.h"
 #include "core/replica/gossip/space.h"
 #include "core/replica/gossip/spread.h"
@@ -35,6 +36,7 @@ struct have {
     struct past past;
     uint64_t numbered;                /* so many decisions have taken effect there */
     uint32_t count, nodes[GROUP_MAX]; /* that have replicas, as far as it knows */
+    struct retention_report retention;
 };
 struct bytes have_encode(const struct have *have, struct arena *arena);
 enum err have_decode(struct bytes bytes, struct arena *arena, struct have *out);
@@ -46,6 +48,7 @@ struct neighbour {
     bool owed;            /* it has told something, and is to hear when that is on the disk */
     bool redundant;       /* it has told nothing new, and hears so in the next round: LG7 */
     bool confirms;        /* RB2 of rebuild.h */
+    bool rebuilding;      /* it salvages, or is about to discard its state */
     bool full;            /* it has no space for updates */
     uint64_t incarnation; /* a random number for each of its starts */
     uint64_t heard;
@@ -57,6 +60,7 @@ struct neighbour {
     struct past has;
     struct stamp room[PAST_MOST];
     uint32_t count, nodes[GROUP_MAX];
+    struct retention_peer retention;
 };
 
 /* A request of the replica's own. */
@@ -70,6 +74,7 @@ struct work {
     uint32_t node;              /* whom it is about */
     struct journal_floor floor; /* trim */
     struct bytes bytes;         /* take: updates; the work's */
+    uint64_t refused;           /* take: journal_status.refused before it */
     struct past has;            /* give: what the node has */
     struct stamp room[PAST_MOST];
 };
@@ -96,6 +101,7 @@ struct lazy {
     struct comparison *comparison;
     struct lazy_snapshots snapshots;
     struct lazy_space space;
+    struct retention retention;
     struct rebuild rebuild;
     uint64_t incarnation;
     struct arena told; /* what an answer says of the past */
@@ -182,10 +188,8 @@ void gossip_tell(struct lazy *l, uint32_t to, bool asks); /* what is here */
 void gossip_pump(struct lazy *l);                         /* updates to whom lacks them */
 void gossip_synced(struct lazy *l);
 void gossip_tick(struct lazy *l);
-/* Up to this time everybody has all, and has said so in what is here. */
-uint64_t gossip_floor(const struct lazy *l);
-/* So many decisions have taken effect everywhere. */
-uint64_t gossip_numbered(const struct lazy *l);
+/* Up to its time every replica that is not excused has all, and has said so in what is here. */
+struct journal_floor gossip_floor(const struct lazy *l);
 bool gossip_has_old_peer(const struct lazy *l); /* of release 0.2 */
 /* It is to tell what is missing here. */
 void gossip_ask(struct lazy *l, struct neighbour *n);

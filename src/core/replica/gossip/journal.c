@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * journal.c: the journal as a whole: what a start finds, what a commit leaves, what comes from
- * others, and what is forgotten.
+ * journal.c: the journal as a whole: what a start finds, what a commit leaves, and what comes
+ * from others.
  */
 #include "core/replica/gossip/journal.h"
 #include "core/replica/gossip/merging.h"
@@ -13,16 +13,15 @@
 #include "core/fs/inode.h"
 #include "core/replica/gossip/bayou/ruled.h"
 #include "core/replica/gossip/optimistic/verdict.h"
-#include "core/replica/gossip/removed.h"
+#include "core/replica/gossip/private.h"
 #include "core/replica/gossip/stored.h"
 #include "core/replica/reconcile/log.h"
 
-#define STATE_FORM  1u
-#define LOAD_MOST   4096u /* records that are looked for at once */
-#define RERUNS_MOST 4u    /* of one commit, before what is done so far is committed */
-#define STEPS_MOST  1024u /* that are forgotten at once */
-#define TRIM_MOST   REMOVED_MOST
-#define STATE_FIX   49u /* bytes, and the past */
+#define STATE_FORM   1u
+#define LOAD_MOST    4096u /* records that are looked for at once */
+#define RERUNS_MOST  4u    /* of one commit, before what is done so far is committed */
+#define RECORD_BYTES 256u  /* that the store needs for the objects of an update */
+#define STATE_FIX    49u   /* bytes, and the past */
 
 STATIC_ASSERT(STATE_FIX + PAST_BYTES(PAST_MOST) <= OBJECT_VALUE_MAX, "it is one object");
 
@@ -70,6 +69,8 @@ struct journal *journal_new(const struct journal_options *options)
     j->lent.refs = 1;
     j->state.past.last = j->state.room;
     j->plan.past.last = j->plan.room;
+    omitted_copy(&j->omitted_plan, &j->omitted);
+    omitted_copy(&j->omitted, &j->omitted_plan);
     ws_init(&j->lab);
     ws_init(&j->then);
     ws_init(&j->names);
@@ -223,6 +224,9 @@ void plan_forget(struct journal *j)
     j->attempt.read = 0;
     j->attempt.some = false;
     copy_state(&j->plan, &j->state);
+    if (j->omitted_differs)
+        omitted_copy(&j->omitted_plan, &j->omitted);
+    j->omitted_differs = false;
 }
 
 /* The workspace has the state that the records are of. */
@@ -281,6 +285,7 @@ void plan_end(struct journal *j, struct workspace *ws)
     put_u64(&c, j->plan.decided);
     INVARIANT(!c.bad && cursor_left(&c) == 0);
     ws_put(ws, blob_key(BLOB_STATE, 0), value);
+    omitted_store(j, ws);
 }
 
 void journal_committed(struct journal *j)
@@ -305,6 +310,9 @@ void journal_committed(struct journal *j)
     j->planned_count = 0;
     sweep(j, gone);
     copy_state(&j->state, &j->plan);
+    if (j->omitted_differs)
+        omitted_copy(&j->omitted, &j->omitted_plan);
+    j->omitted_differs = false;
 }
 
 /* --- what a start finds --- */
@@ -377,11 +385,13 @@ static enum err load_update(struct journal *j, struct workspace *ws, uint64_t se
 {
     struct object_version version;
     struct stamp id;
-    struct blob blob, undo;
+    struct blob blob, whole, undo = {0};
     struct steps steps = {0};
     uint64_t number = 0;
     struct object_key key = blob_key(BLOB_UNDO, seq);
     enum err err = blob_peek(j, ws, blob_key(BLOB_UPDATE, seq), UPDATE_ID_BYTES, &blob);
+    if (err == OK)
+        err = blob_peek(j, ws, blob_key(BLOB_UPDATE, seq), 0, &whole);
     if (err == OK)
         err = look(j, ws, key, &version);
     if (err == OK && version.present)
@@ -397,6 +407,8 @@ static enum err load_update(struct journal *j, struct workspace *ws, uint64_t se
     struct record *record = zalloc(sizeof *record);
     record->seq = seq;
     record->id = id;
+    record->update_bytes = whole.body.len;
+    record->undo_bytes = undo.body.len;
     record->number = record->plan.number = number;
     record->steps = record->plan.steps = steps;
     record->applied = record->plan.applied = version.present;
@@ -449,18 +461,30 @@ static uint32_t new_author(const struct journal *j)
     }
 }
 
+static void begin_author(struct journal *j)
+{
+    j->author = new_author(j);
+    j->loaded = true;
+    plan_forget(j);
+}
+
 enum err journal_load(struct journal *j, struct workspace *ws)
 {
     forget_all(j);
     enum err err = load_state(j, ws);
     if (err == OK)
+        err = omitted_load(j, ws);
+    if (err == OK)
         err = load_updates(j, ws);
-    if (err != OK)
-        return err;
-    j->author = new_author(j);
-    j->loaded = true;
-    plan_forget(j);
-    return OK;
+    if (err == OK)
+        begin_author(j);
+    return err;
+}
+
+void journal_load_nothing(struct journal *j)
+{
+    INVARIANT(!j->loaded && !j->count);
+    begin_author(j);
 }
 
 /* --- from others --- */
@@ -500,8 +524,13 @@ static enum err take_one(struct journal *j, struct workspace *ws, struct bytes b
         MARK(lazy_cause_missing);
         return OK;
     }
+    if (!omitted_admits(j, &update, &change.op, &ws->arena)) {
+        j->status.refused++;
+        return OK;
+    }
     j->parted |= !past_covers(&update.past, &j->plan.past);
-    if (!past_add(&j->plan.past, update.id))
+    if (!past_add(&j->plan.past, update.id) ||
+        omitted_absorb(j, &update, &change.op, &ws->arena) != OK)
         return ERR_LIMIT;
     if (j->plan.time < update.id.time)
         j->plan.time = update.id.time;
@@ -511,6 +540,7 @@ static enum err take_one(struct journal *j, struct workspace *ws, struct bytes b
     struct record *record = plan_insert(j, update.id);
     blob_put(ws, blob_key(BLOB_UPDATE, record->seq), &blob);
     record->plan.body = bytes;
+    record->update_bytes = bytes.len;
     j->plan.stepping.seq = 0; /* it may come before that one */
     j->status.taken++;
     journal_saw(j, change.when.time);
@@ -584,141 +614,6 @@ enum err journal_take(struct journal *j, struct workspace *ws, struct bytes upda
     return err;
 }
 
-/* --- forgetting --- */
-
-static bool may_go(const struct journal *j, const struct record *record,
-                   const struct journal_floor *floor)
-{
-    bool known = !j->options.commits || (record->number && record->number <= floor->committed);
-    return record->id.time <= floor->time && known;
-}
-
-static enum err forget(struct journal *j, struct workspace *ws, struct record *record,
-                       struct removed *removed)
-{
-    struct object_version version;
-    struct object_key number = blob_key(BLOB_NUMBER, record->seq);
-    enum err err = removed_note(j, ws, record, removed);
-    if (err == OK)
-        err = blob_delete(j, ws, blob_key(BLOB_UPDATE, record->seq));
-    if (err == OK)
-        err = blob_delete(j, ws, blob_key(BLOB_UNDO, record->seq));
-    if (err == OK && record->deed)
-        err = blob_delete(j, ws, blob_key(BLOB_DEED, record->seq));
-    if (err == OK && record->number)
-        err = look(j, ws, number, &version);
-    if (err != OK)
-        return err;
-    if (record->number)
-        ws_delete(ws, number);
-    plan_record(j, record);
-    record->plan.gone = true;
-    return OK;
-}
-
-/* LZ9 */
-static enum err forget_removed(struct journal *j, struct workspace *ws,
-                               const struct removed *removed, uint64_t until)
-{
-    struct apart_change change;
-    bool all = false;
-    if (!removed->count || !journal_may_author(j) || MUTANT(lazy_remembers_removed))
-        return OK;
-    change = removed_change(removed, until, &ws->arena);
-    change.when = (struct stamp){journal_when(j), j->author};
-    enum err err = make_update(j, ws, &change, NULL, NULL);
-    return err == OK ? settle(j, ws, &all) : err;
-}
-
-/* Has every update up to this time its final place? */
-static bool is_final(const struct journal *j, const struct journal_floor *floor, uint64_t time)
-{
-    for (uint32_t i = j->count; j->options.commits && i > 0 && !j->records[i - 1]->number; i--)
-        if (j->records[i - 1]->id.time <= time)
-            return false;
-    return time <= floor->time;
-}
-
-/* LZ5. What was made without the updates up to a floor is here, but may be replayed again until the
- * floor has passed it too, and then needs their undo data. A removal may need what a concurrent
- * move had not seen, so a floor waits twice. */
-static struct journal_floor ripe_floor(struct journal *j, const struct journal_floor *floor)
-{
-    struct ripening *first = &j->ripening[0], *second = &j->ripening[1];
-    struct journal_floor ripe = {j->state.past.floor, floor->committed};
-    if (is_final(j, floor, j->state.time))
-        return *floor;
-    if (second->floor && is_final(j, floor, second->known)) {
-        ripe.time = second->floor > ripe.time ? second->floor : ripe.time;
-        second->floor = 0;
-    }
-    if (!second->floor && first->floor && is_final(j, floor, first->known)) {
-        *second = (struct ripening){first->floor, j->state.time};
-        first->floor = 0;
-    }
-    if (!first->floor)
-        *first = (struct ripening){floor->time, j->state.time};
-    return ripe;
-}
-
-/* *left: so many more may go in this commit. */
-static enum err forget_steps(struct journal *j, struct workspace *ws, struct record *record,
-                             uint32_t *left)
-{
-    enum err err = OK;
-    for (; err == OK && record->plan.steps.count && *left; --*left)
-        err = drop_step(j, ws, record, false);
-    return err;
-}
-
-static enum err trim(struct journal *j, struct workspace *ws, const struct journal_floor *floor,
-                     struct fs_result *result)
-{
-    uint32_t steps = STEPS_MOST;
-    struct removed removed = {0};
-    uint32_t count = 0;
-    *result = (struct fs_result){0};
-    enum err err = plan_begin(j, ws);
-    bool goes = j->count && may_go(j, j->records[0], floor);
-    if (err != OK || j->unapplied || (floor->time <= j->plan.past.floor && !goes))
-        return err;
-    if (j->options.judges && !verdict_may_forget(j, floor->time))
-        return OK;
-    for (; count < j->count && may_go(j, j->records[count], floor); count++) {
-        err = forget_steps(j, ws, j->records[count], &steps);
-        if (err != OK)
-            return err;
-        result->again = count == TRIM_MOST || !steps;
-        if (result->again)
-            break;
-        err = forget(j, ws, j->records[count], &removed);
-        if (err != OK)
-            return err;
-    }
-    if (j->plan.past.floor < floor->time)
-        j->plan.past.floor = floor->time;
-    past_trim(&j->plan.past);
-    err = forget_removed(j, ws, &removed, floor->time);
-    if (err != OK)
-        return err;
-    plan_end(j, ws);
-    return OK;
-}
-
-enum err journal_trim(struct journal *j, struct workspace *ws, const struct journal_floor *floor,
-                      struct fs_result *result)
-{
-    uint64_t mark = ws_mark(ws);
-    plan_forget(j);
-    struct journal_floor ripe = ripe_floor(j, floor);
-    enum err err = trim(j, ws, &ripe, result);
-    if (err == ERR_NEED || err == ERR_CONFLICT) /* it is asked again, and is still ripe then */
-        j->ripening[1] = j->ripening[1].floor ? j->ripening[1] : (struct ripening){ripe.time, 0};
-    if (err != OK)
-        ws_rollback(ws, mark);
-    return err;
-}
-
 /* --- looking at it --- */
 
 const struct past *journal_past(const struct journal *j)
@@ -783,6 +678,14 @@ void journal_status(const struct journal *j, struct journal_status *out)
 {
     *out = j->status;
     out->updates = j->count;
+}
+
+uint64_t journal_bytes(const struct journal *j)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < j->count; i++)
+        bytes += RECORD_BYTES + j->records[i]->update_bytes + j->records[i]->undo_bytes;
+    return bytes;
 }
 
 void journal_check(const struct journal *j)

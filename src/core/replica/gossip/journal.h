@@ -30,7 +30,7 @@
  *   LZ9  By what a removal leaves, updates find out about it that were made without it. When
  *        everybody has it and them, that goes: by an update, so in one place of the order.
  *   LZ5  What an update takes to be undone is kept with it until everybody has it, and everything
- *        that was made without it.
+ *        that was made without it; unless it is omitted (omitted.h).
  *
  * Everything is in objects of the volume, and goes through a workspace: each function is as
  * fs_apply, and journal_committed follows when what it wrote is committed.
@@ -42,6 +42,7 @@
 #define PACTFS_REPLICA_LAZY_JOURNAL_H
 
 #include "core/fs/fs.h"
+#include "core/membership/view.h"
 #include "core/replica/gossip/update.h"
 #include "core/replica/reconcile/replay.h"
 
@@ -77,6 +78,8 @@ void journal_free(struct journal *j);
 
 /* Before anything else: what the volume has of it. A new author begins. Writes nothing. */
 enum err journal_load(struct journal *j, struct workspace *ws);
+/* Instead, if the store is an incomplete copy, with any part of a journal or of two. */
+void journal_load_nothing(struct journal *j);
 
 /* An operation that somebody asks for here. `call` may be NULL. MOVED: not while something is
  * undone (LZ4). NOTSUP: such volumes do not have it. CONFLICT: the workspace is older than what was
@@ -91,11 +94,23 @@ enum err journal_take(struct journal *j, struct workspace *ws, struct bytes upda
  * many. */
 enum err journal_give(struct journal *j, struct workspace *ws, const struct past *has,
                       uint32_t most, struct fs_result *result);
-/* Everybody has all up to this time, and has said so in something that is here; and so many
- * decisions have taken effect everywhere. Some updates are forgotten. result->again: there are
+
+/* Nodes of replicas. */
+struct node_list {
+    uint32_t count, nodes[GROUP_MAX];
+};
+bool node_list_has(const struct node_list *list, uint32_t node);
+void put_node_list(struct cursor *c, const struct node_list *list);
+struct node_list get_node_list(struct cursor *c);
+
+/* Everybody but the absent has all up to this time, and has said so in something that is here; and
+ * so many decisions have taken effect there. Some updates are forgotten. result->again: there are
  * more. */
 struct journal_floor {
     uint64_t time, committed;
+    enum { AMONG_ALL, AMONG_MAJORITY, AMONG_MINORITY } among;
+    struct node_list absent, present; /* present: they exchange updates with this one */
+    uint64_t absent_time;             /* the latest that the absent have told of */
 };
 enum err journal_trim(struct journal *j, struct workspace *ws, const struct journal_floor *floor,
                       struct fs_result *result);
@@ -162,9 +177,12 @@ struct journal_status {
     uint32_t updates;                 /* that are kept */
     uint64_t made, taken;             /* since the start: here; from others */
     uint64_t undone;                  /* that had to take effect anew */
+    uint64_t refused;                 /* OM1, OM2 of omitted.h */
     uint64_t fates[APART_FATE_COUNT]; /* of what took effect */
 };
 void journal_status(const struct journal *j, struct journal_status *out);
+/* About the size of the kept updates and their undo data. It looks at each. */
+uint64_t journal_bytes(const struct journal *j);
 void journal_check(const struct journal *j); /* invariants; slow */
 
 /* Objects of its replica manager have this `ino`, and kind ORPHAN. */

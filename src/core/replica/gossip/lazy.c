@@ -62,6 +62,8 @@ enum err lazy_write_note(struct lazy *l)
     put_u8(&c, old.len > 1 ? old.data[1] : 0);
     if (l->rebuild.noted)
         put_u64(&c, l->rebuild.horizon);
+    else if (!l->group.whole && l->rebuild.stage == REBUILD_DISCARDS)
+        put_u32(&c, l->rebuild.peer); /* the first donor: it has the salvaged changes */
     return store_set_note(l->store, (struct bytes){note, sizeof note - cursor_left(&c)});
 }
 
@@ -71,6 +73,10 @@ static void read_note(struct lazy *l)
     struct cursor c = cursor_over(note.data, note.len);
     l->group.whole = get_u8(&c) == 'W';
     get_u8(&c);
+    if (cursor_left(&c) == sizeof l->donor) {
+        l->donor = get_u32(&c);
+        l->donor_since = now_ns(l);
+    }
     l->rebuild.horizon = get_u64(&c);
     l->rebuild.noted = !c.bad;
 }
@@ -211,6 +217,7 @@ static void begin_serving(struct lazy *l)
         l->found.active || !journal_is_settled(l->journal))
         return;
     l->serves = true;
+    l->retention.since_ns = now_ns(l);
     rebuild_start(l);
     lazy_snapshots_reset(l);
     if (!l->orderer) {
@@ -305,6 +312,9 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
     if (from > RECORD_NODE_LAST && message_kind_sender(m->kind) > SENDER_GUEST)
         return;
     if (rebuild_deliver(l, from, m) || (m->kind == MESSAGE_DECIDES && rebuild_isolates(l)))
+        return;
+    const struct neighbour *n = neighbour_find(l, from);
+    if (m->kind == MESSAGE_COMPARES && n && n->retention.parted)
         return;
     if (m->kind == MESSAGE_HAVE)
         gossip_have(l, from, m);
@@ -597,6 +607,7 @@ static void status(const struct replica_manager *rm, struct rm_status *out)
             .joining = n->known && !n->whole,
             .heard_ns = n->known ? now - n->heard : UINT64_MAX,
             .lacks = n->known ? gossip_lacks(l, n) : 0,
+            .needs_transfer = l->loaded && retention_needs_transfer(l, n),
             .repair_left_ns = UINT64_MAX,
         };
     }

@@ -18,6 +18,15 @@ void journal_limit_merges(struct journal *j, bool unrevised);
  * 0.2 refuses it. */
 #define FS_NAME_COPY (UINT32_C(1) << 29)
 
+/* A flag of FS_RENAME and FS_UNLINK: the operation fails with EXIST unless the file that loses its
+ * name has op.offset as its ctime. Needs WIRE_FEATURE_OMISSION, as does the next. */
+#define FS_NAME_UNCHANGED (UINT32_C(1) << 28)
+/* An attribute: the time (8 bytes) and author (4) of the update that changed the contents last. Of
+ * directories, only a set of files that belong together has such an update; else they are 0. */
+#define HEAD_ATTRIBUTE "system.pactfs.head"
+bool asks_head(const struct fs_op *op);
+enum err tell_head(struct workspace *ws, uint64_t ino, struct fs_result *result); /* as fs_apply */
+
 /* While it is set, updates that are made here come after those that the others make meanwhile. */
 void journal_set_minority(struct journal *j, bool minority);
 

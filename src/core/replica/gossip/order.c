@@ -192,6 +192,7 @@ static enum err take_effect(struct journal *j, struct workspace *ws, struct reco
         write.owner = lasts ? NULL : write.owner;
         ws_write(ws, &write, lasts);
     }
+    record->undo_bytes = blob.body.len + (record->plan.steps.count ? record->undo_bytes : 0);
     if (record->plan.steps.count)
         touches_add(&trial->touches, &record->plan.touches);
     plan_record(j, record);

@@ -18,7 +18,9 @@
  *   touch.c    whether two updates touch the same
  *   removed.c  what names that went have left
  *   blob.c     values of any size
- *   journal.c  beginning, committing, forgetting
+ *   journal.c  beginning, committing
+ *   trim.c     forgetting
+ *   omitted.c  what was forgotten before all had it
  *   give.c     what others are given
  *   broken_locks.c  locks that another replica's client has not respected
  */
@@ -33,6 +35,7 @@
 #include "core/replica/gossip/describe.h"
 #include "core/replica/gossip/journal.h"
 #include "core/replica/gossip/merging.h"
+#include "core/replica/gossip/omitted.h"
 #include "core/replica/gossip/optimistic/bundle.h"
 #include "core/replica/gossip/touch.h"
 #include "core/replica/gossip/undo.h"
@@ -53,7 +56,8 @@ struct record {
     uint64_t number; /* of the decision by which it has its final place; 0: none yet */
     struct steps steps;
     bool applied;
-    struct deed *deed; /* by which it is judged; NULL, unless options.judges */
+    uint64_t update_bytes, undo_bytes; /* when it was last applied or loaded */
+    struct deed *deed;                 /* by which it is judged; NULL, unless options.judges */
     struct {
         struct touches touches;
         uint64_t number;
@@ -90,6 +94,8 @@ struct journal {
     uint32_t unapplied; /* records; as of the last commit */
     uint32_t low;       /* in the plan: all before this one have taken effect */
     struct state state, plan;
+    struct omitted omitted, omitted_plan;
+    bool omitted_differs;
     struct workspace lab;    /* an update on trial */
     struct workspace *outer; /* which the lab sees, while that has a supplier */
     struct workspace then;   /* whole.c */
@@ -122,7 +128,7 @@ struct journal {
     } writers[2]; /* of blocks, and of names */
     struct ripening {
         uint64_t floor, known; /* what was known when the floor was that */
-    } ripening[2];             /* journal.c */
+    } ripening[2][2];          /* trim.c: of floors among all, and of the others */
 };
 
 /* --- author.c --- */

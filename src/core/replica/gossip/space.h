@@ -4,8 +4,9 @@
  *
  * An update takes room beside the data that it writes until all replicas have it. So the size
  * limits only what clients ask for: a replica that refused another one's updates could never
- * discard its own, nor learn of the removals that make room. And near the limit, changes wait a
- * moment for the journal to be trimmed, instead of failing while it takes most of the space.
+ * discard its own, nor learn of the removals that make room. And near the limit, changes wait for
+ * the journal to be trimmed and removed files to be reclaimed, instead of failing while those take
+ * most of the space.
  */
 #ifndef PACTFS_REPLICA_GOSSIP_SPACE_H
 #define PACTFS_REPLICA_GOSSIP_SPACE_H
@@ -14,15 +15,21 @@
 #include <stdint.h>
 
 struct lazy;
+struct fs_op;
 
 struct lazy_space {
     uint64_t untrimmed; /* bytes that were committed since the journal was last empty */
-    uint64_t since_ns;  /* changes wait since then; 0: they do not */
+    uint64_t removed;   /* bytes of removed files that are not reclaimed yet, when last measured */
+    uint64_t held;      /* of these, so many have outlasted a wait: they are open */
+    uint64_t measured_ns;
+    uint64_t since_ns; /* changes wait since then; 0: they do not */
 };
 
-/* After a commit of so many bytes, and (0) regularly. */
-void lazy_space_update(struct lazy *l, uint64_t bytes);
+/* After a commit of so many bytes. */
+void lazy_space_committed(struct lazy *l, const struct fs_op *op, uint64_t bytes);
 /* Lets the changes go on that have waited long enough. */
 void lazy_space_tick(struct lazy *l);
+/* An estimate of `removed`, at most some rounds old. */
+uint64_t lazy_space_removed(struct lazy *l);
 
 #endif

@@ -319,13 +319,52 @@ struct object_key told_key(const struct fs_op *op)
     return trace_key(0, TRACE_TOLD | (dismissal_decode(op).conflict_key & TRACE_HASH));
 }
 
-static enum err try_forgetting(struct journal *j, struct workspace *ws, const struct fs_op *op,
-                               struct apart_outcome *out)
+/* Under the file's number, so that a repeated salvage lists it once. */
+static void list_kept(struct journal *j, const struct apart_change *change,
+                      const struct kept_notice *kept)
 {
+    const struct trace told = {.when = change->when,
+                               .order = change->when.time,
+                               .ino = kept->ino,
+                               .dir = kept->dir,
+                               .name = kept->name,
+                               .fate = APART_KEPT};
+    uint64_t hash = checksum64(&kept->ino, sizeof kept->ino, APART_KEPT);
+    trace_put(&j->lab, 0, TRACE_TOLD | (hash & TRACE_HASH), &told);
+}
+
+/* As version_reroute of reconcile/versions.h. */
+static void reroute(struct journal *j, const struct apart_change *change,
+                    const struct reroute_notice *notice)
+{
+    const struct trace trace = {.when = change->when,
+                                .order = notice->head.time,
+                                .ino = notice->to,
+                                .dir = notice->unshared,
+                                .other = notice->head};
+    trace_put(&j->lab, notice->from, TRACE_REROUTED | notice->head.node, &trace);
+    if (notice->replaces)
+        trace_put(
+            &j->lab, notice->from, TRACE_SUCCESSOR,
+            &(struct trace){.when = change->when, .order = notice->head.time, .ino = notice->to});
+}
+
+static enum err try_forgetting(struct journal *j, struct workspace *ws,
+                               const struct apart_change *change, struct apart_outcome *out)
+{
+    const struct fs_op *op = &change->op;
+    struct kept_notice kept;
+    struct reroute_notice rerouted;
     struct object_version version;
     struct expiry_notice expiry;
     enum err err;
     *out = (struct apart_outcome){.fate = APART_DONE};
+    if (kept_notice_decode(op, &kept))
+        list_kept(j, change, &kept);
+    if (reroute_notice_decode(op, &rerouted))
+        reroute(j, change, &rerouted);
+    if (is_salvage_notice(op))
+        return OK;
     while (expiry_notice_decode(op, &expiry)) {
         err = removed_forget(&j->lab, &expiry);
         if (err != ERR_NEED)
@@ -351,7 +390,7 @@ static enum err try_change(struct journal *j, struct workspace *ws, uint32_t at,
 {
     const struct record *record = j->records[at];
     if (is_forgetting(&change->op))
-        return try_forgetting(j, ws, &change->op, out);
+        return try_forgetting(j, ws, change, out);
     if (rule_is_asked(&change->op))
         return ruled_try(j, ws, change, record->id, out);
     enum err err = replay(j, ws, change, record->id, out);

@@ -141,7 +141,7 @@ bool undo_want_change(struct journal *j, struct workspace *ws, const struct apar
 
 /* --- putting it back --- */
 
-static bool get_item(struct cursor *c, struct undo_item *out)
+bool undo_next(struct cursor *c, struct undo_item *out)
 {
     *out = (struct undo_item){.key.kind = get_u8(c)};
     out->key.ino = get_u64(c);
@@ -193,7 +193,7 @@ enum err undo_apply_range(struct workspace *ws, struct bytes undo, const struct 
     struct cursor c = cursor_over(undo.data, undo.len);
     while (cursor_left(&c)) {
         struct undo_item item;
-        if (!get_item(&c, &item))
+        if (!undo_next(&c, &item))
             return ERR_CORRUPT;
         if (item.key.kind == range->kind && item.key.ino == range->ino)
             put_back(ws, &item);
@@ -207,7 +207,7 @@ enum err undo_apply(struct journal *j, struct workspace *ws, struct bytes undo, 
     while (cursor_left(&c)) {
         struct object_version now;
         struct undo_item item;
-        if (!get_item(&c, &item))
+        if (!undo_next(&c, &item))
             return ERR_CORRUPT;
         if (!belongs_to(&item.key, only))
             continue;
@@ -225,7 +225,7 @@ enum err undo_find(struct bytes undo, struct object_key key, struct undo_item *o
     *out = (struct undo_item){0};
     while (cursor_left(&c)) {
         struct undo_item item;
-        if (!get_item(&c, &item))
+        if (!undo_next(&c, &item))
             return ERR_CORRUPT;
         if (item.key.kind == key.kind && item.key.ino == key.ino && item.key.sub >= key.sub &&
             (!out->key.kind || item.key.sub < out->key.sub))

@@ -24,6 +24,8 @@ struct undo_item {
     uint32_t pages, lost; /* of a block: those that were written; of these, those with data */
     struct bytes value;
 };
+/* The item at the cursor. False: the data is damaged. */
+bool undo_next(struct cursor *c, struct undo_item *out);
 /* The first object of this kind and inode from key.sub on; kind 0: there is none. */
 enum err undo_find(struct bytes undo, struct object_key key, struct undo_item *out);
 

@@ -12,6 +12,8 @@
 #include "core/replica/clients/transaction.h"
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/merging.h"
+#include "core/replica/gossip/omitted.h"
+#include "core/wire/notices.h"
 
 #define DEFER_FACTOR 4u
 #define GIVE_MOST    (512u << 10) /* bytes in one message, or one update */
@@ -26,6 +28,13 @@ static struct update_call call_id(const struct request *request)
     return (struct update_call){call->session, call->serial, call->slot};
 }
 
+static bool is_salvage(struct lazy *l, const struct call *call)
+{
+    const struct neighbour *n =
+        call && call->kind != CALL_OWN ? neighbour_find(l, call->from) : NULL;
+    return n && n->rebuilding && call->request.op.cred.uid == 0;
+}
+
 /* What has to be decided first is executed anew then. */
 static enum err apply_asked(struct lazy *l, struct request *request)
 {
@@ -38,6 +47,9 @@ static enum err apply_asked(struct lazy *l, struct request *request)
         return fs_apply(&request->ws, replica_volume(l->replica), &op, &request->result);
     if (rebuild_is_frozen(l) && !fs_only_reads(&op))
         return ERR_MOVED;
+    request->merges = is_salvage(l, call);
+    if (is_salvage_notice(&op)) /* MOVED: it is resent when its replica has been heard */
+        return request->merges ? journal_notify(l->journal, &request->ws, &op) : ERR_MOVED;
     if (op.ino == FS_SNAPSHOTS_INO && !l->orderer)
         return lazy_snapshots_apply(l, request, &id);
     if (!call || !id.session || !call->sequence)
@@ -58,6 +70,10 @@ static enum err apply_own(struct lazy *l, struct request *request)
 {
     struct workspace *ws = &request->ws;
     struct fs_result *result = &request->result;
+    if (request == &l->load.request && !l->group.whole) {
+        journal_load_nothing(l->journal);
+        return OK;
+    }
     if (request == &l->load.request)
         return journal_load(l->journal, ws);
     if (request == &l->take.request)
@@ -103,7 +119,7 @@ static void committed(void *ctx, struct request *request)
     journal_committed(l->journal);
     l->interested |= request != &l->trim.request;
     if (request != &l->trim.request)
-        lazy_space_update(l, request->ws.bytes);
+        lazy_space_committed(l, &request->op, request->ws.bytes);
     if (journal_decided(l->journal) != l->deciding.council.decided)
         decide_soon(l);
 }
@@ -173,6 +189,13 @@ static uint64_t undone_so_far(const struct lazy *l)
     return status.undone;
 }
 
+static uint64_t refused_so_far(const struct lazy *l)
+{
+    struct journal_status status;
+    journal_status(l->journal, &status);
+    return status.refused;
+}
+
 static bool backlog_waits(const struct lazy *l)
 {
     struct backlog *backlog = journal_backlog(l->journal);
@@ -228,6 +251,8 @@ static void taken(struct work *work)
     free((void *)(uintptr_t)work->bytes.data);
     work->bytes = (struct bytes){0};
     backlog_end(l, from);
+    if (from && refused_so_far(l) > work->refused)
+        retention_refused(l, from);
     bool same = work->request.err == l->refused; /* they come again and again */
     l->refused = work->request.err;
     if (l->refused != OK) {
@@ -289,6 +314,7 @@ void work_settle(struct lazy *l)
 {
     if (l->take.busy || l->cutting.busy || backlog_waits(l))
         return;
+    l->take.refused = refused_so_far(l);
     backlog_begin(l, false);
     /* It has to end, also on a full disk: what is held back there is for that. */
     run(&l->take, &(struct fs_op){.code = FS_REMOVEXATTR});
@@ -302,6 +328,7 @@ void work_take(struct lazy *l, uint32_t from, struct bytes updates)
     memcpy(copy, updates.data, updates.len);
     l->take.bytes = (struct bytes){copy, updates.len};
     l->take.node = from;
+    l->take.refused = refused_so_far(l);
     backlog_begin(l, from != l->group.net->self && backlog_waits(l));
     run(&l->take, &(struct fs_op){.code = FS_WRITE, .flags = FS_WRITE_CHANGES});
 }

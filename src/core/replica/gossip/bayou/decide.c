@@ -156,15 +156,38 @@ static const struct council_ops ops = {
     .random = chance,
 };
 
+static bool only_orders(struct bytes value)
+{
+    struct update update;
+    struct arena arena;
+    arena_init(&arena);
+    bool only = update_unpack(value, &arena, &update) == OK && update_only_orders(&update);
+    arena_free(&arena);
+    return only;
+}
+
+static uint64_t time_before(struct bytes value, uint64_t time, bool orders_count)
+{
+    struct stamp id;
+    bool counts = update_id(value, &id) == OK && (orders_count || !only_orders(value));
+    return counts && id.time <= time ? id.time - 1 : time;
+}
+
+static uint64_t floor_of(const struct council *c, uint64_t time, bool orders_count)
+{
+    if (council_is_open(c))
+        time = time_before(c->seat.value, time, orders_count);
+    return c->turn == TURN_PROPOSES ? time_before(c->value, time, orders_count) : time;
+}
+
 uint64_t decide_floor(const struct lazy *l, uint64_t time)
 {
-    const struct council *c = &l->deciding.council;
-    struct stamp id;
-    if (council_is_open(c) && update_id(c->seat.value, &id) == OK && id.time <= time)
-        time = id.time - 1;
-    if (c->turn == TURN_PROPOSES && update_id(c->value, &id) == OK && id.time <= time)
-        time = id.time - 1;
-    return time;
+    return floor_of(&l->deciding.council, time, true);
+}
+
+uint64_t decide_floor_of_changes(const struct lazy *l, uint64_t time)
+{
+    return floor_of(&l->deciding.council, time, false);
 }
 
 /* --- the turn --- */

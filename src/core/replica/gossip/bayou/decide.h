@@ -41,5 +41,7 @@ void decide_soon(struct lazy *l); /* something has changed */
 void decide_tick(struct lazy *l);
 /* Of all that is here up to `time`: up to what time nothing more can come from here. */
 uint64_t decide_floor(const struct lazy *l, uint64_t time);
+/* The same, without regard to decisions that only give an order. */
+uint64_t decide_floor_of_changes(const struct lazy *l, uint64_t time);
 
 #endif

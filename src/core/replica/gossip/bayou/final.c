@@ -91,6 +91,8 @@ enum err read_committed(struct journal *j, struct workspace *ws, const struct fs
     enum err err;
     if (!fs_only_reads(op))
         return ERR_READ_ONLY;
+    if (j->omitted.unshared) /* tentative updates that cannot be undone: ask another replica */
+        return ERR_MOVED;
     asked.txn = 0;
     fs_forget_atime(&asked);
     ws_reset(&j->then);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * base.c: see base.h. The updates are read from the last to the first, so the oldest before-image
- * of each object is the one that stays.
+ * of each object is the one that stays. The images of omitted updates are older still.
  */
 #include "core/replica/gossip/rebuild/base.h"
 
@@ -11,13 +11,15 @@
 #include "core/base/hash_table.h"
 #include "core/base/same_bytes.h"
 #include "core/fs/dir.h"
-#include "core/replica/gossip/bayou/ruled.h"
 #include "core/replica/gossip/private.h"
+#include "core/replica/gossip/rebuild/images.h"
 
-struct image {
+struct former {
     uint64_t key[3]; /* kind, ino, sub */
     struct object_version version;
+    uint64_t order; /* as image.order; KEPT: of an update in the journal */
 };
+#define KEPT UINT64_MAX
 
 struct changed {
     uint64_t ino;
@@ -25,13 +27,15 @@ struct changed {
     struct old_name *names;
 };
 
-static const struct hash_shape image_shape = {sizeof(uint64_t[3]), sizeof(struct image)};
+static const struct hash_shape image_shape = {sizeof(uint64_t[3]), sizeof(struct former)};
 static const struct hash_shape changed_shape = {sizeof(uint64_t), sizeof(struct changed)};
 
 struct base {
     struct journal *j;
     struct store *store;
-    uint64_t since;
+    const struct past *shared;
+    uint64_t cursor; /* of images_next */
+    bool has_images;
     uint32_t unread; /* records, from the first on */
     bool complete;
     struct hash_table images, changed;
@@ -40,12 +44,15 @@ struct base {
     struct arena arena, scratch;
 };
 
-struct base *base_new(struct journal *j, struct store *store, uint64_t since)
+struct base *base_new(struct journal *j, struct store *store, const struct past *shared)
 {
-    struct base *base = zalloc(sizeof *base);
     INVARIANT(journal_is_settled(j));
+    if (!past_covers(shared, &j->omitted.unbased))
+        return NULL;
+    struct base *base = zalloc(sizeof *base);
     plan_forget(j);
-    *base = (struct base){.j = j, .store = store, .since = since, .unread = j->count};
+    *base = (struct base){.j = j, .store = store, .shared = shared, .unread = j->count};
+    base->has_images = !past_covers(shared, &j->omitted.clock);
     arena_init(&base->arena);
     arena_init(&base->scratch);
     return base;
@@ -68,7 +75,7 @@ static struct bytes keep(struct base *base, struct bytes bytes)
     return (struct bytes){arena_copy(&base->arena, bytes.data, bytes.len), bytes.len};
 }
 
-static const struct image *image_of(const struct base *base, struct object_key key)
+static const struct former *image_of(const struct base *base, struct object_key key)
 {
     const uint64_t words[] = {key.kind, key.ino, key.sub};
     return hash_find(&base->images, image_shape, words);
@@ -100,28 +107,39 @@ static void note_change(struct base *base, uint64_t ino, enum base_change change
         changed->change = change;
 }
 
-static void note_image(struct base *base, const struct write *write, bool appends)
+static void note_image(struct base *base, const struct image *image)
 {
-    const struct object_key *key = &write->key;
+    const struct object_key *key = &image->key;
     const uint64_t words[] = {key->kind, key->ino, key->sub};
     if (key->kind == OBJECT_BLOCK)
-        note_change(base, key->ino, appends ? BASE_APPENDED : BASE_REWRITTEN);
-    if (key->kind != OBJECT_INODE && key->kind != OBJECT_DIRENT && key->kind != OBJECT_XATTR)
+        note_change(base, key->ino, image->change);
+    if (!base_holds(key->kind))
         return;
     note_change(base, key->ino, BASE_METADATA);
-    struct image *image = hash_add(&base->images, image_shape, words, NULL);
-    image->version = (struct object_version){.present = write->action == WRITE_PUT};
-    if (image->version.present)
-        image->version.value = keep(base, write->value);
+    const struct former *known = image_of(base, *key);
+    if (known && known->order < image->order)
+        return;
+    struct former *former = hash_add(&base->images, image_shape, words, NULL);
+    former->order = image->order;
+    former->version = (struct object_version){.present = image->present};
+    if (image->present)
+        former->version.value = keep(base, image->value);
 }
 
-static bool only_appends(struct workspace *ws, struct bytes encoded)
+static enum err load_image(struct base *base, struct workspace *ws)
 {
-    struct apart_change change;
-    struct update update;
-    return update_unpack(encoded, &ws->arena, &update) == OK && !update_only_orders(&update) &&
-           !bundle_is(update.change) && ruled_decode(update.change, &ws->arena, &change) == OK &&
-           change.op.code == FS_WRITE && change.contents && change.contents->appends;
+    struct image image;
+    enum err err = images_next(base->j, ws, &base->cursor, &image);
+    if (err != OK)
+        return err;
+    base->has_images = image.key.kind;
+    const struct omitted *omitted = &base->j->omitted;
+    bool is_shared = image.id.time ? past_has(base->shared, image.id)
+                                   : image.order < omitted->earlier_count &&
+                                         past_covers(base->shared, &omitted->earlier);
+    if (image.key.kind && !is_shared)
+        note_image(base, &image);
+    return OK;
 }
 
 static enum err load_record(struct base *base, struct workspace *ws, const struct record *record)
@@ -140,9 +158,13 @@ static enum err load_record(struct base *base, struct workspace *ws, const struc
     }
     if (err == OK) {
         struct write_set writes = ws_write_set(ws);
-        bool appends = only_appends(ws, update.body);
-        for (size_t i = 0; i < writes.count; i++)
-            note_image(base, &writes.items[i], appends);
+        struct image image = {.order = KEPT, .change = change_of_contents(ws, update.body)};
+        for (size_t i = 0; i < writes.count; i++) {
+            image.key = writes.items[i].key;
+            image.present = writes.items[i].action == WRITE_PUT;
+            image.value = writes.items[i].value;
+            note_image(base, &image);
+        }
     }
     ws_rollback(ws, mark);
     return err;
@@ -159,7 +181,7 @@ static void add_old_name(struct base *base, uint64_t dir, const struct dir_entry
     base->names[base->name_count++] = old;
 }
 
-static enum err find_old_names(struct base *base, const struct image *image)
+static enum err find_old_names(struct base *base, const struct former *image)
 {
     const struct object_key key = {OBJECT_DIRENT, image->key[1], image->key[2]};
     struct object_version version;
@@ -178,16 +200,18 @@ static enum err find_old_names(struct base *base, const struct image *image)
 
 enum err base_load(struct base *base, struct workspace *ws, struct fs_result *result)
 {
-    const struct image *images = base->images.entries;
+    const struct former *images = base->images.entries;
     enum err err = OK;
-    while (base->unread && base->j->records[base->unread - 1]->id.time <= base->since)
+    while (base->unread && past_has(base->shared, base->j->records[base->unread - 1]->id))
         base->unread--;
-    *result = (struct fs_result){.end = base->unread == 0};
+    *result = (struct fs_result){.end = !base->unread && !base->has_images};
     if (base->unread) {
         err = load_record(base, ws, base->j->records[base->unread - 1]);
         base->unread -= err == OK;
         return err;
     }
+    if (base->has_images)
+        return load_image(base, ws);
     for (uint32_t i = 0; !base->complete && err == OK && i < base->images.count; i++)
         if (images[i].key[0] == OBJECT_DIRENT)
             err = find_old_names(base, &images[i]);
@@ -201,7 +225,7 @@ static enum err supply(const struct base *base, struct workspace *ws)
 {
     for (uint32_t i = 0; i < ws->need_count; i++) {
         const struct ws_need need = ws->needs[i];
-        const struct image *image = image_of(base, need.key);
+        const struct former *image = image_of(base, need.key);
         struct object_version version = image ? image->version : (struct object_version){0};
         if (need.type != WS_NEED_OBJECT || object_kind_is_block(need.key.kind))
             return ERR_BUSY;
@@ -227,7 +251,7 @@ enum err base_read(const struct base *base, struct workspace *ws, const struct f
 bool base_has_entry(struct base *base, uint64_t dir, const struct fs_entry *entry)
 {
     const struct object_key key = {OBJECT_DIRENT, dir, entry->cookie & ~(uint64_t)(DIR_SLOTS - 1)};
-    const struct image *image = image_of(base, key);
+    const struct former *image = image_of(base, key);
     struct dir_bucket bucket;
     arena_reset(&base->scratch);
     return !image || (bucket_of(base, &image->version, &bucket) == OK &&

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT
  *
- * base.h: the base of a three-way merge: this replica's tree before its updates after some time.
- * It is read from the undo log, and holds inodes, names and attributes, but no file contents.
+ * base.h: the base of a three-way merge: this replica's tree before the updates that the
+ * other side lacks. It is read from the undo log and the images (images.h), and holds inodes, names and attributes, but no file contents.
  */
 #ifndef PACTFS_REPLICA_GOSSIP_BASE_H
 #define PACTFS_REPLICA_GOSSIP_BASE_H
 
+#include "core/base/past.h"
 #include "core/fs/fs.h"
 #include "core/store/store.h"
 
@@ -20,10 +21,16 @@ struct old_name {
     struct old_name *next; /* of the same inode */
 };
 
-/* Never NULL. The journal is settled, and neither it nor the tree changes until base_free. */
-struct base *base_new(struct journal *j, struct store *store, uint64_t since);
+static inline bool base_holds(uint8_t kind)
+{
+    return kind == OBJECT_INODE || kind == OBJECT_DIRENT || kind == OBJECT_XATTR;
+}
+
+/* `shared`: what the other side has. NULL: it lacks updates that were omitted without images. The
+ * journal is settled, and neither it, the tree nor `shared` changes until base_free. */
+struct base *base_new(struct journal *j, struct store *store, const struct past *shared);
 void base_free(struct base *base);
-/* Reads one more update, as fs_apply, and writes nothing. result->end: the base is complete, and
+/* Reads one more update or image, as fs_apply, and writes nothing. result->end: the base is complete, and
  * the functions below may be called. */
 enum err base_load(struct base *base, struct workspace *ws, struct fs_result *result);
 

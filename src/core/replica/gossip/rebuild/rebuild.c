@@ -6,12 +6,18 @@
 
 #include "core/replica/clients/serve.h"
 #include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/omitted.h"
 #include "core/replica/gossip/optimistic/orderer.h"
 #include "core/replica/gossip/rebuild/salvage.h"
 #include "core/store/replicate.h"
 
 #define HOLD_MAX    5u /* times `failover`: so long the clients of a frozen replica wait for it */
 #define BACKOFF_MAX 6u
+
+static bool is_stale(const struct lazy *l)
+{
+    return l->rebuild.cause == REBUILD_STALE;
+}
 
 /* --- the horizon --- */
 
@@ -48,7 +54,7 @@ static void confirmed(struct store_sync *sync, enum err err)
 {
     struct lazy *l = OWNER(sync, struct lazy, rebuild.sync);
     l->rebuild.syncing = false;
-    l->rebuild.unconfirmed = err != OK || l->rebuild.stale;
+    l->rebuild.unconfirmed = err != OK || is_stale(l);
     lazy_broke(l, err);
 }
 
@@ -56,7 +62,7 @@ static void confirmed(struct store_sync *sync, enum err err)
 static void confirm(struct lazy *l)
 {
     struct rebuild *r = &l->rebuild;
-    bool all = !r->stale && l->group.wanted;
+    bool all = !is_stale(l) && l->group.wanted;
     for (uint32_t i = 0; i < l->neighbour_count; i++)
         all &= l->neighbours[i].confirms;
     if (!all && !r->noted) {
@@ -72,7 +78,9 @@ static void confirm(struct lazy *l)
 
 static uint32_t updates_after_horizon(const struct lazy *l, uint32_t node)
 {
-    return journal_lacks(l->journal, &(struct past){.floor = l->rebuild.horizon}, node);
+    const struct past before = {.floor = l->rebuild.horizon};
+    bool omitted = !past_covers(&before, &journal_omitted(l->journal)->clock);
+    return journal_lacks(l->journal, &before, node) + omitted;
 }
 
 static void freeze(struct lazy *l, uint32_t peer)
@@ -90,7 +98,8 @@ static void become_stale(struct lazy *l)
     struct rebuild *r = &l->rebuild;
     if (!r->unconfirmed) /* it was taken out of the volume, and has come back */
         r->horizon = journal_past(l->journal)->floor;
-    r->stale = r->unconfirmed = true;
+    r->cause = REBUILD_STALE;
+    r->unconfirmed = true;
     r->stage = REBUILD_WAITS;
     tell(&l->group,
          "this replica is older than the others' logs, as after a restore from a backup: it sends "
@@ -120,7 +129,21 @@ void rebuild_from(struct lazy *l, uint32_t peer)
          "this replica differs from that of node %u, although both have the same updates: it sends "
          "the files that differ, and is rebuilt",
          peer);
+    l->rebuild.cause = REBUILD_DIFFERS;
     freeze(l, peer);
+}
+
+void rebuild_yield(struct lazy *l, const struct neighbour *n)
+{
+    struct rebuild *r = &l->rebuild;
+    if (r->stage != REBUILD_NONE || now_ns(l) < r->next_ns)
+        return;
+    tell(&l->group,
+         "this replica and that of node %u were apart for too long to exchange updates: it sends "
+         "the files that it has changed, and is rebuilt by a state transfer",
+         n->node);
+    r->cause = REBUILD_YIELDS;
+    freeze(l, n->node);
 }
 
 /* --- salvaging --- */
@@ -131,10 +154,42 @@ static void give_up(struct lazy *l, enum err err)
     tell(&l->group,
          "node %u has not accepted the files that only this replica has: %s; they stay here",
          r->peer, err_text(err));
-    r->stage = r->stale ? REBUILD_WAITS : REBUILD_NONE;
+    r->stage = is_stale(l) ? REBUILD_WAITS : REBUILD_NONE;
     r->next_ns = now_ns(l) + (l->timing.failover << r->failures);
     r->failures += r->failures < BACKOFF_MAX;
     orderer_return(l->orderer);
+}
+
+static struct salvage *begin_salvage(struct lazy *l, const struct neighbour *peer)
+{
+    const struct rebuild *r = &l->rebuild;
+    const struct past before = {.floor = r->horizon};
+    struct salvage_options options = {.l = l, .peer = r->peer};
+    if (r->cause == REBUILD_YIELDS)
+        options.shared = &peer->has;
+    else if (is_stale(l))
+        options.shared = &before;
+    options.absorbs = r->cause == REBUILD_YIELDS;
+    return salvage_new(&options);
+}
+
+/* False: it goes on. */
+static bool run_salvage(struct lazy *l, enum err *err)
+{
+    struct rebuild *r = &l->rebuild;
+    const struct neighbour *peer = neighbour_find(l, r->peer);
+    if (r->cause == REBUILD_YIELDS && (!peer || !peer->whole)) { /* it yields too */
+        *err = ERR_BUSY;
+        return !rebuild_busy(l);
+    }
+    if (r->cause == REBUILD_YIELDS && !r->salvage && peer->retention.guest != l->group.net->self) {
+        *err = ERR_BUSY; /* RT5 of retention.h */
+        return now_ns(l) - r->frozen_ns > 2 * l->timing.failover;
+    }
+    if (!r->salvage)
+        r->salvage = begin_salvage(l, peer);
+    script_tick(salvage_script(r->salvage));
+    return script_ended(salvage_script(r->salvage), err);
 }
 
 static void salvage(struct lazy *l)
@@ -143,15 +198,12 @@ static void salvage(struct lazy *l)
     enum err err = OK;
     if (!r->salvage && (work_busy(l) || !journal_is_settled(l->journal)))
         return;
-    if (!r->salvage && r->stale && !updates_after_horizon(l, l->group.net->self)) {
+    if (!r->salvage && is_stale(l) && !updates_after_horizon(l, l->group.net->self)) {
         r->stage = REBUILD_LINGERS;
         r->next_ns = 0;
         return;
     }
-    if (!r->salvage)
-        r->salvage = salvage_new(l, r->peer, r->stale ? &r->horizon : NULL);
-    script_tick(salvage_script(r->salvage));
-    if (!script_ended(salvage_script(r->salvage), &err))
+    if (!run_salvage(l, &err))
         return;
     salvage_free(r->salvage);
     r->salvage = NULL;
@@ -224,7 +276,9 @@ bool rebuild_is_frozen(const struct lazy *l)
 
 bool rebuild_keeps_clients(const struct lazy *l)
 {
-    return !rebuild_is_frozen(l) ||
+    /* A salvage that stalls is given up, and no other replica has what they have seen. */
+    bool yields = l->rebuild.cause == REBUILD_YIELDS && l->rebuild.stage == REBUILD_SALVAGES;
+    return !rebuild_is_frozen(l) || yields ||
            now_ns(l) - l->rebuild.frozen_ns < HOLD_MAX * l->timing.failover;
 }
 
@@ -248,6 +302,6 @@ uint64_t rebuild_unsent(const struct lazy *l)
     const struct rebuild *r = &l->rebuild;
     if (r->stage != REBUILD_WAITS && r->stage != REBUILD_SALVAGES)
         return 0;
-    uint32_t count = r->stale ? updates_after_horizon(l, l->group.net->self) : 0;
+    uint32_t count = is_stale(l) ? updates_after_horizon(l, l->group.net->self) : 0;
     return count ? count : 1;
 }

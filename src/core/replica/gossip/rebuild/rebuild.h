@@ -6,6 +6,7 @@
  * That happens when a comparison finds another digest (comparison.h), and when the replica is
  * stale: the others have discarded updates that it lacks, because it had acknowledged them before
  * its disk was restored from a backup. Its own clock cannot show that once it has made updates.
+ * And it happens when the replica yields after a long absence (retention.h).
  *
  * Definitions
  *   horizon  the journal's time when the replica started, until the start is confirmed; it is on
@@ -39,7 +40,7 @@ struct rebuild {
         REBUILD_LINGERS,  /* the salvaged changes spread before its clients go elsewhere */
         REBUILD_DISCARDS,
     } stage;
-    bool stale;              /* the cause; otherwise another digest */
+    enum rebuild_cause { REBUILD_DIFFERS, REBUILD_STALE, REBUILD_YIELDS } cause;
     bool unconfirmed, noted; /* it has a horizon; which is in the store's note */
     uint64_t horizon;
     uint32_t peer, failures;
@@ -63,6 +64,8 @@ uint64_t rebuild_limit(const struct lazy *l, uint64_t time);
 void rebuild_heard(struct lazy *l, struct neighbour *n, uint64_t floor, bool echoes);
 /* A comparison has found that this replica differs from the peer, which is taken to be right. */
 void rebuild_from(struct lazy *l, uint32_t peer);
+/* This replica is parted from the peer, which keeps its state: RT4 of retention.h. */
+void rebuild_yield(struct lazy *l, const struct neighbour *n);
 
 bool rebuild_isolates(const struct lazy *l); /* it exchanges no updates */
 bool rebuild_is_frozen(const struct lazy *l);

@@ -17,9 +17,15 @@
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/rebuild/base.h"
+#include "core/wire/notices.h"
 
-#define EXTENSION_MAX 16u
-#define EDITS_MAX     4u
+#define EXTENSION_MAX     16u
+#define EDITS_MAX         4u
+#define DRAFT_PREFIX      ".pactfs-salvage-node"
+#define RECENT_NS         INT64_C(86400000000000)
+#define DEPTH_MAX         4096u
+#define DATABASE_NAME_MAX 180u /* leaves room for the marks of a copy and of a journal */
+#define MEMBERS           3u
 
 struct name {
     uint8_t data[FS_NAME_MAX + 1];
@@ -33,13 +39,17 @@ struct frame {
     uint64_t cookie; /* of the last entry that was visited */
     uint64_t theirs; /* the directory that takes its entries; 0: not known yet */
     bool all_new;    /* the base does not count for its entries */
+    bool is_copy;    /* nor do the peer's inodes: SV5 */
+    bool in_set;
 };
 
 /* What has become of one of this replica's inodes. */
 struct outcome {
     uint64_t ino;
-    uint64_t copy; /* the peer's file with its new contents, or 0 */
-    bool edited;   /* the peer's inode was unchanged until the salvage changed it */
+    uint64_t copy;   /* the peer's file with its new contents, or 0 */
+    bool edited;     /* the peer's inode was unchanged until the salvage changed it */
+    bool spared;     /* a directory in which nothing is removed: SV5 */
+    uint64_t marked; /* the peer's directory with the mark of this set, or 0 */
 };
 static const struct hash_shape outcome_shape = {sizeof(uint64_t), sizeof(struct outcome)};
 
@@ -56,13 +66,19 @@ struct salvage {
     struct lazy *l;
     struct script *script;
     struct base *base;
-    uint64_t since;
-    uint32_t copy_flag; /* FS_NAME_COPY, if the peer knows it */
-    enum { STAGE_LOAD, STAGE_WALK, STAGE_REMOVE, STAGE_END } stage;
+    struct past shared;
+    struct stamp shared_room[PAST_MOST];
+    bool absorbs;
+    int64_t recent;       /* a new file that was not written since is taken to be closed */
+    bool revised;         /* all replicas have WIRE_FEATURE_OMISSION */
+    uint32_t copy_flag;   /* FS_NAME_COPY, if the peer knows it */
+    struct arena scratch; /* of one run of a step */
+    enum { STAGE_LOAD, STAGE_WALK, STAGE_REMOVE, STAGE_UNMARK, STAGE_END } stage;
     struct frame *frames;
     uint32_t depth, room;
-    uint32_t next_old; /* STAGE_REMOVE: index of an old name */
-    bool removed;      /* something, in this pass over them */
+    uint32_t next_old;     /* STAGE_REMOVE: index of an old name */
+    uint32_t next_outcome; /* STAGE_UNMARK */
+    bool removed;          /* something, in this pass over them */
     struct hash_table outcomes;
     struct effects effects;
 };
@@ -257,12 +273,29 @@ static struct fs_op rename_op(uint64_t dir, struct bytes name, uint64_t to, stru
                           .flags = FS_RENAME_NOREPLACE};
 }
 
+/* SV2, also if the file is changed before the operation arrives. */
+static void only_if_unchanged(const struct salvage *v, struct fs_op *op, int64_t ctime)
+{
+    op->flags |= v->revised ? FS_NAME_UNCHANGED : 0;
+    op->offset = v->revised ? (uint64_t)ctime : 0;
+}
+
+/* SV4 */
+static void list_kept(struct salvage *v, uint64_t dir, struct bytes name, uint64_t ino)
+{
+    if (v->revised)
+        script_do(v->script, SIDE_THEIRS,
+                  kept_notice_encode(&(struct kept_notice){dir, ino, name}, &v->scratch));
+}
+
 /* Where one of this replica's files goes at the peer. */
 struct spot {
     uint64_t dir;
     struct name name;
     uint64_t found; /* the file is there already, with this number */
     bool replaces, conflicts;
+    bool returns;  /* the peer has removed it: SV4 */
+    int64_t ctime; /* of the file that it replaces */
 };
 
 /* The peer's file has lost this name here. It steps aside until its own turn comes. */
@@ -307,6 +340,7 @@ static struct spot find_spot(struct salvage *v, uint64_t dir, const struct item 
             return spot;
         }
         spot.replaces = attempt == 1 && may_replace(v, &item->mine, &there);
+        spot.ctime = there.ctime;
         if (spot.replaces)
             note_edit(v, &there);
         if (spot.replaces || (attempt == 1 && park(v, &spot, &there)))
@@ -320,8 +354,10 @@ static enum err rename_to(struct salvage *v, uint64_t dir, struct bytes name,
                           const struct spot *spot)
 {
     struct fs_op op = rename_op(dir, name, spot->dir, bytes_of(&spot->name));
-    if (spot->replaces)
+    if (spot->replaces) {
         op.flags = 0;
+        only_if_unchanged(v, &op, spot->ctime);
+    }
     if (spot->conflicts) {
         op.flags |= v->copy_flag;
         v->effects.conflict = spot->name;
@@ -331,21 +367,27 @@ static enum err rename_to(struct salvage *v, uint64_t dir, struct bytes name,
 
 /* --- directories --- */
 
-/* Directories with one name merge. */
+/* Directories with one name merge. A new one has no permissions until it has got its attributes, so
+ * a repeated salvage can tell. */
+static uint64_t put_directory(struct salvage *v, const struct spot *spot,
+                              const struct fs_attr *mine)
+{
+    const struct fs_op op = {.code = FS_MKDIR,
+                             .ino = spot->dir,
+                             .name = bytes_of(&spot->name),
+                             .flags = spot->conflicts ? v->copy_flag : 0};
+    const struct item made = {.mine = *mine,
+                              .theirs = spot->found ? stat_at(v, SIDE_THEIRS, spot->found)
+                                                    : script_do(v->script, SIDE_THEIRS, op).attr};
+    if (!spot->found || (!(made.theirs.mode & 0777) && !made.theirs.uid))
+        merge_attributes(v, &made);
+    return made.theirs.ino;
+}
+
 static uint64_t make_directory(struct salvage *v, uint64_t parent, const struct item *item)
 {
     const struct spot spot = find_spot(v, parent, item, false);
-    const struct fs_op op = {.code = FS_MKDIR,
-                             .ino = parent,
-                             .name = bytes_of(&spot.name),
-                             .mode = 0700,
-                             .flags = spot.conflicts ? v->copy_flag : 0};
-    if (spot.found)
-        return spot.found;
-    const struct item made = {.mine = item->mine,
-                              .theirs = script_do(v->script, SIDE_THEIRS, op).attr};
-    merge_attributes(v, &made);
-    return made.theirs.ino;
+    return put_directory(v, &spot, &item->mine);
 }
 
 /* The peer's directory for the entries that are being visited. Those that it has removed are made
@@ -365,6 +407,20 @@ static uint64_t their_directory(struct salvage *v)
 }
 
 /* --- new names and new contents --- */
+
+/* In the root, where the next salvage finds what an interrupted one has left. */
+static struct name draft_name(const struct salvage *v)
+{
+    char name[40];
+    (void)snprintf(name, sizeof name, DRAFT_PREFIX "%u", v->l->group.net->self);
+    return name_of(bytes_from(name));
+}
+
+static bool is_draft(uint64_t dir, struct bytes name)
+{
+    return dir == FS_ROOT_INO && name.len > strlen(DRAFT_PREFIX) &&
+           memcmp(name.data, DRAFT_PREFIX, strlen(DRAFT_PREFIX)) == 0;
+}
 
 /* A new name for the peer's inode `ino`, or (0) a new file, under a temporary name: SV3. */
 static struct fs_attr make_draft(struct salvage *v, const struct spot *draft,
@@ -390,13 +446,35 @@ static struct fs_attr make_draft(struct salvage *v, const struct spot *draft,
     return script_do(v->script, SIDE_THEIRS, op).attr;
 }
 
+/* ZERO: the contents were never changed. */
+static struct stamp head_of(struct salvage *v, enum side side, uint64_t ino)
+{
+    const struct value head = get_xattr(v, side, ino, bytes_from(HEAD_ATTRIBUTE));
+    struct cursor c = cursor_over(head.bytes.data, head.bytes.len);
+    uint64_t time = get_u64(&c);
+    return (struct stamp){time, get_u32(&c)};
+}
+
+/* SV6. A notice leaves a trace for good, so there is none for a file that can only become stale. */
+static void reroute(struct salvage *v, const struct fs_attr *mine, uint64_t copy, bool replaces)
+{
+    if (!v->revised || !v->base || type_of(mine) != FS_REG || mine->ino == copy ||
+        (mine->ctime < v->recent && !stat_at(v, SIDE_BASE, mine->ino).ino))
+        return;
+    struct reroute_notice notice = {mine->ino, copy, head_of(v, SIDE_MINE, mine->ino),
+                                    v->shared.floor + 1, replaces};
+    for (uint32_t i = 0; i < v->shared.count; i++)
+        if (v->shared.last[i].node == notice.head.node)
+            notice.unshared = v->shared.last[i].time + 1;
+    if (notice.head.time)
+        script_do(v->script, SIDE_THEIRS, reroute_notice_encode(&notice, &v->scratch));
+}
+
 /* Returns the inode that has the name. `ino`: as for make_draft. */
 static uint64_t put_file(struct salvage *v, const struct spot *spot, const struct fs_attr *mine,
                          uint64_t ino)
 {
-    char name[40];
-    (void)snprintf(name, sizeof name, ".pactfs-salvage-node%u", v->l->group.net->self);
-    const struct spot draft = {.dir = spot->dir, .name = name_of(bytes_from(name))};
+    const struct spot draft = {.dir = FS_ROOT_INO, .name = draft_name(v)};
     struct item copy = {.mine = *mine, .theirs = make_draft(v, &draft, mine, ino)};
     if (!ino && type_of(mine) == FS_REG && mine->size) {
         const struct fs_op size = {
@@ -404,16 +482,42 @@ static uint64_t put_file(struct salvage *v, const struct spot *spot, const struc
         script_copy(v->script, mine, copy.theirs.ino);
         copy.theirs = script_do(v->script, SIDE_THEIRS, size).attr;
     }
-    if (!ino)
+    if (!ino) {
         merge_attributes(v, &copy);
-    script_fail(v->script, rename_to(v, spot->dir, bytes_from(name), spot));
+        reroute(v, mine, copy.theirs.ino, spot->replaces);
+    }
+    if (spot->returns) /* first, because a repeated salvage skips a file that has its name */
+        list_kept(v, spot->dir, bytes_of(&spot->name), copy.theirs.ino);
+    script_fail(v->script, rename_to(v, draft.dir, bytes_of(&draft.name), spot));
     return copy.theirs.ino;
+}
+
+/* The base's file with this name in the directory that is being visited, or 0. */
+static uint64_t former_file(struct salvage *v, struct bytes name)
+{
+    const struct frame *top = &v->frames[v->depth - 1];
+    const struct fs_op op = {.code = FS_LOOKUP, .ino = top->attr.ino, .name = name};
+    struct fs_result result = {0};
+    if (!top->all_new)
+        script_try(v->script, SIDE_BASE, op, &result);
+    return result.attr.ino;
+}
+
+/* SV4: has the peer removed this file, or the one that it was saved over? */
+static bool was_removed(struct salvage *v, const struct item *item, const struct spot *spot)
+{
+    uint64_t former = item->base.ino ? item->base.ino : former_file(v, item->name);
+    return former && !spot->conflicts && !spot->replaces && !spot->found &&
+           !outcome_of(v, former).edited && !stat_at(v, SIDE_THEIRS, former).ino;
 }
 
 /* SV1. Further names of the file become links to the first copy. */
 static void copy_file(struct salvage *v, const struct item *item)
 {
-    const struct spot spot = find_spot(v, their_directory(v), item, false);
+    struct spot spot = find_spot(v, their_directory(v), item, false);
+    spot.returns = was_removed(v, item, &spot);
+    if (spot.found)
+        reroute(v, &item->mine, spot.found, false);
     v->effects.copy = spot.found
                           ? spot.found
                           : put_file(v, &spot, &item->mine, outcome_of(v, item->mine.ino).copy);
@@ -440,10 +544,8 @@ static void move_or_link(struct salvage *v, const struct item *item)
 /* Appended bytes are kept together with whatever the peer has written. */
 static bool append(struct salvage *v, const struct item *item)
 {
-    const uint64_t words[] = {v->l->group.net->self, v->since, item->mine.ino, item->mine.size,
-                              (uint64_t)item->mine.mtime};
+    const uint64_t words[] = {v->l->group.net->self, item->mine.ino, (uint64_t)item->base.ctime};
     return item->change == BASE_APPENDED && item->mine.size > item->base.size &&
-           item->mine.size - item->base.size <= FS_IO_MAX &&
            script_append(v->script, &item->mine, item->base.size,
                          checksum64(words, sizeof words, 0));
 }
@@ -459,14 +561,18 @@ static void merge_in_place(struct salvage *v, const struct item *item)
     merge_attributes(v, item);
 }
 
+static bool is_written(const struct item *item)
+{
+    return !item->base.ino || item->change >= BASE_APPENDED || item->mine.size != item->base.size;
+}
+
 static void merge_file(struct salvage *v, const struct item *item)
 {
-    bool written =
-        !item->base.ino || item->change >= BASE_APPENDED || item->mine.size != item->base.size;
+    bool written = is_written(item);
     if (!item->theirs.ino && !written && item->placed)
         return; /* the peer has removed it, and only attributes have changed here */
-    if (item->theirs.ino && (!written || has_same_contents(v, &item->mine, &item->theirs) ||
-                             (item->base.ino && append(v, item))))
+    if (item->theirs.ino && (!written || (item->base.ino && append(v, item)) ||
+                             has_same_contents(v, &item->mine, &item->theirs)))
         merge_in_place(v, item);
     else
         copy_file(v, item);
@@ -479,6 +585,135 @@ static uint64_t merge_directory(struct salvage *v, const struct item *item)
         return item->placed ? 0 : make_directory(v, their_directory(v), item);
     merge_in_place(v, item);
     return item->theirs.ino;
+}
+
+/* --- files that belong together: SV5 --- */
+
+static struct bytes set_mark(struct salvage *v)
+{
+    char *name = arena_alloc(&v->scratch, 40);
+    (void)snprintf(name, 40, "user.pactfs.salvage-node%u", v->l->group.net->self);
+    return bytes_from(name);
+}
+
+/* Has an update that the clock lacks changed the set? False also if the directory is none. */
+static bool set_has_changed(struct salvage *v, enum side side, uint64_t dir,
+                            const struct past *clock)
+{
+    return !past_has(clock, head_of(v, side, dir));
+}
+
+/* A set that only this replica has changed is merged file by file. It is marked meanwhile, so that
+ * a repeated salvage does not take its own changes for the peer's. Sets frame->theirs if the set
+ * becomes a copy, and returns the directory that it has marked, or 0. */
+static uint64_t enter_set(struct salvage *v, const struct item *item, struct frame *frame)
+{
+    uint64_t parent = their_directory(v), theirs = item->theirs.ino;
+    if (!theirs) {
+        const struct fs_attr there = look_up(v, parent, item->name);
+        theirs = type_of(&there) == FS_DIR ? there.ino : 0;
+    }
+    bool resumes = theirs && get_xattr(v, SIDE_THEIRS, theirs, set_mark(v)).err == OK;
+    struct spot spot = {.dir = parent, .name = name_of(item->name)};
+    if (theirs && !resumes &&
+        set_has_changed(v, SIDE_THEIRS, theirs, journal_past(v->l->journal))) {
+        spot.name = conflict_name(v, item->name, &item->mine, 1);
+        spot.conflicts = true;
+        spot.found = look_up(v, parent, bytes_of(&spot.name)).ino;
+        frame->theirs = put_directory(v, &spot, &item->mine);
+        frame->is_copy = true;
+        v->effects.conflict = spot.name;
+        return 0;
+    }
+    frame->is_copy = item->base.ino && !item->theirs.ino; /* the peer has removed all of it */
+    if (!theirs)
+        theirs = frame->theirs = make_directory(v, parent, item);
+    if (frame->is_copy)
+        list_kept(v, parent, item->name, theirs);
+    script_do(v->script, SIDE_THEIRS,
+              (struct fs_op){.code = FS_SETXATTR, .ino = theirs, .name = set_mark(v)});
+    return theirs;
+}
+
+static struct name name_with(struct bytes stem, const char *end)
+{
+    struct name name = name_of(stem);
+    INVARIANT(stem.len + strlen(end) <= FS_NAME_MAX);
+    memcpy(name.data + name.len, end, strlen(end));
+    name.len += strlen(end);
+    return name;
+}
+
+static const char *const member_ends[MEMBERS] = {"", "-journal", "-wal"};
+
+/* An SQLite database and its journals. */
+struct database {
+    struct bytes name;
+    struct fs_attr mine[MEMBERS], theirs[MEMBERS];
+};
+
+static bool find_database(struct salvage *v, uint64_t dir, struct database *d)
+{
+    bool has_journal = false;
+    for (uint32_t i = 0; i < MEMBERS; i++) {
+        const struct name name = name_with(d->name, member_ends[i]);
+        const struct fs_op op = {
+            .code = FS_LOOKUP, .ino = v->frames[v->depth - 1].attr.ino, .name = bytes_of(&name)};
+        struct fs_result mine;
+        script_try(v->script, SIDE_MINE, op, &mine);
+        d->mine[i] = type_of(&mine.attr) == FS_REG ? mine.attr : (struct fs_attr){0};
+        d->theirs[i] = look_up(v, dir, op.name);
+        has_journal |= i && (d->mine[i].ino || d->theirs[i].ino);
+    }
+    return d->mine[0].ino && has_journal;
+}
+
+static bool database_has_changed(struct salvage *v, const struct database *d)
+{
+    bool changed = false;
+    for (uint32_t i = 0; i < MEMBERS && !changed; i++)
+        changed = d->theirs[i].ino && !is_unchanged(v, &d->theirs[i]) &&
+                  !has_same_contents(v, &d->mine[i], &d->theirs[i]);
+    return changed;
+}
+
+static void copy_database(struct salvage *v, uint64_t dir, const struct database *d)
+{
+    struct fs_attr latest = d->mine[0];
+    for (uint32_t i = 1; i < MEMBERS; i++)
+        latest.mtime = d->mine[i].mtime > latest.mtime ? d->mine[i].mtime : latest.mtime;
+    struct name copy;
+    for (uint32_t attempt = 1;; attempt++) {
+        copy = conflict_name(v, d->name, &latest, attempt);
+        const struct fs_attr there = look_up(v, dir, bytes_of(&copy));
+        if (!there.ino || has_same_contents(v, &d->mine[0], &there))
+            break;
+    }
+    for (uint32_t i = 0; i < MEMBERS; i++) {
+        struct spot spot = {.dir = dir, .name = name_with(bytes_of(&copy), member_ends[i])};
+        const struct fs_attr there = look_up(v, dir, bytes_of(&spot.name));
+        spot.conflicts = i == 0;
+        spot.replaces = there.ino; /* by an interrupted salvage, before further changes here */
+        spot.ctime = there.ctime;
+        if (d->mine[i].ino && !has_same_contents(v, &d->mine[i], &there))
+            put_file(v, &spot, &d->mine[i], 0);
+    }
+}
+
+/* False: the file is merged by itself. */
+static bool merge_database(struct salvage *v, const struct item *item)
+{
+    struct database d = {.name = {item->name.data, item->name.len - set_journal_end(item->name)}};
+    if (type_of(&item->mine) != FS_REG || d.name.len > DATABASE_NAME_MAX || !is_written(item))
+        return false;
+    uint64_t dir = their_directory(v);
+    if (!find_database(v, dir, &d))
+        return false;
+    bool removed = !d.theirs[0].ino && stat_at(v, SIDE_BASE, d.mine[0].ino).ino;
+    if (!removed && !database_has_changed(v, &d))
+        return false;
+    copy_database(v, dir, &d);
+    return true;
 }
 
 /* --- the steps --- */
@@ -513,35 +748,59 @@ static void push(struct salvage *v, const struct frame *frame)
     v->frames[v->depth++].cookie = DIR_COOKIE_UP;
 }
 
-static void visit(struct salvage *v, const struct fs_entry *entry)
+static bool differs_from_base(const struct item *item)
 {
-    struct frame *top = &v->frames[v->depth - 1];
-    struct item item = {.name = entry->name, .mine = entry->attr, .change = BASE_REWRITTEN};
-    uint64_t theirs = 0;
-    if (!top->all_new) {
-        item.change = base_change_of(v->base, item.mine.ino);
-        item.placed = base_has_entry(v->base, top->attr.ino, entry);
-    }
-    if (item.change != BASE_UNCHANGED || !item.placed) {
-        if (!top->all_new)
-            item.base = stat_at(v, SIDE_BASE, item.mine.ino);
-        item.theirs = stat_at(v, SIDE_THEIRS, item.mine.ino);
-        if (type_of(&item.mine) == FS_DIR)
-            theirs = merge_directory(v, &item);
-        else
-            merge_file(v, &item);
-    }
+    return item->change != BASE_UNCHANGED || !item->placed;
+}
+
+static void visit_directory(struct salvage *v, const struct item *item, bool is_set)
+{
+    const struct frame *top = &v->frames[v->depth - 1];
+    struct frame frame = {.attr = item->mine,
+                          .name = name_of(item->name),
+                          .is_copy = top->is_copy,
+                          .in_set = top->in_set || is_set};
+    uint64_t marked = is_set ? enter_set(v, item, &frame) : 0;
+    if (!frame.theirs && (differs_from_base(item) || is_set))
+        frame.theirs = frame.is_copy && is_set ? marked : merge_directory(v, item);
     if (!script_ok(v->script))
         return;
-    take_effects(v, &item);
-    top->cookie = entry->cookie;
+    take_effects(v, item);
+    if (marked)
+        outcome_add(v, item->mine.ino)->marked = marked;
+    if (frame.is_copy)
+        outcome_add(v, item->mine.ino)->spared = true;
     /* A directory that was moved here and removed there stays whole. */
-    bool all_new = top->all_new || (item.base.ino && !item.placed && !item.theirs.ino);
-    if (type_of(&item.mine) == FS_DIR)
-        push(v, &(struct frame){.attr = item.mine,
-                                .name = name_of(item.name),
-                                .theirs = theirs,
-                                .all_new = all_new});
+    frame.all_new =
+        top->all_new || frame.is_copy || (item->base.ino && !item->placed && !item->theirs.ino);
+    push(v, &frame);
+}
+
+static void visit(struct salvage *v, const struct fs_entry *entry)
+{
+    uint32_t level = v->depth - 1;
+    const struct frame top = v->frames[level];
+    struct item item = {.name = entry->name, .mine = entry->attr, .change = BASE_REWRITTEN};
+    bool is_dir = type_of(&item.mine) == FS_DIR;
+    bool is_set = is_dir && v->revised && v->base && !top.in_set &&
+                  set_has_changed(v, SIDE_MINE, item.mine.ino, &v->shared);
+    if (!top.all_new) {
+        item.change = base_change_of(v->base, item.mine.ino);
+        item.placed = base_has_entry(v->base, top.attr.ino, entry);
+    }
+    if ((differs_from_base(&item) || is_set) && !top.all_new)
+        item.base = stat_at(v, SIDE_BASE, item.mine.ino);
+    if ((differs_from_base(&item) || is_set) && !top.is_copy)
+        item.theirs = stat_at(v, SIDE_THEIRS, item.mine.ino);
+    if (is_dir)
+        visit_directory(v, &item, is_set);
+    else if (differs_from_base(&item) && (top.all_new || !merge_database(v, &item)))
+        merge_file(v, &item);
+    if (!script_ok(v->script))
+        return;
+    if (!is_dir)
+        take_effects(v, &item);
+    v->frames[level].cookie = entry->cookie;
 }
 
 static void walk(struct salvage *v)
@@ -553,26 +812,56 @@ static void walk(struct salvage *v)
                                .length = 1,
                                .flags = FS_READDIR_PLUS};
     const struct fs_result next = script_do(v->script, SIDE_MINE, list);
-    if (next.entry_count)
+    if (next.entry_count && is_draft(top->attr.ino, next.entries->name))
+        v->frames[0].cookie = next.entries->cookie;
+    else if (next.entry_count)
         visit(v, next.entries);
     else if (script_ok(v->script) && --v->depth == 0)
         v->stage = v->base ? STAGE_REMOVE : STAGE_END;
 }
 
+/* SV5: is the directory, which may have been removed here, in a set that has become a copy? */
+static bool is_spared(const struct salvage *v, uint64_t dir)
+{
+    for (uint32_t i = 0; i < DEPTH_MAX && !outcome_of(v, dir).spared; i++) {
+        const struct old_name *old = base_old_names(v->base, dir);
+        if (!old)
+            return false;
+        dir = old->dir;
+    }
+    return true;
+}
+
 /* SV2. False: it is a directory that is not empty yet. */
 static bool remove_name(struct salvage *v, const struct old_name *old)
 {
+    if (is_spared(v, old->dir))
+        return true;
     const struct fs_attr theirs = look_up(v, old->dir, old->name);
     struct fs_op op = {.code = FS_UNLINK, .ino = old->dir, .name = old->name};
-    if (theirs.ino != old->ino)
+    if (!theirs.ino)
         return true;
-    bool needed = stat_at(v, SIDE_MINE, old->ino).ino && !outcome_of(v, old->ino).copy;
-    if (type_of(&theirs) == FS_DIR)
+    bool exists = stat_at(v, SIDE_MINE, old->ino).ino;
+    bool needed = exists && !outcome_of(v, old->ino).copy;
+    if (type_of(&theirs) == FS_DIR) {
         op.code = FS_RMDIR;
-    if (op.code == FS_RMDIR ? needed : (needed && theirs.nlink < 2) || !is_unchanged(v, &theirs))
+        if (needed || theirs.ino != old->ino)
+            return true;
+    } else if (theirs.ino != old->ino || !is_unchanged(v, &theirs)) {
+        const struct fs_op here = {.code = FS_LOOKUP, .ino = old->dir, .name = old->name};
+        if (!exists && script_try(v->script, SIDE_MINE, here, NULL) != OK)
+            list_kept(v, old->dir, old->name, theirs.ino);
         return true;
+    } else if (needed && theirs.nlink < 2) {
+        return true;
+    } else {
+        only_if_unchanged(v, &op, theirs.ctime);
+    }
     note_edit(v, &theirs);
-    return script_try(v->script, SIDE_THEIRS, op, NULL) != ERR_NOTEMPTY;
+    enum err err = script_try(v->script, SIDE_THEIRS, op, NULL);
+    if (err == ERR_EXIST && op.code == FS_UNLINK)
+        list_kept(v, old->dir, old->name, theirs.ino);
+    return err != ERR_NOTEMPTY;
 }
 
 /* In passes, until no more directories become empty. */
@@ -580,7 +869,7 @@ static void remove_next(struct salvage *v)
 {
     struct old_name *old = base_old_name_at(v->base, v->next_old);
     if (!old) {
-        v->stage = v->removed ? STAGE_REMOVE : STAGE_END;
+        v->stage = v->removed ? STAGE_REMOVE : STAGE_UNMARK;
         v->next_old = 0;
         v->removed = false;
         return;
@@ -592,6 +881,38 @@ static void remove_next(struct salvage *v)
     v->removed |= done && !old->done;
     old->done = done;
     v->next_old++;
+}
+
+static void unmark_next(struct salvage *v)
+{
+    const struct outcome *outcomes = v->outcomes.entries;
+    while (v->next_outcome < v->outcomes.count && !outcomes[v->next_outcome].marked)
+        v->next_outcome++;
+    if (v->next_outcome == v->outcomes.count) {
+        v->stage = STAGE_END;
+        return;
+    }
+    const struct fs_op op = {
+        .code = FS_REMOVEXATTR, .ino = outcomes[v->next_outcome].marked, .name = set_mark(v)};
+    script_try(v->script, SIDE_THEIRS, op, NULL);
+    v->next_outcome += script_ok(v->script);
+}
+
+static void finish(struct salvage *v)
+{
+    const struct past *past = journal_past(v->l->journal);
+    size_t room = PAST_BYTES(past->count);
+    struct cursor c = cursor_over(arena_alloc(&v->scratch, room), room);
+    const struct merge_notice notice = {{c.at, room}};
+    const struct name draft = draft_name(v);
+    put_past(&c, past);
+    script_try(v->script, SIDE_THEIRS,
+               (struct fs_op){.code = FS_UNLINK, .ino = FS_ROOT_INO, .name = bytes_of(&draft)},
+               NULL);
+    if (v->absorbs && !past_covers(&v->shared, past))
+        script_do(v->script, SIDE_THEIRS, merge_notice_encode(&notice));
+    /* The peer still accepts changes, so it is not being rebuilt itself: RB3 of rebuild.h. */
+    script_do(v->script, SIDE_THEIRS, (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO});
 }
 
 static void load(struct salvage *v)
@@ -613,6 +934,7 @@ static bool step(void *ctx)
 {
     struct salvage *v = ctx;
     v->effects = (struct effects){0};
+    arena_reset(&v->scratch);
     switch (v->stage) {
     case STAGE_LOAD:
         load(v);
@@ -623,22 +945,34 @@ static bool step(void *ctx)
     case STAGE_REMOVE:
         remove_next(v);
         return false;
+    case STAGE_UNMARK:
+        unmark_next(v);
+        return false;
     default:
-        /* The peer still accepts changes, so it is not being rebuilt itself: RB3 of rebuild.h. */
-        script_do(v->script, SIDE_THEIRS, (struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO});
+        finish(v);
         return true;
     }
 }
 
-struct salvage *salvage_new(struct lazy *l, uint32_t peer, const uint64_t *since)
+struct salvage *salvage_new(const struct salvage_options *options)
 {
+    struct lazy *l = options->l;
     struct salvage *v = zalloc(sizeof *v);
     v->l = l;
-    v->since = since ? *since : 0;
+    v->absorbs = options->absorbs;
+    v->recent = (int64_t)l->env->ops->wall_ns(l->env) - RECENT_NS;
+    v->revised = options->absorbs || l->retention.allowed;
     v->copy_flag = gossip_has_old_peer(l) ? 0 : FS_NAME_COPY;
-    v->base = since ? base_new(l->journal, l->store, *since) : NULL;
-    v->script = script_new(
-        &(struct script_options){.l = l, .peer = peer, .base = v->base, .step = step, .ctx = v});
+    v->shared.last = v->shared_room;
+    arena_init(&v->scratch);
+    if (options->shared) {
+        past_copy(&v->shared, options->shared);
+        v->base = base_new(l->journal, l->store, &v->shared);
+    }
+    if (v->absorbs && past_covers(&v->shared, journal_past(l->journal)))
+        v->stage = STAGE_END;
+    v->script = script_new(&(struct script_options){
+        .l = l, .peer = options->peer, .base = v->base, .step = step, .ctx = v});
     return v;
 }
 
@@ -649,6 +983,7 @@ void salvage_free(struct salvage *salvage)
     script_free(salvage->script);
     base_free(salvage->base);
     hash_free(&salvage->outcomes);
+    arena_free(&salvage->scratch);
     free(salvage->frames);
     free(salvage);
 }

@@ -13,17 +13,32 @@
  *   SV2  A file there is replaced or removed only if it is unchanged since the base.
  *   SV3  A copy gets its name when it is complete. An interrupted salvage can be repeated, and
  *        skips the files that have arrived.
+ *   SV4  A file that one side has removed and the other has changed stays, and is listed.
+ *   SV5  Of files that belong together and that both sides have changed, the other replica's stay
+ *        as they are, and all of this replica's become conflict copies.
+ *   SV6  A program that has written a file here and holds it open goes on with the copy, or gets
+ *        STALE. It never writes the other side's version.
+ *
+ * SV4 to SV6 need WIRE_FEATURE_OMISSION on all replicas, and so does SV2 for a file that is changed
+ * there during the salvage.
  */
 #ifndef PACTFS_REPLICA_GOSSIP_SALVAGE_H
 #define PACTFS_REPLICA_GOSSIP_SALVAGE_H
 
+#include "core/base/past.h"
 #include "core/replica/gossip/rebuild/script.h"
 
 struct salvage;
 
-/* Begins at once; never NULL. `since`: the base is the tree without the updates after that time;
- * NULL: there is no base. The journal is settled, and the tree stays as it is until the end. */
-struct salvage *salvage_new(struct lazy *l, uint32_t peer, const uint64_t *since);
+struct salvage_options {
+    struct lazy *l;
+    uint32_t peer;
+    const struct past *shared; /* the updates that the peer has; copied. NULL: there is no base */
+    bool absorbs;              /* in the end the peer absorbs the others (omitted.h) */
+};
+
+/* Begins at once; never NULL. The journal is settled, and the tree stays as it is until the end. */
+struct salvage *salvage_new(const struct salvage_options *options);
 void salvage_free(struct salvage *salvage);
 struct script *salvage_script(const struct salvage *salvage);
 

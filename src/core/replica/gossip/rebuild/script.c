@@ -8,6 +8,7 @@
 
 #include "core/base/grow.h"
 #include "core/replica/gossip/gossip.h"
+#include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/rebuild/base.h"
 
 #define STEPS_PER_TURN 256u
@@ -108,6 +109,8 @@ static enum err apply_here(struct work *work)
         return base_load(s->options.base, &request->ws, &request->result);
     if (s->local_side == SIDE_BASE)
         return base_read(s->options.base, &request->ws, &request->op, &request->result);
+    if (asks_head(&request->op))
+        return tell_head(&request->ws, request->op.ino, &request->result);
     return fs_apply(&request->ws, replica_volume(work->l->replica), &request->op, &request->result);
 }
 
@@ -264,6 +267,7 @@ struct fs_result script_do(struct script *s, enum side side, struct fs_op op)
 struct files {
     const struct fs_attr *mine;
     uint64_t theirs;
+    uint64_t from, identity; /* script_append */
 };
 
 /* `piece` handles data at *offset or behind it and advances that; false ends the loop. */
@@ -324,7 +328,7 @@ static bool compare_piece(struct script *s, const struct files *files, uint64_t 
 
 bool script_same(struct script *s, const struct fs_attr *mine, uint64_t theirs)
 {
-    return loop(s, &(struct files){mine, theirs}, compare_piece);
+    return loop(s, &(struct files){.mine = mine, .theirs = theirs}, compare_piece);
 }
 
 static bool copy_piece(struct script *s, const struct files *files, uint64_t *offset)
@@ -341,17 +345,39 @@ static bool copy_piece(struct script *s, const struct files *files, uint64_t *of
 
 void script_copy(struct script *s, const struct fs_attr *mine, uint64_t theirs)
 {
-    loop(s, &(struct files){mine, theirs}, copy_piece);
+    loop(s, &(struct files){.mine = mine, .theirs = theirs}, copy_piece);
+}
+
+/* Others may append between two pieces, so a piece ends with a line if it can. */
+static size_t whole_lines(const uint8_t *data, size_t length)
+{
+    for (size_t end = length; end > 0; end--)
+        if (data[end - 1] == '\n')
+            return end;
+    return length;
+}
+
+/* A repeated piece gets its first answer, whose length says where the next one begins. */
+static bool append_piece(struct script *s, const struct files *files, uint64_t *offset)
+{
+    uint64_t at = *offset > files->from ? *offset : files->from;
+    struct fs_op write = {.code = FS_WRITE, .ino = files->theirs, .flags = FS_WRITE_APPEND};
+    size_t length = script_do(s, SIDE_MINE, read_at(files->mine->ino, at, FS_IO_MAX)).length;
+    write.value.data = s->data[SIDE_MINE];
+    write.value.len =
+        at + length < files->mine->size ? whole_lines(write.value.data, length) : length;
+    const struct recorded *answer =
+        call(s, SIDE_THEIRS, &write, checksum64(&at, sizeof at, files->identity) | 1);
+    if (!answer || answer->err != OK || !answer->result.length)
+        return false;
+    *offset = at + answer->result.length;
+    return true;
 }
 
 bool script_append(struct script *s, const struct fs_attr *mine, uint64_t offset, uint64_t identity)
 {
-    struct fs_op write = {.code = FS_WRITE, .ino = mine->ino, .flags = FS_WRITE_APPEND};
-    INVARIANT(offset < mine->size && mine->size - offset <= FS_IO_MAX);
-    write.value.data = s->data[SIDE_MINE];
-    write.value.len = script_do(s, SIDE_MINE, read_at(mine->ino, offset, FS_IO_MAX)).length;
-    const struct recorded *answer = call(s, SIDE_THEIRS, &write, identity | 1);
-    return answer && answer->err == OK;
+    INVARIANT(offset < mine->size);
+    return loop(s, &(struct files){mine, mine->ino, offset, identity}, append_piece);
 }
 
 /* --- beginning and end --- */

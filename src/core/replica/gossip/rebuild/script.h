@@ -60,8 +60,8 @@ struct fs_result script_do(struct script *s, enum side side, struct fs_op op);
 bool script_same(struct script *s, const struct fs_attr *mine, uint64_t theirs);
 /* Writes the file's data, without its holes, into an empty file of the peer. */
 void script_copy(struct script *s, const struct fs_attr *mine, uint64_t theirs);
-/* Appends the file's bytes from `offset` on, at most FS_IO_MAX, to the peer's file with the same
- * number. Of all calls with the same `identity`, by any process, one takes effect. False: the peer
+/* Appends the file's bytes from `offset` on to the peer's file with the same number. Of all calls
+ * with the same `identity` and offset, by any process, each byte is appended once. False: the peer
  * has refused. */
 bool script_append(struct script *s, const struct fs_attr *mine, uint64_t offset,
                    uint64_t identity);

@@ -1,0 +1,402 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * absence_test.c: sites are apart for so long that updates are omitted (retention.h).
+ */
+#include "three_sites.h"
+
+#include "core/replica/gossip/omitted.h"
+#include "core/replica/open_version.h"
+
+#define SIZE  (UINT64_C(8) * MIB)
+#define PIECE (MIB / 2)
+
+static const struct lazy *lazy_at(const struct site *site)
+{
+    return OWNER(site->manager, struct lazy, face);
+}
+
+static bool has_omitted(const struct site *site)
+{
+    return journal_omitted(lazy_at(site)->journal)->clock.count > 0;
+}
+
+static void write_pieces(struct site *site, uint64_t ino, uint32_t count, uint64_t stride)
+{
+    memset(cell.data, 'x', PIECE);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct fs_op op = {
+            .code = FS_WRITE, .ino = ino, .offset = i * stride, .value = {cell.data, PIECE}};
+        assert_int_equal(ask(site, op), OK);
+    }
+}
+
+/* Writes more than the bound, and leaves nothing. */
+static void exceed(struct site *site)
+{
+    write_pieces(site, must(site, FS_MKNOD, FS_ROOT_INO, "churn"), 4, 0);
+    must(site, FS_UNLINK, FS_ROOT_INO, "churn");
+    rounds(SOON);
+    assert_true(has_omitted(site));
+}
+
+static void append(struct site *site, const char *text)
+{
+    const struct fs_op op = {.code = FS_WRITE,
+                             .ino = must(site, FS_LOOKUP, FS_ROOT_INO, "log"),
+                             .flags = FS_WRITE_APPEND,
+                             .value = bytes_from(text)};
+    assert_int_equal(ask(site, op), OK);
+}
+
+static void move(struct site *site, const char *from, const char *to)
+{
+    const struct fs_op op = {.code = FS_RENAME,
+                             .ino = FS_ROOT_INO,
+                             .name = bytes_from(from),
+                             .ino2 = FS_ROOT_INO,
+                             .name2 = bytes_from(to)};
+    assert_int_equal(ask(site, op), OK);
+}
+
+static bool is_listed(struct site *site, const char *start)
+{
+    assert_int_equal(ask(site, (struct fs_op){.code = FS_READDIR, .ino = FS_TOLD_INO}), OK);
+    for (uint32_t i = 0; i < cell.request.result.entry_count; i++) {
+        struct bytes name = cell.request.result.entries[i].name;
+        if (name.len >= strlen(start) && !memcmp(name.data, start, strlen(start)))
+            return true;
+    }
+    return false;
+}
+
+static bool needs_transfer(const struct site *site, const struct site *peer)
+{
+    struct rm_status status;
+    rm_status(site->manager, &status);
+    for (uint32_t i = 0; i < status.peer_count; i++)
+        if (status.peers[i].node == peer->node)
+            return status.peers[i].needs_transfer;
+    return false;
+}
+
+static void reunite(void)
+{
+    for (uint32_t i = 0; i < SITES; i++)
+        isolate(&cell.sites[i], false);
+    rounds(2 * LONG);
+    for (uint32_t i = 0; i < SITES; i++) {
+        assert_int_equal(journal_omitted(lazy_at(&cell.sites[i])->journal)->parts, 0);
+        assert_false(needs_transfer(&cell.sites[i], &cell.sites[(i + 1) % SITES]));
+        assert_int_equal(unsent(&cell.sites[i]), 0);
+    }
+}
+
+/* --- merging --- */
+
+enum { A_EXCEEDS = 1, C_EXCEEDS = 2 };
+
+/* The first files are so recent that they are still in all journals. */
+static void change_both_sides(enum contract_preset preset, uint32_t who)
+{
+    static const char *const names[] = {"both",   "gone",     "mine", "moved",
+                                        "needed", "unwanted", "used"};
+    begin(preset, SIZE);
+    put(a, "log", "0");
+    isolate(b, true);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        put(c, names[i], "old");
+    rounds(8);
+    isolate(b, false);
+    isolate(c, true);
+    rounds(SOON);
+    put(a, "both", "aaa");
+    put(a, "used", "aaa");
+    append(a, "a");
+    must(a, FS_UNLINK, FS_ROOT_INO, "gone");
+    must(a, FS_UNLINK, FS_ROOT_INO, "needed");
+    put(c, "both", "ccc");
+    put(c, "mine", "ccc");
+    put(c, "needed", "ccc");
+    put(c, "made", "ccc");
+    move(c, "moved", "there");
+    append(c, "c");
+    must(c, FS_UNLINK, FS_ROOT_INO, "unwanted");
+    must(c, FS_UNLINK, FS_ROOT_INO, "used");
+    if (who & A_EXCEEDS)
+        exceed(a);
+    if (who & C_EXCEEDS)
+        exceed(c);
+    append(c, "C");
+}
+
+static void assert_merged(void)
+{
+    all_have("both*=ccc both=aaa log=0acC made=ccc mine=ccc needed=ccc there=old used=aaa", 0);
+    assert_true(is_listed(b, "both.node3-") && is_listed(b, "needed") && is_listed(b, "used"));
+    assert_int_equal(cell.request.result.entry_count, 3);
+}
+
+static void changes_merge_whichever_side_has_exceeded_the_bound(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 6; i++) {
+        uint32_t who = 1 + i % 3;
+        change_both_sides(i < 3 ? PRESET_EDGE : PRESET_CALENDAR, who);
+        assert_int_equal(needs_transfer(a, c), (who & A_EXCEEDS) != 0);
+        assert_true(unsent(c) >= 10);
+        reunite();
+        assert_merged();
+        end();
+    }
+}
+
+static void crashes_of_either_side_lose_nothing(void **state)
+{
+    (void)state;
+    for (uint32_t delay = 0; delay < 10; delay++) {
+        change_both_sides(PRESET_EDGE, A_EXCEEDS | C_EXCEEDS);
+        isolate(c, false);
+        for (uint32_t crashes = 0; crashes < 4; crashes++) {
+            for (uint32_t i = 0; i < LONG * 100 && !rebuild_isolates(lazy_at(c)); i++)
+                sim_advance(cell.sim, 100000);
+            struct site *site = crashes == 1 ? &cell.sites[delay % 2] : c;
+            sim_advance(cell.sim, delay * delay * UINT64_C(500000));
+            kill_site(site);
+            sim_disk_crash(site->disk, delay);
+            start(site);
+        }
+        reunite();
+        assert_merged();
+        end();
+    }
+}
+
+static void three_lone_sites_merge(void **state)
+{
+    (void)state;
+    begin(PRESET_EDGE, SIZE);
+    put(a, "log", "");
+    rounds(SOON);
+    for (uint32_t i = 0; i < SITES; i++)
+        isolate(&cell.sites[i], true);
+    for (uint32_t i = 0; i < SITES; i++) {
+        const char name[] = {(char)('a' + i), 0};
+        put(&cell.sites[i], name, name);
+        append(&cell.sites[i], "+");
+        exceed(&cell.sites[i]);
+    }
+    reunite();
+    all_have("a=a b=b c=c log=+++", 0);
+    end();
+}
+
+/* The others have nothing new, so the site that has worked keeps its inodes. */
+static void idle_sites_yield_to_a_lone_writer(void **state)
+{
+    (void)state;
+    begin(PRESET_EDGE, SIZE);
+    isolate(c, true);
+    uint64_t ino = put(c, "made", "ccc");
+    exceed(c);
+    reunite();
+    assert_int_equal(must(a, FS_LOOKUP, FS_ROOT_INO, "made"), ino);
+    end();
+}
+
+/* LC1 of lazy.c lets a client switch replicas by that clock. */
+static void the_clock_covers_salvaged_changes_once_they_are_there(void **state)
+{
+    (void)state;
+    change_both_sides(PRESET_EDGE, A_EXCEEDS | C_EXCEEDS);
+    struct stamp room[PAST_MOST];
+    struct past seen = {.last = room};
+    past_copy(&seen, journal_past(lazy_at(c)->journal));
+    isolate(c, false);
+    isolate(b, true); /* so the floor cannot rise */
+    for (uint32_t i = 0; !past_covers(journal_past(lazy_at(a)->journal), &seen); i++) {
+        assert_true(i < LONG);
+        rounds(1);
+    }
+    assert_int_equal(by_name(a, FS_LOOKUP, FS_ROOT_INO, "made"), OK);
+    assert_int_equal(by_name(a, FS_LOOKUP, FS_ROOT_INO, "unwanted"), ERR_NOENT);
+    end();
+}
+
+/* SV6 */
+static void open_files_keep_their_version(void **state)
+{
+    static const char *const names[] = {"both", "mine", "made"};
+    struct open_version versions[3];
+    (void)state;
+    change_both_sides(PRESET_EDGE, A_EXCEEDS | C_EXCEEDS);
+    for (uint32_t i = 0; i < 3; i++) {
+        put(c, names[i], "ccc");
+        versions[i] = cell.request.result.version;
+    }
+    uint64_t unread = must(a, FS_LOOKUP, FS_ROOT_INO, "mine");
+    reunite();
+    const struct fs_op write = {
+        .code = FS_WRITE, .ino = unread, .offset = 2, .value = bytes_from("A")};
+    assert_int_equal(ask(a, write), OK);
+    rounds(SOON);
+    for (uint32_t i = 0; i < 3; i++) {
+        struct fs_op op = {.code = FS_WRITE, .value = bytes_from("C")};
+        open_version_show(&op, versions[i]);
+        assert_int_equal(ask(c, op), OK);
+    }
+    rounds(SOON);
+    all_have("both*=Ccc both=aaa log=0acC made=Ccc mine=CcA needed=ccc there=old used=aaa", 0);
+    end();
+}
+
+/* --- files that belong together --- */
+
+static void put_in(struct site *site, uint64_t dir, const char *name, const char *text)
+{
+    if (by_name(site, FS_LOOKUP, dir, name) != OK)
+        must(site, FS_MKNOD, dir, name);
+    const struct fs_op op = {
+        .code = FS_WRITE, .ino = cell.request.result.attr.ino, .value = bytes_from(text)};
+    assert_int_equal(ask(site, op), OK);
+}
+
+static uint64_t copy_in(uint64_t dir, const char *start)
+{
+    assert_int_equal(ask(a, (struct fs_op){.code = FS_READDIR, .ino = dir, .length = 32}), OK);
+    for (uint32_t i = 0; i < cell.request.result.entry_count; i++) {
+        const struct fs_entry *entry = &cell.request.result.entries[i];
+        if (entry->name.len > strlen(start) && !memcmp(entry->name.data, start, strlen(start)))
+            return entry->attr.ino;
+    }
+    return 0;
+}
+
+static void sets_and_databases_stay_whole(void **state)
+{
+    uint64_t projects[2], sets[2];
+    (void)state;
+    begin(PRESET_EDGE, SIZE);
+    uint64_t data = must(a, FS_MKDIR, FS_ROOT_INO, "data");
+    put_in(a, data, "db", "old");
+    for (uint32_t i = 0; i < 2; i++) {
+        projects[i] = must(a, FS_MKDIR, FS_ROOT_INO, i ? "alone" : "both");
+        sets[i] = must(a, FS_MKDIR, projects[i], ".git");
+        put_in(a, sets[i], "head", "old");
+        put_in(a, sets[i], "pack", "old");
+        put_in(a, sets[i], "same", "old");
+    }
+    rounds(SOON);
+    isolate(c, true);
+    put_in(a, sets[0], "head", "aaa");
+    put_in(a, data, "db", "aaa");
+    put_in(c, data, "db-wal", "ccc");
+    for (uint32_t i = 0; i < 2; i++) {
+        put_in(c, sets[i], "new", "ccc");
+        must(c, FS_UNLINK, sets[i], "pack");
+    }
+    exceed(a);
+    exceed(c);
+    reunite();
+    assert_string_equal(files_in(a, sets[0], 0), "head=aaa pack=old same=old");
+    assert_string_equal(files_in(a, copy_in(projects[0], ".git."), 0), "head=old new=ccc same=old");
+    assert_string_equal(files_in(a, sets[1], 0), "head=old new=ccc same=old");
+    assert_int_equal(copy_in(projects[1], ".git."), 0);
+    assert_int_equal(ask(a, (struct fs_op){.code = FS_LISTXATTR, .ino = sets[1]}), OK);
+    assert_int_equal(cell.request.result.value.len, 0);
+    assert_string_equal(files_in(a, data, 0), "db*=ccc db*=old db=aaa");
+    assert_true(is_listed(a, ".git.node3-") && is_listed(a, "db.node3-"));
+    end();
+}
+
+/* --- space --- */
+
+/* RT3 */
+static void an_older_release_is_waited_for(void **state)
+{
+    (void)state;
+    begin(PRESET_EDGE, SIZE);
+    isolate(c, true);
+    rounds(2);
+    for (uint32_t i = 0; i < 2; i++)
+        neighbour_find(OWNER(cell.sites[i].manager, struct lazy, face), c->node)->version =
+            wire_since(WIRE_FEATURE_OMISSION) - 1;
+    write_pieces(a, must(a, FS_MKNOD, FS_ROOT_INO, "churn"), 3, 0);
+    rounds(LONG);
+    assert_false(has_omitted(a) || has_omitted(b));
+    end();
+}
+
+static void space_returns_while_sites_are_away(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 4; i++) {
+        struct site *site = i % 2 ? c : a;
+        begin(i < 2 ? PRESET_EDGE : PRESET_CALENDAR, SIZE);
+        write_pieces(site, must(site, FS_MKNOD, FS_ROOT_INO, "large"), 11, PIECE);
+        rounds(SOON);
+        isolate(c, true);
+        for (uint32_t k = 0; k < 2; k++) {
+            must(site, FS_UNLINK, FS_ROOT_INO, "large");
+            write_pieces(site, must(site, FS_MKNOD, FS_ROOT_INO, "large"), 11, PIECE);
+        }
+        must(site, FS_UNLINK, FS_ROOT_INO, "large");
+        rounds(LONG);
+        assert_in_range(store_live_bytes(site->store), 0, MIB / 16);
+        end();
+    }
+}
+
+/* IM2 */
+static void short_lived_files_leave_no_images(void **state)
+{
+    uint64_t before = 0;
+    (void)state;
+    begin(PRESET_EDGE, SIZE);
+    isolate(c, true);
+    exceed(c);
+    for (uint32_t i = 0; i < 200; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "file%u", i);
+        put(c, name, "ccc");
+        must(c, FS_UNLINK, FS_ROOT_INO, name);
+        if (i % 100 == 99)
+            rounds(LONG);
+        before = i == 99 ? store_live_bytes(c->store) : before;
+    }
+    assert_in_range(store_live_bytes(c->store), 0, before + 2000);
+    end();
+}
+
+static void together_the_sides_may_exceed_the_size(void **state)
+{
+    (void)state;
+    begin(PRESET_EDGE, SIZE);
+    isolate(c, true);
+    write_pieces(a, must(a, FS_MKNOD, FS_ROOT_INO, "left"), 11, PIECE);
+    write_pieces(c, must(c, FS_MKNOD, FS_ROOT_INO, "right"), 11, PIECE);
+    reunite();
+    all_have("left=xxxxxxxxxxxxxxxx right=xxxxxxxxxxxxxxxx", 0);
+    must(b, FS_UNLINK, FS_ROOT_INO, "left");
+    put(b, "small", "bbb");
+    end();
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(changes_merge_whichever_side_has_exceeded_the_bound),
+        cmocka_unit_test(crashes_of_either_side_lose_nothing),
+        cmocka_unit_test(three_lone_sites_merge),
+        cmocka_unit_test(idle_sites_yield_to_a_lone_writer),
+        cmocka_unit_test(the_clock_covers_salvaged_changes_once_they_are_there),
+        cmocka_unit_test(open_files_keep_their_version),
+        cmocka_unit_test(an_older_release_is_waited_for),
+        cmocka_unit_test(sets_and_databases_stay_whole),
+        cmocka_unit_test(space_returns_while_sites_are_away),
+        cmocka_unit_test(short_lived_files_leave_no_images),
+        cmocka_unit_test(together_the_sides_may_exceed_the_size),
+    };
+    if (argc > 1)
+        cmocka_set_test_filter(argv[1]);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
