@@ -97,7 +97,7 @@ void the_later_gets_the_next_one(void **state)
             has(&w.replicas[i], "10", "Ben");
             has(&w.replicas[i], "11", "Carl");
             journal_status(w.replicas[i].journal, &status);
-            assert_true(status.fates[APART_ANEW] >= 2);
+            assert_true(w.replicas[i].earlier_anew + status.fates[APART_ANEW] >= 2);
         }
         assert_true(world_is_one(&w));
         world_end(&w);

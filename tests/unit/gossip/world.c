@@ -97,6 +97,10 @@ void replica_restart(struct replica *r)
                                       .at_hand = at_hand,
                                       .ctx = r};
     struct doing doing = {.r = r, .what = LOAD};
+    struct journal_status status = {0};
+    if (r->journal)
+        journal_status(r->journal, &status);
+    r->earlier_anew += status.fates[APART_ANEW];
     journal_free(r->journal);
     r->journal = journal_new(&options);
     assert_int_equal(carry_out(&doing), OK);
@@ -345,7 +349,7 @@ void replica_tell_in_vain(struct replica *from, struct replica *to)
 
 void replica_trim(struct replica *r, uint64_t floor)
 {
-    struct doing doing = {.r = r, .what = TRIM, .floor = {floor, UINT64_MAX}};
+    struct doing doing = {.r = r, .what = TRIM, .floor = {.time = floor, .committed = UINT64_MAX}};
     do
         assert_int_equal(carry_out(&doing), OK);
     while (r->result.again);

@@ -18,6 +18,7 @@ struct replica {
     uint32_t number; /* from 1 on */
     struct fixture volume;
     struct journal *journal;
+    uint64_t earlier_anew; /* fates[APART_ANEW] of the journals before its restarts */
     struct fs_result result;
     struct fixture backup;    /* no items: there is none */
     struct fixture *plain;    /* does the same by the file service alone; or NULL */
