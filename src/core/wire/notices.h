@@ -30,7 +30,7 @@ struct kept_notice {
     struct bytes name;
 };
 
-/* A salvage has copied a version of the file `from` into `to`. Programs that have it open follow. */
+/* A salvage has copied a version of the file `from` into `to`. Open files follow. */
 struct reroute_notice {
     uint64_t from, to;
     struct stamp head; /* the last update of that version */

@@ -49,7 +49,7 @@ bool client_expects(const struct cluster_client *client, enum err err)
     case ERR_NOSPC:
         return cluster_run(client->cluster)->result->fired[FAULT_DISK_FULL] > 0 ||
                client->cluster->options.size_bytes;
-    case ERR_EXIST: /* it was resent, and a state transfer has brought its effect but not its reply */
+    case ERR_EXIST: /* resent, after a state transfer has brought its effect but not its reply */
         return client->cluster->savers != NULL;
     case ERR_DQUOT:
     case ERR_XDEV:

@@ -126,7 +126,7 @@ static struct journal_floor ripe_floor(struct journal *j, const struct journal_f
     return ripe;
 }
 
-/* How many updates may go in one commit. If images are kept, their undo data is read, all at once. */
+/* How many updates may go in one commit. If images are kept, their undo data is read ahead. */
 static enum err choose(struct journal *j, struct workspace *ws, const struct journal_floor *floor,
                        uint32_t *count)
 {

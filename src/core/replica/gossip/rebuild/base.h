@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * base.h: the base of a three-way merge: this replica's tree before the updates that the
- * other side lacks. It is read from the undo log and the images (images.h), and holds inodes, names and attributes, but no file contents.
+ * other side lacks. It is read from the undo log and the images (images.h), and holds inodes,
+ * names and attributes, but no file contents.
  */
 #ifndef PACTFS_REPLICA_GOSSIP_BASE_H
 #define PACTFS_REPLICA_GOSSIP_BASE_H
@@ -30,7 +31,7 @@ static inline bool base_holds(uint8_t kind)
  * journal is settled, and neither it, the tree nor `shared` changes until base_free. */
 struct base *base_new(struct journal *j, struct store *store, const struct past *shared);
 void base_free(struct base *base);
-/* Reads one more update or image, as fs_apply, and writes nothing. result->end: the base is complete, and
+/* Reads an update or image, as fs_apply, and writes nothing. result->end: the base is complete, and
  * the functions below may be called. */
 enum err base_load(struct base *base, struct workspace *ws, struct fs_result *result);
 
