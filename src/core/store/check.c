@@ -88,7 +88,6 @@ void store_check(struct store *store)
     overlay_check(store->active);
     if (store->frozen)
         overlay_check(store->frozen);
-    for (uint32_t i = 1; i < store->segments.count; i++)
-        INVARIANT(store->segments.items[i - 1]->number < store->segments.items[i]->number); /* S1 */
+    segments_check(&store->segments);
     check_live(store);
 }

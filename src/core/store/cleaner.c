@@ -147,37 +147,37 @@ static void remove_file(struct store *store, struct segment *segment)
     snprintf(removal->dir, sizeof removal->dir, "%s/seg", store->path);
     removal->sync = any_guard(store);
     segments_remove(&store->segments, segment, store->env);
-    INVARIANT(store->doomed > 0);
-    store->doomed--;
     store->cleaner->removals++;
     store->counters.segments_cleaned++;
     store->env->ops->submit(store->env, &removal->job);
 }
 
+static bool awaits_checkpoint(const struct store *store, const struct segment *s)
+{
+    return s->state == SEGMENT_DOOMED && s->doomed_at > store->checkpoint.done_number;
+}
+
 void cleaner_segments_done(struct store *store)
 {
-    for (uint32_t i = store->segments.count; i > 0; i--) {
-        struct segment *s = store->segments.items[i - 1];
-        if (s->state == SEGMENT_DOOMED && s->doomed_at <= store->checkpoint.done_number &&
-            s->readers == 0 && !s->unsynced)
+    struct segment *s, *next;
+    TAILQ_FOREACH_SAFE(s, &store->segments.doomed, of_doomed, next)
+    {
+        if (!awaits_checkpoint(store, s) && s->readers == 0 && !s->unsynced)
             remove_file(store, s);
     }
 }
 
 static void doom(struct store *store, struct segment *segment)
 {
-    INVARIANT(segment->live == 0 && segment->state == SEGMENT_SEALED);
-    segment->state = SEGMENT_DOOMED;
+    segments_advance(&store->segments, segment, SEGMENT_DOOMED);
     if (segment->discard && store->damage.discards == 1)
         discard_end(store, OK);
     else
         store->damage.discards -= segment->discard;
     segment->discard = false;
     segment->doomed_at = store->checkpoint.number + 1;
-    store->doomed++;
     store->cleaner->untidy = true;
     checkpoint_segment_gone(store, segment->number);
-    segments_sum(&store->segments);
     if (MUTANT(cleaner_removes_early)) {
         segment->doomed_at = store->checkpoint.done_number;
         cleaner_segments_done(store);
@@ -194,8 +194,7 @@ static bool ends_log(const struct store *store, const struct segment *s)
 
 static bool cleanable(const struct store *store, const struct segment *s)
 {
-    return s->state == SEGMENT_SEALED && !s->damaged && !ends_log(store, s) &&
-           (s->live == 0 || segment_reclaimable(s) * 25 > s->bytes);
+    return segment_is_worth_cleaning(s) && !ends_log(store, s);
 }
 
 /* A deletion takes some 40 bytes; a quarter of the segment is many. */
@@ -269,9 +268,10 @@ static struct segment *oldest_mostly_dead(const struct store *store)
 static bool follows_doomed(const struct store *store, const struct segment *segment)
 {
     INVARIANT(segments_find(&store->segments, segment->number) == segment);
-    for (uint32_t i = 0; store->segments.items[i] != segment; i++) {
-        const struct segment *s = store->segments.items[i];
-        if (s->state == SEGMENT_DOOMED && s->doomed_at > store->checkpoint.done_number)
+    const struct segment *s;
+    TAILQ_FOREACH(s, &store->segments.doomed, of_doomed)
+    {
+        if (s->number < segment->number && awaits_checkpoint(store, s))
             return true;
     }
     return false;
@@ -290,7 +290,7 @@ static struct segment *choose(const struct store *store, bool *later)
         return *later ? NULL : oldest;
     for (uint32_t i = 0; i < store->segments.count; i++) {
         struct segment *s = store->segments.items[i];
-        if (s->state == SEGMENT_DOOMED && s->doomed_at > store->checkpoint.done_number)
+        if (awaits_checkpoint(store, s))
             *later = true;
         if (!cleanable(store, s) || s->number >= held) /* G5 */
             continue;
@@ -345,7 +345,7 @@ static struct segment *choose_discard(const struct store *store, bool *later)
         return NULL;
     struct segment *older = before_guard(store, guard);
     bool can = older && older->number < store->checkpoint_place.segment && !store->frozen;
-    *later = older ? !can : store->doomed || store->cleaner->removals;
+    *later = older ? !can : store->segments.doomed_count || store->cleaner->removals;
     return can ? older : NULL;
 }
 
@@ -353,21 +353,13 @@ static struct segment *choose_discard(const struct store *store, bool *later)
 
 uint64_t cleaner_returned(const struct store *store)
 {
-    struct cleaner *cleaner = store->cleaner;
-    uint64_t now = store->env->ops->mono_ns(store->env);
-    if (cleaner->returned_ns && now - cleaner->returned_ns < PAUSE_NS)
-        return cleaner->returned;
-    uint32_t held = tail_held_from(store);
-    cleaner->returned = 0;
-    cleaner->returned_ns = now;
-    for (uint32_t i = 0; i < store->segments.count; i++) {
-        const struct segment *s = store->segments.items[i];
-        if (s->state == SEGMENT_DOOMED)
-            cleaner->returned += store->log.segment_size;
-        else if (cleanable(store, s) && s->number < held)
-            cleaner->returned += segment_reclaimable(s);
-    }
-    return cleaner->returned;
+    const struct segments *table = &store->segments;
+    const uint32_t held = tail_held_from(store), last = store->log.appended.segment;
+    const uint32_t spared = held < last ? held : last; /* G5, G1 */
+    uint64_t bytes = table->yield + (uint64_t)table->doomed_count * store->log.segment_size;
+    for (uint32_t i = table->count; i > 0 && table->items[i - 1]->number >= spared; i--)
+        bytes -= table->items[i - 1]->yield;
+    return bytes;
 }
 
 bool cleaner_returns(const struct store *store)
@@ -383,10 +375,9 @@ bool cleaner_returns(const struct store *store)
 static bool give_back_first(const struct store *store)
 {
     uint32_t waiting = 0;
-    for (uint32_t i = 0; store->full && store->doomed && i < store->segments.count; i++) {
-        const struct segment *s = store->segments.items[i];
-        waiting += s->state == SEGMENT_DOOMED && s->doomed_at > store->checkpoint.done_number;
-    }
+    const struct segment *s = store->full ? TAILQ_FIRST(&store->segments.doomed) : NULL;
+    for (; s; s = TAILQ_NEXT(s, of_doomed))
+        waiting += awaits_checkpoint(store, s);
     return waiting >= DOOMED_MOST || (waiting && spare_count(store) < 2);
 }
 
@@ -400,10 +391,10 @@ static enum need need(const struct store *store)
     if (store->full && cleaner_returned(store) >= store->log.segment_size / WORTH)
         return AT_ONCE;
     if (over == 0)
-        return store->doomed ? WHEN_IDLE : REST;
+        return store->segments.doomed_count ? WHEN_IDLE : REST;
     if (space_is_short(store) || over > store->segments.live / 2 + 32 * segment)
         return AT_ONCE;
-    return over > segment || store->doomed ? WHEN_IDLE : REST;
+    return over > segment || store->segments.doomed_count ? WHEN_IDLE : REST;
 }
 
 static void finish_request(struct store *store, enum err err)
@@ -453,7 +444,7 @@ static void end_victim(struct cleaner *cleaner, bool damaged)
     cleaner->end = false;
     if (damaged) { /* G2 */
         MARK(cleaner_gave_up);
-        victim->damaged = true;
+        segments_set_damaged(&store->segments, victim, true);
         if (victim->discard)
             discard_end(store, ERR_CORRUPT);
         store_note_problem(store, "the cleaner cannot read a record; the segment is kept",
@@ -535,7 +526,7 @@ static void start_victim(struct cleaner *cleaner, struct segment *victim)
         return;
     }
     if (segment_open(store, victim)) {
-        victim->damaged = true;
+        segments_set_damaged(&store->segments, victim, true);
         return;
     }
     victim->readers++;
@@ -683,7 +674,7 @@ static void empty_late(struct store *store)
 {
     struct cleaner *cleaner = store->cleaner;
     uint64_t now = store->env->ops->mono_ns(store->env);
-    uint32_t held = tail_held_from(store), empty = store->doomed;
+    uint32_t held = tail_held_from(store), empty = store->segments.doomed_count;
     bool first = cleaner->late_ns == 0;
     if (!first && now < cleaner->late_ns)
         return;

@@ -52,11 +52,10 @@ struct cleaner {
     struct arena arena; /* of the record being looked at */
     struct store_sync checkpoint;
     bool waits_for_checkpoint;
-    uint64_t returned, returned_ns; /* what cleaning gives back, as of then */
-    uint64_t sweep_ns;              /* the next sweep for versions that have become too old */
-    uint64_t late_ns;               /* then what is empty goes without a rest; 0: there was one */
-    uint64_t readers_until_ns;      /* G11: the store counts as being read until then */
-    uint64_t yields_until_ns;       /* G11: the end of the pause after its last step */
+    uint64_t sweep_ns;         /* the next sweep for versions that have become too old */
+    uint64_t late_ns;          /* then what is empty goes without a rest; 0: there was one */
+    uint64_t readers_until_ns; /* G11: the store counts as being read until then */
+    uint64_t yields_until_ns;  /* G11: the end of the pause after its last step */
     bool untidy; /* files went: a small checkpoint at the end lets the index give space back too */
 };
 

@@ -112,7 +112,7 @@ void discard_end(struct store *store, enum err err)
     for (uint32_t i = 0; i < store->segments.count; i++) {
         struct segment *segment = store->segments.items[i];
         if (segment->discard && segment->state == SEGMENT_SEALED)
-            segment->damaged = true; /* as before */
+            segments_set_damaged(&store->segments, segment, true); /* as before */
         segment->discard = false;
     }
     store->damage.discards = 0;
@@ -135,7 +135,7 @@ static bool mark_segments(struct store *store)
         if (referred || !segment || segment->discard || segment->state == SEGMENT_DOOMED)
             continue;
         segment->discard = true;
-        segment->damaged = false;
+        segments_set_damaged(&store->segments, segment, false);
         store->damage.discards++;
     }
     return all;

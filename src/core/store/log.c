@@ -37,6 +37,7 @@ void log_init(struct store *store)
 {
     struct log *log = &store->log;
     log->timer.fire = timer_fire;
+    TAILQ_INIT(&log->unsynced);
     log->writer.store = log->syncer.store = store;
     log->writer.job.run = log->syncer.job.run = flush_run;
     log->writer.job.done = log->syncer.job.done = flush_done;
@@ -147,17 +148,15 @@ static enum err switch_head(struct store *store, enum log_claim claim)
     }
     if (store->log.head) {
         MARK(log_new_segment);
-        store->log.head->state = SEGMENT_SEALED;
+        segments_advance(&store->segments, store->log.head, SEGMENT_SEALED);
     }
-    next->state = SEGMENT_HEAD;
-    next->bytes = SEGMENT_HEADER;
+    segments_advance(&store->segments, next, SEGMENT_HEAD);
     next->looked = true;
     next->dirty = true;
     store->log.head = next;
     /* bounds the number of files that a sync has to touch, and of dirty pages before it */
     if (++store->log.switches >= SYNC_SWITCHES)
         store->log.sync_wanted = true;
-    segments_sum(&store->segments);
     spare_taken(store);
     return OK;
 }
@@ -433,17 +432,20 @@ static uint64_t flush_collect(struct log_flush *flush, struct store *store, uint
         bytes += log->unsent->len;
         log->unsent = log->unsent->next;
     }
-    for (uint32_t i = 0; i < flush->write_count; i++)
-        flush->writes[i].segment->unsynced = true;
+    for (uint32_t i = 0; i < flush->write_count; i++) {
+        struct segment *segment = flush->writes[i].segment;
+        if (!segment->unsynced)
+            TAILQ_INSERT_TAIL(&log->unsynced, segment, of_unsynced);
+        segment->unsynced = true;
+    }
     return bytes;
 }
 
 static void collect_syncs(struct log_flush *flush, struct store *store)
 {
-    for (uint32_t i = 0; i < store->segments.count; i++) {
-        struct segment *segment = store->segments.items[i];
-        if (!segment->unsynced)
-            continue;
+    struct segment *segment;
+    while ((segment = TAILQ_FIRST(&store->log.unsynced))) {
+        TAILQ_REMOVE(&store->log.unsynced, segment, of_unsynced);
         INVARIANT(flush->sync_count < FLUSH_FILES_MAX);
         if (MUTANT(log_syncs_last_file))
             flush->sync_count = 0;

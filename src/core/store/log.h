@@ -60,7 +60,8 @@ struct log {
     uint32_t incarnation;
     uint32_t segment_size; /* of the segment files that are made now: see spare.c */
     struct log_flush writer, syncer;
-    struct store_sync *waiting; /* in order of lsn */
+    struct segment_list unsynced; /* written to since the last sync began, in order */
+    struct store_sync *waiting;   /* in order of lsn */
     bool sync_wanted, timer_running;
     uint64_t switched_ns; /* when the head last changed */
     uint32_t switches;    /* of the head, since the last sync began */

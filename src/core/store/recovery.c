@@ -704,7 +704,7 @@ static enum err keep_or_remove(struct replay *replay, uint32_t number)
     MARK(recovery_spare_kept);
     struct segment *segment = segments_add(&store->segments, number, SEGMENT_SPARE);
     segment->dirty = false;
-    segment->file = file;
+    segment_take_file(store, segment, file);
     segment->reserved = size;
     spare_size_for(store, size);
     return OK;

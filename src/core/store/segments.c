@@ -7,13 +7,17 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/store/frame.h"
 
 #define FLAG_GUARD     1u
 #define FRAME_OVERHEAD 48u /* what a record of one commit costs beyond its entries */
+#define WORTH_PART     25u /* a segment with less dead in it is never cleaned */
 
 void segments_init(struct segments *table)
 {
     *table = (struct segments){0};
+    TAILQ_INIT(&table->open);
+    TAILQ_INIT(&table->doomed);
 }
 
 static void free_segment(struct segment *segment, const struct env *env)
@@ -86,7 +90,78 @@ void segments_remove(struct segments *table, struct segment *segment, const stru
     memmove(&table->items[at], &table->items[at + 1],
             sizeof *table->items * (table->count - at - 1));
     table->count--;
-    free_segment(segment, env);
+    table->yield -= segment->yield;
+    if (segment->state == SEGMENT_DOOMED) {
+        TAILQ_REMOVE(&table->doomed, segment, of_doomed);
+        table->doomed_count--;
+        table->doomed_bytes -= segment->bytes;
+    }
+    if (segment->file)
+        segments_close_file(table, segment, env);
+    free(segment);
+}
+
+void segments_set_file(struct segments *table, struct segment *segment, struct env_file *file)
+{
+    INVARIANT(!segment->file && file);
+    segment->file = file;
+    TAILQ_INSERT_TAIL(&table->open, segment, of_open);
+    table->open_count++;
+}
+
+void segments_use_file(struct segments *table, struct segment *segment)
+{
+    INVARIANT(segment->file != NULL);
+    TAILQ_REMOVE(&table->open, segment, of_open);
+    TAILQ_INSERT_TAIL(&table->open, segment, of_open);
+}
+
+void segments_close_file(struct segments *table, struct segment *segment, const struct env *env)
+{
+    INVARIANT(segment->file && segment->readers == 0);
+    env->ops->file_close(segment->file);
+    segment->file = NULL;
+    TAILQ_REMOVE(&table->open, segment, of_open);
+    table->open_count--;
+}
+
+/* While an entry is applied, a page and its copy may both count as live. */
+static uint64_t yield_meanwhile(const struct segment *segment)
+{
+    return segment->appended >= segment->live ? segment_yield(segment) : 0;
+}
+
+/* S4 */
+static void recount(struct segments *table, struct segment *segment)
+{
+    table->yield -= segment->yield;
+    segment->yield = yield_meanwhile(segment);
+    table->yield += segment->yield;
+}
+
+void segments_advance(struct segments *table, struct segment *segment, enum segment_state state)
+{
+    INVARIANT(state == segment->state + 1);
+    segment->state = state;
+    if (state == SEGMENT_HEAD) {
+        segment->bytes = SEGMENT_HEADER;
+        table->bytes += segment->bytes;
+    } else if (state == SEGMENT_DOOMED) {
+        INVARIANT(segment->live == 0); /* S3 */
+        table->appended -= segment->appended;
+        table->frames -= segment->frames;
+        table->bytes -= segment->bytes;
+        TAILQ_INSERT_TAIL(&table->doomed, segment, of_doomed);
+        table->doomed_count++;
+        table->doomed_bytes += segment->bytes;
+    }
+    recount(table, segment);
+}
+
+void segments_set_damaged(struct segments *table, struct segment *segment, bool damaged)
+{
+    segment->damaged = damaged;
+    recount(table, segment);
 }
 
 void segments_append(struct segments *table, struct segment *segment, uint32_t weight)
@@ -104,6 +179,7 @@ void segments_live(struct segments *table, uint32_t number, int64_t delta)
     segment->live += (uint64_t)delta;
     table->live += (uint64_t)delta;
     segment->dirty = true;
+    recount(table, segment);
 }
 
 void segments_gain_nothing(struct segments *table, uint32_t number, uint32_t weight)
@@ -113,6 +189,7 @@ void segments_gain_nothing(struct segments *table, uint32_t number, uint32_t wei
     segment->appended -= weight;
     table->appended -= weight;
     segment->dirty = true;
+    recount(table, segment);
 }
 
 uint64_t segment_reclaimable(const struct segment *segment)
@@ -126,11 +203,23 @@ uint64_t segments_reclaimable(const struct segments *table)
     return table->appended - table->live + table->frames * FRAME_OVERHEAD;
 }
 
+bool segment_is_worth_cleaning(const struct segment *segment)
+{
+    return segment->state == SEGMENT_SEALED && !segment->damaged &&
+           (segment->live == 0 || segment_reclaimable(segment) * WORTH_PART > segment->bytes);
+}
+
+uint64_t segment_yield(const struct segment *segment)
+{
+    return segment_is_worth_cleaning(segment) ? segment_reclaimable(segment) : 0;
+}
+
 void segments_sum(struct segments *table)
 {
     table->live = table->appended = table->frames = table->bytes = 0;
     for (uint32_t i = 0; i < table->count; i++) {
-        const struct segment *s = table->items[i];
+        struct segment *s = table->items[i];
+        recount(table, s);
         if (s->state != SEGMENT_HEAD && s->state != SEGMENT_SEALED)
             continue;
         table->live += s->live;
@@ -138,6 +227,30 @@ void segments_sum(struct segments *table)
         table->frames += s->frames;
         table->bytes += s->bytes;
     }
+}
+
+void segments_check(const struct segments *table)
+{
+    struct segments sum = {0};
+    for (uint32_t i = 0; i < table->count; i++) {
+        const struct segment *s = table->items[i];
+        INVARIANT(i == 0 || table->items[i - 1]->number < s->number); /* S1 */
+        sum.open_count += s->file != NULL;
+        sum.yield += segment_yield(s);
+        if (s->state == SEGMENT_DOOMED) {
+            sum.doomed_count++;
+            sum.doomed_bytes += s->bytes;
+        } else if (s->state != SEGMENT_SPARE) {
+            sum.live += s->live;
+            sum.appended += s->appended;
+            sum.frames += s->frames;
+            sum.bytes += s->bytes;
+        }
+    }
+    INVARIANT(sum.live == table->live && sum.appended == table->appended);
+    INVARIANT(sum.frames == table->frames && sum.bytes == table->bytes);
+    INVARIANT(sum.yield == table->yield && sum.open_count == table->open_count);
+    INVARIANT(sum.doomed_count == table->doomed_count && sum.doomed_bytes == table->doomed_bytes);
 }
 
 const char *segment_path(const char *store_path, uint32_t number, char *buf, size_t size)

@@ -10,9 +10,13 @@
  *       what cleaning gives back.
  *   S3  A doomed segment holds nothing that the index in memory refers to; its file goes once a
  *       checkpoint that began after it was doomed is durable.
+ *   S4  The table's sums and lists are kept up with each change, so that no commit, sync or read
+ *       looks at all segments.
  */
 #ifndef PACTFS_STORE_SEGMENTS_H
 #define PACTFS_STORE_SEGMENTS_H
+
+#include <bsd/sys/queue.h>
 
 #include "core/base/stamp.h"
 #include "core/env/env.h"
@@ -44,7 +48,10 @@ struct segment {
     struct stamp first; /* of the first commit in it; ZERO: there is none */
     bool looked;        /* for that; else it is not known */
     uint64_t doomed_at; /* number of the checkpoint that must be durable before the file goes */
+    uint64_t yield;     /* segment_yield, as the table's sum has it */
+    TAILQ_ENTRY(segment) of_open, of_doomed, of_unsynced;
 };
+TAILQ_HEAD(segment_list, segment);
 
 /* Segments in order of their number. */
 struct segments {
@@ -52,6 +59,11 @@ struct segments {
     uint32_t count, room;
     uint32_t last_number;                   /* the greatest ever used */
     uint64_t live, appended, frames, bytes; /* sums over HEAD and SEALED */
+    uint64_t yield;                         /* the sum of segment_yield */
+    struct segment_list open;               /* with a file, the least recently used first */
+    struct segment_list doomed;
+    uint32_t open_count, doomed_count;
+    uint64_t doomed_bytes;
 };
 
 void segments_init(struct segments *table);
@@ -63,6 +75,13 @@ struct segment *segments_from(const struct segments *table, uint32_t number);
 /* Adds an empty one; the number must be greater than all before, except while a store is opened. */
 struct segment *segments_add(struct segments *table, uint32_t number, enum segment_state state);
 void segments_remove(struct segments *table, struct segment *segment, const struct env *env);
+/* The table closes the file from now on. */
+void segments_set_file(struct segments *table, struct segment *segment, struct env_file *file);
+void segments_use_file(struct segments *table, struct segment *segment);
+void segments_close_file(struct segments *table, struct segment *segment, const struct env *env);
+/* From SPARE to HEAD, to SEALED, to DOOMED. */
+void segments_advance(struct segments *table, struct segment *segment, enum segment_state state);
+void segments_set_damaged(struct segments *table, struct segment *segment, bool damaged);
 
 /* Accounting (S2), keeps the sums right. */
 void segments_append(struct segments *table, struct segment *segment, uint32_t weight);
@@ -72,8 +91,14 @@ void segments_gain_nothing(struct segments *table, uint32_t number, uint32_t wei
 /* Bytes that cleaning the segment would give back / all would. */
 uint64_t segment_reclaimable(const struct segment *segment);
 uint64_t segments_reclaimable(const struct segments *table);
+/* Is it sealed and sound, and is enough of it dead to be worth the copying? */
+bool segment_is_worth_cleaning(const struct segment *segment);
+/* What cleaning gives back of such a one; else 0. */
+uint64_t segment_yield(const struct segment *segment);
 /* Recomputes the sums after entries were loaded. */
 void segments_sum(struct segments *table);
+/* Asserts S1 and S4; slow. */
+void segments_check(const struct segments *table);
 
 /* PATH/seg/0000002a.seg; returns buf. */
 const char *segment_path(const char *store_path, uint32_t number, char *buf, size_t size);

@@ -184,7 +184,7 @@ static void take_over(struct spare_job *spare)
     for (uint32_t i = 0; i < spare->made; i++) {
         struct segment *segment =
             segments_add(&spare->store->segments, spare->first + i, SEGMENT_SPARE);
-        segment->file = spare->files[i];
+        segment_take_file(spare->store, segment, spare->files[i]);
         segment->reserved = spare->size;
         segment->dirty = false;
     }
@@ -320,7 +320,7 @@ struct segment *spare_take(struct store *store, enum log_claim claim)
 
 bool spare_sacrifice(struct store *store)
 {
-    uint32_t n = spare_count(store), kept = store->doomed ? 0 : 1;
+    uint32_t n = spare_count(store), kept = store->segments.doomed_count ? 0 : 1;
     if (n <= kept || store->spare.busy)
         return false; /* the last one stays with the log, unless a checkpoint gives others back */
     MARK(spare_given_up);

@@ -38,32 +38,44 @@ struct store_limits store_limits_small(void)
 
 /* --- files of segments --- */
 
-static void close_one_file(struct store *store)
+/* The log's jobs use a file until all of it is durable. */
+static bool file_is_in_use(const struct store *store, const struct segment *s)
 {
-    uint32_t open = 0;
-    for (uint32_t i = 0; i < store->segments.count; i++)
-        open += store->segments.items[i]->file != NULL;
-    for (uint32_t i = 0; i < store->segments.count && open >= OPEN_FILES_MAX; i++) {
-        struct segment *s = store->segments.items[i];
-        if (!s->file || s->readers || s->unsynced || s->state != SEGMENT_SEALED ||
-            s->number >= store->log.written.segment)
-            continue;
-        store->env->ops->file_close(s->file);
-        s->file = NULL;
-        open--;
+    return s->readers || s->state != SEGMENT_SEALED || s->number >= store->log.durable.segment;
+}
+
+static void close_least_used(struct store *store)
+{
+    struct segments *table = &store->segments;
+    struct segment *s = TAILQ_FIRST(&table->open);
+    while (s && table->open_count >= OPEN_FILES_MAX) {
+        struct segment *next = TAILQ_NEXT(s, of_open);
+        if (!file_is_in_use(store, s))
+            segments_close_file(table, s, store->env);
+        s = next;
     }
-    store->open_files = open;
+}
+
+void segment_take_file(struct store *store, struct segment *segment, struct env_file *file)
+{
+    close_least_used(store);
+    segments_set_file(&store->segments, segment, file);
 }
 
 enum err segment_open(struct store *store, struct segment *segment)
 {
-    if (segment->file)
-        return OK;
-    if (++store->open_files >= OPEN_FILES_MAX)
-        close_one_file(store);
     char path[STORE_PATH_MAX];
+    struct env_file *file;
+    if (segment->file) {
+        segments_use_file(&store->segments, segment);
+        return OK;
+    }
+    close_least_used(store); /* first, as the process may have no descriptor left */
     segment_path(store->path, segment->number, path, sizeof path);
-    return store->env->ops->file_open(store->env, path, ENV_READ, &segment->file);
+    enum err err = store->env->ops->file_open(store->env, path, ENV_READ, &file);
+    if (!err)
+        segments_set_file(&store->segments, segment, file);
+    return err;
 }
 
 /* --- making and opening --- */
@@ -498,6 +510,17 @@ struct stamp store_last_stamp(const struct store *store)
     return store->last_stamp;
 }
 
+/* The head and the spares, which end the table, count with what is reserved for them. */
+static uint64_t log_bytes(const struct store *store)
+{
+    const struct segments *table = &store->segments;
+    const struct segment *head = store->log.head;
+    uint64_t bytes = table->bytes + table->doomed_bytes + (head ? head->reserved - head->bytes : 0);
+    for (uint32_t i = table->count - spare_count(store); i < table->count; i++)
+        bytes += table->items[i]->reserved;
+    return bytes;
+}
+
 void store_status(struct store *store, struct store_status *out)
 {
     struct env_space space = {0, 0};
@@ -507,11 +530,7 @@ void store_status(struct store *store, struct store_status *out)
         out->disk_available = space.available;
     }
     out->live_bytes = store->segments.live;
-    for (uint32_t i = 0; i < store->segments.count; i++) {
-        const struct segment *s = store->segments.items[i];
-        out->log_bytes +=
-            s->state == SEGMENT_SPARE || s->state == SEGMENT_HEAD ? s->reserved : s->bytes;
-    }
+    out->log_bytes = log_bytes(store);
     out->index_bytes = store->env->ops->index_bytes(store->index);
     out->overlay_bytes = store->overlays[0].bytes + store->overlays[1].bytes;
     out->pending_bytes = store->log.pending;

@@ -185,6 +185,8 @@ void loose_remove(struct loose *loose);
 
 /* Opens the segment's file for reading when it is not open. */
 enum err segment_open(struct store *store, struct segment *segment);
+/* The segment's file has been opened elsewhere. Either may close files that nobody uses. */
+void segment_take_file(struct store *store, struct segment *segment, struct env_file *file);
 
 struct store {
     struct env *env;
@@ -228,9 +230,8 @@ struct store {
     struct damage damage; /* that the last scrub found */
     uint64_t last_commit_ns;
     struct env_timer clean_timer;
-    uint32_t scrubs, reads, open_files;
+    uint32_t scrubs, reads;
     struct loose *loose;
-    uint32_t doomed; /* segments that wait for a checkpoint to be removed */
 
     struct store_pin *pins;
     struct snapshots snapshots;

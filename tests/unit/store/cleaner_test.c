@@ -305,7 +305,7 @@ static uint64_t cleaning_share(uint64_t segments, bool reads, struct store_sync 
     if (request)
         store_clean(w.store, request);
     uint64_t free_ns = 0;
-    while (w.store->doomed + w.store->counters.segments_cleaned < 4) {
+    while (w.store->segments.doomed_count + w.store->counters.segments_cleaned < 4) {
         assert_true(sim_now(w.sim) < LONG_NS);
         assert_true(!reads || store_read(w.store, &(struct store_read){.at = STAMP_MAX}));
         sim_advance(w.sim, 1000000);
@@ -325,6 +325,40 @@ static void cleaning_yields_to_readers_unless_requested(void **state)
     assert_in_range(cleaning_share(8, true, &(struct store_sync){.done = cleaned}), 50, 100);
 }
 
+static uint32_t files_opened;
+
+static enum err counted_open(struct env *env, const char *path, enum env_open mode,
+                             struct env_file **out)
+{
+    files_opened += mode == ENV_READ;
+    return plain_ops->file_open(env, path, mode, out);
+}
+
+/* A store that only writes closes files too, and a file in use outlasts a scan of all others. */
+static void few_segment_files_are_open(void **state)
+{
+    struct world w;
+    (void)state;
+    world_new_with_segments(&w, 1, 32u << 10);
+    open_store(&w);
+    for (uint64_t ino = 10; w.store->segments.count < 400; ino++)
+        assert_int_equal(commit_when_there_is_room(&w, ino, LIVE), OK);
+    assert_true(world_sync(&w));
+    struct segments *table = &w.store->segments;
+    assert_in_range(table->open_count, 1, 256);
+    struct env_ops ops = *(plain_ops = w.env->ops);
+    ops.file_open = counted_open;
+    w.env->ops = &ops;
+    for (uint32_t i = 1; i < table->count; i++) {
+        assert_int_equal(segment_open(w.store, table->items[i]), OK);
+        files_opened = 0;
+        assert_int_equal(segment_open(w.store, table->items[0]), OK);
+        assert_int_equal(files_opened, i == 1);
+    }
+    store_check(w.store);
+    world_free(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -334,6 +368,7 @@ int main(void)
         cmocka_unit_test(what_is_empty_goes_without_a_rest),
         cmocka_unit_test(churn_leaves_no_old_deletions),
         cmocka_unit_test(cleaning_yields_to_readers_unless_requested),
+        cmocka_unit_test(few_segment_files_are_open),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
