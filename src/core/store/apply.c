@@ -28,6 +28,7 @@
  */
 #include <string.h>
 
+#include "core/store/heat.h"
 #include "core/store/store_private.h"
 #include "core/store/versions.h"
 
@@ -326,6 +327,7 @@ static void apply_new_block(struct store *store, const struct entry *entry,
     struct version next = *old;
     uint32_t first, end;
     entry_range(entry, &first, &end);
+    heat_note(store, entry, &old->pages[first], end - first);
     next.stamp = entry->stamp;
     if (MUTANT(apply_loses_page) && end - first > 1)
         end--;

@@ -29,6 +29,8 @@
  *       that one after the files of the older ones. G4 would never reach it under steady churn, and
  *       the deletions of the others would be moved (V2), so that the index grew without end.
  *   G11 While files are read, cleaning that is not urgent takes a tenth of the loop's time.
+ *   G12 Cleaning that can wait for a pause also lets hot segments age (heat.h).
+ *   G13 With free space, it defragments the blocks of a cold segment, or of any on request.
  */
 #include "core/store/cleaner.h"
 
@@ -36,6 +38,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/store/heat.h"
 #include "core/store/space.h"
 #include "core/store/tail.h"
 #include "core/store/versions.h"
@@ -53,6 +56,7 @@
 #define TOMBS_MANY  256u /* deletions in a segment that are worth a checkpoint */
 #define SWEEP_NS    UINT64_C(30000000000) /* between two sweeps, at least */
 #define EMPTY_NS    UINT64_C(15000000000) /* between two looks for empty segments beside commits */
+#define AGEING_NS   UINT64_C(15000000000) /* G12: at most, as others may fill the disk meanwhile */
 #define SWEEP_PART  16u /* or so much of the time for which versions are kept: each looks at all */
 #define YIELD_FOR   9u  /* G11: times as long as a step took */
 
@@ -72,7 +76,7 @@ static void free_records(struct cleaner *cleaner)
 {
     for (uint32_t i = 0; i < cleaner->count; i++)
         free(cleaner->records[i].bytes);
-    cleaner->count = cleaner->next = 0;
+    cleaner->count = cleaner->next = cleaner->planned = 0;
 }
 
 void cleaner_free(struct store *store)
@@ -80,6 +84,7 @@ void cleaner_free(struct store *store)
     store->env->ops->timer_stop(store->env, &store->clean_timer);
     free_records(store->cleaner);
     reader_free(&store->cleaner->reader);
+    defragment_free(&store->cleaner->defragment);
     free(store->cleaner);
 }
 
@@ -218,9 +223,14 @@ static uint64_t held_bytes(const struct store *store)
     return bytes;
 }
 
+static uint64_t dead_bytes(const struct store *store)
+{
+    return segments_reclaimable(&store->segments) - held_bytes(store);
+}
+
 static uint64_t excess(const struct store *store)
 {
-    uint64_t dead = segments_reclaimable(&store->segments) - held_bytes(store);
+    uint64_t dead = dead_bytes(store);
     uint64_t allowed = store->segments.live / 100 * store->limits.clean_percent;
     return dead > allowed ? dead - allowed : 0;
 }
@@ -277,9 +287,25 @@ static bool follows_doomed(const struct store *store, const struct segment *segm
     return false;
 }
 
+/* G12: the segments that a choice has passed over. */
+struct ageing {
+    uint64_t patience, now;
+    uint64_t dead, until_ns; /* in them; when the first is old enough */
+};
+
+static bool lets_age(struct ageing *ageing, const struct segment *s)
+{
+    const uint64_t until = heat_waits_until(s, ageing->patience);
+    if (until <= ageing->now)
+        return false;
+    ageing->dead += segment_reclaimable(s);
+    ageing->until_ns = until < ageing->until_ns ? until : ageing->until_ns;
+    return true;
+}
+
 /* The segment that gives back the greatest share; `later`: a checkpoint would let more be cleaned
  * or removed. */
-static struct segment *choose(const struct store *store, bool *later)
+static struct segment *choose(const struct store *store, struct ageing *ageing, bool *later)
 {
     struct segment *best = NULL, *tombs = NULL, *guard = NULL;
     uint32_t held = tail_held_from(store);
@@ -292,7 +318,7 @@ static struct segment *choose(const struct store *store, bool *later)
         struct segment *s = store->segments.items[i];
         if (awaits_checkpoint(store, s))
             *later = true;
-        if (!cleanable(store, s) || s->number >= held) /* G5 */
+        if (!cleanable(store, s) || s->number >= held || lets_age(ageing, s)) /* G5, G12 */
             continue;
         if (s->number >= store->checkpoint_place.segment || store->frozen) { /* G1 */
             *later = true;
@@ -320,7 +346,7 @@ static struct segment *choose(const struct store *store, bool *later)
         MARK(cleaner_deletions_last);
     if (best || *later)
         return best;
-    return tombs || !excess(store) ? tombs : before_guard(store, guard); /* G4, G6 */
+    return tombs || excess(store) <= ageing->dead ? tombs : before_guard(store, guard); /* G4, G6 */
 }
 
 /* Likewise, of those that are to go because something in them is damaged: also what is kept of the
@@ -381,6 +407,16 @@ static bool give_back_first(const struct store *store)
     return waiting >= DOOMED_MOST || (waiting && spare_count(store) < 2);
 }
 
+/* G12: for how long another look at the segments would be in vain. */
+static uint64_t ageing_left(const struct store *store)
+{
+    const struct cleaner *cleaner = store->cleaner;
+    if (!cleaner->ageing.until_ns || dead_bytes(store) > cleaner->ageing.dead)
+        return 0;
+    const uint64_t now = store->env->ops->mono_ns(store->env);
+    return now < cleaner->ageing.until_ns ? cleaner->ageing.until_ns - now : 0;
+}
+
 enum need { REST, WHEN_IDLE, AT_ONCE };
 
 static enum need need(const struct store *store)
@@ -394,7 +430,23 @@ static enum need need(const struct store *store)
         return store->segments.doomed_count ? WHEN_IDLE : REST;
     if (space_is_short(store) || over > store->segments.live / 2 + 32 * segment)
         return AT_ONCE;
-    return over > segment || store->segments.doomed_count ? WHEN_IDLE : REST;
+    if (store->segments.doomed_count)
+        return WHEN_IDLE;
+    return over > segment && !ageing_left(store) ? WHEN_IDLE : REST;
+}
+
+static struct segment *choose_victim(struct store *store, enum need how, bool *later)
+{
+    if (store->damage.discards)
+        return choose_discard(store, later);
+    const uint64_t now = store->env->ops->mono_ns(store->env);
+    struct ageing ageing = {.now = now, .until_ns = now + AGEING_NS};
+    space_look_again(store);
+    ageing.patience = how == AT_ONCE ? 0 : heat_patience(store);
+    struct segment *victim = choose(store, &ageing, later);
+    store->cleaner->ageing.until_ns = !victim && !*later && ageing.dead ? ageing.until_ns : 0;
+    store->cleaner->ageing.dead = dead_bytes(store) + store->limits.segment_bytes / WORTH;
+    return victim;
 }
 
 static void finish_request(struct store *store, enum err err)
@@ -439,6 +491,7 @@ static void end_victim(struct cleaner *cleaner, bool damaged)
     struct segment *victim = cleaner->victim;
     free_records(cleaner);
     reader_free(&cleaner->reader);
+    defragment_free(&cleaner->defragment);
     victim->readers--;
     cleaner->victim = NULL;
     cleaner->end = false;
@@ -457,14 +510,39 @@ static void end_victim(struct cleaner *cleaner, bool damaged)
     }
 }
 
+/* G13. True: the next record has blocks to be defragmented first. */
+static bool defragments(struct cleaner *cleaner)
+{
+    struct store *store = cleaner->store;
+    const struct clean_record *record = &cleaner->records[cleaner->next];
+    if (cleaner->planned > cleaner->next)
+        return defragment_has_work(&cleaner->defragment);
+    cleaner->planned = cleaner->next + 1;
+    if (!record->frame.payload_len || store->damage.discards || !heat_has_room(store))
+        return false;
+    if (!store->clean_waiting &&
+        (need(store) == AT_ONCE ||
+         !heat_is_cold(cleaner->victim, store->env->ops->mono_ns(store->env))))
+        return false;
+    const struct record_in in = {
+        record->frame, record->bytes + FRAME_SIZE, {cleaner->victim->number, record->offset}};
+    defragment_plan(&cleaner->defragment, store, &in);
+    return defragment_has_work(&cleaner->defragment);
+}
+
 /* Moves what was read. False when it has to wait, or has taken long. */
 static bool work_through(struct cleaner *cleaner)
 {
     struct store *store = cleaner->store;
     uint64_t until = store->env->ops->mono_ns(store->env) + TURN_NS;
     while (cleaner->next < cleaner->count) {
-        if (!store_has_room(store) || store->env->ops->mono_ns(store->env) > until)
+        if (!store_has_room(store) || store->env->ops->mono_ns(store->env) > until ||
+            cleaner->defragment.phase == DEFRAGMENT_READING || store->failed)
             return false;
+        if (defragments(cleaner)) {
+            defragment_step(&cleaner->defragment);
+            continue;
+        }
         enum err err = move_record(cleaner, &cleaner->records[cleaner->next]);
         if (err == ERR_AGAIN || err == ERR_NOSPC)
             return false;
@@ -661,6 +739,9 @@ static void rest_or_checkpoint(struct store *store, bool later)
         if (store->damage.discards)
             discard_end(store, ERR_BUSY);
         finish_request(store, OK);
+        const uint64_t ageing = ageing_left(store);
+        if (ageing && !may_sweep(store)) /* a sweep comes back sooner */
+            again_in(store, ageing);
         return;
     }
     cleaner->untidy = later;
@@ -724,7 +805,7 @@ void cleaner_kick(struct store *store)
     struct cleaner *cleaner = store->cleaner;
     bool later = false;
     if (store->opening || store->failed || store->read_only || cleaner->stop || cleaner->busy ||
-        cleaner->waits_for_checkpoint)
+        cleaner->waits_for_checkpoint || cleaner->defragment.phase == DEFRAGMENT_READING)
         return;
     if (store->clean_waiting && dedup_busy(store) && !space_is_short(store))
         return; /* G9 */
@@ -733,8 +814,11 @@ void cleaner_kick(struct store *store)
     enum need how = need(store);
     bool resting = how == REST && !cleaner->victim && !may_sweep(store);
     if (resting && !cleaner->untidy) {
-        if (ages && !store->sweep_wanted)
+        uint64_t ageing = ageing_left(store);
+        if (ages && !store->sweep_wanted && (!ageing || sweep_in(store) < ageing))
             again_in(store, sweep_in(store));
+        else if (ageing)
+            again_in(store, ageing);
         return;
     }
     if (how != AT_ONCE && store->env->ops->mono_ns(store->env) < store->last_commit_ns + IDLE_NS) {
@@ -758,8 +842,7 @@ void cleaner_kick(struct store *store)
             rest_or_checkpoint(store, true);
             return;
         }
-        struct segment *victim =
-            store->damage.discards ? choose_discard(store, &later) : choose(store, &later);
+        struct segment *victim = choose_victim(store, how, &later);
         if (!victim) {
             rest_or_checkpoint(store, later);
             return;

@@ -5,6 +5,7 @@
 #ifndef PACTFS_STORE_CLEANER_H
 #define PACTFS_STORE_CLEANER_H
 
+#include "core/store/defragment.h"
 #include "core/store/store_private.h"
 
 /* Records of the segment being cleaned, copied by a job. */
@@ -41,6 +42,7 @@ struct cleaner {
     struct segment_reader reader;
     struct clean_record records[CLEAN_RECORDS];
     uint32_t count, next; /* records read; the next to be looked at */
+    uint32_t planned;     /* records that `defragment` has been shown */
     bool end;             /* the job saw the end of the segment */
     enum err err;
     /* Read while the job runs. gcc loads both as one word, so no field of the job may share it. */
@@ -49,7 +51,11 @@ struct cleaner {
     struct place bad;
     uint32_t removals; /* jobs that remove files */
     struct move_batch batch;
-    struct arena arena; /* of the record being looked at */
+    struct defragment defragment;
+    struct {
+        uint64_t until_ns, dead; /* no look before then, unless the dead bytes grow beyond these */
+    } ageing;                    /* G12 */
+    struct arena arena;          /* of the record being looked at */
     struct store_sync checkpoint;
     bool waits_for_checkpoint;
     uint64_t sweep_ns;         /* the next sweep for versions that have become too old */

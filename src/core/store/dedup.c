@@ -63,6 +63,14 @@ static struct member *member_of(struct dedup *d, uint64_t ino)
     return NULL;
 }
 
+bool dedup_may_share(const struct store *store, uint64_t ino)
+{
+    struct dedup *d = store->dedup;
+    if (store->identity.format < FORMAT_DEDUPLICATED) /* DD5 */
+        return false;
+    return !d || d->count == DEDUP_FILES || member_of(d, ino);
+}
+
 /* Of the file, from block->sub on; it may be a deleted one. */
 static bool next_block(struct store *store, struct object_key *block)
 {

@@ -40,6 +40,8 @@ void store_deduplicate(struct store *store, store_kinship *related);
 struct entry;
 /* The entry has been applied. */
 void dedup_noted(struct store *store, const struct entry *entry);
+/* May the file have pages in common with another? Of forgotten files that is not known. */
+bool dedup_may_share(const struct store *store, uint64_t ino);
 /* DD5 */
 bool dedup_wants_format(const struct store *store);
 /* Is there work that can go on now? The cleaner is kicked when that ends. */

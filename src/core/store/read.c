@@ -322,8 +322,13 @@ static void read_waiting(struct read_job *job)
 
 bool store_read(struct store *store, struct store_read *read)
 {
-    struct read_job *job = new_job(store, read);
     cleaner_note_read(store);
+    return read_for_store(store, read);
+}
+
+bool read_for_store(struct store *store, struct store_read *read)
+{
+    struct read_job *job = new_job(store, read);
     if (!store_readable(store, read->at))
         job->err = ERR_SNAPSHOT_GONE;
     for (uint32_t i = 0; i < read->count && !job->err; i++)

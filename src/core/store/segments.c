@@ -11,7 +11,6 @@
 
 #define FLAG_GUARD     1u
 #define FRAME_OVERHEAD 48u /* what a record of one commit costs beyond its entries */
-#define WORTH_PART     25u /* a segment with less dead in it is never cleaned */
 
 void segments_init(struct segments *table)
 {
@@ -206,7 +205,8 @@ uint64_t segments_reclaimable(const struct segments *table)
 bool segment_is_worth_cleaning(const struct segment *segment)
 {
     return segment->state == SEGMENT_SEALED && !segment->damaged &&
-           (segment->live == 0 || segment_reclaimable(segment) * WORTH_PART > segment->bytes);
+           (segment->live == 0 ||
+            segment_reclaimable(segment) * SEGMENT_WORTH_PART > segment->bytes);
 }
 
 uint64_t segment_yield(const struct segment *segment)

@@ -22,6 +22,8 @@
 #include "core/env/env.h"
 #include "core/store/place.h"
 
+#define SEGMENT_WORTH_PART 25u /* a segment with a smaller part dead is never cleaned */
+
 enum segment_state {
     SEGMENT_SPARE,  /* made, empty, waits to become the head */
     SEGMENT_HEAD,   /* is appended to */
@@ -49,6 +51,8 @@ struct segment {
     bool looked;        /* for that; else it is not known */
     uint64_t doomed_at; /* number of the checkpoint that must be durable before the file goes */
     uint64_t yield;     /* segment_yield, as the table's sum has it */
+    uint64_t overwritten_ns; /* heat.h: when a page in it was last overwritten; 0: never */
+    uint64_t deleted;        /* likewise: bytes of its pages that were deleted */
     TAILQ_ENTRY(segment) of_open, of_doomed, of_unsynced;
 };
 TAILQ_HEAD(segment_list, segment);

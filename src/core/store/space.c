@@ -29,6 +29,12 @@ void space_look(struct store *store)
     store->space_ns = store->env->ops->mono_ns(store->env);
 }
 
+void space_look_again(struct store *store)
+{
+    if (!store->space_ns || store->env->ops->mono_ns(store->env) - store->space_ns > LOOK_NS)
+        space_look(store);
+}
+
 bool space_is_short(const struct store *store)
 {
     return store->full ||
@@ -88,9 +94,8 @@ enum store_space store_space_told(const struct store *store, uint64_t bytes)
 
 void store_left(struct store *store, struct env_space *out)
 {
-    uint64_t now = store->env->ops->mono_ns(store->env), segment = store->log.segment_size;
-    if (!store->space_ns || now - store->space_ns > LOOK_NS)
-        space_look(store);
+    uint64_t segment = store->log.segment_size;
+    space_look_again(store);
     uint32_t spares = spare_count(store), held = store->limits.spare_segments;
     uint64_t more = spares > held ? (spares - held) * segment : 0;
     uint64_t missing = spares < held ? (held - spares) * segment : 0; /* taken first */

@@ -11,6 +11,8 @@
 
 /* Looks how much the disk has left. */
 void space_look(struct store *store);
+/* Likewise, unless it has just looked. */
+void space_look_again(struct store *store);
 bool space_is_short(const struct store *store);
 
 /* --- cleaner.c --- */

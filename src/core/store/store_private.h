@@ -158,6 +158,8 @@ void cleaner_free(struct store *store);
 void cleaner_stop(struct store *store); /* finishes the step under way, then rests */
 bool cleaner_busy(const struct store *store);
 void cleaner_segments_done(struct store *store); /* a checkpoint is durable: remove doomed files */
+/* As store_read, but the cleaner does not yield to it. */
+bool read_for_store(struct store *store, struct store_read *read);
 bool scrub_busy(const struct store *store);
 void store_note_problem(struct store *store, const char *what, struct place at);
 

@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "core/store/cleaner.h"
 #include "core/store/frame.h"
 #include "core/store/store_private.h"
 #include "world.h"
@@ -339,7 +340,7 @@ static void few_segment_files_are_open(void **state)
 {
     struct world w;
     (void)state;
-    world_new_with_segments(&w, 1, 32u << 10);
+    world_new_with_segments(&w, 1, 64u << 10);
     open_store(&w);
     for (uint64_t ino = 10; w.store->segments.count < 400; ino++)
         assert_int_equal(commit_when_there_is_room(&w, ino, LIVE), OK);
@@ -359,6 +360,175 @@ static void few_segment_files_are_open(void **state)
     world_free(&w);
 }
 
+/* --- a file that is overwritten at random --- */
+
+#define TABLE_BLOCKS 32u
+#define TABLE_PAGES  (TABLE_BLOCKS * BLOCK_PAGES)
+#define SECOND_NS    UINT64_C(1000000000)
+
+struct table {
+    struct world w;
+    uint8_t letters[TABLE_PAGES]; /* of which each page consists; 0: a hole */
+};
+
+static void table_commit(struct table *t, uint32_t page, uint32_t count, uint8_t letter)
+{
+    static uint8_t bytes[BLOCK_SIZE];
+    struct world *w = &t->w;
+    struct write write = {.action = letter ? WRITE_PAGES : WRITE_PUNCH,
+                          .key = {OBJECT_BLOCK, 7, page / BLOCK_PAGES},
+                          .first_page = page % BLOCK_PAGES,
+                          .pages = count,
+                          .value = {bytes, letter ? (size_t)count * PAGE_BYTES : 0}};
+    uint64_t lsn;
+    memset(bytes, letter, write.value.len);
+    memset(&t->letters[page], letter, count);
+    while (!store_has_room(w->store) && sim_step(w->sim))
+        ;
+    struct stamp stamp = hlc_next(&w->clock, w->env->ops->wall_ns(w->env));
+    assert_int_equal(store_commit(w->store, &(struct write_set){&write, 1}, stamp, !letter, &lsn),
+                     OK);
+}
+
+static void table_write(struct table *t, uint32_t pages)
+{
+    for (uint32_t i = 0; i < pages; i++)
+        table_commit(t, (uint32_t)(world_random(&t->w) % TABLE_PAGES), 1,
+                     (uint8_t)(1 + world_random(&t->w) % 255));
+}
+
+static void table_new(struct table *t, uint64_t seed)
+{
+    world_new_with_segments(&t->w, seed, 512u << 10);
+    t->w.options.limits.clean_percent = 8;
+    open_store(&t->w);
+    for (uint32_t page = 0; page < TABLE_PAGES; page += BLOCK_PAGES)
+        table_commit(t, page, BLOCK_PAGES, 'a');
+}
+
+/* A third of the file is overwritten, with pauses. */
+static void table_age(struct table *t)
+{
+    for (uint32_t burst = 0; burst < 20; burst++) {
+        table_write(t, TABLE_PAGES / 50);
+        sim_advance(t->w.sim, SECOND_NS);
+    }
+}
+
+static void was_read(struct store_read *read)
+{
+    read->done = NULL;
+}
+
+static void table_verify(struct table *t)
+{
+    for (uint32_t page = 0; page < TABLE_PAGES; page++) {
+        uint8_t found[PAGE_BYTES], expected[PAGE_BYTES];
+        struct store_range range = {.block = {OBJECT_BLOCK, 7, page / BLOCK_PAGES},
+                                    .offset = page % BLOCK_PAGES * PAGE_BYTES,
+                                    .length = PAGE_BYTES,
+                                    .into = found};
+        struct store_read read = {.at = STAMP_MAX, .ranges = &range, .count = 1, .done = was_read};
+        if (!store_read(t->w.store, &read))
+            while (read.done)
+                assert_true(sim_step(t->w.sim));
+        assert_int_equal(read.err, OK);
+        memset(expected, t->letters[page], sizeof expected);
+        assert_memory_equal(found, expected, sizeof found);
+    }
+    store_check(t->w.store);
+}
+
+/* How many disk requests a read of each block takes, together. */
+static uint32_t table_pieces(struct table *t)
+{
+    uint32_t pieces = 0;
+    for (uint32_t block = 0; block < TABLE_BLOCKS; block++) {
+        const struct object_key key = {OBJECT_BLOCK, 7, block};
+        struct version version;
+        assert_int_equal(lookup(t->w.store, &key, STAMP_MAX, &version), OK);
+        for (uint32_t i = 0; i < BLOCK_PAGES; i++)
+            pieces += i == 0 || place_lsn(version.pages[i].place) !=
+                                    place_lsn(version.pages[i - 1].place) + PAGE_BYTES;
+    }
+    return pieces;
+}
+
+static uint64_t dead_percent(const struct table *t)
+{
+    return 100 * segments_reclaimable(&t->w.store->segments) / t->w.store->segments.live;
+}
+
+/* G12, G13 */
+static void overwritten_data_ages_and_becomes_contiguous(void **state)
+{
+    struct table t;
+    (void)state;
+    table_new(&t, 1);
+    table_age(&t);
+    assert_int_equal(t.w.store->counters.segments_cleaned, 0);
+    assert_true(table_pieces(&t) > 10 * TABLE_BLOCKS);
+    sim_advance(t.w.sim, 3600 * SECOND_NS);
+    assert_in_range(dead_percent(&t), 0, 20);
+    assert_in_range(table_pieces(&t), TABLE_BLOCKS, TABLE_BLOCKS + 40);
+    table_verify(&t);
+    world_free(&t.w);
+}
+
+/* HT2, HT3 */
+static void nothing_ages_when_space_is_wanted(void **state)
+{
+    enum { SIZE, SMALL_DISK, DISK_FILLS_LATER, DELETION, REQUEST, CASES };
+    (void)state;
+    for (int why = 0; why < CASES; why++) {
+        struct store_sync sync = {.done = cleaned};
+        struct table t;
+        table_new(&t, 2);
+        if (why == SIZE)
+            store_set_most(t.w.store, UINT64_C(1) << 30);
+        if (why == SMALL_DISK)
+            sim_disk_capacity(t.w.disk, sim_disk_used(t.w.disk) + (4u << 20));
+        table_age(&t);
+        if (why == DISK_FILLS_LATER)
+            sim_disk_capacity(t.w.disk, sim_disk_used(t.w.disk) + (3u << 20));
+        for (uint32_t page = 0; why == DELETION && page < TABLE_PAGES; page += BLOCK_PAGES)
+            table_commit(&t, page, 4, 0);
+        if (why == REQUEST)
+            store_clean(t.w.store, &sync);
+        sim_advance(t.w.sim, (why == DISK_FILLS_LATER ? 20 : 2) * SECOND_NS);
+        if (dead_percent(&t) > 22)
+            fail_msg("case %d leaves %d %% dead", why, (int)dead_percent(&t));
+        table_verify(&t);
+        world_free(&t.w);
+    }
+}
+
+/* DF1, and the log alone yields the same. */
+static void defragmenting_survives_writes_and_crashes(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 6; seed++) {
+        struct store_sync sync = {.done = cleaned};
+        struct table t;
+        table_new(&t, seed);
+        table_age(&t);
+        store_clean(t.w.store, &sync);
+        for (uint32_t step = 0; step < 100 * seed && sim_step(t.w.sim); step++) {
+            const struct defragment *d = &t.w.store->cleaner->defragment;
+            if (d->phase == DEFRAGMENT_READING && step % 7 == 0)
+                table_commit(&t, (uint32_t)d->range.block.sub * BLOCK_PAGES + step % BLOCK_PAGES, 1,
+                             step % 2 ? 'z' : 0);
+        }
+        assert_true(world_sync(&t.w));
+        table_verify(&t);
+        world_die(&t.w, true);
+        t.w.options.rebuild_index = seed % 2;
+        open_store(&t.w);
+        table_verify(&t);
+        world_free(&t.w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -369,6 +539,9 @@ int main(void)
         cmocka_unit_test(churn_leaves_no_old_deletions),
         cmocka_unit_test(cleaning_yields_to_readers_unless_requested),
         cmocka_unit_test(few_segment_files_are_open),
+        cmocka_unit_test(overwritten_data_ages_and_becomes_contiguous),
+        cmocka_unit_test(nothing_ages_when_space_is_wanted),
+        cmocka_unit_test(defragmenting_survives_writes_and_crashes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
