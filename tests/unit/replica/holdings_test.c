@@ -167,12 +167,50 @@ static void client_of_backups_keeps_everything_at_first(void **state)
     assert_false(exists(m, ino));
 }
 
+static uint64_t count_existing(struct manager *m, uint64_t first, uint64_t last)
+{
+    uint64_t count = 0;
+    for (uint64_t ino = first; ino <= last; ino++)
+        count += exists(m, ino);
+    return count;
+}
+
+/* More than one question names, and more than ticks could begin. */
+static void many_files_are_reclaimed_in_one_round(void **state)
+{
+    struct manager *m = *state;
+    uint64_t first = 0, last = 0;
+    for (uint32_t i = 0; i < WIRE_ENTRIES_MAX + 800; i++) {
+        manager_forget(m);
+        act(m, OTHER, FS_MKNOD, "f");
+        last = act(m, OTHER, FS_UNLINK, "f");
+        first = first ? first : last;
+    }
+    assert_int_equal(count_existing(m, first, last), WIRE_ENTRIES_MAX + 800);
+    for (uint32_t i = 0; i < 50; i++) {
+        manager_forget(m);
+        manager_pass(m, FAILOVER / 10);
+        for (uint32_t who = AGENT; who <= OTHER; who++) {
+            const struct message *holds = manager_got(m, who, MESSAGE_HOLDS);
+            if (holds && !holds->holds.all_references)
+                manager_give(m, who,
+                             &(struct message){.kind = MESSAGE_HELD,
+                                               .session = holds->session,
+                                               .serial = holds->serial,
+                                               .holds = {.inos = &last, .ino_count = 1}});
+        }
+    }
+    assert_int_equal(count_existing(m, first, last), 1);
+    assert_true(exists(m, last));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int holdings_run(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(absent_client_keeps_only_files_that_it_knows),
+        TEST(many_files_are_reclaimed_in_one_round),
         TEST(holdings_outlast_failovers),
         TEST(client_reports_to_a_new_primary),
         TEST(client_that_vanished_with_the_primary_keeps_older_files),

@@ -5,30 +5,34 @@
  * Where replicas remember nothing of their clients (stateless.c), each is asked when it is heard
  * of, for as long as one may be silent; then those are reclaimed that nobody has said to know.
  *
- * In rounds: those that are there are noted; after timing.failover, when every answer that named
- * one has arrived, all sessions are asked which of them their kernels know; those that nobody knows
- * are reclaimed. A session whose client is absent holds what it may have open: holdings.c.
+ * In rounds: the time of the last commit is noted; after timing.failover every answer that named an
+ * orphan of that time has arrived. Then all sessions are asked which of them their kernels know, as
+ * many at once as a message takes; those that nobody knows are reclaimed. A session whose client is
+ * absent holds what it may have open: holdings.c.
  */
 #include <stdlib.h>
 
 #include "core/replica/clients/private.h"
 
-#define RECLAIMS 64u /* begun at once */
+#define RECLAIMS 64u /* begun at once, when no more than that are under way */
 
 void orphans_reset(struct clients *c)
 {
     struct orphans *o = &c->orphans;
+    c->env->ops->timer_stop(c->env, &o->timer);
     free(o->inos);
     range_set_free(&o->created);
     *o = (struct orphans){.step = ORPHANS_REST, .round = o->round};
 }
 
-static bool note(void *ctx, const struct object_key *key, const struct object_version *version)
+static bool note_first(void *ctx, const struct object_key *key,
+                       const struct object_version *version)
 {
     struct orphans *o = ctx;
     (void)version;
-    o->inos[o->count++] = key->sub;
-    return o->count < WIRE_ENTRIES_MAX;
+    o->from = key->sub;
+    o->step = ORPHANS_SEEN;
+    return false;
 }
 
 static void look(struct clients *c, uint64_t now)
@@ -37,15 +41,16 @@ static void look(struct clients *c, uint64_t now)
     if (now - o->since < c->timing.failover)
         return;
     o->since = now;
-    o->count = o->next = 0;
-    if (!o->inos)
-        o->inos = calloc(WIRE_ENTRIES_MAX, sizeof *o->inos);
-    INVARIANT(o->inos != NULL);
-    if (store_scan(c->store, OBJECT_ORPHAN, 0, o->from, UINT64_MAX, STAMP_MAX, note, o) == OK &&
-        o->count)
-        o->step = ORPHANS_SEEN;
-    /* Those that are kept for offline clients must not hide the others. */
-    o->from = o->count == WIRE_ENTRIES_MAX ? o->inos[o->count - 1] + 1 : 0;
+    o->seen = store_last_stamp(c->store);
+    (void)store_scan(c->store, OBJECT_ORPHAN, 0, 0, UINT64_MAX, STAMP_MAX, note_first, o);
+}
+
+static bool note(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    struct orphans *o = ctx;
+    if (!stamp_less(o->seen, version->stamp))
+        o->inos[o->count++] = key->sub;
+    return o->count < WIRE_ENTRIES_MAX;
 }
 
 void orphans_ask(struct clients *c, uint32_t to, uint64_t session, uint32_t asker)
@@ -62,22 +67,44 @@ void orphans_ask(struct clients *c, uint32_t to, uint64_t session, uint32_t aske
     send_message(c->group, to, &m);
 }
 
-static void ask(struct clients *c, uint64_t now)
+/* For the round's next orphans; without any it ends. */
+static void ask(struct clients *c)
 {
     struct orphans *o = &c->orphans;
-    if (now - o->since < c->timing.failover && !MUTANT(orphan_reclaimed_at_once))
+    INVARIANT(o->step == ORPHANS_SEEN || o->step == ORPHANS_RECLAIM);
+    o->step = ORPHANS_REST;
+    o->count = o->next = 0;
+    if (!o->inos)
+        o->inos = zalloc(WIRE_ENTRIES_MAX * sizeof *o->inos);
+    if (!o->from ||
+        store_scan(c->store, OBJECT_ORPHAN, 0, o->from, UINT64_MAX, STAMP_MAX, note, o) != OK ||
+        !o->count)
         return;
-    o->since = now;
+    o->from = o->count == WIRE_ENTRIES_MAX ? o->inos[o->count - 1] + 1 : 0;
+    o->since = now_ns(c);
     o->round++;
     o->step = ORPHANS_ASKED;
     c->server->ask_holders(c);
 }
 
-static void forget(struct orphans *o, uint64_t ino)
+static int ino_order(const void *a, const void *b)
 {
+    const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return x < y ? -1 : x > y;
+}
+
+static void forget(struct orphans *o, const struct message_holds *held)
+{
+    bool is_held[WIRE_ENTRIES_MAX] = {false};
     uint32_t kept = 0;
+    for (uint32_t i = 0; i < held->ino_count; i++) {
+        const uint64_t *found =
+            bsearch(&held->inos[i], o->inos, o->count, sizeof *o->inos, ino_order);
+        if (found)
+            is_held[found - o->inos] = true;
+    }
     for (uint32_t i = 0; i < o->count; i++)
-        if (o->inos[i] != ino)
+        if (!is_held[i])
             o->inos[kept++] = o->inos[i];
     o->count = kept;
 }
@@ -107,13 +134,21 @@ void orphans_held(struct clients *c, uint32_t from, const struct message *m)
         session_heard(c, session, from, m);
         session->held = true;
     }
-    for (uint32_t i = 0; i < m->holds.ino_count; i++)
-        forget(o, m->holds.inos[i]);
+    forget(o, &m->holds);
 }
+
+static void go_on(struct env_timer *timer);
 
 static void reclaimed(struct call *call)
 {
-    (void)call; /* nobody waits for it */
+    struct clients *c = call->clients;
+    struct orphans *o = &c->orphans;
+    o->running -= o->running > 0;
+    o->progressed = true;
+    if (o->step != ORPHANS_RECLAIM || o->running > RECLAIMS)
+        return;
+    o->timer.fire = go_on;
+    c->env->ops->timer_start(c->env, &o->timer, 0);
 }
 
 /* One question for all of them: an agent has places for few. */
@@ -129,6 +164,8 @@ static void reclaim(struct clients *c)
 {
     struct orphans *o = &c->orphans;
     uint32_t started = 0;
+    if (o->running > RECLAIMS)
+        return;
     ask_for_leases(c);
     while (o->next < o->count && started < RECLAIMS && c->call_count < CALLS_MAX / 2 &&
            store_has_room(c->store)) {
@@ -137,26 +174,42 @@ static void reclaim(struct clients *c)
         call->request.op.code = FS_RECLAIM;
         call->request.op.ino = ino;
         call->request.op.cred.checked = true;
-        call->dropped = true;
+        o->running++;
         call_execute(call);
         started++;
     }
     if (o->next == o->count)
-        o->step = ORPHANS_REST;
+        ask(c);
+}
+
+static bool may_reclaim(const struct clients *c)
+{
+    return serves(c) && has_least(c) && !c->group->yields;
+}
+
+static void go_on(struct env_timer *timer)
+{
+    struct clients *c = OWNER(timer, struct clients, orphans.timer);
+    if (c->orphans.step == ORPHANS_RECLAIM && may_reclaim(c) && !c->group->stopping)
+        reclaim(c);
 }
 
 void orphans_tick(struct clients *c)
 {
     struct orphans *o = &c->orphans;
     uint64_t now = now_ns(c);
-    if (!serves(c) || !has_least(c) || c->group->yields)
+    if (!o->progressed) /* those that wait for a silent client's lease must not hold up the rest */
+        o->running = 0;
+    o->progressed = false;
+    if (!may_reclaim(c))
         return;
     switch (o->step) {
     case ORPHANS_REST:
         look(c, now);
         break;
     case ORPHANS_SEEN:
-        ask(c, now);
+        if (now - o->since >= c->timing.failover || MUTANT(orphan_reclaimed_at_once))
+            ask(c);
         break;
     case ORPHANS_ASKED:
         o->step = c->server->holders_asked(c);

@@ -77,9 +77,14 @@ enum orphan_step { ORPHANS_REST, ORPHANS_SEEN, ORPHANS_ASKED, ORPHANS_RECLAIM };
 
 struct orphans {
     enum orphan_step step;
-    uint64_t since, round, from; /* from: where the next look begins */
-    uint64_t *inos;
+    uint64_t since, round; /* of the step; the number of the last question */
+    struct stamp seen;     /* the round is for the orphans up to this commit */
+    uint64_t from;         /* the first of them that was not asked for; 0: there is none */
+    uint64_t *inos;        /* of the last question, ascending */
     uint32_t count, next;
+    uint32_t running; /* reclaims */
+    bool progressed;  /* one has ended since the last tick */
+    struct env_timer timer;
     struct range_set created; /* inodes that were made in this reign: holdings.c, HG4 */
 };
 
