@@ -19,3 +19,4 @@ departure_instrumented = executable('departure_instrumented', 'departure_test.c'
 test('replica_slow_link', executable('replica_slow_link_test', 'slow_link_test.c', 'manager.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('numbering', executable('numbering_test', 'numbering_test.c', 'manager.c', dependencies: replica_fixture_dep), suite: ['unit', 'computing'])
 test('succession', executable('succession_test', 'succession_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
+test('pace', executable('pace_test', 'pace_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')

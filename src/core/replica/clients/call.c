@@ -26,7 +26,7 @@ static struct call *take(struct clients *c, enum call_kind kind,
     call->finished = finished;
     call->reign = c->group->reign;
     call->passer.passes = true;
-    call->began_ns = c->served ? now_ns(c) : 0;
+    call->began_ns = now_ns(c);
     call->next = c->calls;
     if (c->calls)
         c->calls->prev = call;

@@ -92,12 +92,12 @@ struct call {
     /* --- the request --- */
     uint64_t reign, session, serial;
     uint32_t slot, from;
-    uint32_t asker;    /* relay.c */
-    uint64_t began_ns; /* when somebody wants to know how long it took */
-    int64_t now;       /* op.now as it came */
-    bool change;       /* an operation that alters the volume */
-    bool durable;      /* answered when what it rests on is stable: group.h */
-    bool dropped;      /* nobody wants the answer any more */
+    uint32_t asker; /* relay.c */
+    uint64_t began_ns;
+    int64_t now;  /* op.now as it came */
+    bool change;  /* an operation that alters the volume */
+    bool durable; /* answered when what it rests on is stable: group.h */
+    bool dropped; /* nobody wants the answer any more */
     struct shared *payload;
     struct bytes scopes; /* confinement.h: its own copy; empty: it is not confined */
     struct path_search search;

@@ -241,6 +241,11 @@ uint64_t clients_requests(const struct clients *c)
     return c->requests;
 }
 
+struct clients_latency clients_latency(const struct clients *c)
+{
+    return (struct clients_latency){c->answered, c->answered_ns, clients_calls(c)};
+}
+
 bool clients_have_prepared(const struct clients *c)
 {
     return c->preparations.first != NULL;

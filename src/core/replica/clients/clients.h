@@ -95,6 +95,11 @@ bool clients_have_prepared(const struct clients *c);
 /* Where the answers of each session go. */
 void clients_each_peer(struct clients *c, void (*each)(void *ctx, uint32_t peer, uint32_t version),
                        void *ctx);
+struct clients_latency {
+    uint64_t calls, total_ns; /* of those that were answered since the start */
+    bool waiting;             /* another is under way */
+};
+struct clients_latency clients_latency(const struct clients *c);
 uint64_t clients_requests(const struct clients *c);                  /* since start */
 bool clients_calls(const struct clients *c);                         /* one is under way */
 bool clients_execute(const struct clients *c);                       /* one is with the executor */

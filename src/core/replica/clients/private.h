@@ -97,8 +97,9 @@ struct clients {
     struct letter *letters;
     uint32_t away_count, missing_count; /* sessions that are AWAY, and MISSING: write_back.h */
     uint64_t away_until;
-    uint64_t grace_looked;                                         /* the last grace_tick */
-    uint64_t requests, repeated, refused, ignored;                 /* since start */
+    uint64_t grace_looked;                         /* the last grace_tick */
+    uint64_t requests, repeated, refused, ignored; /* since start */
+    uint64_t answered, answered_ns; /* likewise: calls, and the time that they took */
     void (*served)(void *ctx, const struct activity_event *event); /* as in rm_options */
     void (*machine)(void *ctx, uint32_t peer, char name[RM_MACHINE_NAME]);
     void *served_ctx;

@@ -109,11 +109,13 @@ static bool may_answer(const struct call *call)
 /* For figures: the answer is on its way. */
 static void tell_served(struct call *call)
 {
-    const struct clients *c = call->clients;
+    struct clients *c = call->clients;
     struct request *request = &call->request;
+    uint64_t now = now_ns(c);
+    c->answered++;
+    c->answered_ns += now - call->began_ns;
     if (!c->served)
         return;
-    uint64_t now = now_ns(c);
     waited_end(&request->waited, now);
     struct activity_event event = {.op = &request->op,
                                    .result = &request->result,

@@ -7,7 +7,7 @@
  * replica has joined or was silent for long. The hash tree over it has two levels: leaves of
  * LEAF_OBJECTS objects each, in the order of keys, made when they are asked for (Merkle 1987 gives
  * the idea; the leaves' hashes are compared in one pass, so there is nothing above them to keep).
- * Objects are given one message at a time, in the order of the questions, and clients go first
+ * The reads of objects begin in the order of the questions, several at once, and clients go first
  * (pace.h). A node that replays the log is not given what was deleted behind the snapshot: the
  * records that follow delete it there, too. But only what a committed record deleted: any other may
  * turn out not to have been (primary_backup/primary.c, L4). A node that executes operations on its
@@ -26,6 +26,7 @@
 #define LEAVES        256u        /* in one message, at most */
 #define LEAVES_BYTES  (64u << 20) /* of contents in those of one message: it counts as progress */
 #define EXPORTS_MAX   16u         /* for one replica at once */
+#define READS_MOST    FETCHES     /* under way, for all replicas together */
 #define OBJECT_BYTES  8192u /* one is as much work for all, whatever its size, as so many bytes */
 #define HEAL_PATIENCE 5u    /* times `failover` */
 
@@ -406,17 +407,24 @@ static void give(struct giving *giving)
         given(&giving->export);
 }
 
-/* The question that has waited longest gets its turn, when nothing else has it. */
-static void give_next(struct repair *r)
+/* The question that has waited longest; NULL: there is none, or enough are being read. */
+static struct giving *next_to_give(const struct repair *r)
 {
     struct giving *first = NULL;
+    uint32_t reads = 0;
     for (struct giving *giving = r->giving; giving; giving = giving->next) {
-        if (giving->begun)
-            return;
-        first = giving;
+        reads += giving->begun;
+        first = giving->begun ? first : giving;
     }
-    if (first && !r->pace.resting)
-        give(first);
+    return reads < READS_MOST ? first : NULL;
+}
+
+/* Each answer is followed by a rest. */
+static void give_next(struct repair *r)
+{
+    struct giving *giving;
+    while (!r->pace.resting && (giving = next_to_give(r)))
+        give(giving);
 }
 
 static void rested(struct env_timer *timer)
