@@ -16,6 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/base/grow.h"
+#include "core/store/delta.h"
 #include "core/store/store_private.h"
 
 #define ENTRY_COST    64u        /* of an encoded entry beyond value and checksums, at most */
@@ -33,6 +35,8 @@ struct exporting {
     uint64_t payload_len;
     uint8_t *payload, *head;
     size_t head_len;
+    uint8_t *omits; /* as omitted_pages.map */
+    uint32_t page_count, omits_room;
     struct store *store;
     bool by_page;  /* store_export_readable: each page has its own entry, and its own read */
     uint32_t next; /* the entry that is read then */
@@ -44,6 +48,7 @@ static void exporting_free(struct exporting *e)
     free(e->entries);
     free(e->payload);
     free(e->head);
+    free(e->omits);
     free(e);
 }
 
@@ -93,12 +98,29 @@ static uint32_t elsewhere_of(const struct exporting *e, const struct version *ve
     return n;
 }
 
+/* The next page of the payload, of the key that is being taken. */
+static void note_page(struct exporting *e, const struct page *page)
+{
+    const struct store_export *export = e->export;
+    const uint32_t n = e->page_count++;
+    if (!export->has || export->after.time || e->by_page)
+        return;
+    if (n % 8 == 0) {
+        e->omits = grow(e->omits, n / 8, &e->omits_room, 1);
+        e->omits[n / 8] = 0;
+    }
+    if (stamp_compare(page->stamp, export->has[export->taken]) <= 0)
+        e->omits[n / 8] |= (uint8_t)(1u << n % 8);
+}
+
 static void add_run(struct exporting *e, const struct object_key *key,
                     const struct version *version, uint32_t first, uint32_t n)
 {
     uint32_t *sums = ARENA_ARRAY(&e->arena, uint32_t, n);
-    for (uint32_t c = 0; c < n; c++)
+    for (uint32_t c = 0; c < n; c++) {
         sums[c] = version->pages[first + c].sum;
+        note_page(e, &version->pages[first + c]);
+    }
     struct entry *entry = add_entry(e, key, version->stamp, WRITE_PAGES);
     entry->first_page = first;
     entry->length = (n - 1) * PAGE_BYTES + version->pages[first + n - 1].len;
@@ -389,6 +411,27 @@ static void plan_read(struct exporting *e)
     INVARIANT(n == e->range_count && at == e->payload_len);
 }
 
+/* The whole payload has been read; what is sent of it moves to its front. */
+static void omit_pages(struct exporting *e)
+{
+    const uint64_t hash = delta_hash(e->export->payload);
+    uint32_t page = 0, from = 0, to = 0;
+    for (uint32_t i = 0; i < e->count; i++)
+        for (uint32_t rest = entry_payload(&e->entries[i]); rest; page++) {
+            const uint32_t len = rest < PAGE_BYTES ? rest : PAGE_BYTES;
+            if (!(e->omits[page / 8] >> page % 8 & 1)) {
+                memmove(e->payload + to, e->payload + from, len);
+                to += len;
+            }
+            from += len;
+            rest -= len;
+        }
+    INVARIANT(page == e->page_count && from == e->payload_len);
+    e->export->payload.len = to;
+    if (to < from)
+        e->export->omitted = (struct omitted_pages){{e->omits, (page + 7) / 8}, from - to, hash};
+}
+
 static void conclude(struct exporting *e, enum err err)
 {
     struct store_export *export = e->export;
@@ -399,6 +442,8 @@ static void conclude(struct exporting *e, enum err err)
     }
     export->head = (struct bytes){e->head, e->head_len};
     export->payload = (struct bytes){e->payload, e->payload_len};
+    if (e->omits)
+        omit_pages(e);
 }
 
 static void read_over(struct store_read *read)
@@ -417,6 +462,7 @@ static struct exporting *begin(struct store *store, struct store_export *export)
     export->taken = 0;
     export->left_out = export->reached = STAMP_ZERO;
     export->head = export->payload = (struct bytes){NULL, 0};
+    export->omitted = (struct omitted_pages){0};
     arena_init(&e->arena);
     return e;
 }

@@ -108,4 +108,11 @@ struct object_version {
     uint32_t pages;     /* blocks, when present: bit i set = page i holds data */
 };
 
+/* The pages that an export has left out of its payload (delta.h). All zero: none. */
+struct omitted_pages {
+    struct bytes map; /* a bit for each page of the whole payload, the lowest first */
+    uint32_t bytes;   /* of those pages */
+    uint64_t hash;    /* of the whole payload */
+};
+
 #endif

@@ -150,6 +150,8 @@ struct store_export {
     struct stamp gone_by; /* what was deleted behind `at`, up to this stamp, is not present */
     uint32_t most_bytes;
     bool bare; /* of files only which pages hold data, and not the bytes (elsewhere.h) */
+    /* NULL, or for each key the stamp of the receiver's version (ZERO: it has none): delta.h */
+    const struct stamp *has;
     enum export_overflow overflow;
     /* `reached` of the last part of the first key; or ZERO. Becomes ZERO if that version is gone,
      * and the object begins again. */
@@ -160,7 +162,8 @@ struct store_export {
     uint32_t taken;        /* how many of the keys are complete */
     struct stamp reached;  /* if none is: the last version of this part; else ZERO */
     struct stamp left_out; /* OVERFLOW_OMITS: snapshots up to this one lack the object; or ZERO */
-    struct bytes head, payload; /* until store_export_free */
+    struct bytes head, payload;   /* until store_export_free */
+    struct omitted_pages omitted; /* likewise */
     void *impl;
 };
 bool store_export(struct store *store, struct store_export *export);

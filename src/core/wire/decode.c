@@ -104,6 +104,9 @@ static bool unpack_common(const Pactfs__Wire__Message *head, struct wire_head *o
     out->stops_with = unpack_stamp(head->stops_with);
     out->fenced = head->fenced != 0;
     out->overflow = head->overflow;
+    out->has_versions = head->has_versions != 0;
+    out->omitted =
+        (struct omitted_pages){wire_bytes(head->omitted), head->omitted_bytes, head->payload_hash};
     return unpack_volume(head->volume, out->volume) && unpack_key(head->from, &out->from) &&
            unpack_key(head->to, &out->to) && unpack_view(head->view, &out->view);
 }

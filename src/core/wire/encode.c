@@ -100,6 +100,10 @@ static void pack_common(const struct wire_head *message, struct packing *p)
     head->stops_with = pack_stamp(message->stops_with, &p->stamps[5]);
     head->fenced = message->fenced;
     head->overflow = message->overflow;
+    head->has_versions = message->has_versions;
+    head->omitted = wire_binary(message->omitted.map);
+    head->omitted_bytes = message->omitted.bytes;
+    head->payload_hash = message->omitted.hash;
     head->from = pack_key(&message->from, &p->keys[0]);
     head->to = pack_key(&message->to, &p->keys[1]);
     head->view = pack_view(&message->view, &p->view);

@@ -93,11 +93,13 @@ LAYOUT(leaves, AS(leaves.at, stamp), AS(leaves.last, last), AS(leaves.from, to),
 LAYOUT(names, SAME(serial), AS(names.at, stamp), AS(names.last, last), AS(names.from, from),
        AS(names.to, to), AS(names.items, names), AS(names.count, name_count));
 LAYOUT(fetch, SAME(serial), AS(fetch.at, stamp), AS(fetch.bare, end), AS(fetch.names, names),
-       AS(fetch.name_count, name_count), AS(fetch.overflow, overflow), AS(fetch.after, after));
+       AS(fetch.name_count, name_count), AS(fetch.overflow, overflow), AS(fetch.after, after),
+       AS(fetch.has_versions, has_versions));
 LAYOUT(objects, SAME(serial), SAME(payload), AS(objects.at, stamp), AS(objects.last, last),
        AS(objects.left_out, before), AS(objects.taken, count), AS(objects.names, names),
        AS(objects.name_count, name_count), AS(objects.head, head), AS(objects.after, after),
-       AS(objects.reached, reached));
+       AS(objects.reached, reached), AS(objects.omitted.map, omitted.map),
+       AS(objects.omitted.bytes, omitted.bytes), AS(objects.omitted.hash, omitted.hash));
 LAYOUT(inquiry, AS(inquiry.txn, serial), AS(inquiry.sender, text), AS(inquiry.state, count));
 LAYOUT(probe, AS(probe.txn, serial), AS(probe.initiator, session), AS(probe.began, life));
 LAYOUT(numbered, AS(numbered.term, serial), AS(numbered.numbers, numbers));

@@ -363,6 +363,7 @@ struct message_names {
 struct message_fetch {
     struct stamp at;
     bool bare;          /* without file data */
+    bool has_versions;  /* the names have the stamps of the sender's own versions, or ZERO */
     uint32_t overflow;  /* as in store_export, */
     struct stamp after; /* likewise */
     const struct message_name *names;
@@ -375,7 +376,8 @@ struct message_objects {
     uint32_t taken;              /* the first so many of those asked for */
     const struct message_name *names;
     uint32_t name_count;
-    struct bytes head; /* and the payload, as store_export made them */
+    struct bytes head;            /* and the payload, as store_export made them */
+    struct omitted_pages omitted; /* only after a fetch with has_versions */
 };
 
 /* --- transactions --- */

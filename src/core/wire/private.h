@@ -41,7 +41,8 @@ struct wire_head {
     enum err err;
     uint64_t number, session, serial, life;
     uint32_t slot, count, overflow;
-    bool whole, end, durable, parted, caches, forgot, fenced;
+    bool whole, end, durable, parted, caches, forgot, fenced, has_versions;
+    struct omitted_pages omitted;
     struct view view;
     struct stamp stamp, before, last, after, reached, stops_with;
     struct object_key from, to;

@@ -18,8 +18,10 @@ enum act { ACT_ADOPT, ACT_ABSENT, ACT_END };
 struct pair {
     struct world from, to;
     void (*acted)(struct pair *p, enum act act, const struct object_key *keys, uint32_t count);
-    bool hold;      /* records are kept, not shipped */
-    uint32_t parts; /* that repairs have adopted behind the first of an object */
+    bool hold;        /* records are kept, not shipped */
+    uint32_t parts;   /* that repairs have adopted behind the first of an object */
+    uint64_t omitted; /* bytes that repairs did not have to send */
+    uint32_t misses;  /* deltas that `to` could not complete */
     /* the last record */
     struct stamp before, stamp;
     uint8_t *head, *payload; /* PAIR_RECORD bytes each */

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "core/store/delta.h"
 #include "pair.h"
 
 #define WAIT_NS   UINT64_C(60000000000)
@@ -80,14 +81,43 @@ static bool is_over(void *ctx)
     return ((struct fetching *)ctx)->over;
 }
 
+static void completed(struct store_delta *delta)
+{
+    delta->done = NULL;
+}
+
+/* False: the power has failed, or the pages of `to` are others. */
+static bool complete(struct pair *p, const struct store_export *export, struct store_delta *delta)
+{
+    const struct store_shipped sent = {export->head, export->payload, NULL};
+    delta->done = completed;
+    if (!store_delta_complete(p->to.store, delta, &sent, &export->omitted))
+        while (delta->done && !sim_crashed(p->to.env))
+            assert_true(sim_step(p->to.sim) || sim_crashed(p->to.env));
+    if (sim_crashed(p->to.env))
+        return false;
+    assert_int_not_equal(delta->err, ERR_DECODE);
+    p->omitted += delta->err ? 0 : export->omitted.bytes;
+    p->misses += delta->err != OK;
+    return delta->err == OK;
+}
+
 static bool fetch(struct pair *p, struct stamp at, const struct object_key *keys, uint32_t count)
 {
-    bool alive = true;
+    bool alive = true, whole = false;
     struct stamp after = STAMP_ZERO;
     while (count && alive && wait_for_room(&p->to)) {
+        struct store_delta delta = {0};
+        struct stamp *has = calloc(count, sizeof *has);
+        for (uint32_t i = 0; i < count && !whole; i++) {
+            struct object_version own;
+            if (store_get(p->to.store, keys[i], STAMP_MAX, &own) == OK && own.present)
+                has[i] = own.stamp;
+        }
         struct fetching f = {.export = {.keys = keys,
                                         .count = count,
                                         .at = at,
+                                        .has = has,
                                         .most_bytes = (uint32_t)(world_random(&p->from) % 150000),
                                         .overflow = OVERFLOW_CONTINUES,
                                         .after = after,
@@ -98,8 +128,17 @@ static bool fetch(struct pair *p, struct stamp at, const struct object_key *keys
         assert_int_equal(f.export.err, OK);
         assert_true((f.export.taken > 0) == !f.export.reached.time && f.export.taken <= count);
         struct store_shipped shipped = {f.export.head, f.export.payload, NULL};
+        free(has);
+        whole = f.export.omitted.bytes && !complete(p, &f.export, &delta);
+        if (whole) {
+            store_delta_free(&delta);
+            store_export_free(&f.export);
+            continue;
+        }
+        shipped = f.export.omitted.bytes ? delta.whole : shipped;
         enum err err = f.export.after.time ? store_adopt_part(p->to.store, &shipped, after)
                                            : store_adopt(p->to.store, &shipped);
+        store_delta_free(&delta);
         p->parts += f.export.after.time != 0;
         after = f.export.reached;
         alive = acted(p, ACT_ADOPT, keys, f.export.taken, err);

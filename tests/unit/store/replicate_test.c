@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "core/store/delta.h"
 #include "pair.h"
 
 static void records_make_the_same_store(void **state)
@@ -440,6 +441,80 @@ static void becomes_what_the_other_is(void **state)
     pair_free(&p);
 }
 
+static void write_pages(struct world *w, uint32_t first, uint32_t count, uint8_t letter)
+{
+    static uint8_t bytes[BLOCK_SIZE];
+    struct write write = {.action = WRITE_PAGES,
+                          .key = world_block(0),
+                          .first_page = first,
+                          .value = {bytes, (size_t)count * PAGE_BYTES}};
+    uint64_t lsn;
+    memset(bytes, letter, sizeof bytes);
+    const struct stamp stamp = {store_last_stamp(w->store).time + letter, 1};
+    assert_int_equal(store_commit(w->store, &(struct write_set){&write, 1}, stamp, false, &lsn),
+                     OK);
+    assert_true(world_sync(w));
+}
+
+static void same_block(struct pair *p)
+{
+    const struct object_key key = world_block(0);
+    struct store_contents from, to;
+    assert_int_equal(store_contents(p->from.store, &key, &from), OK);
+    assert_int_equal(store_contents(p->to.store, &key, &to), OK);
+    assert_true(from.hash != 0 && from.hash == to.hash);
+}
+
+static void only_changed_pages_are_sent(void **state)
+{
+    struct pair p;
+    (void)state;
+    pair_new(&p, 9);
+    write_pages(&p.from, 0, BLOCK_PAGES, 'a');
+    pair_ship(&p);
+    for (uint64_t round = 1; round <= 2; round++) { /* the second from an adopted version */
+        write_pages(&p.from, 3, 2, 'b');
+        write_pages(&p.from, 31, 1, (uint8_t)('b' + round));
+        assert_true(pair_repair(&p, 4));
+        same_block(&p);
+        assert_int_equal(p.omitted, round * (BLOCK_PAGES - 3) * PAGE_BYTES);
+    }
+    /* DL1: it has a commit that the other never had. */
+    store_on_record(p.to.store, NULL, NULL);
+    write_pages(&p.to, 7, 1, 'x');
+    write_pages(&p.from, 8, 1, 'y');
+    assert_true(pair_repair(&p, 4));
+    assert_int_equal(p.misses, 1);
+    same_block(&p);
+    pair_free(&p);
+}
+
+static void a_malformed_delta_is_refused(void **state)
+{
+    struct pair p;
+    (void)state;
+    pair_new(&p, 10);
+    write_pages(&p.from, 0, 2, 'a'); /* its record has the form of an export */
+    const uint8_t none = 0, first = 1, both = 3;
+    const struct {
+        struct omitted_pages omitted;
+        size_t sent;
+        enum err err;
+    } cases[] = {{{{&none, 1}, PAGE_BYTES, 0}, PAGE_BYTES, ERR_DECODE},
+                 {{{NULL, 0}, PAGE_BYTES, 0}, PAGE_BYTES, ERR_DECODE},
+                 {{{&both, 1}, PAGE_BYTES, 0}, PAGE_BYTES, ERR_DECODE},
+                 {{{&first, 1}, PAGE_BYTES, 0}, PAGE_BYTES - 1, ERR_DECODE},
+                 {{{&first, 1}, UINT32_MAX, 0}, PAGE_BYTES, ERR_LIMIT}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct store_delta delta = {0};
+        const struct store_shipped sent = {{p.head, p.head_len}, {p.payload, cases[i].sent}, NULL};
+        assert_true(store_delta_complete(p.to.store, &delta, &sent, &cases[i].omitted));
+        assert_int_equal(delta.err, cases[i].err);
+        store_delta_free(&delta);
+    }
+    pair_free(&p);
+}
+
 int main(int argc, char **argv)
 {
     if (argc > 1)
@@ -454,6 +529,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_tail_holds_the_log),
         cmocka_unit_test(a_record_is_half_in_the_file),
         cmocka_unit_test(becomes_what_the_other_is),
+        cmocka_unit_test(only_changed_pages_are_sent),
+        cmocka_unit_test(a_malformed_delta_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

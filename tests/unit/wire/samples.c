@@ -94,6 +94,8 @@ static const struct wire_head whole = {
     .stops_with = {1234562, 4},
     .fenced = true,
     .overflow = 1,
+    .has_versions = true,
+    .omitted = {{(const uint8_t *)"map", 3}, 4096, UINT64_MAX - 1},
     .last = {UINT64_MAX, UINT32_MAX},
     .from = {OBJECT_BLOCK, 5, 3},
     .to = {UINT8_MAX, UINT64_MAX, UINT64_MAX},
@@ -365,7 +367,9 @@ static bool same_head(const struct wire_head *a, const struct wire_head *b)
            same_stamp(a->stamp, b->stamp) && same_stamp(a->before, b->before) &&
            same_stamp(a->after, b->after) && same_stamp(a->reached, b->reached) &&
            same_stamp(a->stops_with, b->stops_with) && a->fenced == b->fenced &&
-           a->overflow == b->overflow && same_stamp(a->last, b->last) &&
+           a->overflow == b->overflow && a->has_versions == b->has_versions &&
+           same_bytes(a->omitted.map, b->omitted.map) && a->omitted.bytes == b->omitted.bytes &&
+           a->omitted.hash == b->omitted.hash && same_stamp(a->last, b->last) &&
            object_key_equal(&a->from, &b->from) && object_key_equal(&a->to, &b->to) &&
            a->caches == b->caches && same_lease(&a->lease, &b->lease) &&
            (a->kind != MESSAGE_REQUEST || same_op(&a->op, &b->op)) &&

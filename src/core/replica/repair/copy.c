@@ -8,7 +8,8 @@
  *       that is started anew in between knows that it has no state of the volume at all.
  *   P2  At the end it is, object for object, the snapshot; then, and only then, whole again, with
  *       the snapshot's stamp as its last.
- *   P3  Work is in proportion to what differs, but for one look at each index.
+ *   P3  Work is in proportion to what differs, but for one look at each index. Of a block that
+ *       is here in an older version, only the changed pages are sent (store/delta.h).
  *   P4  A replica ends with every snapshot that its donor has. A donor of 0.4 leaves out a part of
  *       a long history; unless that was missing here before, the copy waits for another donor.
  */
@@ -47,10 +48,20 @@ void repair_copy_stop(struct repair *r)
     fetches_clear(copy);
 }
 
+bool copy_uses_store(const struct repair *r)
+{
+    bool uses = r->copy.syncing;
+    for (uint32_t i = 0; i < FETCHES; i++)
+        uses |= r->copy.fetches[i].completing.repair != NULL;
+    return uses;
+}
+
 void copy_free(struct repair *r)
 {
-    for (uint32_t i = 0; i < FETCHES; i++)
+    for (uint32_t i = 0; i < FETCHES; i++) {
         free(r->copy.fetches[i].names);
+        store_delta_free(&r->copy.fetches[i].completing.delta);
+    }
     free(r->copy.leaves);
     free(r->copy.wanted);
 }
@@ -98,10 +109,10 @@ void copy_snapshot(struct repair *r, uint32_t from, const struct message *m)
 
 /* --- what differs --- */
 
-static void want(struct copy *copy, const struct message_name *name)
+static void want(struct copy *copy, struct object_key key, struct stamp has)
 {
     copy->wanted = grow(copy->wanted, copy->wanted_count, &copy->wanted_room, sizeof *copy->wanted);
-    copy->wanted[copy->wanted_count++] = *name;
+    copy->wanted[copy->wanted_count++] = (struct message_name){.key = key, .stamp = has};
 }
 
 struct merge {
@@ -133,11 +144,11 @@ static bool merge_own(void *ctx, const struct object_key *key, const struct obje
     if (object_key_compare(key, &merge->to) > 0)
         return false;
     while (merge->at < merge->count && object_key_compare(&merge->names[merge->at].key, key) < 0)
-        want(&merge->repair->copy, &merge->names[merge->at++]);
+        want(&merge->repair->copy, merge->names[merge->at++].key, STAMP_ZERO);
     if (merge->at < merge->count && object_key_equal(&merge->names[merge->at].key, key)) {
         if (!stamp_equal(merge->names[merge->at].stamp, version->stamp) ||
             merge->names[merge->at].hash != merge->walk->history)
-            want(&merge->repair->copy, &merge->names[merge->at]);
+            want(&merge->repair->copy, *key, version->present ? version->stamp : STAMP_ZERO);
         merge->at++;
         return true;
     }
@@ -170,7 +181,7 @@ static void merge_names(struct repair *r, const struct message *m)
     }
     delete_absent(&merge);
     while (merge.at < merge.count)
-        want(&r->copy, &merge.names[merge.at++]);
+        want(&r->copy, merge.names[merge.at++].key, STAMP_ZERO);
 }
 
 void copy_names(struct repair *r, uint32_t from, const struct message *m)
@@ -244,6 +255,7 @@ static void ask_fetch(struct repair *r, struct fetch_slot *fetch)
     m.fetch.names = fetch->names;
     m.fetch.name_count = fetch->count;
     m.fetch.bare = fetch->bare;
+    m.fetch.has_versions = true;
     m.fetch.overflow = OVERFLOW_CONTINUES;
     m.fetch.after = fetch->after;
     fetch->asked = now_ns(r);
@@ -387,7 +399,7 @@ static void ask_less(struct repair *r, struct fetch_slot *fetch, uint32_t came)
     uint32_t half = came > 1 ? came / 2 : 1;
     MARK(copy_asked_less);
     for (uint32_t i = half; i < fetch->count; i++)
-        want(copy, &fetch->names[i]);
+        want(copy, fetch->names[i].key, fetch->names[i].stamp);
     fetch->count = half;
     fetch->serial = ++copy->serial;
     ask_fetch(r, fetch);
@@ -423,16 +435,90 @@ static bool drops_snapshots(struct repair *r, const struct message *m)
     return true;
 }
 
-static enum err adopt(struct repair *r, struct fetch_slot *fetch, const struct message *m)
+static enum err adopt(struct repair *r, struct fetch_slot *fetch,
+                      const struct message_objects *objects, const struct store_shipped *shipped)
 {
-    struct store_shipped shipped = {.head = m->objects.head, .payload = m->payload};
-    enum err err = m->objects.after.time ? store_adopt_part(r->store, &shipped, m->objects.after)
-                                         : store_adopt_lost(r->store, &shipped);
+    enum err err = objects->after.time ? store_adopt_part(r->store, shipped, objects->after)
+                                       : store_adopt_lost(r->store, shipped);
     if (err == OK)
-        fetch->after = m->objects.reached;
+        fetch->after = objects->reached;
     else if (err == ERR_STALE)
         fetch->after = STAMP_ZERO;
     return err;
+}
+
+static void take_objects(struct repair *r, struct fetch_slot *fetch,
+                         const struct message_objects *objects, const struct store_shipped *shipped)
+{
+    struct copy *copy = &r->copy;
+    enum err err = adopt(r, fetch, objects, shipped);
+    if (err == ERR_FAILED || err == ERR_IO)
+        r->group->ops->broke(r->group, err);
+    if (err == ERR_LIMIT && fetch->count > 1) {
+        ask_less(r, fetch, objects->taken);
+        return;
+    }
+    if (err != OK) {
+        r->ignored++;
+        return;
+    }
+    if (stamp_less(copy->left_out, objects->left_out))
+        copy->left_out = objects->left_out;
+    copy->objects += objects->taken;
+    copy->bytes += shipped->head.len + shipped->payload.len;
+    copy->unsynced += shipped->head.len + shipped->payload.len;
+    if (copy->unsynced >= SYNC_BYTES)
+        sync_some(r);
+    fetch->count -= objects->taken;
+    memmove(fetch->names, fetch->names + objects->taken, sizeof *fetch->names * fetch->count);
+    fetch->busy = fetch->count > 0;
+    if (fetch->busy) {
+        fetch->serial = ++copy->serial;
+        ask_fetch(r, fetch);
+    }
+    pump(r);
+}
+
+/* The pages here are others, or cannot be read. */
+static void ask_for_whole(struct repair *r, struct fetch_slot *fetch, uint32_t count)
+{
+    INVARIANT(count > 0 && count <= fetch->count);
+    for (uint32_t i = 0; i < count; i++)
+        fetch->names[i].stamp = STAMP_ZERO;
+    fetch->serial = ++r->copy.serial;
+    ask_fetch(r, fetch);
+}
+
+static void completed(struct store_delta *delta)
+{
+    struct fetch_slot *fetch = OWNER(delta, struct fetch_slot, completing.delta);
+    struct completing *completing = &fetch->completing;
+    struct repair *r = completing->repair;
+    const bool wanted =
+        r->copy.active && fetch->busy && fetch->serial == completing->serial && !r->group->stopping;
+    if (wanted && delta->err == OK)
+        take_objects(r, fetch, &completing->objects, &delta->whole);
+    else if (wanted)
+        ask_for_whole(r, fetch, completing->objects.name_count);
+    store_delta_free(delta);
+    completing->repair = NULL;
+}
+
+static void complete(struct repair *r, struct fetch_slot *fetch, const struct message *m)
+{
+    struct completing *completing = &fetch->completing;
+    const struct store_shipped sent = {.head = m->objects.head, .payload = m->payload};
+    INVARIANT(!completing->repair);
+    *completing = (struct completing){.delta.done = completed,
+                                      .repair = r,
+                                      .serial = fetch->serial,
+                                      .objects = {.left_out = m->objects.left_out,
+                                                  .after = m->objects.after,
+                                                  .reached = m->objects.reached,
+                                                  .taken = m->objects.taken,
+                                                  .name_count = m->objects.name_count}};
+    if (store_delta_complete(r->store, &completing->delta, &sent, &m->objects.omitted))
+        completed(&completing->delta);
 }
 
 void copy_objects(struct repair *r, uint32_t from, const struct message *m)
@@ -444,34 +530,13 @@ void copy_objects(struct repair *r, uint32_t from, const struct message *m)
     for (uint32_t i = 0; i < FETCHES; i++)
         if (copy->fetches[i].busy && copy->fetches[i].serial == m->serial)
             fetch = &copy->fetches[i];
-    if (!fetch || !is_answer(fetch, m) || drops_snapshots(r, m))
+    if (!fetch || fetch->completing.repair || !is_answer(fetch, m) || drops_snapshots(r, m))
         return; /* it is asked again */
-    enum err err = adopt(r, fetch, m);
-    if (err == ERR_FAILED || err == ERR_IO)
-        r->group->ops->broke(r->group, err);
-    if (err == ERR_LIMIT && fetch->count > 1) {
-        ask_less(r, fetch, m->objects.taken);
-        return;
-    }
-    if (err != OK) {
-        r->ignored++;
-        return;
-    }
-    if (stamp_less(copy->left_out, m->objects.left_out))
-        copy->left_out = m->objects.left_out;
-    copy->objects += m->objects.taken;
-    copy->bytes += m->objects.head.len + m->payload.len;
-    copy->unsynced += m->objects.head.len + m->payload.len;
-    if (copy->unsynced >= SYNC_BYTES)
-        sync_some(r);
-    fetch->count -= m->objects.taken;
-    memmove(fetch->names, fetch->names + m->objects.taken, sizeof *fetch->names * fetch->count);
-    fetch->busy = fetch->count > 0;
-    if (fetch->busy) {
-        fetch->serial = ++copy->serial;
-        ask_fetch(r, fetch);
-    }
-    pump(r);
+    if (m->objects.omitted.bytes)
+        complete(r, fetch, m);
+    else
+        take_objects(r, fetch, &m->objects,
+                     &(struct store_shipped){.head = m->objects.head, .payload = m->payload});
 }
 
 /* While answers are arriving, the missing one is likely to be behind them. */
@@ -494,7 +559,8 @@ void repair_copy_tick(struct repair *r)
     if (copy->names_asked && is_overdue(r, copy->asked))
         ask_names(r);
     for (uint32_t i = 0; i < FETCHES; i++)
-        if (copy->fetches[i].busy && is_overdue(r, copy->fetches[i].asked))
+        if (copy->fetches[i].busy && !copy->fetches[i].completing.repair &&
+            is_overdue(r, copy->fetches[i].asked))
             ask_fetch(r, &copy->fetches[i]);
     pump(r);
 }

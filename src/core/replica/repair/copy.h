@@ -6,7 +6,7 @@
 #define PACTFS_REPLICA_REPAIR_COPY_H
 
 #include "core/env/transfer.h"
-#include "core/store/replicate.h"
+#include "core/store/delta.h"
 #include "core/wire/message.h"
 
 struct repair;
@@ -33,10 +33,19 @@ struct donor {
 
 /* --- copy.c: what one that joins copies --- */
 
+/* An answer whose omitted pages are being read here. */
+struct completing {
+    struct store_delta delta;
+    struct repair *repair; /* NULL: there is none */
+    uint64_t serial;
+    struct message_objects objects; /* without what it pointed to */
+};
+
 struct fetch_slot {
+    struct completing completing; /* may outlast the question */
     bool busy;
     uint64_t serial, asked;
-    struct message_name *names;
+    struct message_name *names; /* as in `wanted` */
     uint32_t count, room;
     struct stamp after; /* the first name has come up to this version; or ZERO */
     bool bare;          /* of files whose bytes are not wanted here (store/elsewhere.h) */
@@ -57,7 +66,7 @@ struct copy {
     uint32_t leaf_count, leaf_next, leaf_room;
     struct object_key names_from, names_to; /* of the leaf whose names were asked for */
     bool names_asked;
-    struct message_name *wanted; /* names to fetch */
+    struct message_name *wanted; /* to fetch; each with the stamp of its version here, or ZERO */
     uint32_t wanted_count, wanted_next, wanted_room;
     struct fetch_slot fetches[FETCHES];
     uint64_t serial, objects, bytes, began;
@@ -107,6 +116,7 @@ void copy_snapshot(struct repair *r, uint32_t from, const struct message *messag
 void copy_leaves(struct repair *r, uint32_t from, const struct message *message);
 void copy_names(struct repair *r, uint32_t from, const struct message *message);
 void copy_objects(struct repair *r, uint32_t from, const struct message *message);
+bool copy_uses_store(const struct repair *r);
 void copy_free(struct repair *r);
 
 /* mend.c */

@@ -40,6 +40,7 @@ struct giving {
     struct store_pin pin;
     struct object_key *keys;
     struct message_name *names;
+    struct stamp *has; /* as in store_export */
     uint32_t node, name_count;
     uint64_t serial;
     bool begun;         /* it is this one's turn */
@@ -262,6 +263,7 @@ static void giving_free(struct giving *giving)
     store_export_free(&giving->export);
     free(giving->keys);
     free(giving->names);
+    free(giving->has);
     free(giving);
 }
 
@@ -335,10 +337,11 @@ static void answer_fetch(struct store_export *export)
         m.objects.after = export->after;
         m.objects.reached = export->reached;
         m.objects.left_out = export->left_out;
+        m.objects.omitted = export->omitted;
         uint64_t bytes = export->head.len + export->payload.len;
         r->ops->gave(r->group, giving->node, bytes, export->taken);
         if (donor)
-            donor->given_bytes += bytes;
+            donor->given_bytes += bytes + export->omitted.bytes;
         if (snapshot)
             r->allowed -= (int64_t)bytes;
     } else {
@@ -351,7 +354,8 @@ static void answer_fetch(struct store_export *export)
     else if (export->err == ERR_LIMIT && donor)
         refuse(r, donor);
     giving_free(giving);
-    pace_end(r, m.objects.head.len + payload.len + (uint64_t)m.objects.taken * OBJECT_BYTES);
+    pace_end(r, m.objects.head.len + payload.len + m.objects.omitted.bytes +
+                    (uint64_t)m.objects.taken * OBJECT_BYTES);
     pace_rest(r, rested);
 }
 
@@ -397,6 +401,7 @@ static void give(struct giving *giving)
                                            .gone_by = replays ? r->group->committed : STAMP_ZERO,
                                            .most_bytes = EXPORT_BYTES,
                                            .bare = giving->bare,
+                                           .has = giving->has,
                                            .overflow = giving->overflow,
                                            .after = giving->after,
                                            .done = given};
@@ -492,6 +497,10 @@ void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
     store_pin(r->store, now ? store_last_stamp(r->store) : m->fetch.at, &giving->pin);
     for (uint32_t i = 0; i < m->fetch.name_count; i++)
         giving->keys[i] = giving->names[i].key = m->fetch.names[i].key;
+    if (m->fetch.has_versions)
+        giving->has = zalloc(m->fetch.name_count * sizeof *giving->has);
+    for (uint32_t i = 0; giving->has && i < m->fetch.name_count; i++)
+        giving->has[i] = m->fetch.names[i].stamp;
     give_next(r);
 }
 
@@ -503,6 +512,7 @@ void donor_abandon(struct repair *r)
         r->giving = giving->next;
         free(giving->keys);
         free(giving->names);
+        free(giving->has);
         free(giving);
     }
 }

@@ -106,7 +106,7 @@ bool repair_deliver(struct repair *r, uint32_t from, const struct message *m)
 
 bool repair_busy(const struct repair *r)
 {
-    return r->giving || r->copy.syncing;
+    return r->giving || copy_uses_store(r);
 }
 
 bool repair_copies(const struct repair *r)
