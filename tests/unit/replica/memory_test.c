@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "core/replica/primary_backup/private.h"
 #include "manager.h"
 
 #define ALL       (1u << SELF | 1u << 2 | 1u << 3)
@@ -277,6 +278,29 @@ static void nobody_waits_for_what_was_answered(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+/* W4 of window.c */
+static void old_records_leave_memory(void **state)
+{
+    static const uint8_t data[128u << 10] = {1};
+    struct manager *m = *state;
+    struct message reply;
+    struct asked asked = {
+        .serial = 1,
+        .op = {.code = FS_MKNOD, .ino = FS_ROOT_INO, .name = bytes_from("f"), .mode = 0100644}};
+    assert_int_equal(manager_do(m, &asked, &reply), OK);
+    asked.op = (struct fs_op){
+        .code = FS_WRITE, .ino = reply.reply.result.attr.ino, .value = {data, sizeof data}};
+    asked.op.cred.checked = true;
+    for (asked.serial = 2; asked.serial < 18; asked.serial++)
+        assert_int_equal(manager_do(m, &asked, NULL), OK);
+    const struct window *window = &((const struct primary *)(const void *)m->manager)->window;
+    manager_pass(m, 2 * FAILOVER);
+    assert_true(window->bytes > 16 * sizeof data);
+    manager_pass(m, 4 * FAILOVER);
+    assert_in_range(window->bytes, 1, 2 * sizeof data);
+    rm_check(m->manager);
+}
+
 int memory_run(void)
 {
     const struct CMUnitTest tests[] = {
@@ -287,6 +311,7 @@ int memory_run(void)
         TEST(sync_waits_for_the_disks),
         TEST(repeated_sync_waits_for_the_disks),
         TEST(who_has_more_goes_first),
+        TEST(old_records_leave_memory),
         TEST(primary_that_hears_nobody),
         cmocka_unit_test_setup_teardown(nobody_waits_for_what_was_answered, set_up_answered,
                                         tear_down),

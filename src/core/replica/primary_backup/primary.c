@@ -287,6 +287,7 @@ static void tick(struct env_timer *timer)
         clients_tire(p->clients);
     clients_keep(p->clients);
     repair_tick(p->repair);
+    window_tick(p);
     chunks_tick(p);
     sync_kick(p);
     if (p->broken && !p->broken_told && p->failed && !agreement_busy(p) && !chunks_busy(p)) {

@@ -9,11 +9,16 @@
  *   W3  A machine that takes the volume along, and has written what is in a record, is sent the
  *       record without it: session, slot and serial say in which request it has that. Where it has
  *       it no more, it asks again, and is sent all.
+ *   W4  Beyond KEPT_BYTES, a record goes once it is old, committed and durable here, and no stream
+ *       has it. Whoever asks for it later is served from the log, as after a restart.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/replica/primary_backup/private.h"
+
+#define KEPT_BYTES (256u << 10)
+#define OLD        5u /* times `failover`: a view change is over by then */
 
 static struct record **place_of(const struct window *window, uint32_t index)
 {
@@ -70,6 +75,25 @@ void window_clear(struct primary *p)
     while (p->window.first)
         drop_first(p);
     INVARIANT(p->window.bytes == 0);
+}
+
+static bool is_needed(const struct primary *p, const struct record *record)
+{
+    bool needed = now_ns(p) - record->at < OLD * p->timing.failover || record == p->own_unacked ||
+                  stamp_less(p->group.committed, record->stamp);
+    for (uint32_t i = 0; i < p->peer_count && !needed; i++) {
+        const struct stream *stream = p->peers[i].stream;
+        needed = stream->unacked == record || stream->next == record;
+    }
+    return needed;
+}
+
+void window_tick(struct primary *p)
+{
+    while (p->window.bytes > KEPT_BYTES && p->window.first != p->window.last &&
+           !is_needed(p, p->window.first))
+        drop_first(p);
+    INVARIANT((p->window.first != NULL) == (p->window.count > 0));
 }
 
 /* W3 */

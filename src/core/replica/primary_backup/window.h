@@ -37,6 +37,8 @@ struct window {
 };
 
 void window_add(struct primary *p, const struct store_record *record);
+/* W4 */
+void window_tick(struct primary *p);
 void window_clear(struct primary *p);
 void window_free(struct window *window); /* at the end: no stream is told */
 /* The record behind `stamp`: true, and NULL when there is none yet; false: the window does not
