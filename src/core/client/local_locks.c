@@ -43,6 +43,10 @@ bool local_locks_execute(struct local_locks *locks, struct request *request)
         request->err = OK;
         return true;
     }
+    if (!lock_has_room(locks->table, 0, &op->lock, 0, LOCKS_MAX_MANY)) {
+        request->err = ERR_NOLCK;
+        return true;
+    }
     op->wait = (op->flags & FS_LOCK_WAIT) && op->lock.type != LOCK_NONE ? ++locks->waits : 0;
     request->err = op->wait ? lock_wait(locks->table, 0, &op->lock, op->wait)
                             : lock_take(locks->table, 0, &op->lock);

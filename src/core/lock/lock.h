@@ -12,8 +12,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LOCKS_MAX 8192u      /* held and waited for by one session */
-#define LOCK_END  UINT64_MAX /* the last byte of the longest range */
+#define LOCKS_MAX      8192u      /* held and waited for by one session, with any release */
+#define LOCKS_MAX_MANY 16384u     /* with WIRE_FEATURE_MANY_LOCKS: as many as a claim carries */
+#define LOCK_END       UINT64_MAX /* the last byte of the longest range */
 /* A mount's own lock on the byte LOCK_END of SQLite's shared memory: io/fuse/shm.c. */
 #define LOCK_GUARD_OWNER UINT64_MAX
 
@@ -29,7 +30,7 @@ struct lock {
     uint64_t first, last; /* bytes, both included */
     enum lock_type type;
     bool whole;   /* of the file as a whole; first is 0 and last LOCK_END */
-    uint32_t pid; /* who took it, as its machine numbers processes; only to be told */
+    uint32_t pid; /* who took it, as its machine numbers processes; see lock_has_room */
 };
 
 /* What may be asked for, whoever asks: a known type, a range that is one. */

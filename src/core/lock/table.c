@@ -33,6 +33,7 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "core/base/hash_table.h"
 #include "core/base/mark.h"
 
 struct owner;
@@ -67,12 +68,18 @@ struct owner {
 };
 RB_HEAD(lock_owners, owner);
 
+struct process {
+    uint32_t pid, held;
+};
+static const struct hash_shape by_pid = {sizeof(uint32_t), sizeof(struct process)};
+
 /* A session. */
 struct party {
     RB_ENTRY(party) link;
     uint64_t session;
     struct lock_owners owners;
     uint32_t held, waiting;
+    struct hash_table processes; /* those that hold something */
 };
 RB_HEAD(lock_parties, party);
 
@@ -193,6 +200,7 @@ static void owner_tidy(struct lock_table *table, struct owner *owner)
     if (!RB_EMPTY(&party->owners))
         return;
     RB_REMOVE(lock_parties, &table->parties, party);
+    hash_free(&party->processes);
     free(party);
 }
 
@@ -244,6 +252,8 @@ static void piece_add(struct lock_table *table, struct file *file, struct owner 
     piece->pid = lock->pid;
     LIST_INSERT_HEAD(&file->pieces, piece, of_file);
     LIST_INSERT_HEAD(&owner->pieces, piece, of_owner);
+    struct process *process = hash_add(&owner->party->processes, by_pid, &piece->pid, NULL);
+    process->held++;
     owner->party->held++;
     table->held++;
 }
@@ -253,7 +263,11 @@ static void piece_remove(struct lock_table *table, struct piece *piece)
     stir(table, piece->file);
     LIST_REMOVE(piece, of_file);
     LIST_REMOVE(piece, of_owner);
-    piece->owner->party->held--;
+    struct party *party = piece->owner->party;
+    struct process *process = hash_find(&party->processes, by_pid, &piece->pid);
+    if (--process->held == 0)
+        hash_remove(&party->processes, by_pid, &piece->pid);
+    party->held--;
     table->held--;
     free(piece);
 }
@@ -447,19 +461,47 @@ static bool in_circle(struct lock_table *table, const struct wait *wait)
 
 /* --- asking --- */
 
-/* A lock in the middle of another makes three of one. */
-static bool is_full(const struct lock_table *table, const struct file *file,
-                    const struct owner *owner, const struct lock *lock)
+/* Giving back the middle of a lock makes two of one. */
+static bool may_add_pieces(const struct file *file, const struct owner *owner,
+                           const struct lock *lock)
 {
     const struct piece *piece;
-    if (owner->party->held + owner->party->waiting + 2 <= table->most)
-        return false;
     if (lock->type != LOCK_NONE)
         return true;
     LIST_FOREACH(piece, &file->pieces, of_file)
     if (piece->owner == owner && piece->first < lock->first && piece->last > lock->last)
         return true;
     return false;
+}
+
+/* After a lock in the middle of another, which makes three of one. */
+static uint32_t used_at_most(const struct party *party)
+{
+    return party->held + party->waiting + 2;
+}
+
+static bool is_full(const struct lock_table *table, const struct file *file,
+                    const struct owner *owner, const struct lock *lock)
+{
+    return used_at_most(owner->party) > table->most && may_add_pieces(file, owner, lock);
+}
+
+bool lock_has_room(const struct lock_table *table, uint64_t session, const struct lock *lock,
+                   uint64_t number, uint32_t most)
+{
+    const struct party *party = party_find(table, session);
+    INVARIANT(most <= LOCKS_MAX_MANY);
+    if (!party)
+        return true;
+    const struct process *process = hash_find(&party->processes, by_pid, &lock->pid);
+    const uint32_t used = used_at_most(party), own = process ? process->held : 0;
+    if (used <= most && (most < LOCKS_MAX_MANY || own <= 2 * (most - used)))
+        return true;
+    const struct file *file = file_find(table, lock);
+    const struct owner *owner = owner_find(table, session, lock->owner);
+    if (!file || !owner)
+        return lock->type == LOCK_NONE;
+    return (number && wait_find(owner, number)) || !may_add_pieces(file, owner, lock);
 }
 
 static enum err take(struct lock_table *table, uint64_t session, const struct lock *lock, bool asks)
@@ -767,7 +809,7 @@ void lock_wait_again(struct lock_table *table, uint64_t session, const struct lo
 struct lock_table *lock_table_new(void)
 {
     struct lock_table *table = zalloc(sizeof *table);
-    table->most = LOCKS_MAX;
+    table->most = LOCKS_MAX_MANY;
     RB_INIT(&table->files);
     RB_INIT(&table->parties);
     TAILQ_INIT(&table->granted);

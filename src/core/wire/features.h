@@ -65,6 +65,7 @@ enum wire_scope {
     X(TAKEN_LOCKS, 5, REPLICAS, "can revoke only all locks of a client")               \
     X(BFT_KEYS, 5, CELL, "can neither add nor revoke keys of a Byzantine volume")      \
     X(BFT_BACKUP, 5, REPLICAS, "cannot back up a Byzantine volume")                    \
+    X(MANY_LOCKS, 5, REPLICAS, "cannot keep more than 8,192 locks of a client")        \
     X(OMISSION, 5, REPLICAS, "keeps every update for an absent replica")               \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 

@@ -260,6 +260,7 @@ void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 void op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int op)
 {
     struct lock lock = {.ino = ino, .owner = fi->lock_owner, .last = LOCK_END, .whole = true};
+    lock.pid = (uint32_t)fuse_req_ctx(req)->pid;
     if (op & LOCK_SH)
         lock.type = LOCK_SHARED;
     else if (op & LOCK_EX)

@@ -276,7 +276,7 @@ static void there_is_a_limit(void **state)
         err = lock_take(table, 1, &lock);
     }
     assert_int_equal(err, ERR_NOLCK);
-    assert_in_range(lock_count(table, 1), LOCKS_MAX - 2, LOCKS_MAX);
+    assert_in_range(lock_count(table, 1), LOCKS_MAX_MANY - 2, LOCKS_MAX_MANY);
     lock.type = LOCK_SHARED;
     assert_int_equal(lock_wait(table, 1, &lock, 1), ERR_NOLCK);
     lock.ino = 2;
@@ -284,6 +284,35 @@ static void there_is_a_limit(void **state)
     lock = lock_on(1, 1, 0, LOCK_END, LOCK_NONE);
     assert_int_equal(lock_take(table, 1, &lock), OK); /* what leaves less is never refused */
     assert_int_equal(lock_count(table, 1), 0);
+    lock_table_free(table);
+}
+
+/* Each lock has its own owner and file, as with flock. Returns how many the process got. */
+static uint32_t take_all(struct lock_table *table, uint32_t pid, uint32_t most)
+{
+    for (uint32_t count = 0;; count++) {
+        const uint64_t number = (uint64_t)pid << 32 | count;
+        struct lock lock = lock_on(number, number, 0, 0, LOCK_EXCLUSIVE);
+        lock.pid = pid;
+        if (!lock_has_room(table, 1, &lock, 0, most))
+            return count;
+        assert_int_equal(lock_take(table, 1, &lock), OK);
+    }
+}
+
+static void no_process_takes_the_last_locks(void **state)
+{
+    struct lock_table *table = lock_table_new();
+    const uint64_t number = UINT64_C(1) << 32;
+    struct lock first = lock_on(number, number, 0, 0, LOCK_NONE);
+    (void)state;
+    assert_in_range(take_all(table, 1, LOCKS_MAX), 8190, 8192);
+    lock_drop_session(table, 1);
+    assert_in_range(take_all(table, 1, LOCKS_MAX_MANY), 10900, 11000);
+    assert_in_range(take_all(table, 2, LOCKS_MAX_MANY), 3600, 3700);
+    assert_in_range(take_all(table, 3, LOCKS_MAX_MANY), 1200, 1250);
+    first.pid = 1;
+    assert_true(lock_has_room(table, 1, &first, 0, LOCKS_MAX_MANY));
     lock_table_free(table);
 }
 
@@ -308,9 +337,13 @@ static void exclusive_becomes_shared(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(as_the_naive_one),   cmocka_unit_test(writers_do_not_starve),
-        cmocka_unit_test(two_that_want_more), cmocka_unit_test(a_circle_is_refused),
-        cmocka_unit_test(there_is_a_limit),   cmocka_unit_test(exclusive_becomes_shared),
+        cmocka_unit_test(as_the_naive_one),
+        cmocka_unit_test(writers_do_not_starve),
+        cmocka_unit_test(two_that_want_more),
+        cmocka_unit_test(a_circle_is_refused),
+        cmocka_unit_test(there_is_a_limit),
+        cmocka_unit_test(no_process_takes_the_last_locks),
+        cmocka_unit_test(exclusive_becomes_shared),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

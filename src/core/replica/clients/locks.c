@@ -329,15 +329,27 @@ static enum err test(struct clients *c, struct call *call)
     return OK;
 }
 
-static enum err change(struct clients *c, struct call *call)
+/* The client has to remember them all, and any next primary to take its claim. */
+static uint32_t most_locks(const struct clients *c, const struct session *session)
+{
+    const struct group *group = c->group;
+    return wire_has(session->version, WIRE_FEATURE_MANY_LOCKS) && group->ops->lacks &&
+                   !group->ops->lacks(group, WIRE_FEATURE_MANY_LOCKS)
+               ? LOCKS_MAX_MANY
+               : LOCKS_MAX;
+}
+
+static enum err change(struct clients *c, struct call *call, const struct session *session)
 {
     const struct fs_op *op = &call->request.op;
-    enum err err;
-    if ((op->flags & FS_LOCK_WAIT) && op->wait && op->lock.type != LOCK_NONE)
-        return lock_wait(c->locks.table, call->session, &op->lock, op->wait);
-    if (op->wait)
+    const bool waits = (op->flags & FS_LOCK_WAIT) && op->wait && op->lock.type != LOCK_NONE;
+    if (op->wait && !waits)
         lock_cancel(c->locks.table, call->session, &op->lock, op->wait);
-    err = lock_take(c->locks.table, call->session, &op->lock);
+    if (!lock_has_room(c->locks.table, call->session, &op->lock, op->wait, most_locks(c, session)))
+        return ERR_NOLCK;
+    if (waits)
+        return lock_wait(c->locks.table, call->session, &op->lock, op->wait);
+    const enum err err = lock_take(c->locks.table, call->session, &op->lock);
     return err == ERR_HELD ? held(c, call) : err;
 }
 
@@ -383,7 +395,7 @@ static struct stamp execute(struct call *call, struct stamp need)
     }
     *err = gives_back ? OK : footprint_add_lock(c, session, op->lock.ino, &need);
     if (*err == OK)
-        *err = change(c, call);
+        *err = change(c, call, session);
     if (*err == OK && !gives_back) {
         *err = mark(c, session, &need);
         if (*err != OK)
