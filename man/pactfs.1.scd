@@ -1680,6 +1680,9 @@ _docs/reference/formats.md_ lists all files. The unit _pactfs@.service_ runs *pa
 *PACTFS_VOLUME_LOOPS*
 	When a node gives a volume its own thread: _auto_ (while it is busy beside another), _always_ or _never_.
 
+*PACTFS_MEMORY*
+	The memory of a node for lease tables, and of a mount for cached metadata, such as _256M_. By default a 64th of the machine's, at least 32 MiB, but at most an eighth of the cgroup's limit.
+
 *PACTFS_CRASH_DIR*
 	A directory in which a process that crashes leaves its last log lines and a backtrace.
 

@@ -5,10 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/admin.h"
 #include "admin/hint.h"
 #include "cli/line/line.h"
 #include "cli/txn/service.h"
 #include "io/os/crash_note.h"
+#include "io/os/memory.h"
 #include "mount_helper/helper.h"
 #include "node/mount/keeper.h"
 #include "node/mount/txn_listener.h"
@@ -33,6 +35,11 @@ static int run(char **argv)
     bool runs = code == EXIT_DONE && !overview && !version && !line.asks_help;
     if (runs ? line_wants_json(&line) : json)
         output_json_begin();
+    struct store_error error;
+    if (runs && memory_check(&error) != OK) {
+        complain("%s", error.text);
+        return EXIT_USAGE;
+    }
     if (runs)
         return line_run(&line, argv[0]);
     if (version)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/cache/leases.h"
 #include "core/client/journal/restart.h"
 #include "core/client/routing/jury.h"
 
@@ -85,6 +86,7 @@ void stack_open(struct client_stack *stack, const struct stack_options *options)
     }
     enum err err = remote_new(&client, &stack->remote);
     INVARIANT(err == OK);
+    remote_use_memory(stack->remote, options->memory);
     if (stack->jury)
         jury_resume(stack->jury, remote_jury_note(stack->remote));
 }

@@ -16,6 +16,7 @@
 
 #include "core/client/offline/apart.h"
 #include "core/client/options.h"
+#include "core/env/memory.h"
 
 struct stack_options {
     struct volume_options volume; /* with all that the caller adds to `client` */
@@ -23,6 +24,7 @@ struct stack_options {
      * pass; the replicas. A journal's session is resumed only with the same key. */
     struct signer *signer, *owner;
     const struct charter *charter;
+    struct memory_budget *memory; /* for the cache; outlives it. May be NULL */
     /* Sees each message that the session gets, with volume.client.ctx. May be NULL. */
     void (*heard)(void *ctx, uint32_t from, const struct message *message);
 };

@@ -25,6 +25,8 @@ struct signer; /* core/env/sign.h */
 
 #define RM_MACHINE_NAME 64u /* bytes, with the NUL */
 
+struct memory_budget;
+
 struct rm_options {
     struct env *env;
     struct net *net;                       /* self is this node's number */
@@ -53,9 +55,10 @@ struct rm_options {
     /* A transaction that changes more takes effect in steps; one that takes so much more memory
      * writes ahead what it has made. 0: 3 and 8 MiB */
     uint32_t record_bytes;
-    uint32_t answers;           /* that are kept, where nothing is kept of clients; 0: 65,536 */
-    uint32_t leases;            /* that a client may have; 0: 131,072 */
-    uint64_t transaction_bytes; /* of memory, for all transactions together; 0: 512 MiB */
+    uint32_t answers;             /* that are kept, where nothing is kept of clients; 0: 65,536 */
+    uint32_t leases;              /* that a client may have without `memory`; 0: 131,072 */
+    struct memory_budget *memory; /* for the lease table; outlives it. May be NULL */
+    uint64_t transaction_bytes;   /* of memory, for all transactions together; 0: 512 MiB */
     /* Where replicas may lie (replica/pbft): with this one's key; the volume's first record,
      * as charter_encode made it. */
     struct signer *signer;

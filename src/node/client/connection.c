@@ -13,6 +13,7 @@
 #include "core/base/assert.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
+#include "io/os/memory.h"
 #include "io/tls/signer.h"
 #include "node/cell/machines/discovery.h"
 #include "node/client/home_keys.h"
@@ -165,6 +166,7 @@ static void begin(struct connection *connection)
     struct stack_options all = {.volume = connection_options(connection),
                                 .owner = connection->home_key,
                                 .charter = &connection->trusted.charter,
+                                .memory = memory_budget(),
                                 .heard = connection->heard};
     struct remote_options *options = &all.volume.client;
     uint64_t within = CONNECTION_OPEN_MS * UINT64_C(1000000);

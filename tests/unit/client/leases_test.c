@@ -543,6 +543,37 @@ static void blocks_beside_a_change(void **state)
     cache_free(&cache);
 }
 
+static uint64_t allow_a_mib(struct memory_budget *budget, uint64_t had, uint64_t has)
+{
+    (void)budget, (void)had, (void)has;
+    return 1u << 20;
+}
+
+/* K4 */
+static void the_cache_follows_its_budget_and_sheds_dropped_inodes(void **state)
+{
+    struct memory_budget budget = {allow_a_mib};
+    struct cache cache;
+    (void)state;
+    cache_init(&cache, 1u << 30);
+    cache_make(&cache, 2);
+    for (uint64_t ino = 3; ino < 100000; ino++) {
+        cache_drop(&cache, ino, ino);
+        cache_shrink(&cache, ino);
+    }
+    assert_in_range(cache.inodes.count, 1, 40000);
+    assert_true(cache_is_ours(&cache, 2));
+    assert_false(cache_is_kept_since(&cache, 5, 4));
+    cache.memory.budget = &budget;
+    for (uint64_t ino = 3; ino < 20000; ino++) {
+        cache_make(&cache, ino);
+        cache_shrink(&cache, 100000);
+    }
+    assert_in_range(cache.bytes, 7u << 17, 1u << 20);
+    cache_check(&cache);
+    cache_free(&cache);
+}
+
 /* --- answers of the replica nearby, and of the primary beside them --- */
 
 static struct world *begin_late(enum contract_sync sync)
@@ -838,6 +869,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(another_primary),
         cmocka_unit_test(appends_to_what_is_there),
         cmocka_unit_test(blocks_beside_a_change),
+        cmocka_unit_test(the_cache_follows_its_budget_and_sheds_dropped_inodes),
         cmocka_unit_test(recall_waits_for_what_was_answered),
         cmocka_unit_test(newer_recall_waits_for_who_keeps),
         cmocka_unit_test(newer_recall_waits_for_later_changes),

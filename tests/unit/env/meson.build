@@ -11,3 +11,4 @@ test('direct_io', executable('direct_io_test', 'direct_test.c', dependencies: [e
 test('strand', executable('strand_test', 'strand_test.c', dependencies: [env_uv_dep, cmocka]), suite: 'unit', timeout: 120)
 test('index_map', executable('index_map_test', 'index_map_test.c', dependencies: [env_uv_dep, cmocka]), suite: 'unit', timeout: 120)
 test('index_damage', executable('index_damage_test', 'index_damage_test.c', dependencies: [env_uv_dep, cmocka]), suite: 'unit', timeout: 300)
+test('memory_budget', executable('memory_budget_test', 'memory_test.c', dependencies: [os_dep, cmocka]), suite: 'unit')

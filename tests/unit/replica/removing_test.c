@@ -245,6 +245,55 @@ static void what_is_used_stays(void **state)
     grants_free(&grants);
 }
 
+static bool gets_lease(struct removing *r, uint64_t session, uint64_t ino)
+{
+    struct message reply;
+    const struct asked look = {
+        .serial = ++r->serial, .caches = true, .op = {.code = FS_GETATTR, .ino = ino}};
+    r->m.session = session;
+    assert_int_equal(manager_do(&r->m, &look, &reply), OK);
+    return reply.reply.lease.object_count > 0;
+}
+
+static uint32_t recalled_from(const struct manager *m, uint64_t session)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < m->sent_count; i++)
+        if (m->sent[i].message.kind == MESSAGE_RECALL && m->sent[i].message.session == session)
+            count += m->sent[i].message.recall.ino_count;
+    return count;
+}
+
+/* HF1 of client_leases.c: three sessions fill a table of 200 leases, of which a fourth has two. */
+static void small_holders_do_not_pay_for_a_full_table(void **state)
+{
+    struct removing *r = *state;
+    uint64_t sessions[4];
+    manager_free(&r->m);
+    manager_new_leasing(&r->m, 100);
+    for (uint32_t k = 0; k < 4; k++)
+        sessions[k] = manager_open(&r->m, AGENT, false);
+    r->m.session = sessions[0];
+    for (uint32_t i = 0; i < 70; i++) {
+        struct message made;
+        snprintf(r->names[i], sizeof r->names[i], "f%u", i);
+        const struct asked make = {.serial = ++r->serial,
+                                   .op = {.code = FS_MKNOD,
+                                          .ino = FS_ROOT_INO,
+                                          .name = bytes_from(r->names[i]),
+                                          .mode = S_IFREG | 0644}};
+        assert_int_equal(manager_do(&r->m, &make, &made), OK);
+        r->inos[i] = made.reply.result.attr.ino;
+    }
+    assert_true(gets_lease(r, sessions[3], r->inos[0]) && gets_lease(r, sessions[3], r->inos[1]));
+    for (uint32_t i = 0; i < 3 * 70; i++)
+        (void)gets_lease(r, sessions[i % 3], r->inos[i / 3]);
+    manager_pass(&r->m, FAILOVER / 20);
+    assert_true(recalled_from(&r->m, sessions[0]) > 0);
+    assert_int_equal(recalled_from(&r->m, sessions[3]), 0);
+    assert_true(gets_lease(r, sessions[3], r->inos[2]) && gets_lease(r, sessions[3], r->inos[3]));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int removing_run(void)
@@ -255,6 +304,7 @@ int removing_run(void)
         TEST(temporary_files),
         TEST(reclaimed_together),
         TEST(told_again_what_is_its_own),
+        TEST(small_holders_do_not_pay_for_a_full_table),
         cmocka_unit_test(what_is_used_stays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,9 @@
 #include "core/base/mark.h"
 #include "core/fs/inode.h"
 
+#define STEP_MOST   (4u << 20) /* bytes below the limit to which a full cache shrinks */
+#define DROPS_LEAST 32768u
+
 static int object_order(const struct cached_object *a, const struct cached_object *b)
 {
     if (a->kind != b->kind)
@@ -118,17 +121,40 @@ void cache_free(struct cache *cache)
     while (cache->oldest)
         take_out(cache, cache->oldest);
     hash_free(&cache->inodes);
+    memory_report(&cache->memory, 0, 0);
     *cache = (struct cache){0};
+}
+
+static bool is_vacant(const struct cached *inode)
+{
+    return inode->bytes == sizeof *inode && !inode->range_count && !inode->ours && !inode->doubts &&
+           !inode->ahead;
+}
+
+/* K4. They are here only for K2, and deleted files would fill the whole budget. */
+static void remove_dropped(struct cache *cache, uint64_t now)
+{
+    cache->drops = 0;
+    cache->after = now;
+    for (struct cached *inode = cache->oldest, *next; inode; inode = next) {
+        next = inode->newer;
+        if (is_vacant(inode))
+            take_out(cache, inode);
+    }
 }
 
 void cache_shrink(struct cache *cache, uint64_t now)
 {
+    if (cache->drops > DROPS_LEAST && cache->drops > cache->inodes.count / 2)
+        remove_dropped(cache, now);
+    const uint64_t limit = memory_report(&cache->memory, cache->bytes, cache->limit);
+    const uint64_t step = limit / 8 < STEP_MOST ? limit / 8 : STEP_MOST;
     struct cached *inode = cache->oldest;
-    if (cache->bytes <= cache->limit)
+    if (cache->bytes <= limit)
         return;
     MARK(cache_full);
     cache->after = now;
-    while (inode && cache->bytes > cache->limit / 8 * 7) {
+    while (inode && cache->bytes > limit - step) {
         struct cached *next = inode->newer;
         if (!inode->doubts && !inode->ahead)
             take_out(cache, inode);
@@ -141,6 +167,7 @@ void cache_drop(struct cache *cache, uint64_t ino, uint64_t now)
     struct cached *inode = need(cache, ino);
     empty(cache, inode);
     inode->after = now;
+    cache->drops++;
 }
 
 void cache_clear(struct cache *cache, uint64_t now)

@@ -13,7 +13,8 @@
  *   K2  Nothing is taken from the answer to a request that was asked before something of the inode
  *       was dropped, for whatever reason.
  *   K3  Nothing is given of an inode in doubt.
- *   K4  At most `limit` bytes are kept; the inodes that were not used for longest go first.
+ *   K4  At most `limit` bytes are kept, or what the memory budget allows; the inodes that were not
+ *       used for longest go first. Dropped ones go before they outnumber the others.
  *   K5  What was answered here is newer than the answer to anything that was asked for before, and
  *       to all changes but itself: of that, only what nothing is here of is taken (write_back.c,
  *       D3).
@@ -28,6 +29,7 @@
 #include <bsd/sys/tree.h>
 
 #include "core/base/hash_table.h"
+#include "core/env/memory.h"
 #include "core/txn/workspace.h"
 
 #define CACHE_RANGES 4u /* of one inode */
@@ -77,6 +79,8 @@ struct cache {
     struct hash_table inodes; /* by number */
     struct cached *oldest, *newest;
     size_t bytes, limit;
+    struct memory_part memory;
+    uint32_t drops;      /* since dropped inodes were last removed */
     uint64_t after;      /* K2, for inodes that are not here */
     uint64_t owned_from; /* an inode that was used before this order is ours no more */
 };

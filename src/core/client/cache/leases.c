@@ -36,7 +36,7 @@
 #include "core/fs/snapshots.h"
 #include "core/wire/features.h"
 
-#define CACHE_BYTES    (32u << 20)
+#define CACHE_BYTES    (32u << 20) /* without a memory budget */
 #define HOLES_OR_ZEROS 18u /* FALLOC_FL_PUNCH_HOLE, FALLOC_FL_ZERO_RANGE: others write no block */
 #define LATELY         5u  /* times `failover` without a use, and the promise is not renewed */
 
@@ -605,6 +605,12 @@ void leases_init(struct remote *remote)
 {
     cache_init(&remote->leases.cache, CACHE_BYTES);
     ws_init(&remote->leases.ws);
+}
+
+void remote_use_memory(struct remote *remote, struct memory_budget *budget)
+{
+    INVARIANT(remote->leases.cache.memory.reported == 0);
+    remote->leases.cache.memory.budget = budget;
 }
 
 void leases_free(struct remote *remote)

@@ -88,6 +88,8 @@ struct write_back {
 /* --- leases.c --- */
 
 void leases_init(struct remote *remote);
+/* Before the first request: the cache takes its size from the budget, which may be NULL. */
+void remote_use_memory(struct remote *remote, struct memory_budget *budget);
 void leases_free(struct remote *remote);
 /* True: the request has been answered from the cache. */
 bool leases_answer(struct remote *remote, struct request *request);

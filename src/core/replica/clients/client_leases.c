@@ -25,6 +25,8 @@
  *   H5  Nobody gets a lease on an inode that a parked change writes.
  *   H6  What is supplied was the newest when the lease on it was given: both in one turn of the
  *       loop, that of the commit.
+ *   HF1 A full table is paid for by the sessions that hold more than an equal share of it, and by
+ *       those whose promise has ended. The others keep their leases, and get new ones.
  *   HL1 With the contract's key `lease`, a promise outlasts the primary's own lease by a fixed time
  *       (primary_backup/lease.c), and every member inherits that much more. A primary owes what it
  *       has inherited like its own promises, so no chain of handovers shortens it.
@@ -44,9 +46,10 @@
 #include "core/txn/repeatable.h"
 #include "core/wire/scopes.h"
 
-#define RECALL_MAX 1024u /* inodes in one message */
-#define REMIND_MAX 4u    /* the time between two recalls doubles this many times */
-#define LATE       20u   /* a lease has to be given back within this part of `failover` */
+#define TABLE_LEAST 1024u /* leases, however small the memory budget is */
+#define RECALL_MAX  1024u /* inodes in one message */
+#define REMIND_MAX  4u    /* the time between two recalls doubles this many times */
+#define LATE        20u   /* a lease has to be given back within this part of `failover` */
 
 /* --- recalling --- */
 
@@ -611,13 +614,46 @@ static void make_room(struct clients *c, struct session *session)
     session->crowded = session->held_grants.count >= c->leases.most;
 }
 
+void client_leases_resize(struct clients *c)
+{
+    struct client_leases *leases = &c->leases;
+    if (!leases->memory.budget)
+        return;
+    const uint64_t bytes = (uint64_t)leases->grants.count * GRANT_BYTES;
+    uint64_t most = memory_report(&leases->memory, bytes, 0) / GRANT_BYTES;
+    most = most < TABLE_LEAST ? TABLE_LEAST : most;
+    leases->most_all = most < UINT32_MAX / 2 ? (uint32_t)most : UINT32_MAX / 2;
+    leases->most = leases->most_all < GRANTS_MAX ? leases->most_all : GRANTS_MAX;
+    leases->crowded |= leases->grants.count - leases->grants.recalled > leases->most_all;
+    INVARIANT(leases->most > 0);
+}
+
+/* HF1 */
+static uint32_t equal_share(struct clients *c)
+{
+    struct session *session;
+    uint32_t holders = 0;
+    RB_FOREACH(session, sessions, lessees_of(c))
+    holders += session->held_grants.oldest != NULL;
+    return c->leases.most_all / (holders ? holders : 1);
+}
+
+static bool pays_for_room(const struct clients *c, const struct session *session)
+{
+    return session->held_grants.oldest &&
+           (session->held_grants.count >= c->leases.share || may_forget(c, session));
+}
+
 void client_leases_tick(struct clients *c)
 {
     struct session *session;
     uint64_t now = now_ns(c);
+    client_leases_resize(c);
     bool crowded = c->leases.crowded;
     c->leases.crowded = false;
-    if (c->leases.grants.recalled || c->leases.grants.count >= c->leases.most)
+    if (crowded)
+        c->leases.share = equal_share(c);
+    if (crowded || c->leases.grants.recalled || c->leases.grants.count >= c->leases.most)
         RB_FOREACH(session, sessions, lessees_of(c))
         {
             if (is_left_behind(c, session))
@@ -627,7 +663,7 @@ void client_leases_tick(struct clients *c)
                 remind_later(c, session);
                 send_recall(c, session, 1);
             }
-            if (session->crowded || (crowded && session->held_grants.oldest))
+            if (session->crowded || (crowded && pays_for_room(c, session)))
                 make_room(c, session);
         }
     calls_go_on(c);

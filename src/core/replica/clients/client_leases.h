@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/env/memory.h"
 #include "core/replica/clients/grants.h"
 #include "core/replica/clients/prefetch.h"
 #include "core/replica/clients/time_slices.h"
@@ -27,7 +28,9 @@ struct session;
 
 struct client_leases {
     struct grants grants;
-    uint32_t most;            /* of one session; of all, twice as many */
+    struct memory_part memory;
+    uint32_t most, most_all;  /* of one session, and of all: client_leases_resize */
+    uint32_t share;           /* of each holder, when the table was last full: HF1 */
     uint64_t recalls;         /* the number of the last recall */
     uint64_t until;           /* when the last promise of this node ends */
     uint64_t inherited_until; /* when those of earlier reigns have: H3 */
@@ -76,6 +79,8 @@ void client_leases_promise(struct clients *c, struct session *session, struct me
 void client_leases_answer(struct clients *c, struct session *session, struct bytes scopes,
                           struct message_lease *lease);
 void client_leases_returned(struct clients *c, uint32_t from, const struct message *message);
+/* Reports the table's size to the memory budget, and takes its limits from there. */
+void client_leases_resize(struct clients *c);
 void client_leases_tick(struct clients *c);
 
 /* The session ends: its leases with it, and what it was to be asked for. */

@@ -55,7 +55,10 @@ struct clients *clients_new(const struct clients_options *options)
     RB_INIT(&c->sessions);
     c->lessees.soft = contract_traits(&c->contract)->independent;
     c->answers.most = manager->answers ? manager->answers : ANSWERS_MAX;
-    c->leases.most = manager->leases ? manager->leases : GRANTS_MAX;
+    c->leases.most = manager->leases ? manager->leases : GRANTS_FIXED;
+    c->leases.most_all = 2 * c->leases.most;
+    c->leases.memory.budget = manager->memory;
+    client_leases_resize(c);
     answers_free(c);
     arena_init(&c->replies);
     extend(c, options);
@@ -73,6 +76,7 @@ static void forget_all(struct clients *c)
               !c->leases.grants.count);                            /* J4, H1 */
     INVARIANT(!c->transactions.count && !c->snapshot_reads.count); /* T4, A3 */
     answers_free(c);
+    client_leases_resize(c);
     orphans_reset(c);
     counting_end(c);
     paths_end(c);

@@ -146,7 +146,7 @@ static struct grant *new_grant(const struct call *call, struct session *session,
 {
     struct clients *c = call->clients;
     struct grants *grants = &c->leases.grants;
-    if (session->held_grants.count + 1 >= c->leases.most || grants->count + 1 >= 2 * c->leases.most)
+    if (session->held_grants.count + 1 >= c->leases.most || grants->count + 1 >= c->leases.most_all)
         return NULL; /* XL4 */
     struct grant *grant = client_leases_grant(call, session, grants_need(grants, ino));
     grant->prefetched = true;

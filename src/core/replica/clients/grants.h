@@ -18,7 +18,9 @@
 
 #include "core/base/hash_table.h"
 
-#define GRANTS_MAX 131072u /* of one session: 20 MiB */
+#define GRANTS_FIXED 131072u    /* of one session, without a memory budget */
+#define GRANTS_MAX   (1u << 20) /* with any: some work on them is done in one turn of the loop */
+#define GRANT_BYTES  160u       /* with its inode's place in the table */
 
 struct session;
 

@@ -43,7 +43,9 @@ static bool may_grant(struct clients *c, const struct granted *inode, struct ses
         return false;
     if (client_leases_rest(c, inode->ino))
         return false;
-    return !session->crowded && !leases->crowded && !c->lessees.withheld;
+    if (leases->crowded && session->held_grants.count >= leases->share) /* HF1 */
+        return false;
+    return !session->crowded && !c->lessees.withheld;
 }
 
 /* When there are too many, those that were not used for longest are asked back, from time to time:
@@ -51,7 +53,7 @@ static bool may_grant(struct clients *c, const struct granted *inode, struct ses
 static void count_leases(struct clients *c, struct session *session)
 {
     session->crowded |= session->held_grants.count >= c->leases.most;
-    c->leases.crowded |= c->leases.grants.count >= 2 * c->leases.most;
+    c->leases.crowded |= c->leases.grants.count >= c->leases.most_all;
 }
 
 /* `must`: it has answered changes of it already, and nobody else knows of it. */

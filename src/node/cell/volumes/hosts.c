@@ -28,6 +28,7 @@
 #include "core/store/salvage.h"
 #include "core/store/start.h"
 #include "io/json.h"
+#include "io/os/memory.h"
 #include "io/tls/signer.h"
 #include "io/uv/env_uv.h"
 #include "node/cell/calls.h"
@@ -333,6 +334,7 @@ static enum err start_manager(struct host *host)
                                  .machine = machine,
                                  .guard = guard_attach(host->guard, host->store),
                                  .chunks = &chunks,
+                                 .memory = memory_budget(),
                                  .ctx = host};
     enum err err = OK;
     if (contract_traits(&host->contract)->byzantine) {
