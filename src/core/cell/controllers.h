@@ -33,6 +33,7 @@ void log_return_tick(struct plane *plane);
 
 void departure_tick(struct plane *plane);
 void purge_tick(struct plane *plane);
+void purge_relieve(struct plane *plane);
 void s3_purge_tick(struct plane *plane);
 void transfer_tick(struct plane *plane);
 void selection_tick(struct plane *plane);

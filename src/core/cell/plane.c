@@ -60,7 +60,10 @@ void plane_tick(struct plane *plane)
     writeback_tick(plane);
     assignment_tick(plane);
     log_return_tick(plane);
-    if (!plane_leads(plane) || !catalog_is_own(&plane->catalog)) /* PL1 */
+    if (!catalog_is_own(&plane->catalog)) /* PL1 */
+        return;
+    purge_relieve(plane);
+    if (!plane_leads(plane))
         return;
     departure_tick(plane);
     purge_tick(plane);

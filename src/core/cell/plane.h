@@ -8,6 +8,7 @@
  *
  *     at a volume's primary    its replicas follow the contract (assignment.c), and the load is
  *                              spread over the nodes (balance.c)
+ *     at every node            deleted volumes give way on a full disk (purge.h)
  *     at the leader            nodes leave (departure.c), deleted volumes expire (purge.c), and
  *                              placement follows the labels (selection.c)
  *
@@ -65,6 +66,9 @@ struct plane_ops {
     /* Asks the volume's primary. Ends with drain_counted (drain.h). */
     void (*count_chunks)(struct drain *drain, const struct cell_volume *volume);
     bool (*has_disk_ahead)(const struct plane *plane); /* data_disk.h */
+    /* Of the disks here that hold data of a deleted volume, the one with the least free space.
+     * total 0: there is none, or its space is not known. */
+    struct env_space (*fullest_disk)(struct plane *plane, const struct cell_volume *volume);
     struct buckets *(*buckets)(struct plane *plane);
 
     /* Removes the node's registry member and lists its certificates. Ends with departure_retired
@@ -103,6 +107,11 @@ struct plane {
     uint32_t departing;      /* departure.c: the node that is being removed; 0: none */
     bool departs_unreplaced; /* it is dead, and goes before its replicas have successors */
     bool purging, selecting; /* purge.c and selection.c have an edit under way */
+    struct {                 /* purge.c: purging for space */
+        bool under_way;
+        size_t purges;      /* in the whole cell, when it looked last */
+        uint64_t purged_ns; /* when it saw the last one */
+    } relief;
 };
 
 /* `plane` is zeroed. The caller then restores the catalog, and calls plane_begin. */

@@ -6,6 +6,7 @@
 
 #include "core/cell/admit.h"
 #include "core/cell/command_private.h"
+#include "core/cell/purge.h"
 #include "core/cell/selection.h"
 #include "core/cell/transfer.h"
 #include "core/contract/node_name.h"
@@ -322,6 +323,7 @@ enum err apply_restore(struct cell_command *command, const struct cell_volume *v
         return err;
     edit_put_volume(&command->edit, record);
     take_name(command);
+    purge_unmark(&command->edit, volume);
     return OK;
 }
 

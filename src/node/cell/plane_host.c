@@ -88,6 +88,11 @@ static void hand_over(struct plane *plane, struct cell_volume *volume, uint32_t 
     host_hand_over(volume->host, to, successor, handed_over, handing);
 }
 
+static struct env_space fullest_disk(struct plane *plane, const struct cell_volume *volume)
+{
+    return disks_fullest(plane->cell, volume);
+}
+
 static bool has_disk_ahead(const struct plane *plane)
 {
     return disks_are_ahead(plane->cell);
@@ -159,6 +164,7 @@ void plane_host_open(struct cell *cell)
                                          .chunks_left = cell_chunks_left,
                                          .count_chunks = drain_ask_primary,
                                          .has_disk_ahead = has_disk_ahead,
+                                         .fullest_disk = fullest_disk,
                                          .buckets = buckets,
                                          .retire = leave_retire};
     plane_init(&cell->plane, &(struct plane_options){.env = cell->env,

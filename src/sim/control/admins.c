@@ -9,6 +9,7 @@
 #include "core/base/grow.h"
 #include "core/cell/admit.h"
 #include "core/cell/departure.h"
+#include "core/cell/purge.h"
 #include "sim/control/control.h"
 
 #define POLL_NS (300 * CELL_MS)
@@ -20,6 +21,7 @@ static const char *const kind_words[COMMAND_KINDS] = {"create",  "set",   "renam
 struct request {
     struct cell_command command; /* first */
     struct admin *admin;
+    enum err (*make)(struct edit *edit); /* of the command itself, with delete_as_expendable */
 };
 
 static struct run *run_of(const struct admin *admin)
@@ -190,6 +192,17 @@ static struct request *request_new(struct admin *admin, bool names_volume)
     return request;
 }
 
+static enum err delete_as_expendable(struct edit *edit)
+{
+    const struct request *request = (struct request *)edit;
+    char key[REGISTRY_KEY_MAX + 1];
+    const enum err err = request->make(edit);
+    record_key_uuid(key, "label/volume", request->command.identity.uuid);
+    if (err == OK)
+        edit_put_text(edit, key, PURGE_LABEL "\n");
+    return err;
+}
+
 /* The answer of a lookup must have been true at some time since the request began. */
 static void check_lookup(struct admin *admin, const struct cell_volume *volume)
 {
@@ -219,6 +232,11 @@ static void look_up(struct barrier *barrier, enum err err)
     }
     struct request *request = request_new(admin, names_volume);
     draw_arguments(admin, &request->command, names_volume ? volume : NULL);
+    if (admin->kind == COMMAND_DELETE && world_option(admin->world, "expendable", 0) &&
+        below(admin, 2)) {
+        request->make = request->command.edit.make;
+        request->command.edit.make = delete_as_expendable;
+    }
     run_say(run_of(admin), request->command.edit.caller, "%s %s or node %u, at n%u",
             kind_words[admin->kind], admin->name, request->command.node, admin->at->number);
     if (request->command.contract)

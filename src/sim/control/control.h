@@ -69,6 +69,8 @@ struct volume_state {
     bool by_labels;
     int32_t chosen; /* -1: no administrator has placed it */
     uint64_t deleted_ns;
+    bool expendable,
+        in_the_way;   /* since its last deletion: that said so; a full disk has held it */
     uint64_t copy_ns; /* that a new replica takes */
     struct copy {
         uint32_t node;

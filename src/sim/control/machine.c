@@ -71,6 +71,23 @@ static uint64_t live_bytes(struct plane *plane, const struct cell_volume *volume
     return volume_state(machine_of(plane)->world, volume->record.identity.uuid)->copy_ns;
 }
 
+static struct env_space disk_space(const struct machine *machine)
+{
+    return (struct env_space){.total = DISK_BYTES,
+                              .available =
+                                  machine->world->disks[machine->rack]->full ? 0 : DISK_BYTES};
+}
+
+static struct env_space fullest_disk(struct plane *plane, const struct cell_volume *volume)
+{
+    const struct machine *machine = machine_of(plane);
+    if (!volume_names(volume, machine->number))
+        return (struct env_space){0, 0};
+    volume_state(machine->world, volume->record.identity.uuid)->in_the_way |=
+        disk_space(machine).available == 0;
+    return disk_space(machine);
+}
+
 /* This world has no clients that hold a move up. */
 static bool is_held_up(struct plane *plane, const struct cell_volume *volume,
                        struct store_error *what)
@@ -102,11 +119,8 @@ static void tick(struct env_timer *timer)
     struct machine *machine = OWNER(timer, struct machine, tick);
     struct plane *plane = machine->plane;
     const struct cell_node *self = catalog_node(&plane->catalog, machine->number);
-    const struct env_space disk = {.total = DISK_BYTES,
-                                   .available =
-                                       machine->world->disks[machine->rack]->full ? 0 : DISK_BYTES};
     if (registration_is_due(plane) || (self && (self->available > 0) != machine_has_space(machine)))
-        registration_announce(plane, disk, is_read_only(machine));
+        registration_announce(plane, disk_space(machine), is_read_only(machine));
     registration_refresh(plane, MACHINE_ADDRESS, RELEASE);
     standing_check(machine);
     rescues_sample(machine);
@@ -165,6 +179,7 @@ void machine_start(struct machine *machine)
                                          .chunks_left = storage_chunks_left,
                                          .count_chunks = storage_count_chunks,
                                          .has_disk_ahead = storage_has_disk_ahead,
+                                         .fullest_disk = fullest_disk,
                                          .buckets = storage_buckets,
                                          .retire = retire};
     struct world *world = machine->world;

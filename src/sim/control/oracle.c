@@ -10,7 +10,8 @@
  *               removed while it runs and has replicas.
  *   placement   No node has more replicas than the limit, or gets one while it is leaving.
  *   repair      A replica whose copy advances is not replaced, and the last current one stays.
- *   purge       Only a deleted volume is purged: by a command, or after a day.
+ *   purge       Only a deleted volume is purged: by a command, after a day, or if its last deletion
+ *               made it expendable and it lies on a full disk.
  */
 #include <stdlib.h>
 
@@ -157,8 +158,10 @@ static void write_volume(struct commit *commit, struct volume_state *volume, str
         BROKEN(commit, "commands", "two volumes are called %s", next.name);
     count_replicas(commit, volume, &next);
     follow_copies(commit, volume, &next);
-    if (next.deleted && !volume->record.deleted)
+    if (next.deleted && !volume->record.deleted) {
         volume->deleted_ns = (uint64_t)next.deleted / (CELL_DELETED_S / 60);
+        volume->expendable = volume->in_the_way = false;
+    }
     volume->record = next;
     volume->exists = true;
     commit->volume = volume;
@@ -167,7 +170,8 @@ static void write_volume(struct commit *commit, struct volume_state *volume, str
 static void purge_volume(const struct commit *commit, struct volume_state *volume)
 {
     if (!volume->record.deleted ||
-        (!commit->is_command && world_now(commit->world) - volume->deleted_ns < DAY_NS))
+        (!commit->is_command && !(volume->expendable && volume->in_the_way) &&
+         world_now(commit->world) - volume->deleted_ns < DAY_NS))
         BROKEN(commit, "purge", "%s is purged before its time", volume->record.name);
     volume->exists = false;
 }
@@ -194,6 +198,8 @@ static void write_of_volume(struct commit *commit, const struct registry_write *
         INVARIANT(record_decode_view(write->value, &volume->view) == OK);
     else if (key_begins(write->key, "on/"))
         write_pins(volume, write->value);
+    else if (key_begins(write->key, "label/volume/"))
+        volume->expendable = write->value.data != NULL;
     else if (key_begins(write->key, "label/on/"))
         volume->by_labels = write->value.data != NULL;
     else if (key_begins(write->key, "chosen/"))

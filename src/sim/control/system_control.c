@@ -9,6 +9,7 @@
  *   admins         who give commands at the same time (0)
  *   admin-ms       their mean pause (500)
  *   departures     1: half of their commands remove a node (0)
+ *   expendable     1: half of their deletions let a full disk purge the volume (0)
  *   rescues        of the registry, after the run: rescues.c (0)
  *   names          of volumes that they use (6)
  *   replicas-max   on one node (256)

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "core/base/grow.h"
+#include "core/cell/purge.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "io/uv/thread_pool.h"
@@ -107,6 +108,25 @@ static void looked(struct env_job *job)
     follow_look(disk);
 }
 
+static int by_purge(const void *a, const void *b, void *catalog)
+{
+    const struct cell_volume *x = catalog_volume(catalog, a), *y = catalog_volume(catalog, b);
+    return purge_precedes(catalog, y, x) - purge_precedes(catalog, x, y);
+}
+
+static void list_deleted(struct catalog *catalog, struct disk_look *l)
+{
+    l->deleted_count = 0;
+    for (const struct cell_volume *v = catalog->volumes; v; v = v->next) {
+        if (!cell_may_restore_chunks(v))
+            continue;
+        l->deleted = grow(l->deleted, l->deleted_count, &l->deleted_room, sizeof *l->deleted);
+        memcpy(l->deleted[l->deleted_count++], v->record.identity.uuid, sizeof *l->deleted);
+    }
+    if (l->deleted_count)
+        qsort_r(l->deleted, l->deleted_count, sizeof *l->deleted, by_purge, catalog);
+}
+
 static void look_later(struct disk *disk)
 {
     struct disk_look *l = &disk->looking;
@@ -114,13 +134,7 @@ static void look_later(struct disk *disk)
         return;
     l->now_ns = disk->looks_ns = cell_now(disk->cell);
     l->clears = disk->data.drained;
-    l->deleted_count = 0;
-    for (const struct cell_volume *v = disk->cell->catalog->volumes; v; v = v->next) {
-        if (!cell_may_restore_chunks(v))
-            continue;
-        l->deleted = grow(l->deleted, l->deleted_count, &l->deleted_room, sizeof *l->deleted);
-        memcpy(l->deleted[l->deleted_count++], v->record.identity.uuid, sizeof *l->deleted);
-    }
+    list_deleted(disk->cell->catalog, l);
     thread_pool_submit(disk->workers, &disk->look);
 }
 
@@ -150,6 +164,31 @@ void disks_purge(struct cell *cell, const uint8_t volume[16])
         memcpy(sweep->files.volume, volume, sizeof sweep->files.volume);
         thread_pool_submit(disk->workers, &sweep->job);
     }
+}
+
+static bool home_holds(const struct cell *cell, const struct cell_volume *volume)
+{
+    char uuid[33], path[HOME_PATH_MAX + 64];
+    record_uuid_print(volume->record.identity.uuid, uuid);
+    snprintf(path, sizeof path, "%s/chunks/%s", cell->home.path, uuid);
+    return volume_names(volume, cell->file.node) ||
+           (cell_has_chunks(volume) && access(path, F_OK) == 0);
+}
+
+struct env_space disks_fullest(const struct cell *cell, const struct cell_volume *volume)
+{
+    struct env_space fullest = {0, 0};
+    if (!cell->home_disk.read_only && home_holds(cell, volume))
+        cell->env->ops->dir_space(cell->env, cell->home.path, &fullest);
+    EACH_DISK(cell)
+    {
+        const struct disk_seen *seen = &disk->data.seen;
+        if (seen->present && !seen->read_only && !is_stalled(disk) &&
+            data_disk_needed_by(&cell->plane, &disk->data) == volume &&
+            (!fullest.total || seen->space.available < fullest.available))
+            fullest = seen->space;
+    }
+    return fullest;
 }
 
 bool disks_are_ahead(const struct cell *cell)

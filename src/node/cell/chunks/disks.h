@@ -25,6 +25,9 @@ enum err disks_open(struct cell *cell, struct store_error *error);
 void disks_tick(struct cell *cell); /* once a second */
 /* Removes the volume's copies from every disk but the home, in the background. */
 void disks_purge(struct cell *cell, const uint8_t volume[16]);
+/* As plane_ops.fullest_disk. A data disk counts only for the first of its deleted volumes, in the
+ * order of core/cell/purge.h. */
+struct env_space disks_fullest(const struct cell *cell, const struct cell_volume *volume);
 /* Is a data disk ahead of this home (generation.h)? */
 bool disks_are_ahead(const struct cell *cell);
 
