@@ -1108,6 +1108,8 @@ See _docs/guides/kubernetes.md_.
 		create this cell if the Secret knows of none
 	*--expect* _N_
 		only when N pods have an empty disk (default: 3)
+	*--replace*
+		revoke the administrator that joined so before
 
 *pactfs kubernetes invite*
 	Keep valid invitations in Secrets. Runs until SIGTERM, with the home of a node or an administrator.
@@ -1121,6 +1123,9 @@ See _docs/guides/kubernetes.md_.
 
 *pactfs kubernetes ready*
 	Check that this node and its replicas take part in the cell. For a readiness probe. Exits with 1 unless the node reaches the registry, and none of its replicas is away or catching up.
+
+*pactfs kubernetes alive*
+	Check that this node's process answers. For a liveness probe. It does not depend on the other nodes or on the registry.
 
 ; end generated nouns
 
@@ -1206,6 +1211,8 @@ See _docs/guides/kubernetes.md_.
 		node: let this mounter start the mounts
 	*--cgroups* _DIR_
 		mounter: the host's /sys/fs/cgroup, for its mounts
+	*--probe*
+		only check that the service on *--endpoint* answers
 
 *pactfs mount* [_VOLUME_] [_DIR_]
 	Mount a volume at a directory. VOLUME is NAME, or CELL/NAME for any cell that this machine has joined. Any number of machines can mount a volume. TIME is like '2026-12-21 09:30', 2026-12-21T09:30:00Z or '10m ago'.

@@ -76,6 +76,11 @@ static bool check_kind(struct rpc *call, const Csi__Capability *given)
                     type);
 }
 
+static bool is_for_readers(const Csi__Capability *given)
+{
+    return given->mode->value == MODE_ONE_READER || given->mode->value == MODE_MANY_READERS;
+}
+
 bool capability_read(struct rpc *call, const Csi__Capability *given, struct capability *out)
 {
     struct flags flags = {.has_cache = false};
@@ -89,8 +94,8 @@ bool capability_read(struct rpc *call, const Csi__Capability *given, struct capa
     out->noexec = flags.given[FLAG_NOEXEC];
     out->sync = flags.given[FLAG_SYNC];
     out->dirsync = flags.given[FLAG_DIRSYNC];
-    out->read_only = flags.given[FLAG_RO] || given->mode->value == MODE_ONE_READER ||
-                     given->mode->value == MODE_MANY_READERS;
+    out->read_only = flags.given[FLAG_RO];
+    out->for_readers = is_for_readers(given);
     for (size_t i = 0; i < FLAGS_PASSED; i++)
         if (flags.given[i])
             line_add(&line, ",%s", known[i]);
@@ -107,4 +112,12 @@ bool capabilities_check(struct rpc *call, Csi__Capability *const *given, size_t 
         if (!capability_read(call, given[i], &unused))
             return false;
     return rpc_needs(call, count > 0, "volume_capabilities");
+}
+
+bool capabilities_are_mixed(Csi__Capability *const *given, size_t count)
+{
+    size_t readers = 0;
+    for (size_t i = 0; i < count; i++)
+        readers += is_for_readers(given[i]);
+    return readers > 0 && readers < count;
 }

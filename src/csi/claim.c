@@ -9,6 +9,7 @@
 
 #include "admin/cell_client.h"
 #include "admin/volume_state.h"
+#include "core/cell/purge.h"
 #include "io/json.h"
 
 #define ASK_MS    60000 /* creating a volume waits for its replicas */
@@ -47,6 +48,9 @@ static void take_labels(struct claim *claim, const json_t *answer)
     const json_t *labels = json_object_get(answer, "labels");
     claim->origin = answer_text(labels, LABEL_ORIGIN);
     claim->may_have_snapshots = json_object_get(labels, LABEL_SNAPSHOTS) != NULL;
+    claim->root = answer_text(labels, LABEL_ROOT);
+    claim->is_writable = strcmp(answer_text(labels, LABEL_WRITABLE), "yes") == 0;
+    claim->requested_bytes = strtoull(answer_text(labels, LABEL_REQUESTED), NULL, 10);
     claim->state = CLAIM_UNMARKED;
     for (enum claim_state state = CLAIM_COPYING; state <= CLAIM_RELEASED; state++)
         if (strcmp(answer_text(labels, LABEL_STATE), states[state]) == 0)
@@ -77,17 +81,20 @@ bool claim_find(struct rpc *call, const char *volume, struct claim *out)
     return labels != NULL;
 }
 
-bool claim_find_usable(struct rpc *call, struct claim *out)
+bool claim_check_usable(struct rpc *call, const struct claim *claim)
 {
-    if (!claim_find(call, handle_volume(&call->handle), out))
-        return false;
-    if (out->state == CLAIM_COPYING)
-        return rpc_fail(call, GRPC_NOT_FOUND, "the volume '%s' is an unfinished copy", out->name);
-    return out->state != CLAIM_RELEASED ||
+    if (claim->state == CLAIM_COPYING)
+        return rpc_fail(call, GRPC_NOT_FOUND, "the volume '%s' is an unfinished copy", claim->name);
+    return claim->state != CLAIM_RELEASED ||
            rpc_fail(call, GRPC_NOT_FOUND,
                     "the claim of '%s' was deleted. To use the volume again: pactfs volume label "
                     "%s " LABEL_STATE "=ready",
-                    out->name, out->name);
+                    claim->name, claim->name);
+}
+
+bool claim_find_usable(struct rpc *call, struct claim *out)
+{
+    return claim_find(call, handle_volume(&call->handle), out) && claim_check_usable(call, out);
 }
 
 static int by_uuid(const void *a, const void *b)
@@ -134,6 +141,24 @@ struct volume_health claim_health(const struct claim *claim)
     return health;
 }
 
+const char *claim_lack_of_space(struct rpc *call, int timeout_ms)
+{
+    struct cell_home *home = cell_home_at(call->driver->home);
+    if (!home)
+        return "";
+    json_t *report = cell_ask(
+        home, with_health(cell_request("volume-show", "volume", handle_volume(&call->handle))),
+        timeout_ms);
+    const struct volume_health health =
+        answer_ok(report) ? volume_health(report) : (struct volume_health){.symptoms = 0};
+    const bool lacks = health_shows(&health, SYMPTOM_SIZE_REACHED) ||
+                       health_shows(&health, SYMPTOM_STORE_FULL) ||
+                       health_shows(&health, SYMPTOM_DISK_FULL);
+    json_decref(report);
+    free(home);
+    return lacks ? rpc_text(call, "%s", health.text) : "";
+}
+
 /* --- changing --- */
 
 bool claim_label(struct rpc *call, struct claim *claim, const char *const *words)
@@ -155,16 +180,25 @@ bool claim_set_state(struct rpc *call, struct claim *claim, enum claim_state sta
                        (const char *[]){rpc_text(call, LABEL_STATE "=%s", states[state]), NULL});
 }
 
-bool claim_delete(struct rpc *call, const struct claim *claim)
+static bool delete_volume(struct rpc *call, const struct claim *claim)
 {
     return claim_ask(call, cell_request("volume-delete", "volume", claim->uuid)) ||
            rpc_forgive(call, GRPC_NOT_FOUND);
 }
 
+/* A volume whose labels are at their limit is deleted all the same, and kept for the whole day. */
+bool claim_delete(struct rpc *call, struct claim *claim)
+{
+    if (!claim_label(call, claim, (const char *[]){PURGE_LABEL, NULL}) && /* CL5 */
+        !(call->refusal == ERR_LIMIT && rpc_forgive(call, call->status)))
+        return false;
+    return delete_volume(call, claim);
+}
+
 bool claim_discard(struct rpc *call, const struct claim *claim)
 {
     INVARIANT(claim->state == CLAIM_COPYING); /* CL2 */
-    if (!claim_delete(call, claim))
+    if (!delete_volume(call, claim))
         return false;
     /* Without the purge, the cell erases it a day later. */
     return claim_ask(call, cell_request("volume-purge", "volume", claim->uuid)) ||

@@ -11,6 +11,7 @@
 
 #include "admin/cell_client.h"
 #include "csi/mounter.h"
+#include "csi/probe.h"
 #include "csi/server.h"
 
 #define SCHEME      "unix:"
@@ -117,6 +118,8 @@ int command_csi(const struct arguments *arguments)
         !read_socket(arguments, "--registration", &driver.registration) ||
         !read_socket(arguments, "--mounter", &driver.mounter))
         return EXIT_USAGE;
+    if (option_given(arguments, "--probe"))
+        return services == MOUNTER ? probe_mounter(driver.endpoint) : probe_server(driver.endpoint);
     if (services != CONTROLLER && geteuid() != 0)
         return complain("the node plugin and the mount service mount volumes; run them as root");
     if (option_given(arguments, "--cgroups")) {

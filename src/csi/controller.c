@@ -19,6 +19,7 @@ enum {
     CAN_LIST_VOLUMES = 3,
     CAN_CREATE_SNAPSHOTS = 5,
     CAN_LIST_SNAPSHOTS = 6,
+    CAN_CLONE = 7,
     CAN_EXPAND = 9,
     CAN_REPORT_CONDITION = 11,
     CAN_GET_VOLUME = 12,
@@ -26,9 +27,9 @@ enum {
 
 static bool features(struct rpc *call)
 {
-    static const int32_t all[] = {
-        CAN_CREATE_VOLUMES, CAN_LIST_VOLUMES,     CAN_CREATE_SNAPSHOTS, CAN_LIST_SNAPSHOTS,
-        CAN_EXPAND,         CAN_REPORT_CONDITION, CAN_GET_VOLUME,       0};
+    static const int32_t all[] = {CAN_CREATE_VOLUMES,   CAN_LIST_VOLUMES, CAN_CREATE_SNAPSHOTS,
+                                  CAN_LIST_SNAPSHOTS,   CAN_CLONE,        CAN_EXPAND,
+                                  CAN_REPORT_CONDITION, CAN_GET_VOLUME,   0};
     return rpc_reply_features(call, all);
 }
 
@@ -81,7 +82,9 @@ static bool lock_volume(struct rpc *call)
 static bool admit_delete(struct rpc *call)
 {
     const Csi__Text *id = call->request;
-    return rpc_handle(call, id->value) ? lock_volume(call) : rpc_forgive(call, GRPC_NOT_FOUND);
+    if (!rpc_handle(call, id->value))
+        return rpc_forgive(call, GRPC_NOT_FOUND);
+    return lock_volume(call) && rpc_lock(call, create_source_lock(call, &call->handle));
 }
 
 static bool delete_volume(struct rpc *call)
@@ -132,6 +135,13 @@ static bool resize(struct rpc *call, struct claim *claim, uint64_t bytes)
                                      answer_text(claim->report, "contract"))) != NULL;
 }
 
+static bool note_request(struct rpc *call, struct claim *claim, uint64_t bytes)
+{
+    const char *word = rpc_text(call, LABEL_REQUESTED "=%llu", (unsigned long long)bytes);
+    return bytes <= claim->requested_bytes ||
+           claim_label(call, claim, (const char *[]){word, NULL});
+}
+
 /* It never shrinks a volume, and one without a size keeps none. Mounts follow by themselves. */
 static bool expand(struct rpc *call)
 {
@@ -143,6 +153,8 @@ static bool expand(struct rpc *call)
         return false;
     const uint64_t size = claim.contract.size_bytes;
     if (size && size < bytes && !resize(call, &claim, bytes))
+        return false;
+    if (size && size <= bytes && !note_request(call, &claim, (uint64_t)request->capacity->least))
         return false;
     answer.bytes = (int64_t)(size > bytes ? size : bytes);
     return rpc_reply(call, &answer.base);
@@ -232,7 +244,7 @@ static bool list(struct rpc *call)
 
 #define PATH(name) "/csi.v1.Controller/" name
 
-/* CreateVolume has no deadline, because it may copy a snapshot of any size. */
+/* CreateVolume has no deadline, because it may copy a volume of any size. */
 const struct method controller_methods[] = {
     {PATH("ControllerGetCapabilities"), &csi__empty__descriptor, .run = features},
     {PATH("CreateVolume"), &csi__create_volume__descriptor, create_admit, create, 0, true},

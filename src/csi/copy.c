@@ -18,6 +18,10 @@
 #include "csi/claim.h"
 
 #define LISTED 256u /* entries of one request */
+/* What a copy takes beside the blocks of its files. */
+#define NAME_BYTES  512u /* for an inode and its entry, without the name itself */
+#define INDEX_PART  256u /* of the data */
+#define WRITE_BYTES (UINT64_C(2) * FS_IO_MAX) /* a write needs room for its worst case */
 
 struct pair {
     struct fs_attr from;
@@ -227,16 +231,21 @@ static enum err copy_listed(struct copy *copy, uint64_t dir, uint64_t *cookie)
     return err;
 }
 
+static enum err list(struct copy *copy, uint64_t dir, uint64_t cookie)
+{
+    return ask(copy, (struct fs_op){.code = FS_READDIR,
+                                    .ino = dir,
+                                    .offset = cookie,
+                                    .length = LISTED,
+                                    .flags = FS_READDIR_PLUS});
+}
+
 static enum err copy_directory(struct copy *copy, struct pair dir)
 {
     uint64_t cookie = 0;
     enum err err = OK;
     for (bool end = false; err == OK && !end;) {
-        err = ask(copy, (struct fs_op){.code = FS_READDIR,
-                                       .ino = dir.from.ino,
-                                       .offset = cookie,
-                                       .length = LISTED,
-                                       .flags = FS_READDIR_PLUS});
+        err = list(copy, dir.from.ino, cookie);
         end = errand_result(copy->from)->end;
         if (err == OK)
             err = copy_listed(copy, dir.to, &cookie);
@@ -255,5 +264,49 @@ enum err snapshot_copy(struct errand *from, uint64_t state, struct errand *to)
     tdestroy(copy.links, free);
     free(copy.unlisted);
     free(copy.buffer);
+    return err;
+}
+
+/* --- measuring --- */
+
+/* Each hard link counts its share of the file. */
+static uint64_t measure_entry(struct copy *copy, const struct fs_entry *entry)
+{
+    const struct fs_attr *attr = &entry->attr;
+    if (name_is_dot(entry->name) || name_is_up(entry->name))
+        return 0;
+    if ((attr->mode & FS_TYPE) == FS_DIR)
+        postpone(copy, &(struct pair){.from = *attr});
+    const uint32_t type = attr->mode & FS_TYPE;
+    const uint64_t data = type == FS_REG ? attr->blocks * 512 : type == FS_LNK ? attr->size : 0;
+    return NAME_BYTES + entry->name.len +
+           (data + data / INDEX_PART) / (attr->nlink ? attr->nlink : 1);
+}
+
+static enum err measure_directory(struct copy *copy, uint64_t dir, uint64_t *bytes)
+{
+    uint64_t cookie = 0;
+    for (bool end = false; !end;) {
+        const enum err err = list(copy, dir, cookie);
+        const struct fs_result *listing = errand_result(copy->from);
+        if (err != OK)
+            return err;
+        for (uint32_t i = 0; i < listing->entry_count; i++) {
+            *bytes += measure_entry(copy, &listing->entries[i]);
+            cookie = listing->entries[i].cookie;
+        }
+        end = listing->end;
+    }
+    return OK;
+}
+
+enum err snapshot_measure(struct errand *from, uint64_t state, uint64_t *bytes)
+{
+    struct copy copy = {.from = from, .txn = FS_TXN_SNAPSHOT | state};
+    *bytes = WRITE_BYTES;
+    enum err err = measure_directory(&copy, FS_ROOT_INO, bytes);
+    while (err == OK && copy.unlisted_count)
+        err = measure_directory(&copy, copy.unlisted[--copy.unlisted_count].from.ino, bytes);
+    free(copy.unlisted);
     return err;
 }

@@ -10,5 +10,8 @@
 
 /* `state` is its number in the list of snapshots. errand_close makes the copy durable. */
 enum err snapshot_copy(struct errand *from, uint64_t state, struct errand *to);
+/* The size of a volume that can hold the copy, in which files share no chunks. It lists all
+ * directories, and reads no file. */
+enum err snapshot_measure(struct errand *from, uint64_t state, uint64_t *bytes);
 
 #endif

@@ -11,5 +11,7 @@
 bool create_admit(struct rpc *call);
 /* Creates the volume, or finishes or finds the one of an earlier call. It is then ready. */
 bool create_claim(struct rpc *call, struct claim *out);
+/* The lock that keeps a volume from being deleted while it is cloned. */
+const char *create_source_lock(struct rpc *call, const struct handle *source);
 
 #endif

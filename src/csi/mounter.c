@@ -84,6 +84,10 @@ _Noreturn static void serve(const struct driver *driver, int fd, pid_t caller)
     json_t *request = client_read(&client, REQUEST_MS);
     if (!request)
         _exit(EXIT_SUCCESS);
+    if (strcmp(answer_text(request, "request"), "probe") == 0) {
+        client_send(&client, json_pack("{s:b}", "ok", 1));
+        _exit(EXIT_SUCCESS);
+    }
     json_t *answer = caller ? obey(driver, request) : mounter_refuse_stranger();
     journal("stage %s at %s: %s", answer_text(request, "id"), answer_text(request, "dir"),
             answer_ok(answer) ? "done" : answer_text(answer, "error"));

@@ -23,6 +23,7 @@
 #include "io/json.h"
 
 #define SILENT_MS 5000u /* longer than a failover */
+#define SPACE_MS  4000  /* for the cell to say what holds the space */
 
 enum { CAN_STAGE = 1, CAN_REPORT_USAGE = 2, CAN_REPORT_CONDITION = 4 };
 enum { UNIT_BYTES = 1, UNIT_INODES = 2 };
@@ -206,6 +207,18 @@ static bool check_options(struct rpc *call, const struct point *staged,
                     difference);
 }
 
+/* kubelet passes only the first of a claim's access modes, so the volume's label tells the rest. */
+static bool apply_access_mode(struct rpc *call, struct capability *capability)
+{
+    struct claim claim;
+    if (capability->read_only || !capability->for_readers)
+        return true;
+    if (!claim_find_usable(call, &claim))
+        return false;
+    capability->read_only = !claim.is_writable;
+    return true;
+}
+
 /* kubelet does not stage again when the staging mount has died, so this does. */
 static bool publish(struct rpc *call)
 {
@@ -227,7 +240,7 @@ static bool publish(struct rpc *call)
                         "service need mountPropagation: Bidirectional",
                         from);
     capability.read_only |= request->read_only;
-    if (!check_options(call, &wanted, &capability))
+    if (!apply_access_mode(call, &capability) || !check_options(call, &wanted, &capability))
         return false;
     wanted.read_only = capability.read_only;
     wanted.noexec = capability.noexec;
@@ -308,6 +321,8 @@ static bool statistics(struct rpc *call)
     const char *trouble = trouble_in(call, status);
     if (!trouble[0] && statvfs(dir, &space) != 0) /* ND3 */
         trouble = strerror(errno);
+    if (!trouble[0])
+        trouble = claim_lack_of_space(call, SPACE_MS);
     condition.abnormal = trouble[0] != 0;
     condition.text = rpc_text(call, "%s", trouble[0] ? trouble : "mounted");
     json_decref(status);

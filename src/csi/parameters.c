@@ -4,6 +4,7 @@
  */
 #include "csi/parameters.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/base/assert.h"
@@ -28,6 +29,66 @@ bool parameter_is_ignored(const Csi__Pair *parameter)
     return strncmp(parameter->key, IGNORED, strlen(IGNORED)) == 0;
 }
 
+bool parameters_metadata(struct rpc *call, const Csi__CreateVolume *request, const char *key,
+                         const char **out)
+{
+    *out = "";
+    for (size_t i = 0; i < request->n_parameters; i++) {
+        const Csi__Pair *one = request->parameters[i];
+        if (parameter_is_ignored(one) && strcmp(one->key + strlen(IGNORED), key) == 0)
+            *out = one->value;
+    }
+    return (strlen(*out) <= LABEL_VALUE_MAX && is_plain_text(*out)) ||
+           rpc_fail(call, GRPC_INVALID_ARGUMENT,
+                    "the parameter " IGNORED "%s is not a name of up to %u bytes", key,
+                    LABEL_VALUE_MAX);
+}
+
+/* --- the root directory --- */
+
+static const struct root_key {
+    const char *key, *digits, *expected;
+    uint32_t bit, most;
+} root_keys[] = {
+    {"uid", "0123456789", "a user's number, such as \"1000\"", FS_SET_UID, UINT32_MAX - 1},
+    {"gid", "0123456789", "a group's number, such as \"1000\"", FS_SET_GID, UINT32_MAX - 1},
+    {"mode", "01234567", "an octal mode, such as \"2770\"", FS_SET_MODE, 07777},
+};
+
+/* NULL: the parameter is not about the root. */
+static const struct root_key *root_key_of(const Csi__Pair *parameter)
+{
+    for (size_t i = 0; i < sizeof root_keys / sizeof *root_keys; i++)
+        if (strcmp(parameter->key, root_keys[i].key) == 0)
+            return &root_keys[i];
+    return NULL;
+}
+
+bool parameters_root(struct rpc *call, Csi__Pair *const *parameters, size_t count,
+                     struct fs_op *out)
+{
+    *out = (struct fs_op){.code = FS_SETATTR, .ino = FS_ROOT_INO};
+    for (size_t i = 0; i < count; i++) {
+        const struct root_key *key = root_key_of(parameters[i]);
+        const char *text = parameters[i]->value;
+        if (!key)
+            continue;
+        const uint64_t number = strtoull(text, NULL, (int)strlen(key->digits));
+        if (!text[0] || text[strspn(text, key->digits)] || number > key->most)
+            return rpc_fail(call, GRPC_INVALID_ARGUMENT,
+                            "the StorageClass's parameter '%s' must be %s, and not '%.80s'",
+                            key->key, key->expected, text);
+        uint32_t *field = key->bit == FS_SET_UID   ? &out->attr.uid
+                          : key->bit == FS_SET_GID ? &out->attr.gid
+                                                   : &out->attr.mode;
+        *field = (uint32_t)number;
+        out->set |= key->bit;
+    }
+    return true;
+}
+
+/* --- the contract --- */
+
 static bool names_preset(const char *word)
 {
     return strncasecmp(word + strspn(word, " \t"), "preset", strlen("preset")) == 0;
@@ -40,7 +101,7 @@ static bool collect(struct rpc *call, Csi__Pair *const *parameters, size_t count
     size_t used = 0;
     for (size_t i = 0; i < count; i++) {
         const Csi__Pair *one = parameters[i];
-        if (parameter_is_ignored(one))
+        if (parameter_is_ignored(one) || root_key_of(one))
             continue;
         if (strchr(one->key, '=') || strlen(one->key) + strlen(one->value) > CONTRACT_PRINT_MAX)
             return rpc_fail(call, GRPC_INVALID_ARGUMENT,
@@ -85,6 +146,23 @@ bool contracts_match(const struct contract *a, const struct contract *b)
     return strcmp(texts[0], texts[1]) == 0;
 }
 
+/* --- the size --- */
+
+/* Of which a size near `bytes` is a multiple. */
+static uint64_t unit_for(uint64_t bytes)
+{
+    uint64_t unit = MIB;
+    while (bytes / unit >= NUMBER_MOST)
+        unit *= 1024;
+    return unit;
+}
+
+uint64_t capacity_requested(uint64_t size, uint64_t remembered)
+{
+    const uint64_t least = size <= SIZE_LEAST ? size != 0 : size - unit_for(size) + 1;
+    return remembered >= least && remembered <= size ? remembered : least;
+}
+
 bool capacity_allows(const Csi__Capacity *range, uint64_t bytes)
 {
     if (!range || bytes == 0)
@@ -101,9 +179,7 @@ bool capacity_choose(struct rpc *call, const Csi__Capacity *range, uint64_t *byt
         return rpc_fail(call, GRPC_INVALID_ARGUMENT,
                         "the capacity is negative, or its limit is below the required size");
     const uint64_t wanted = (uint64_t)(range->least ? range->least : range->most);
-    uint64_t unit = MIB;
-    while (wanted / unit >= NUMBER_MOST)
-        unit *= 1024;
+    const uint64_t unit = unit_for(wanted);
     *bytes = (wanted + (range->least ? unit - 1 : 0)) / unit * unit;
     if (*bytes < SIZE_LEAST)
         *bytes = SIZE_LEAST;

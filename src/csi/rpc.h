@@ -14,9 +14,9 @@
 #include "core/base/text.h"
 #include "csi/grpc.h"
 #include "csi/handle.h"
+#include "csi/labels.h"
 
-#define DRIVER_NAME "csi.pactfs.org"
-#define RPC_LOCKS   3u
+#define RPC_LOCKS 3u
 
 /* The command line. What was not given is NULL. */
 struct driver {

@@ -10,12 +10,14 @@
 #include "admin/wait.h"
 #include "core/base/assert.h"
 #include "core/fs/snapshots.h"
+#include "csi/copy.h"
 #include "csi/paging.h"
 #include "csi/parameters.h"
 
-#define BUSY_MS   10000u /* a large transaction is over by then */
-#define RETRY_MS  250u
-#define SECOND_NS 1000000000
+#define BUSY_MS      10000u /* a large transaction is over by then */
+#define RETRY_MS     250u
+#define SECOND_NS    1000000000
+#define CLONE_PREFIX "clone-"
 
 struct listed {
     char *name;
@@ -102,7 +104,29 @@ static bool change(struct rpc *call, const struct claim *claim, enum fs_code cod
                        code == FS_MKDIR ? "take a snapshot of" : "delete a snapshot of", err);
 }
 
-/* Its size is the volume's, which is sure to hold a copy. */
+static bool may_share_chunks(const struct claim *claim)
+{
+    return claim->contract.data == DATA_CHUNKS;
+}
+
+bool snapshots_restore_size(struct rpc *call, const struct csi_snapshot *snapshot, uint64_t *bytes)
+{
+    const struct claim *claim = &snapshot->volume;
+    uint64_t needed = 0;
+    *bytes = capacity_requested(claim->contract.size_bytes, claim->requested_bytes);
+    if (!may_share_chunks(claim))
+        return true;
+    struct errand *errand = claim_open(call, claim);
+    if (!errand)
+        return false;
+    const enum err err = snapshot_measure(errand, snapshot->state, &needed);
+    errand_close(errand);
+    if (needed > claim->contract.size_bytes)
+        *bytes = needed;
+    return claim_check(call, claim, "measure a snapshot of", err);
+}
+
+/* Without its size. */
 static Csi__SnapshotReport *describe(struct rpc *call, const struct claim *claim,
                                      const struct listed *row)
 {
@@ -114,13 +138,54 @@ static Csi__SnapshotReport *describe(struct rpc *call, const struct claim *claim
     csi__time__init(taken);
     taken->seconds = row->attr.btime / SECOND_NS;
     taken->nanos = (int32_t)(row->attr.btime % SECOND_NS);
-    snapshot->bytes = (int64_t)claim->contract.size_bytes;
     snapshot->id = rpc_text(call, "%s@%s", claim->uuid, row->name);
     snapshot->volume_id = call->handle.text[0] ? call->handle.text : claim->id;
     snapshot->taken = taken;
     snapshot->ready = true;
     report->snapshot = snapshot;
     return report;
+}
+
+static bool add_size(struct rpc *call, const struct claim *claim, const struct listed *row,
+                     Csi__SnapshotReport *report)
+{
+    uint64_t bytes;
+    const bool known =
+        snapshots_restore_size(call, &(struct csi_snapshot){*claim, row->attr.ino}, &bytes);
+    report->snapshot->bytes = (int64_t)bytes;
+    return known;
+}
+
+/* Takes it, and finds it in `listing`. NULL: the call has failed. */
+static const struct listed *take(struct rpc *call, const struct claim *claim, const char *name,
+                                 struct listing *listing)
+{
+    if (!change(call, claim, FS_MKDIR, name) || !list_of(call, claim, listing))
+        return NULL;
+    const struct listed *row = find_in(listing, name);
+    if (!row)
+        rpc_fail(call, GRPC_UNAVAILABLE, "the new snapshot is not listed yet; try again");
+    return row;
+}
+
+bool snapshots_delete_for_clone(struct rpc *call, const char *clone, const struct claim *source)
+{
+    return change(call, source, FS_RMDIR, rpc_text(call, CLONE_PREFIX "%s", clone));
+}
+
+bool snapshots_take_for_clone(struct rpc *call, const char *clone, struct csi_snapshot *out)
+{
+    struct listing listing;
+    struct store_error why;
+    if (contract_offers(&out->volume.contract, FEATURE_SNAPSHOTS, out->volume.name, &why) != OK)
+        return rpc_fail(call, GRPC_INVALID_ARGUMENT, "a clone is copied from a snapshot. %s",
+                        why.text);
+    if (!snapshots_delete_for_clone(call, clone, &out->volume))
+        return false;
+    const struct listed *row =
+        take(call, &out->volume, rpc_text(call, CLONE_PREFIX "%s", clone), &listing);
+    out->state = row ? row->attr.ino : 0;
+    return row != NULL;
 }
 
 bool snapshots_find(struct rpc *call, const char *id, struct csi_snapshot *out)
@@ -208,12 +273,13 @@ static bool create(struct rpc *call)
     if (contract_offers(&claim.contract, FEATURE_SNAPSHOTS, claim.name, &why) != OK)
         return rpc_fail(call, GRPC_INVALID_ARGUMENT, "%s", why.text);
     if (!check_name_unused(call, &claim, name) ||
-        !claim_label(call, &claim, (const char *[]){LABEL_SNAPSHOTS "=yes", NULL}) || /* CL3 */
-        !change(call, &claim, FS_MKDIR, name) || !list_of(call, &claim, &listing))
+        !claim_label(call, &claim, (const char *[]){LABEL_SNAPSHOTS "=yes", NULL})) /* CL3 */
         return false;
-    const struct listed *row = find_in(&listing, name);
-    return row ? rpc_reply(call, &describe(call, &claim, row)->base)
-               : rpc_fail(call, GRPC_UNAVAILABLE, "the new snapshot is not listed yet; try again");
+    const struct listed *row = take(call, &claim, name, &listing);
+    if (!row)
+        return false;
+    Csi__SnapshotReport *report = describe(call, &claim, row);
+    return add_size(call, &claim, row, report) && rpc_reply(call, &report->base);
 }
 
 /* --- DeleteSnapshot --- */
@@ -265,7 +331,8 @@ static bool choose_volumes(struct rpc *call, const struct snapshot_id *only, str
     return true;
 }
 
-/* A snapshot that was taken by hand is listed only if the request names it. */
+/* A snapshot that was taken by hand is listed only if the request names it. So is a size
+ * that must be measured. */
 static bool list(struct rpc *call)
 {
     const Csi__List *request = call->request;
@@ -289,8 +356,12 @@ static bool list(struct rpc *call)
             if (only.name[0] ? strcmp(row->name, only.name) != 0 : !is_ours(row))
                 continue;
             Csi__SnapshotReport *report = describe(call, &volumes[i], row);
-            if (paging_takes(call, &page, report->snapshot->id))
-                answer.rows[answer.n_rows++] = report;
+            if (!paging_takes(call, &page, report->snapshot->id))
+                continue;
+            answer.rows[answer.n_rows++] = report;
+            if ((only.name[0] || !may_share_chunks(&volumes[i])) &&
+                !add_size(call, &volumes[i], row, report))
+                return false;
         }
     }
     answer.next = page.next;
@@ -300,7 +371,7 @@ static bool list(struct rpc *call)
 #define PATH(name) "/csi.v1.Controller/" name
 
 const struct method snapshot_methods[] = {
-    {PATH("CreateSnapshot"), &csi__create_snapshot__descriptor, admit_create, create, 300, true},
+    {PATH("CreateSnapshot"), &csi__create_snapshot__descriptor, admit_create, create, 3600, true},
     {PATH("DeleteSnapshot"), &csi__text__descriptor, admit_delete, delete_snapshot, 300, true},
     {PATH("ListSnapshots"), &csi__list__descriptor, paging_admit, list, 300, false},
     {0}};

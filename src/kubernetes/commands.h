@@ -11,5 +11,6 @@
 int command_kubernetes_join(const struct arguments *arguments);
 int command_kubernetes_invite(const struct arguments *arguments);
 int command_kubernetes_ready(const struct arguments *arguments);
+int command_kubernetes_alive(const struct arguments *arguments);
 
 #endif

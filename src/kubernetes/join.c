@@ -23,6 +23,7 @@
 #include "io/json.h"
 #include "kubernetes/commands.h"
 #include "kubernetes/pod.h"
+#include "kubernetes/succession.h"
 #include "node/cell/machines/departed.h"
 #include "node/cell/machines/setup.h"
 #include "node/journal.h"
@@ -38,7 +39,8 @@ struct joiner {
     const char *name, *listen;
     const char *cell; /* NULL: it never creates one */
     uint64_t expected;
-    char *spent; /* an invitation that admits nobody any more, or NULL */
+    bool replaces; /* succession.h */
+    char *spent;   /* an invitation that admits nobody any more, or NULL */
 };
 
 static bool is_empty_mark(const char *key)
@@ -168,6 +170,8 @@ static enum err take_step(struct joiner *joiner, struct store_error *error)
     enum err err = secret_read(&joiner->secret, error);
     if (err == OK)
         err = discard_spent(joiner, error);
+    if (err == OK && joiner->replaces)
+        err = succession_announce(&joiner->secret, joiner->name, error);
     if (err == OK && !cell_file_there(joiner->home)) {
         bool no_cell = !secret_value(&joiner->secret, KEY_AUTHORITY) &&
                        !secret_value(&joiner->secret, KEY_CODE);
@@ -177,7 +181,11 @@ static enum err take_step(struct joiner *joiner, struct store_error *error)
         err = discard_spent(joiner, error);
     if (err == OK)
         err = await_cell(joiner, error);
-    return err == OK ? confirm_home(joiner, error) : err;
+    if (err == OK)
+        err = confirm_home(joiner, error);
+    if (err == OK && joiner->replaces)
+        err = succession_complete(&joiner->secret, joiner->name, joiner->home, error);
+    return err;
 }
 
 static bool options_sound(const struct arguments *arguments, struct joiner *joiner)
@@ -195,6 +203,8 @@ static bool options_sound(const struct arguments *arguments, struct joiner *join
         complain("name the Secret that holds the invitation: --secret NAME");
     else if (joiner->listen && !joiner->name)
         complain("a node needs a name that outlives its pod: --name NAME");
+    else if (joiner->replaces && (joiner->listen || !joiner->name))
+        complain("--replace is for an administrator's pod: add --name NAME, and no --listen");
     else if (joiner->cell && !joiner->listen)
         complain("only a node creates a cell; add --listen ADDR, or leave --cell out");
     else if (!joiner->cell && option_given(arguments, "--expect"))
@@ -213,7 +223,8 @@ int command_kubernetes_join(const struct arguments *arguments)
     struct joiner joiner = {.name = option_value(arguments, "--name"),
                             .listen = option_value(arguments, "--listen"),
                             .cell = option_value(arguments, "--cell"),
-                            .expected = EXPECTED};
+                            .expected = EXPECTED,
+                            .replaces = option_given(arguments, "--replace")};
     if (!options_sound(arguments, &joiner))
         return EXIT_USAGE;
     enum err err = secret_open(&joiner.secret, option_value(arguments, "--secret"), &error);

@@ -14,6 +14,7 @@
 #define KEY_AUTHORITY "authority" /* the fingerprint of the cell that the Secret belongs to */
 #define KEY_FOUNDER   "founder"   /* the pod that creates the cell */
 #define KEY_EMPTY     "empty."    /* and a pod's name: it waits for a cell, with an empty disk */
+#define KEY_HOLDER    "holder."   /* and a name: its successor revokes its certificates */
 
 #define AUTHORITY_TEXT (2 * INVITATION_FINGERPRINT + 1)
 

@@ -2,6 +2,7 @@
  *
  * ready.c: pactfs kubernetes ready, a node's readiness probe. Kubernetes stops the next node only
  * when this one is ready. Other nodes' faults do not count, or they would block their own repair.
+ * pactfs kubernetes alive is its liveness probe, which needs only an answer of the process.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -52,6 +53,25 @@ static int check_replicas(const struct cell_home *home)
             code = check_replica(home, volume);
     }
     json_decref(answer);
+    return code;
+}
+
+int command_kubernetes_alive(const struct arguments *arguments)
+{
+    struct cell_home *home = cell_home_find(arguments, NULL);
+    struct client client;
+    json_t *answer = NULL;
+    if (!home)
+        return EXIT_FAILED;
+    if (client_open(&client, home->path)) {
+        answer = client_ask(&client, "status", CELL_ASK_MS);
+        client_close(&client);
+    }
+    if (answer)
+        printf("node '%s' is alive\n", home->file.self);
+    const int code = answer ? EXIT_DONE : complain("no node answers in %s", home->path);
+    json_decref(answer);
+    free(home);
     return code;
 }
 

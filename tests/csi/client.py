@@ -111,10 +111,10 @@ class Client:
         service = 'Node' if method.startswith('Node') else 'Identity' if method.startswith(('GetPlugin', 'Probe')) else 'Controller'
         return self.raw(f'/csi.v1.{service}/{method}', encode(message or {}), **options)
 
-    def create(self, name, size=GIB, parameters=None, snapshot=None, **options):
+    def create(self, name, size=GIB, parameters=None, snapshot=None, source=None, **options):
         """The volume's ID."""
         return self.call('CreateVolume', {1: name, 2: {1: size}, 3: capability(), 4: pairs(parameters),
-                                          6: snapshot and {1: {1: snapshot}}}, **options)[1].text(2)
+                                          6: {2: {1: source}} if source else snapshot and {1: {1: snapshot}}}, **options)[1].text(2)
 
     def delete(self, volume):
         self.call('DeleteVolume', {1: volume})

@@ -71,7 +71,7 @@ class Controller(driver.Case):
             self.assertEqual(side.call('Probe')[1].number(1), 1)
             service, expansion = side.call('GetPluginCapabilities').all(1)
             self.assertEqual((service[1].number(1), expansion[2].number(1)), (1, 1))
-        self.assertEqual({row[1].number(1) for row in self.controller.call('ControllerGetCapabilities').all(1)}, {1, 3, 5, 6, 9, 11, 12})
+        self.assertEqual({row[1].number(1) for row in self.controller.call('ControllerGetCapabilities').all(1)}, {1, 3, 5, 6, 7, 9, 11, 12})
         for method in ('GetCapacity', 'ControllerPublishVolume', 'NodeGetInfo'):
             with self.refused('UNIMPLEMENTED'):
                 self.controller.call(method)
@@ -94,7 +94,11 @@ class Controller(driver.Case):
                 ('INVALID_ARGUMENT', 'local', 'CreateVolume', {**good, 4: pairs({'preset': 'local'})}),
                 ('INVALID_ARGUMENT', 'key', 'CreateVolume', {**good, 4: pairs({'preset': 'bft'})}),
                 ('INVALID_ARGUMENT', 'negative', 'CreateVolume', {**good, 2: {1: -1}}),
-                ('INVALID_ARGUMENT', 'clone', 'CreateVolume', {**good, 6: {2: {1: UNKNOWN}}}),
+                ('INVALID_ARGUMENT', 'octal', 'CreateVolume', {**good, 4: pairs({'mode': '0778'})}),
+                ('INVALID_ARGUMENT', 'number', 'CreateVolume', {**good, 4: pairs({'uid': '-1'})}),
+                ('INVALID_ARGUMENT', 'pvc/name', 'CreateVolume', {**good, 4: pairs({'csi.storage.k8s.io/pvc/name': 'a\nb'})}),
+                ('INVALID_ARGUMENT', 'directory', 'CreateVolume', {**good, 6: {2: {1: 'v/dir'}}}),
+                ('NOT_FOUND', '', 'CreateVolume', {**good, 6: {2: {1: UNKNOWN}}}),
                 ('OUT_OF_RANGE', '64 MiB', 'CreateVolume', {**good, 2: {2: MIB}}),
                 ('OUT_OF_RANGE', '', 'CreateVolume', {**good, 2: {1: (1 << 63) - 1}}),
                 ('RESOURCE_EXHAUSTED', '5 replicas', 'CreateVolume', {**good, 4: pairs({'replicas': '5'})}),
@@ -125,7 +129,8 @@ class Controller(driver.Case):
         self.assertEqual(self.volumes().keys(), before)
 
     def test_life_of_a_claim(self):
-        parameters = {'failover': '2s', 'csi.storage.k8s.io/pvc/name': 'data', 'preset': 'strong', 'replicas': '2'}
+        parameters = {'failover': '2s', 'csi.storage.k8s.io/pvc/name': 'data', 'preset': 'strong', 'replicas': '2',
+                      'csi.storage.k8s.io/pvc/namespace': 'shop'}
         volume = self.controller.create('pvc-1', 10**9, parameters)
         self.assertRegex(self.volumes()[name_of(volume)]['contract'], r'(?s)failover = 2s.*size = 954M|size = 954M.*failover = 2s')
         self.assertEqual(self.controller.create('pvc-1', 10**9, dict(reversed(parameters.items()))), volume)
@@ -146,6 +151,8 @@ class Controller(driver.Case):
             self.assertTrue(answer.text(2))
 
         self.controller.delete(volume)
+        labels = self.volumes()[name_of(volume)]['labels']
+        self.assertEqual((labels['csi.pactfs.org/namespace'], labels['csi.pactfs.org/claim'], labels['pactfs.org/purge']), ('shop', 'data', 'when-full'))
         self.assertNotIn(volume, self.listed('ListVolumes')[0])
         with self.refused('NOT_FOUND'):
             self.controller.call('ControllerGetVolume', {1: volume})
@@ -223,6 +230,80 @@ class Controller(driver.Case):
         for snapshot, is_gone in ((one, False), (one, False), (two, True), (two, True)):
             self.controller.call('DeleteSnapshot', {1: snapshot})
             self.assertEqual(bool(self.volumes()[name_of(volume)]['deleted']), is_gone)
+
+    def snapshot_size(self, volume, name):
+        taken = self.controller.call('CreateSnapshot', {1: volume, 2: name})[1]
+        self.assertEqual(self.controller.call('ListSnapshots', {4: taken.text(2)})[1][1].number(1), taken.number(1))
+        return taken.text(2), taken.number(1)
+
+    def test_a_snapshot_is_no_larger_than_the_request(self):
+        volume = self.controller.create('decimal', 10 * MIB)
+        self.assertEqual(self.snapshot_size(volume, 'small')[1], 10 * MIB)
+        self.controller.expand(volume, 10**9)
+        self.assertEqual(self.snapshot_size(volume, 'expanded')[1], 10**9)
+        self.admin.run('volume', 'label', name_of(volume), 'csi.pactfs.org/requested-')  # as release 0.4 made it
+        self.assertEqual(self.snapshot_size(volume, 'old')[1], 953 * MIB + 1)
+
+    def test_copies_of_shared_chunks_fit(self):
+        large = {'preset': 'large', 'replicas': '2'}
+        volume = self.controller.create('sharing', 64 * MIB, large)
+        top, data = self.mount(volume), os.urandom(MIB) * 16
+        site.write(f'{top}/0', data)
+        until('it is in chunks', lambda: self.admin.json('volume', 'show', name_of(volume))['chunks']['bytes'] >= len(data))
+        processes.run('sh', '-ec', f'cd {top}; for n in 1 2 3 4; do cp 0 $n; done; sync *')
+        snapshot, size = self.snapshot_size(volume, 'sharing')
+        self.assertTrue(80 * MIB < size < 88 * MIB, size)
+        for name, copy in (('restored', self.controller.create('unshared', size, large, snapshot=snapshot)),
+                           ('cloned', self.controller.create('unshared clone', 64 * MIB, large, source=volume))):
+            self.assertEqual(site.read(self.mount(copy, name) + '/4'), data)
+
+    def test_clones_and_the_root_directory(self):
+        owned = {'uid': '1000', 'gid': '2000', 'mode': '2770'}
+        volume = self.controller.create('original', parameters=owned)
+        top = self.mount(volume)
+        self.assertEqual(describe(top)[0][:3], [stat.S_IFDIR | 0o2770, 1000, 2000])
+        with self.refused('ALREADY_EXISTS', 'parameters'):
+            self.controller.create('original', parameters={**owned, 'uid': '1'})
+        os.chmod(top, 0o700)
+        site.write(f'{top}/file', b'before')
+        processes.run('sync', f'{top}/file')
+        expected = describe(top)
+        clone = self.controller.create('clone', parameters=owned, source=volume)
+        site.write(f'{top}/file', b'after')
+        self.assertEqual(self.controller.create('clone', parameters=owned, source=volume), clone)
+        self.assertEqual(describe(self.mount(clone, 'clone')), expected)
+        self.assertEqual(os.listdir(f'{top}/.snapshots'), [])
+        with self.refused('ALREADY_EXISTS', 'source'):
+            self.controller.create('clone', parameters=owned)
+
+    def test_a_full_claim_names_its_snapshots(self):
+        volume = self.controller.create('nightly', 64 * MIB)
+        top, data = self.mount(volume), os.urandom(MIB) * 36
+
+        def overwrite():
+            with open(os.open(f'{top}/db', os.O_WRONLY | os.O_CREAT), 'wb') as file:
+                file.write(data)
+                os.fsync(file.fileno())
+        overwrite()
+        self.assertIsNone(self.node.statistics(volume, top)[2])
+        self.controller.snapshot(volume, 'night')
+        self.assertRaisesRegex(OSError, 'No space', overwrite)
+        self.assertRegex(self.node.statistics(volume, top)[2], r'held by .*snapshots \(')
+
+    def test_the_order_of_access_modes(self):
+        modes = [capability(mode=client.MANY_READERS), capability()]
+        volume = self.controller.call('CreateVolume', {1: 'modes', 3: modes})[1].text(2)
+        staging = self.node.stage(volume, self.path('staging'))
+        for name, read_only in (('writer', False), ('reader', True)):
+            target = self.node.publish(volume, staging, self.path(name), mode=client.MANY_READERS, read_only=read_only)
+            self.assertEqual(os.access(target, os.W_OK), not read_only)
+
+    def test_liveness_probes(self):
+        for service in ('controller', 'node', 'mounter'):
+            self.admin.run('csi', service, '--probe', '--endpoint', self.site.path('run', service))
+            self.assertIn('does not answer', self.admin.run('csi', service, '--probe', '--endpoint', self.site.path('none'), code=1).stderr)
+        self.nodes[0].run('kubernetes', 'alive')
+        self.host.run('kubernetes', 'alive', code=1)
 
     def test_a_copy_is_never_handed_out_half_done(self):
         volume = self.controller.create('big')
@@ -304,6 +385,31 @@ class Controller(driver.Case):
         self.assertEqual(self.running['controller'].end(signal.SIGTERM), 0)
         self.assertFalse(os.path.exists(self.controller.path))
         self.start('controller')
+
+
+class FullDisk(driver.Case):
+    node_count, disk_size = 1, '600m'
+
+    def test_only_deleted_claims_give_way(self):
+        one = {'replicas': '2', 'min-replicas': '1'}
+        by_hand, restored, old, newer, kept = (self.controller.create(name, parameters=one) for name in ('hand', 'restored', 'old', 'newer', 'kept'))
+        site.write(self.mount(old, 'old') + '/data', os.urandom(MIB) * 260)
+        self.node.unpublish(old, self.path('old'))
+        self.node.unstage(old, self.path('old-staging'))
+        self.controller.delete(restored)
+        self.admin.run('volume', 'restore', name_of(restored))
+        for volume in (by_hand, restored):
+            self.admin.run('volume', 'delete', name_of(volume), '--yes')
+        for volume in (old, newer):
+            self.controller.delete(volume)
+        site.write(self.mount(kept) + '/data', b'there is room')
+        self.assertEqual(len(self.volumes()), 5)
+        home = self.nodes[0].home
+        room = os.statvfs(home)
+        processes.run('fallocate', '-l', str(room.f_bavail * room.f_frsize - 40 * MIB), f'{home}/other data')
+        until('the older claim is purged', lambda: name_of(old) not in self.volumes())
+        until('its space is free', lambda: os.statvfs(home).f_bavail * room.f_frsize > 260 * MIB)
+        self.assertEqual(self.volumes().keys(), set(map(name_of, (by_hand, restored, newer, kept))))
 
 
 if __name__ == '__main__':

@@ -12,7 +12,7 @@ from harness import case, processes, setting_up, site, supervisor
 
 class Case(unittest.TestCase):
     """`admin` and `host` are the homes of the controller and of the node plugin; `controller` and `node` are clients of these."""
-    node_count = 2
+    node_count, disk_size = 2, None
 
     @classmethod
     def setUpClass(cls):
@@ -25,7 +25,7 @@ class Case(unittest.TestCase):
         if kept := os.environ.get('PACTFS_TEST_LOGS'):
             cls.addClassCleanup(case.save_logs, cls.site.top, os.path.join(kept, cls.__name__))
         with setting_up():
-            cls.nodes = cls.site.cell(cls.node_count)
+            cls.nodes = cls.site.cell(cls.node_count, cls.disk_size)
             cls.admin = cls.site.machine('admin').join(cls.nodes[0], role='administrator')
             cls.host = cls.site.machine('host').join(cls.nodes[0], role='client')
             cls.kubelet = cls.site.disk('kubelet')

@@ -24,9 +24,13 @@ static bool create(struct rpc *call)
     struct contract contract;
     char name[RECORD_NAME_MAX];
     uint64_t bytes;
+    struct fs_op root;
+    const char *claim;
     if (!parameters_check_name(call, request->name.len) ||
         !capabilities_check(call, request->capabilities, request->n_capabilities) ||
         !parameters_contract(call, request->parameters, request->n_parameters, &contract) ||
+        !parameters_root(call, request->parameters, request->n_parameters, &root) ||
+        !parameters_metadata(call, request, "pvc/name", &claim) ||
         !capacity_choose(call, request->capacity, &bytes))
         return false;
     INVARIANT(capacity_allows(request->capacity, bytes) && contracts_match(&contract, &contract));

@@ -43,6 +43,7 @@ class Manifests(harness.Case):
                 ('join', 2, '--secret NAME'),
                 ('join --secret s --listen a.example', 2, '--name NAME'),
                 ('join --secret s --cell lab', 2, 'only a node creates a cell'),
+                ('join --secret s --replace', 2, '--name NAME'),
                 ('join --secret s --name a/b', 2, 'cannot be a name'),
                 ('join --secret s --name a --listen 0.0.0.0', 2, '0.0.0.0:4700'),
                 (f'{node} --expect 3', 2, '--cell NAME'),

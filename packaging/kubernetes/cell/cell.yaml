@@ -105,6 +105,18 @@ spec:
           args: [serve]
           ports:
             - {name: pactfs, containerPort: 4700}
+          startupProbe: # recovering many large stores may take long
+            exec:
+              command: [pactfs, kubernetes, alive]
+            periodSeconds: 5
+            timeoutSeconds: 15
+            failureThreshold: 1440
+          livenessProbe:
+            exec:
+              command: [pactfs, kubernetes, alive]
+            periodSeconds: 30
+            timeoutSeconds: 15
+            failureThreshold: 5
           readinessProbe:
             exec:
               command: [pactfs, kubernetes, ready]

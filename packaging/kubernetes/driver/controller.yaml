@@ -3,7 +3,7 @@ kind: Deployment
 metadata:
   name: pactfs-controller
 spec:
-  replicas: 1
+  replicas: 1 # no more: each pod revokes the certificates of the others
   strategy: {type: Recreate}
   selector:
     matchLabels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: controller}
@@ -22,7 +22,9 @@ spec:
       initContainers:
         - name: join
           image: localhost/pactfs:0.4.0
-          args: [kubernetes, join, --secret, pactfs-administrator]
+          args: [kubernetes, join, --secret, pactfs-administrator, --replace, --name=$(POD)]
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           securityContext: &confined
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -33,6 +35,12 @@ spec:
         - name: controller
           image: localhost/pactfs:0.4.0
           args: [csi, controller, --endpoint, "unix:///csi/csi.sock"]
+          livenessProbe:
+            exec:
+              command: [pactfs, csi, controller, --probe, --endpoint=/csi/csi.sock]
+            periodSeconds: 30
+            timeoutSeconds: 15
+            failureThreshold: 5
           resources: &small
             requests: {cpu: 10m, memory: 32Mi}
           securityContext: *confined
@@ -48,7 +56,7 @@ spec:
           volumeMounts: [*home]
         - name: provisioner
           image: registry.k8s.io/sig-storage/csi-provisioner:v5.3.0
-          args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=120s]
+          args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=120s, --extra-create-metadata]
           resources: *small
           securityContext: *confined
           volumeMounts: [*socket]

@@ -8,7 +8,7 @@ spec:
   fsGroupPolicy: File
   volumeLifecycleModes: [Persistent]
 ---
-# Parameters are a preset and contract keys.
+# Parameters are a preset, contract keys, and the root directory's uid, gid and mode.
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:

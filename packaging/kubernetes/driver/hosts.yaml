@@ -58,6 +58,12 @@ spec:
             - --node-id=$(HOST)
           env:
             - {name: HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+          livenessProbe:
+            exec:
+              command: [pactfs, csi, node, --probe, --endpoint=/var/lib/kubelet/plugins/csi.pactfs.org/csi.sock]
+            periodSeconds: 30
+            timeoutSeconds: 15
+            failureThreshold: 5
           resources:
             requests: {cpu: 10m, memory: 32Mi}
           securityContext: {privileged: true}
@@ -103,6 +109,12 @@ spec:
             - mounter
             - --endpoint=unix:///var/lib/kubelet/plugins/csi.pactfs.org/mounter.sock
             - --cgroups=/host/cgroup
+          livenessProbe:
+            exec:
+              command: [pactfs, csi, mounter, --probe, --endpoint=/var/lib/kubelet/plugins/csi.pactfs.org/mounter.sock]
+            periodSeconds: 30
+            timeoutSeconds: 15
+            failureThreshold: 5
           resources:
             requests: {cpu: 10m, memory: 32Mi}
           securityContext: {privileged: true}

@@ -14,7 +14,8 @@ static const struct verb verbs[] = {
                     FLAG("--name", "NAME", "the machine's name (default: the host name)"),
                     FLAG("--listen", "ADDR[:PORT]", "for a node: its stable DNS name"),
                     FLAG("--cell", "NAME", "create this cell if the Secret knows of none"),
-                    FLAG("--expect", "N", "only when N pods have an empty disk (default: 3)")),
+                    FLAG("--expect", "N", "only when N pods have an empty disk (default: 3)"),
+                    FLAG("--replace", NULL, "revoke the administrator that joined so before")),
      .examples = "pactfs kubernetes join --secret pactfs-client",
      .run = command_kubernetes_join},
     {.name = "invite",
@@ -31,6 +32,11 @@ static const struct verb verbs[] = {
              "of its replicas is away or catching up.",
      .examples = "pactfs kubernetes ready",
      .run = command_kubernetes_ready},
+    {.name = "alive",
+     .summary = "check that this node's process answers",
+     .text = "For a liveness probe. It does not depend on the other nodes or on the registry.",
+     .examples = "pactfs kubernetes alive",
+     .run = command_kubernetes_alive},
     {.name = NULL},
 };
 
