@@ -14,6 +14,7 @@
 
 #include "admin/volume_state.h"
 #include "core/base/assert.h"
+#include "dashboard/inventory.h"
 #include "dashboard/state.h"
 #include "io/json.h"
 #include "io/os/clock.h"
@@ -46,6 +47,7 @@ struct asker {
     pthread_mutex_t lock;
     pthread_cond_t wake;
     struct waiters waiters;
+    struct asker *slow; /* AS4; NULL in that one */
     /* of the thread alone */
     uint64_t passed_ms; /* the node of this machine did not answer then; 0: it does */
     char *state;
@@ -58,6 +60,11 @@ static uint64_t now_ms(void)
 }
 
 /* --- the cell --- */
+
+static json_t *refuse_homeless(void)
+{
+    return json_refusal(ERR_IO, "this machine's cell configuration cannot be read.");
+}
 
 /* NULL: there is no node here, or it is silent. */
 static json_t *ask_near(struct asker *asker, const struct cell_home *home, const json_t *request)
@@ -79,7 +86,7 @@ static json_t *ask(struct asker *asker, json_t *request)
     struct cell_home *home = cell_home_at(asker->home);
     if (!home) {
         json_decref(request);
-        return json_refusal(ERR_IO, "this machine's cell configuration cannot be read.");
+        return refuse_homeless();
     }
     json_t *answer = ask_near(asker, home, request);
     if (answer && !(refusal_is_unknown(answer) && home->file.node_count > 1)) {
@@ -95,6 +102,14 @@ static json_t *ask(struct asker *asker, json_t *request)
     return json_refusal(ERR_NOTSUP,
                         "The node that answers runs an earlier version of PactFS, which the "
                         "dashboard cannot ask. Restart it with this one.");
+}
+
+static json_t *take_inventory(const struct asker *asker)
+{
+    struct cell_home *home = cell_home_at(asker->home);
+    json_t *list = home ? cell_volumes_where(home, NULL, CELL_ASK_MS) : refuse_homeless();
+    free(home);
+    return inventory_of(list);
 }
 
 static json_t *explain_volume(struct asker *asker, const char *uuid)
@@ -199,6 +214,8 @@ static struct answer find_answer(struct asker *asker, const struct waiter *waite
     struct answer answer = {.status = 200, .type = "application/json"};
     if (waiter->about == ABOUT_STATE)
         answer.text = find_state(asker);
+    else if (waiter->about == ABOUT_INVENTORY)
+        answer.text = print(take_inventory(asker));
     else if (waiter->about == ABOUT_HISTORY)
         answer.text = print(ask(asker, cell_request("history", NULL, NULL)));
     else if (waiter->about == ABOUT_VOLUME)
@@ -278,7 +295,7 @@ static void *renew(void *ctx)
     return NULL;
 }
 
-struct asker *asker_new(const char *home)
+static struct asker *start(const char *home)
 {
     pthread_t thread;
     struct asker *asker = zalloc(sizeof *asker);
@@ -288,6 +305,14 @@ struct asker *asker_new(const char *home)
     STAILQ_INIT(&asker->waiters);
     INVARIANT(pthread_create(&thread, NULL, work, asker) == 0);
     pthread_detach(thread);
+    return asker;
+}
+
+struct asker *asker_new(const char *home)
+{
+    pthread_t thread;
+    struct asker *asker = start(home);
+    asker->slow = start(home);
     INVARIANT(pthread_create(&thread, NULL, renew, asker) == 0);
     pthread_detach(thread);
     return asker;
@@ -297,6 +322,8 @@ void asker_take(struct asker *asker, struct httpd_request *request, enum about a
                 const char *name)
 {
     struct waiter *waiter = zalloc(sizeof *waiter);
+    if (about == ABOUT_INVENTORY)
+        asker = asker->slow;
     waiter->request = request;
     waiter->about = about;
     snprintf(waiter->name, sizeof waiter->name, "%s", name);

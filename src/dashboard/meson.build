@@ -1,6 +1,7 @@
 cli_sources += files(
   'asker.c',
   'doors.c',
+  'inventory.c',
   'matters.c',
   'serve.c',
   'state.c',

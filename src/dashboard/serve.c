@@ -180,6 +180,8 @@ static void on_request(void *ctx, struct httpd_request *request)
         refuse(request);
     else if (strcmp(path, "/state") == 0)
         asker_take(web->asker, request, ABOUT_STATE, "");
+    else if (strcmp(path, "/inventory") == 0)
+        asker_take(web->asker, request, ABOUT_INVENTORY, "");
     else if (strcmp(path, "/history") == 0)
         asker_take(web->asker, request, ABOUT_HISTORY, "");
     else if (strncmp(path, volume, sizeof volume - 1) == 0 && is_uuid(path + sizeof volume - 1))

@@ -16,6 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'
 import browser  # pylint: disable=wrong-import-position
 
 WORD = '0123456789' * 4
+MARKUP = '<img src=x>'
 SOON_S = 3  # the page says so when a node is lost, and who took over
 
 
@@ -24,7 +25,10 @@ class Dashboard(cell.Case):
         super().setUp()
         self.a, self.b, self.c = self.cell_of(3)
         self.volume('ledger', text='failover = 1s\n')
-        self.volume('photos')
+        self.volume('photos', text='size = 1G\n')
+        self.good(self.a, 'label', volume='photos', changes=['csi.pactfs.org/namespace=shop', f'csi.pactfs.org/claim={MARKUP}'])
+        subprocess.run([os.environ['PACTFS'], 'snapshot', 'create', 'photos', 'one', '--home', self.a.home], check=True, stdout=subprocess.DEVNULL,
+                       timeout=cell.PATIENCE_S)
         self.wait_for('three copies', lambda: all(len(self.members(name)) == 3 for name in ('ledger', 'photos')))
         self.move('ledger', self.b.number)
 
@@ -67,6 +71,7 @@ class Dashboard(cell.Case):
         self.assertEqual(self.get(link)[0], 401)  # it has been used
         self.widths(page)
         self.keyboard(page)
+        self.inventory(page)
         self.only_text(page)
         self.lose(page)
         self.assertEqual(page.complaints, [])
@@ -74,7 +79,7 @@ class Dashboard(cell.Case):
 
     def strangers(self, link):
         """Nothing of the cell for those who have no link; who only glances at one does not use it up."""
-        for path in ('/', '/state', '/history', '/dashboard.js', '/volume/' + '0' * 32, '/enter/', '/enter/' + '0' * 40, '/../state', '/metrics', '/targets'):
+        for path in ('/', '/state', '/history', '/inventory', '/dashboard.js', '/volume/' + '0' * 32, '/enter/', '/enter/' + '0' * 40, '/../state', '/metrics', '/targets'):
             status, text = self.get(path)
             self.assertEqual(status, 401, path)
             for word in ('ledger', 'photos', self.b.address):
@@ -123,6 +128,23 @@ class Dashboard(cell.Case):
         page.press('Enter', 13, '\r')
         page.wait('document.querySelector("details[open] .promise").textContent.includes("Every byte has a checksum")')
         page.press('Enter', 13, '\r')
+
+    def inventory(self, page):
+        """The cell's real rows, and then thousands that the page is given."""
+        rows = '[...document.querySelectorAll("#rows tr")].map(row => [...row.children].map(cell => cell.textContent))'
+        page.wait(f'{rows}.length === 2')
+
+        def search(words):
+            return page.run(f'sought.value = {json.dumps(words)}; sought.dispatchEvent(new Event("input")); {rows}')
+        (name, claim, _, used, clients, snapshots, failures), = search('SHOP/ photos')
+        self.assertEqual((name, claim, used.partition(' of ')[2], clients, snapshots, failures), ('photos', f'shop/{MARKUP}', '1.0 GiB', '0', '1', '1'))
+        self.assertEqual(search('nothing'), [])
+        page.run('''inventoryAt = Infinity; order.value = "bytes used";
+                    takeInventory(Array.from({length: 4096}, (_, n) => ({uuid: `${n}`, name: `v${n}-` + "x".repeat(55), health: "healthy", bytes: n}))); 1''')
+        self.assertEqual([row[0][:6] for row in search('')[::24]], ['v4095-', 'v4071-'])
+        self.assertEqual(page.run(f'next.click(); {rows}')[0][0][:6], 'v4070-')
+        self.assertEqual(len(search('v123-')), 1)
+        self.widths(page)
 
     def only_text(self, page):
         """What comes from the cell is no HTML, whatever it holds."""

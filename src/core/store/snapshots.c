@@ -187,6 +187,11 @@ bool store_has_snapshots(const struct store *store)
     return store->snapshots.count > 0;
 }
 
+uint32_t store_snapshot_count(const struct store *store)
+{
+    return store->snapshots.count;
+}
+
 struct stamp store_snapshots_lack(const struct store *store)
 {
     const struct snapshots *all = &store->snapshots;

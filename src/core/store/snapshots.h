@@ -79,6 +79,7 @@ uint64_t store_snapshot_bytes(const struct store *store);
 /* A hash of the versions of the object that only they need, the same on all replicas; 0: none. */
 uint64_t store_history(struct store *store, const struct object_key *key);
 bool store_has_snapshots(const struct store *store);
+uint32_t store_snapshot_count(const struct store *store);
 /* Those up to this one are not whole here; ZERO: all are. */
 struct stamp store_snapshots_lack(const struct store *store);
 /* How many those are: the oldest. */

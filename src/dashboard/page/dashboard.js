@@ -2,7 +2,8 @@
 // Asks /state once a second and shows what has changed. Whatever comes from the cell is put into the page as text, never as HTML.
 'use strict';
 
-const EVERY_MS = 1000, UNSEEN_MS = 15000, HOUR_MS = 10000, FEW = 6, MANY = 12, SVG = 'http://www.w3.org/2000/svg';
+const EVERY_MS = 1000, UNSEEN_MS = 15000, HOUR_MS = 10000, INVENTORY_MS = 10000;
+const FEW = 6, MANY = 12, PAGE_ROWS = 25, SVG = 'http://www.w3.org/2000/svg';
 const SIGNS = ['healthy', 'degraded', 'programs wait'];
 const PICTURES = [
   {row: 'calls', name: 'Operations', rate: true, print: n => `${count(n)}/s`},
@@ -21,6 +22,7 @@ const HAPPENED = {
 const byName = new Intl.Collator('en', {numeric: true}).compare;
 
 let state = null, hour = null, hourAt = 0, heardAt = Date.now(), timer = 0;
+let inventory = null, inventoryAt = 0, inventoryDoubt = '', firstRow = 0;
 
 // --- numbers and times ---
 
@@ -212,10 +214,108 @@ function showVolumes() {
   const wanted = find('wanted').value.trim().toLowerCase(), {volumes, more, more_well} = state;
   const rows = volumes.filter(volume => volume.name.toLowerCase().includes(wanted));
   rows.sort((a, b) => b.level - a.level || byName(a.name, b.name));
+  const left = Math.max(0, rows.length - MANY) + (wanted ? 0 : more), well = (more_well || !more) && rows.slice(MANY).every(volume => !volume.level);
   find('search').hidden = volumes.length <= MANY;
-  keep(find('volumes'), rows, volume => volume.uuid, makeVolume, showVolume);
-  write(find('more'), !volumes.length ? 'There are no volumes yet. To create one: pactfs volume create NAME' : !rows.length ? 'No volume has that name.'
-    : more ? `${count(more)} more are not shown${more_well ? ', which are all healthy' : ''}. This lists them: pactfs volume list` : '');
+  keep(find('volumes'), rows.slice(0, MANY), volume => volume.uuid, makeVolume, showVolume);
+  write(find('more'), !volumes.length ? 'There are no volumes yet. To create one: pactfs volume create NAME'
+    : !rows.length ? `No volume${more ? ' here' : ''} has that name.${more ? ' The inventory below has all volumes.' : ''}`
+    : left ? `${count(left)} more ${left === 1 ? 'is' : 'are'} in the inventory below${well ? ', and healthy' : ''}.` : '');
+}
+
+// --- the inventory: all volumes, of which one page is in the document ---
+
+const HEALTHS = ['unavailable', 'unknown', 'degraded', 'healthy', 'deleted'];
+const known = (value, print) => value === undefined ? '' : print(value);
+const share = row => row.limit && 'bytes' in row ? row.bytes / row.limit : undefined;
+
+function useWords(row) {
+  if (!row.limit) return known(row.bytes, bytes);
+  return 'bytes' in row ? `${bytes(row.bytes)} of ${bytes(row.limit)}` : `limit ${bytes(row.limit)}`;
+}
+
+const COLUMNS = [
+  {title: 'Volume', kind: 'name', print: row => row.name},
+  {title: 'Claim', kind: 'claim', print: row => row.claim || ''},
+  {title: 'State', kind: 'health', print: row => row.health},
+  {title: 'Used', kind: 'use number', print: useWords},
+  {title: 'Clients', kind: 'number', print: row => known(row.clients, count)},
+  {title: 'Snapshots', kind: 'number', print: row => known(row.snapshots, count)},
+  {title: 'Tolerated failures', kind: 'number', print: row => known(row.failures, count)},
+];
+// `sign` -1: the largest first. Rows without the value come last.
+const ORDERS = [
+  {name: 'state', sign: 1, value: row => HEALTHS.indexOf(row.health)},
+  {name: 'name', sign: 1, value: row => row.name},
+  {name: 'claim', sign: 1, value: row => row.claim},
+  {name: 'bytes used', sign: -1, value: row => row.bytes},
+  {name: 'share of the limit', sign: -1, value: share},
+  {name: 'clients', sign: -1, value: row => row.clients},
+  {name: 'snapshots', sign: -1, value: row => row.snapshots},
+  {name: 'tolerated failures', sign: 1, value: row => row.failures},
+];
+
+function sortInventory() {
+  const {sign, value} = ORDERS[find('order').selectedIndex];
+  const compare = (x, y) => x === undefined || y === undefined ? (x === undefined) - (y === undefined)
+    : sign * (typeof x === 'string' ? byName(x, y) : x - y);
+  inventory.sort((a, b) => compare(value(a), value(b)) || byName(a.name, b.name));
+}
+
+function takeInventory(rows) {
+  const labels = row => Object.entries(row.labels || {}).map(([key, value]) => `${key}=${value}`);
+  inventory = rows.map(row => ({...row, words: [row.name, row.uuid, row.claim, row.health, row.preset, ...labels(row)].join(' ').toLowerCase()}));
+  sortInventory();
+}
+
+function makeRow() {
+  return make('tr', {}, ...COLUMNS.map((column, i) => i ? make('td', {class: column.kind, 'data-title': column.title})
+    : make('th', {class: column.kind, scope: 'row'})));
+}
+
+function showRow(element, row) {
+  element.dataset.health = row.health;
+  element.dataset.full = share(row) >= 0.9;
+  COLUMNS.forEach((column, i) => {
+    const text = column.print(row);
+    write(element.children[i], text || '–');
+    element.children[i].classList.toggle('none', !text);
+  });
+}
+
+function showInventory() {
+  if (!inventory) return write(find('found'), inventoryDoubt || 'Asking the cell …');
+  const sought = find('sought').value.toLowerCase().split(/\s+/), rows = inventory.filter(row => sought.every(word => row.words.includes(word)));
+  firstRow = Math.max(0, Math.min(firstRow, Math.floor((rows.length - 1) / PAGE_ROWS) * PAGE_ROWS));
+  const page = rows.slice(firstRow, firstRow + PAGE_ROWS), paged = rows.length > PAGE_ROWS;
+  keep(find('rows'), page, row => row.uuid, makeRow, showRow);
+  find('inventory').hidden = !rows.length;
+  find('pages').hidden = !paged;
+  find('previous').disabled = !firstRow;
+  find('next').disabled = firstRow + PAGE_ROWS >= rows.length;
+  const all = `${count(inventory.length)} ${inventory.length === 1 ? 'volume' : 'volumes'}`;
+  const found = rows.length === inventory.length ? all : `${count(rows.length)} of ${all}`;
+  write(find('found'), `${found}${paged ? `; showing ${count(firstRow + 1)} to ${count(firstRow + page.length)}` : ''}. ${inventoryDoubt}`);
+}
+
+function turnTo(row) {
+  firstRow = row;
+  showInventory();
+}
+
+function beginInventory() {
+  const turn = by => {
+    turnTo(firstRow + by);
+    find('inventory').scrollIntoView();
+  };
+  find('columns').append(...COLUMNS.map(column => make('th', {class: column.kind, scope: 'col'}, column.title)));
+  find('order').append(...ORDERS.map(order => make('option', {}, order.name)));
+  find('order').addEventListener('change', () => {
+    if (inventory) sortInventory();
+    turnTo(0);
+  });
+  find('sought').addEventListener('input', () => turnTo(0));
+  find('previous').addEventListener('click', () => turn(-PAGE_ROWS));
+  find('next').addEventListener('click', () => turn(PAGE_ROWS));
 }
 
 // --- nodes ---
@@ -309,10 +409,21 @@ function doubt(headline, reason) {
   document.title = `? ${headline}`;
 }
 
-async function ask(path) {
-  const answer = await fetch(path, {signal: AbortSignal.timeout && AbortSignal.timeout(15000)});
+async function ask(path, timeoutMs = 15000) {
+  const answer = await fetch(path, {signal: AbortSignal.timeout && AbortSignal.timeout(timeoutMs)});
   if (answer.status === 401) return null;
   return answer.json();
+}
+
+// The pause counts from the answer, so a large cell is never asked twice at once.
+async function lookAtInventory() {
+  if (Date.now() - inventoryAt < INVENTORY_MS || (document.hidden && inventory)) return;
+  inventoryAt = Infinity;
+  const answer = await ask('inventory', 120000).catch(() => null);
+  inventoryAt = Date.now();
+  inventoryDoubt = answer && answer.ok ? '' : `The inventory is not up to date. ${answer ? answer.error : ''}`;
+  if (!inventoryDoubt) takeInventory(answer.volumes);
+  showInventory();
 }
 
 async function look() {
@@ -333,6 +444,7 @@ async function look() {
   showVolumes();
   keep(find('nodes'), state.nodes, node => node.number, makeNode, showNode);
   showEvents();
+  lookAtInventory();
   if (Date.now() - hourAt >= HOUR_MS) {
     hourAt = Date.now();
     ask('history').then(answer => {
@@ -359,4 +471,5 @@ async function go() {
 
 find('wanted').addEventListener('input', () => { if (state) showVolumes(); });
 document.addEventListener('visibilitychange', () => { if (!document.hidden) go(); });
+beginInventory();
 go();

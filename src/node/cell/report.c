@@ -158,6 +158,18 @@ static json_t *selected_nodes(const struct ask *ask, const char *selector)
     return nodes;
 }
 
+/* {"bytes", "clients", "snapshots"?}. NULL: the report is not from a replica that serves. */
+static json_t *usage_in(const json_t *report)
+{
+    if (!json_get_true(report, "serves") || !json_object_get(report, "live_bytes"))
+        return NULL;
+    const json_int_t bytes = json_get_integer(report, "live_bytes") +
+                             json_get_integer(json_object_get(report, "chunks"), "bytes");
+    return json_pack("{s:I, s:I, s:O*}", "bytes", bytes, "clients",
+                     json_get_integer(report, "sessions"), "snapshots",
+                     json_object_get(report, "snapshot_count"));
+}
+
 static void add_health(struct ask *ask, json_t *answer, const json_t *reports)
 {
     json_t *row;
@@ -165,8 +177,10 @@ static void add_health(struct ask *ask, json_t *answer, const json_t *reports)
     json_array_foreach(json_object_get(answer, "volumes"), i, row)
     {
         const json_t *report = json_object_get(reports, json_get_string(row, "uuid"));
-        if (report)
-            volume_health_put(row, report);
+        if (!report)
+            continue;
+        json_object_set_new(row, "usage", usage_in(report));
+        volume_health_put(row, report);
     }
     ask_finish(ask, answer);
 }
@@ -586,9 +600,11 @@ static void add_live(json_t *json, const struct rm_status *status, struct store 
         json_number(s.log_bytes), "disk_available", json_number(s.disk_available), "problems",
         json_number(s.problems), "full", s.full, "failed", s.failed);
     json_object_set_new(live, "unrepaired", json_number(s.unrepaired));
-    if (strcmp(status->part, "witness") != 0)
+    if (strcmp(status->part, "witness") != 0) {
+        json_object_set_new(live, "snapshot_count", json_number(store_snapshot_count(store)));
         json_object_set_new(live, "incomplete_snapshots",
                             json_number(store_snapshots_incomplete(store)));
+    }
     json_object_set_new(live, "locks", json_number(status->locks));
     json_object_set_new(live, "whole", json_boolean(status->whole));
     if (status->fenced)
