@@ -4,7 +4,7 @@
  * homes have ended with them, but their keys may remain on a host's disk.
  *
  * Invariants
- *   KS1  A pod's name is in the Secret before the pod joins, and until its certificates are revoked.
+ *   KS1  A pod's name is in the Secret from before it joins until its certificates are revoked.
  *        So a pod that is killed at any point leaves no certificate that its successor misses.
  *   KS2  Only administrators' certificates are revoked, and never the one of this home.
  */

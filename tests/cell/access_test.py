@@ -12,6 +12,7 @@ import mmap
 import os
 import pathlib
 import signal
+import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -24,6 +25,22 @@ RELEASED = os.environ.get('PACTFS_RELEASED')
 CONTRACTS = {name: [f'preset={name}'] for name in ('mirror', 'fast-read', 'config', 'offline', 'edge', 'calendar', 'vm', 'large')}
 CONTRACTS |= {'session': ['share=session'], 'optimistic': ['replicate=available-optimistic'],
               'whole-file': ['access=whole-file'], 'stateless': ['server=stateless', 'access=remote']}
+DROPS_PRIVILEGES = f'''
+import fcntl, os, sys
+os.chdir(sys.argv[1])
+os.mkdir('spool', 0o700)
+os.mknod('spool/job')
+log, copy = (os.open(name, os.O_RDWR | os.O_CREAT, 0o600) for name in ('log', 'copy'))
+spool = os.open('spool', os.O_RDONLY)
+os.setgid({USER})
+os.setuid({USER})
+fcntl.lockf(log, fcntl.LOCK_EX)
+os.posix_fallocate(log, 0, 9)
+os.write(log, b'two more')
+os.ftruncate(log, 3)
+assert (os.pread(log, 9, 0), os.copy_file_range(log, copy, 3, 0), os.listdir(spool)) == (b'two', 3, ['job'])
+os.fsync(copy)
+'''
 
 
 def error_of(action, *words):
@@ -379,11 +396,25 @@ class TwoNodes(Case):
         where = self.web.mount('work')
         file = pathlib.Path(where, 'projects/b/file')
         self.wait_for('it answers from its leases', lambda: file.read_text() and self.web.mount_status(where)['answered_here'])
-        self.assertEqual(error_of(os.open, file, os.O_WRONLY), 'EROFS')
+        self.assertEqual((error_of(os.open, file, os.O_WRONLY), os.access(file, os.W_OK)), ('EROFS', False))
+        self.admin.run('grant', 'create', 'work/projects/a', '--machine', 'web')
+        self.wait_for('a part is writable', lambda: error_of(save, file.parent.parent / 'a/new', '') is None)
+        self.assertFalse(os.access(self.web.mount('work/projects/b'), os.W_OK))
+        self.admin.run('grant', 'delete', 'work/projects/a')
+        self.wait_for('it is read-only again', lambda: not os.access(file, os.W_OK))
         save(self.work / 'projects/b/file', 'newer')
         self.assertEqual(file.read_text(), 'newer')
         self.admin.run('grant', 'delete', 'work')
         self.wait_for('its leases have ended', lambda: error_of(file.read_text) == 'EACCES')
+
+    def check_descriptors(self, here, a):
+        """They keep the rights of their opening, and root gains none by them. `here` is `a` without root squash."""
+        self.web.execute([sys.executable, '-c', DROPS_PRIVILEGES, str(a)])
+        self.assertNotIn('denied', ''.join(log.read_text() for log in pathlib.Path(self.web.home, 'mounts').glob('*.log')))
+        self.assertEqual([(here / name).read_text() for name in ('log', 'copy')], ['two', 'two'])
+        self.as_user(self.web, f'cd {a}; echo kept > public; chmod 644 public; truncate -s 1M sparse; chmod 444 sparse; cp sparse again')
+        self.assertEqual([error_of(os.truncate, a / 'public', 0), error_of(os.open, a / 'public', os.O_RDONLY | os.O_TRUNC)], ['EACCES'] * 2)
+        self.assertEqual((here / 'public').read_text(), 'kept\n')
 
     def test_root_squash(self):
         web, here = self.web, self.work / 'projects/a'
@@ -402,6 +433,7 @@ class TwoNodes(Case):
         self.as_user(web, f'umask 077; echo mine > {a}/private')
         self.assertEqual([error_of(open, a / 'file'), error_of(open, a / 'private'), error_of(os.listdir, a / 'team'),
                           error_of(os.chown, a / 'by-root', 0, 0)], ['EACCES', 'EACCES', 'EACCES', 'EPERM'])
+        self.check_descriptors(here, a)
         self.admin.run('grant', 'set', 'work/projects/a', '--no-root-squash')
         self.wait_for('root is root', lambda: error_of((a / 'private').read_text) is None)
 
@@ -517,12 +549,13 @@ class ThreeNodes(Case):
         self.admin.run('grant', 'set', f'{name}/projects/a', '--read-only')
         self.assertEqual([error_of(save, a / 'file', ''), error_of(os.mkdir, a / 'd')], ['EROFS'] * 2, name)
         self.admin.run('grant', 'set', f'{name}/projects/a', '--writable')
-        a.chmod(0o777)
+        self.wait_for(f'the mount of {name} is writable', lambda: error_of(a.chmod, 0o777) is None)
         self.admin.run('grant', 'set', f'{name}/projects/a', '--root-squash')
         self.assertEqual(error_of(save, a / 'file', ''), 'EACCES', name)
         self.wait_for(f'the mount of {name} knows of root squash', lambda: self.web.mount_status(str(a.parent.parent)).get('root_squash'))
         self.as_user(self.web, f'cd {a}; umask 077; echo one > own; echo two >> own; sync own')
         self.assertEqual((self.as_user(self.web, f'cat {a}/own'), error_of((a / 'own').read_text)), ('one\ntwo\n', 'EACCES'), name)
+        self.web.execute([sys.executable, '-c', DROPS_PRIVILEGES, str(a)])
 
         b = a.parent / 'b'
         self.admin.run('grant', 'create', name, '--machine', 'web')

@@ -157,3 +157,18 @@ enum err acl_check(const struct fs_cred *cred, const struct inode *inode, uint32
     }
     return (given & mask) == mask ? OK : ERR_ACCES;
 }
+
+bool acl_admits_unprivileged(const struct inode *inode, uint32_t mask)
+{
+    const struct bytes acl = inode->acl_access;
+    const uint32_t limit = perms_of(acl, ACL_MASK, 0, 7);
+    for (uint32_t i = 0; i < entry_count(acl); i++) {
+        const struct acl_entry e = entry_at(acl, i);
+        const uint32_t id = e.tag == ACL_GROUP_OBJ ? inode->gid : e.id;
+        const bool limited = e.tag == ACL_USER || e.tag == ACL_GROUP_OBJ || e.tag == ACL_GROUP;
+        const uint32_t given = e.tag == ACL_OTHER ? e.perm : limited && id ? e.perm & limit : 0;
+        if ((given & mask) == mask)
+            return true;
+    }
+    return false;
+}

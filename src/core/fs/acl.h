@@ -35,5 +35,8 @@ uint32_t acl_mode(struct bytes acl);
 struct bytes acl_with_mode(struct arena *arena, struct bytes acl, uint32_t mode);
 /* The access check: ACCES or OK. `acl` is valid. */
 enum err acl_check(const struct fs_cred *cred, const struct inode *inode, uint32_t mask);
+/* Does it give all of `mask` to a user other than the owner and root, in any groups but root's?
+ * `acl` is valid. */
+bool acl_admits_unprivileged(const struct inode *inode, uint32_t mask);
 
 #endif

@@ -245,7 +245,7 @@ static void read_plain(struct file_cache *cache, struct request *request)
     const struct fs_op *op = &request->op;
     const struct frozen_attr *frozen = frozen_place(cache, op);
     struct plain_read *read = zalloc(sizeof *read);
-    struct source source = {op->txn, cred_copy(&op->cred)};
+    struct source source = {op->txn, cred_copy(&op->cred), op->handle};
     const struct fs_op lookup = {
         .code = FS_GETATTR, .ino = op->ino, .txn = op->txn, .cred = source.cred};
     read->request = request;

@@ -23,6 +23,7 @@
 struct source {
     uint64_t txn; /* one that shows the version; 0: the volume, which may have moved on */
     struct fs_cred cred;
+    struct fs_handle handle; /* of the open file that reads */
 };
 
 struct map_fetch;

@@ -136,7 +136,8 @@ static void start_fetch(struct reading *reading)
                              .offset = key->index * PIECE_SIZE,
                              .length = key->length,
                              .txn = reading->source.txn,
-                             .cred = reading->source.cred};
+                             .cred = reading->source.cred,
+                             .handle = reading->source.handle};
     cache_ask(cache, &fetch->request, &op, fetch->data, fetched);
 }
 

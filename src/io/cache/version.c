@@ -197,6 +197,7 @@ void file_version_fetch_map(struct reading *reading)
                              .first_block = fetch->segment * SEGMENT_PIECES * PIECE_BLOCKS,
                              .flags = FS_SEEK_BLOCKS,
                              .txn = fetch->source.txn,
-                             .cred = fetch->source.cred};
+                             .cred = fetch->source.cred,
+                             .handle = fetch->source.handle};
     cache_ask(fetch->cache, &fetch->request, &op, NULL, mapped);
 }

@@ -45,6 +45,7 @@ struct writing {
     struct draft *superseded;     /* CW4 */
     struct ranges dirty;
     struct fs_cred writer;
+    struct fs_handle handle; /* of the writer's open file */
     bool direct;
     bool inherited;   /* CW5: there may be a draft with the ID `random` */
     bool changed;     /* at the primary, which so no longer shows the base version */
@@ -152,7 +153,8 @@ static void flush(struct writing *w, void (*next)(struct writing *w))
                                        .ino = w->attr.ino,
                                        .txn = w->txn,
                                        .now = w->attr.mtime, /* CW2 */
-                                       .cred = w->writer},
+                                       .cred = w->writer,
+                                       .handle = w->handle},
                                 .done = upload_done};
     upload_start(&w->upload);
 }
@@ -329,6 +331,7 @@ static void drafted(struct env_job *job)
     }
     ranges_add(&w->dirty, (struct range){op->offset, op->offset + op->value.len});
     w->writer = cred_copy(&op->cred);
+    w->handle = op->handle;
     attr->size = w->draft->contents.size;
     count_change(attr, op->now);
     attr->mtime = op->now;
@@ -444,14 +447,14 @@ static void read_file(struct writing *w)
         pass(w, remote_read_done);
         return;
     }
-    w->reading =
-        (struct reading){.cache = w->cache,
-                         .version = file_version_get(w->cache, &w->base),
-                         .source = {w->changed ? 0 : w->txn, cred_copy(&w->request->op.cred)},
-                         .goal = READING_DATA,
-                         .range = part,
-                         .into = w->request->into,
-                         .done = base_read};
+    w->reading = (struct reading){
+        .cache = w->cache,
+        .version = file_version_get(w->cache, &w->base),
+        .source = {w->changed ? 0 : w->txn, cred_copy(&w->request->op.cred), w->request->op.handle},
+        .goal = READING_DATA,
+        .range = part,
+        .into = w->request->into,
+        .done = base_read};
     reading_start(&w->reading);
 }
 
@@ -532,7 +535,7 @@ static void marked_published(struct env_job *job)
     w->piece = (w->attr.size + PIECE_SIZE - 1) / PIECE_SIZE;
     w->reading = (struct reading){.cache = w->cache,
                                   .version = file_version_get(w->cache, &w->attr),
-                                  .source = {.cred = w->writer},
+                                  .source = {.cred = w->writer, .handle = w->handle},
                                   .goal = READING_KEY,
                                   .done = mapped};
     adopt_next(w);

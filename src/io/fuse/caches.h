@@ -41,7 +41,8 @@ void caches_opened(struct mount *mount, uint64_t ino, struct fuse_file_info *fi)
 /* RELEASE of any open file, or its reply was not taken. */
 void caches_release(struct mount *mount, uint64_t ino, uint64_t file);
 /* Answers an OPENDIR of a shared mount. */
-void caches_opendir(struct fuse_req *req, uint64_t nodeid, struct fuse_file_info *fi);
+void caches_opendir(struct fuse_req *req, uint64_t nodeid, struct fuse_file_info *fi,
+                    bool permitted); /* OPENED_PERMITTED */
 void caches_releasedir(struct mount *mount, uint64_t nodeid, uint64_t file);
 /* After caches_inherit, for each descriptor that the earlier process has left open. */
 void caches_inherit_open(struct mount *mount, uint64_t nodeid, uint64_t file, bool is_dir);

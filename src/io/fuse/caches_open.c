@@ -81,11 +81,13 @@ bool caches_open(struct fuse_req *req, uint64_t ino, const struct fuse_file_info
     return how != KERNEL_OPEN_DIRECT;
 }
 
-void caches_opendir(struct fuse_req *req, uint64_t nodeid, struct fuse_file_info *fi)
+void caches_opendir(struct fuse_req *req, uint64_t nodeid, struct fuse_file_info *fi,
+                    bool permitted)
 {
     struct mount *mount = fuse_req_userdata(req);
     fi->keep_cache = 1;
-    fi->fh = opened_number(mount, 0); /* for its fsync */
+    fi->fh = opened_number(mount, 0) & OPENED_NUMBER; /* for its fsync */
+    fi->fh |= permitted ? OPENED_PERMITTED : 0;
     if (kernel_open_listing(&mount->cache, nodeid)) {
         fi->cache_readdir = 1;
         fi->fh |= OPENED_CACHED;

@@ -19,6 +19,7 @@
 #include "core/fs/closed.h"
 #include "io/fuse/closing.h"
 #include "io/fuse/private.h"
+#include "io/fuse/restricted.h"
 
 static struct opened *find(struct mount *mount, uint64_t file)
 {
@@ -118,7 +119,9 @@ bool closing_makes(struct call *call, const struct fuse_file_info *fi,
     closing->next = next;
     request_begin(&closing->request);
     ask(mount, &closing->request.op, opened->ino);
+    restricted_through(call, fi->fh);
     closing->request.op.cred = call->request.op.cred;
+    closing->request.op.handle = call->request.op.handle;
     closing->request.done = made;
     if (agent_execute(mount->agent, &closing->request))
         made(&closing->request);

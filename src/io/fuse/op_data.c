@@ -7,6 +7,7 @@
 
 #include "core/base/assert.h"
 #include "io/fuse/private.h"
+#include "io/fuse/restricted.h"
 
 /* Beyond this many buffers out, the log gets copies: a buffer that it keeps for a few kilobytes is
  * a megabyte. */
@@ -198,6 +199,7 @@ void op_copy(fuse_req_t req, fuse_ino_t from, off_t from_offset, struct fuse_fil
     }
     call->source = from_fi->fh;
     call->file = to_fi->fh;
+    restricted_through(call, from_fi->fh & to_fi->fh);
     call->opens = to_fi->flags;
     own_version_find(call, call->source, copy_from_version);
 }

@@ -4,6 +4,7 @@
  */
 #include "core/base/assert.h"
 #include "io/fuse/private.h"
+#include "io/fuse/restricted.h"
 
 /* The kernel takes these from a listing without holding on to them. */
 static bool is_dots(struct bytes name)
@@ -123,6 +124,7 @@ static struct call *listing(fuse_req_t req, fuse_ino_t ino, size_t size, off_t c
 {
     struct call *call = call_new(req, FS_READDIR, ino);
     call->kernel.cached = fi->fh & OPENED_CACHED;
+    restricted_through(call, fi->fh);
     const struct fuse_read_in *in = wire_arguments(call->mount);
     call->room = size < FS_IO_MAX ? size : FS_IO_MAX;
     call->request.op.offset = (uint64_t)cookie;

@@ -26,6 +26,7 @@
 #include "io/fuse/databases.h"
 #include "io/fuse/fetching.h"
 #include "io/fuse/private.h"
+#include "io/fuse/restricted.h"
 
 #define IDLE_NS UINT64_C(10000000000)
 
@@ -247,6 +248,7 @@ static void ask(fuse_req_t req, const struct lock *lock, uint64_t file, bool wai
 {
     struct call *call = locking(req, lock, waits ? FS_LOCK_WAIT : 0);
     call->file = file;
+    restricted_through(call, file);
     databases_lock(call, run_lock);
 }
 
@@ -294,6 +296,7 @@ void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
     struct lock lock = lock_from(ino, fi, flock);
     struct call *call = locking(req, &lock, FS_LOCK_TEST);
     call->file = fi->fh;
+    restricted_through(call, fi->fh);
     own_version_find(call, fi->fh, test);
 }
 

@@ -15,6 +15,7 @@
 #include "core/base/assert.h"
 #include "io/fuse/closing.h"
 #include "io/fuse/private.h"
+#include "io/fuse/restricted.h"
 
 static int opened_order(const struct opened *a, const struct opened *b)
 {
@@ -26,7 +27,8 @@ RB_GENERATE(opened_files, opened, link, opened_order)
 
 uint64_t opened_number(struct mount *mount, int flags)
 {
-    return ++mount->locks.files | (flags & O_DSYNC ? OPENED_SYNC : 0);
+    return ++mount->locks.files | (flags & O_DSYNC ? OPENED_SYNC : 0) |
+           (restricted_checks_opens(mount) ? OPENED_PERMITTED : 0);
 }
 
 struct sync_target opened_sync_target(const struct mount *mount, uint64_t ino, uint64_t file)

@@ -23,6 +23,8 @@ struct edition;
 #define OPENED_SYNC (UINT64_C(1) << 63)
 /* Likewise: it reads through the page cache (pages.c). */
 #define OPENED_CACHED (UINT64_C(1) << 62)
+/* Likewise: the replicas have permitted its opening under root squash (restricted.c). */
+#define OPENED_PERMITTED (UINT64_C(1) << 61)
 /* Without such flags. */
 #define OPENED_NUMBER ((UINT64_C(1) << 56) - 1)
 

@@ -5,6 +5,7 @@
 #include "io/fuse/restricted.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include "core/fs/closed.h"
 #include "core/wire/scopes.h"
@@ -35,6 +36,39 @@ bool restricted_opens(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_inf
     call->opened_node = ino;
     call_run(call, permitted);
     return true;
+}
+
+bool restricted_checks_opens(const struct mount *mount)
+{
+    return rights_of(mount) == RIGHTS_SQUASHED;
+}
+
+static void directory_checked(struct call *call)
+{
+    struct fuse_file_info fi = {.flags = call->opens};
+    if (call->request.err != ERR_ACCES && reply_failed(call))
+        return;
+    caches_opendir(call->req, call->opened_node, &fi, call->request.err == OK);
+    call_end(call);
+}
+
+bool restricted_opens_directory(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi)
+{
+    if (!restricted_checks_opens(fuse_req_userdata(req)))
+        return false;
+    struct call *call = call_new(req, FS_ACCESS, ino);
+    call->request.op.mask = R_OK | X_OK;
+    call->opens = fi->flags;
+    call->opened_node = ino;
+    call_run(call, directory_checked);
+    return true;
+}
+
+void restricted_through(struct call *call, uint64_t file)
+{
+    struct fs_handle *handle = &call->request.op.handle;
+    if ((file & OPENED_PERMITTED) && !handle->rights) /* the kernel keeps to its access mode */
+        handle->rights = R_OK | W_OK;
 }
 
 void restricted_name_caller(struct call *call)

@@ -32,6 +32,7 @@
 #include "core/replica/quota_probe.h"
 #include "io/fuse/fetching.h"
 #include "io/fuse/private.h"
+#include "io/fuse/restricted.h"
 #include "io/os/mountinfo.h"
 
 #define DESCRIPTORS_MOST 512u /* of a process, that are looked at when it closes one */
@@ -233,6 +234,7 @@ void session_through(struct call *call, const struct fuse_file_info *fi)
     struct mount *mount = call->mount;
     struct request *request = &call->request;
     judged_through(call, fi);
+    restricted_through(call, fi ? fi->fh : 0);
     if (!mount->options.editions)
         return;
     struct opened *opened = fi ? opened_find(mount, fi->fh) : NULL;

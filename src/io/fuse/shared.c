@@ -141,10 +141,10 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     const struct mount *mount = fuse_req_userdata(req);
-    if (mount->options.shared)
-        caches_opendir(req, ino, fi);
-    else
+    if (!mount->options.shared)
         fuse_reply_err(req, ENOSYS);
+    else if (!restricted_opens_directory(req, ino, fi))
+        caches_opendir(req, ino, fi, false);
 }
 
 void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)

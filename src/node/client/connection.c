@@ -39,11 +39,21 @@ void connection_say(const struct connection *connection, const char *format, ...
 
 /* --- messages --- */
 
+/* A mount that is flagged read-only must not wait for the next tick: its kernel refuses writes. */
+static void follow_grants(struct connection *connection)
+{
+    connection->found_ns = 0; /* it asks again */
+    if (connection->grants_learned && !connection->closing)
+        location_follow(connection, connection->env->ops->mono_ns(connection->env));
+}
+
 static void called(struct connection *connection, uint32_t from, const struct message *message)
 {
     json_t *call =
         json_loadb((const char *)message->call.text.data, message->call.text.len, 0, NULL);
-    if (json_get_true(call, "grants_changed") || json_get_true(call, "amended"))
+    if (json_get_true(call, "grants_changed"))
+        follow_grants(connection);
+    else if (json_get_true(call, "amended"))
         connection->found_ns = 0; /* it asks again */
     else if (json_object_get(call, "new_nodes"))
         location_add_nodes(connection, json_object_get(call, "new_nodes"));
@@ -453,6 +463,7 @@ void connection_free(struct connection *connection)
     connection->seeking.discovery = NULL;
     arena_free(&connection->arena);
     json_decref(connection->told);
+    json_decref(connection->writable);
     connection->told = NULL;
     free(connection->file);
     connection->file = NULL;

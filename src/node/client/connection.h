@@ -94,9 +94,11 @@ struct connection {
     bool guest; /* the cell does not know this machine: it only reads, and keeps no session there */
     bool restricted;        /* it reaches only what it was granted (node/cell/access/access.h) */
     bool limited, squashed; /* as the cell said last: not all of the volume; not as root */
-    bool names_callers;     /* in: user 0 in a request means that no program has asked for it */
-    bool judged; /* it is bound to a user: the cell does not believe this machine's kernel */
-    int64_t uid; /* that user; else IDENTITY_UID_ANY */
+    json_t *writable;       /* likewise, the directories of its writable grants; NULL: not known */
+    void (*grants_learned)(void *ctx); /* in, with events.ctx: these were said again. May be NULL */
+    bool names_callers; /* in: user 0 in a request means that no program has asked for it */
+    bool judged;        /* it is bound to a user: the cell does not believe this machine's kernel */
+    int64_t uid;        /* that user; else IDENTITY_UID_ANY */
     const char *certificate;  /* "client" or "admin" */
     int64_t certificate_read; /* when its file was changed, as of the last reading */
     struct cell_file *file;

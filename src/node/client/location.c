@@ -379,6 +379,8 @@ bool location_remember(struct connection *connection, const json_t *known)
     memcpy(connection->uuid, uuid, sizeof uuid);
     connection->limited = json_get_true(known, "limited");
     connection->squashed = json_get_true(known, "root_squash");
+    json_decref(connection->writable);
+    connection->writable = json_deep_copy(json_object_get(known, "writable"));
     location_tell_limits(connection);
     take_replicas(connection, known);
     return connection->replica_count > 0;
@@ -446,6 +448,8 @@ static void found_again(struct connection *connection, const json_t *answer)
     }
     location_take_name(connection, answer);
     connection_amend(connection, answer);
+    if (connection->grants_learned)
+        connection->grants_learned(connection->events.ctx);
     remote_nodes(connection->stack.remote, connection->replicas, connection->replica_count);
     json_t *request = json_pack("{s:s}", "request", "nodes");
     if (connection->file->node == 0) /* a node keeps the file of its own home */

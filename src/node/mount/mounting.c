@@ -422,6 +422,25 @@ static enum err listen_to_commands(struct mounting *mounting)
     return OK;
 }
 
+static void announce(struct mounting *mounting);
+
+/* True: the mount's flag is being changed. */
+static bool follow_grants(struct mounting *mounting)
+{
+    const struct connection *connection = &mounting->connection;
+    if (!connection->restricted || mounting->transacting || mounting->stopping || mounting->leaving)
+        return false;
+    return read_only_flag_follow(
+        &mounting->read_only, mounting->mount,
+        grants_forbid_changes(connection->writable, mounting->options->subdirectory),
+        connection->env->ops->mono_ns(connection->env));
+}
+
+static void grants_learned(void *ctx)
+{
+    follow_grants(ctx);
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct mounting *mounting = timer->data;
@@ -441,9 +460,12 @@ static void on_tick(uv_timer_t *timer)
     location_tick(&mounting->connection, now);
     copy_host_tick(mounting);
     other_volumes_tick(mounting->others, now);
+    if (mounting->awaits_flag && !follow_grants(mounting))
+        announce(mounting);
     if (!mounting->ready)
         return;
     connection_tick(&mounting->connection, now);
+    follow_grants(mounting);
     sharing_follow(mounting);
     entry_update(mounting);
     entry_rotate(&mounting->entry);
@@ -571,6 +593,8 @@ static void announce(struct mounting *mounting)
     mounting->ready = true;
     if (geteuid() == 0 && !mounting->options->transaction)
         mounting->txn_listener = txn_listener_open(&mounting->loop, mounting->options->home);
+    mounting->awaits_flag = false;
+    mounting->connection.grants_learned = grants_learned;
     restarts_mounted(mounting);
     entry_update(mounting);
     if (mounting->options->inherited)
@@ -585,6 +609,15 @@ static void announce(struct mounting *mounting)
         mounting->mounted(mounting);
 }
 
+/* Programs that start after the mount command must find its read-only flag in place. */
+static void flag_and_announce(struct mounting *mounting)
+{
+    mounting->awaits_flag =
+        !mounting->options->inherited && follow_grants(mounting) && mounting->read_only.wanted;
+    if (!mounting->awaits_flag)
+        announce(mounting);
+}
+
 static void subdirectory_bound(struct subdirectory *subdirectory, enum err err)
 {
     struct mounting *mounting = OWNER(subdirectory, struct mounting, subdirectory);
@@ -593,7 +626,7 @@ static void subdirectory_bound(struct subdirectory *subdirectory, enum err err)
     else if (err != OK)
         mounting_fail(mounting);
     else
-        announce(mounting);
+        flag_and_announce(mounting);
 }
 
 void mounting_mount(struct mounting *mounting, void (*mounted)(struct mounting *mounting))
@@ -613,7 +646,7 @@ void mounting_mount(struct mounting *mounting, void (*mounted)(struct mounting *
     } else if (binds_subdirectory(mounting)) {
         subdirectory_bind(&mounting->subdirectory, mounting->connection.env, mounting->mount);
     } else {
-        announce(mounting);
+        flag_and_announce(mounting);
     }
 }
 

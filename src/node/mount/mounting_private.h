@@ -46,6 +46,7 @@
 #include "node/mount/edition_files.h"
 #include "node/mount/mounting.h"
 #include "node/mount/other_volumes.h"
+#include "node/mount/read_only_flag.h"
 #include "node/mount/restarts.h"
 #include "node/mount/sharing.h"
 #include "node/mount/subdirectory.h"
@@ -88,6 +89,8 @@ struct mounting {
     struct agent *agent;
     struct mount *mount;
     struct subdirectory subdirectory;
+    struct read_only_flag read_only;
+    bool awaits_flag; /* it is mounted, and ready when `read_only` is applied */
     void (*mounted)(struct mounting *mounting); /* or NULL */
     struct activity activity;                   /* of the mount */
     struct control *control;

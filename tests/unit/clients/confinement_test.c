@@ -409,6 +409,47 @@ static void root_squash(void **state)
     assert_int_equal(writes(t, t->a.file, 0), ERR_ACCES);
 }
 
+static enum err through_descriptor(struct tree *t, struct fs_op op)
+{
+    op.handle.rights = 6;
+    return confined(t, op);
+}
+
+/* CF8 */
+static void squashed_descriptors(void **state)
+{
+    struct tree *t = *state;
+    const uint64_t roots = t->a.file, users = make(t, FS_MKNOD, t->a.dir, "users");
+    const uint64_t hidden = make(t, FS_MKNOD, t->a.sub, "hidden");
+    const struct fs_op cut = {.code = FS_SETATTR, .ino = users, .set = FS_SET_SIZE};
+    struct fs_op takes = cut;
+    takes.set |= FS_SET_UID;
+    set_owner(t, roots, 0, 0664);
+    set_owner(t, users, USER, 0);
+    set_owner(t, hidden, USER, 0666);
+    set_owner(t, t->a.sub, 0, 0700);
+    regrant(t, "projects/a", SQUASH);
+    t->cred = (struct fs_cred){.uid = USER + 1, .gid = USER + 1};
+    assert_int_equal(confined(t, cut), ERR_ACCES);
+    assert_int_equal(through_descriptor(t, cut), OK);
+    assert_int_equal(through_descriptor(t, OP(.code = FS_READ, .ino = users, .length = 1)), OK);
+    const struct fs_op refused[] = {
+        takes,
+        {.code = FS_OPEN, .ino = users, .mask = 4},
+        {.code = FS_SETATTR, .ino = roots, .set = FS_SET_SIZE},
+        {.code = FS_COPY, .ino = users, .ino2 = roots, .length = 1},
+        {.code = FS_READ, .ino = hidden, .length = 1},
+        {.code = FS_READDIR, .ino = t->a.sub, .length = 9},
+        {.code = FS_READ, .ino = t->b.file, .length = 1},
+    };
+    for (size_t i = 0; i < COUNT(refused); i++)
+        assert_int_equal(through_descriptor(t, refused[i]), ERR_ACCES);
+    t->cred.bound = true;
+    assert_int_equal(through_descriptor(t, cut), ERR_ACCES);
+    t->cred.uid = USER;
+    assert_int_equal(through_descriptor(t, cut), OK);
+}
+
 static uint64_t promise_of_renewal(struct tree *t)
 {
     manager_forget(&t->m);
@@ -499,6 +540,7 @@ int main(void)
         TEST(removed_files),
         TEST(transactions),
         TEST(root_squash),
+        TEST(squashed_descriptors),
         TEST(leases_end_with_the_grant),
         TEST(claims_of_locks),
         TEST(paths_and_lists),

@@ -19,10 +19,16 @@
  *        objects but those that it has written back. The exception is one that may read all and
  *        has no exclusive lease. None gets a delegation or a reference to a chunk.
  *   CF7  It keeps no lock that it claims outside its scopes.
+ *   CF8  Under root squash, a call through an open file is exempt from the permission check if some
+ *        user that the client may name could open the file for it now. So a descriptor keeps its
+ *        rights, and claiming one gains nothing. The client has had its open checked.
  */
 #include "core/replica/clients/confinement.h"
 
+#include "core/fs/acl.h"
+#include "core/fs/closed.h"
 #include "core/fs/dir.h"
+#include "core/fs/perm.h"
 #include "core/fs/quota.h"
 #include "core/replica/clients/private.h"
 #include "core/rule/request.h"
@@ -346,6 +352,59 @@ static uint32_t squashed(uint32_t id)
     return id == 0 || id == SCOPE_NO_CALLER ? SCOPE_NOBODY : id;
 }
 
+/* The permissions with which op.ino must have been opened; 0: a descriptor gives no right to it. */
+static uint32_t opened_for(const struct fs_op *op)
+{
+    switch (op->code) {
+    case FS_READ:
+    case FS_COPY:
+        return PERM_R;
+    case FS_SEEK:
+        return op->flags == FS_SEEK_BLOCKS ? PERM_R : 0;
+    case FS_READDIR: /* its answer may have attributes */
+        return PERM_R | PERM_X;
+    case FS_WRITE:
+    case FS_FALLOCATE:
+        return PERM_W;
+    case FS_SETATTR:
+        return op->set == FS_SET_CLOSED || (op->set & ~(uint32_t)FS_SET_MTIME_NOW) == FS_SET_SIZE
+                   ? PERM_W
+                   : 0;
+    case FS_LOCK:
+        return confinement_writes(op) ? PERM_W : PERM_R;
+    default:
+        return 0;
+    }
+}
+
+/* An owner could give itself the right. A bound client can name only its own user. */
+static bool could_open(struct call *call, struct stamp at, uint64_t ino, uint32_t mask)
+{
+    const struct fs_cred *cred = &call->request.op.cred;
+    struct inode inode;
+    INVARIANT(cred->uid != 0 && mask != 0);
+    if (paths_read_inode(call, at, ino, &inode) != OK)
+        return false;
+    if (cred->bound)
+        return inode.uid == cred->uid || perm_evaluate(cred, &inode, mask) == OK;
+    if (squashed(inode.uid) == inode.uid)
+        return true;
+    if (inode.acl_access.len)
+        return acl_admits_unprivileged(&inode, mask);
+    return (inode.mode & mask) == mask ||
+           (squashed(inode.gid) == inode.gid && (inode.mode >> 3 & mask) == mask);
+}
+
+/* CF8 */
+static bool is_through_open_file(struct call *call, struct stamp at)
+{
+    const struct fs_op *op = &call->request.op;
+    const uint32_t mask = opened_for(op);
+    return mask && (op->handle.rights & mask) && op->ino < FS_VERSIONS_INO &&
+           could_open(call, at, op->ino, mask) &&
+           (op->code != FS_COPY || could_open(call, at, op->ino2, PERM_W));
+}
+
 void confinement_squash(struct call *call, struct stamp at)
 {
     struct fs_op *op = &call->request.op;
@@ -365,6 +424,7 @@ void confinement_squash(struct call *call, struct stamp at)
         op->flags &= ~(uint32_t)FS_WRITE_CACHED;
     if (op->code == FS_SETATTR)
         op->set &= ~(uint32_t)(FS_SET_CTIME | FS_SET_BTIME);
+    cred->checked = is_through_open_file(call, at);
 }
 
 /* --- CF7: claims --- */

@@ -229,8 +229,17 @@ void access_report(const struct ask *ask, const struct cell_volume *volume, json
     struct bytes scopes = access_scopes(ask->cell, client, volume);
     const bool limited = !scopes_unlimited(scopes);
     bool squashes = false;
-    for (struct scope scope; limited && scopes_next(&scopes, &scope);)
-        squashes |= scope.root_squash;
+    json_t *writable = json_array();
+    const bool granted = scopes.len > 0;
+    for (struct scope scope; scopes_next(&scopes, &scope);) {
+        squashes |= limited && scope.root_squash;
+        if (!scope.read_only)
+            json_array_append_new(writable,
+                                  json_stringn((const char *)scope.path.data, scope.path.len));
+    }
+    if (granted)
+        json_object_set(answer, "writable", writable);
+    json_decref(writable);
     json_object_set_new(answer, "limited", json_boolean(limited));
     json_object_set_new(answer, "root_squash", json_boolean(squashes));
 }
