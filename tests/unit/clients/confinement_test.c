@@ -63,6 +63,15 @@ static struct bytes scopes_of(const struct tree *t)
 }
 
 /* As the gate passes it on. The client would like leases. */
+static bool has_only_projects(const struct tree *t)
+{
+    struct bytes list = scopes_of(t);
+    for (struct scope scope; scopes_next(&list, &scope);)
+        if (scope.path.len <= strlen("projects"))
+            return false;
+    return true;
+}
+
 static enum err confined(struct tree *t, struct fs_op op)
 {
     const struct asked asked = {.slot = 1, .serial = ++t->serial};
@@ -79,8 +88,11 @@ static enum err confined(struct tree *t, struct fs_op op)
         manager_pass(&t->m, MS);
     assert_true(manager_reply(&t->m, &asked, &t->reply));
     if (t->scopes.len && !scopes_only_read_all(scopes_of(t))) { /* CF6 */
-        assert_int_equal(t->reply.reply.lease.object_count, 0);
-        assert_int_equal(t->reply.reply.lease.left_ns, 0);
+        for (uint32_t i = 0; has_only_projects(t) && i < t->reply.reply.lease.object_count; i++) {
+            assert_int_not_equal(t->reply.reply.lease.objects[i].key.ino, t->projects);
+            assert_int_not_equal(t->reply.reply.lease.objects[i].key.ino, FS_ROOT_INO);
+        }
+        assert_false(t->reply.reply.lease.exclusive);
         assert_null(t->reply.reply.lease.prefetch);
     }
     return t->reply.err;
@@ -481,6 +493,50 @@ static void leases_end_with_the_grant(void **state)
     assert_int_equal(reads(t, t->a.file, 0), OK);
 }
 
+static bool supplies(struct tree *t, struct fs_op op, uint64_t ino)
+{
+    const struct message_lease *lease = &t->reply.reply.lease;
+    confined(t, op);
+    for (uint32_t i = 0; i < lease->object_count; i++)
+        if (lease->objects[i].key.ino == ino)
+            return true;
+    return false;
+}
+
+/* CS1, CS2 */
+static void leases_stay_inside(void **state)
+{
+    struct tree *t = *state;
+    const uint64_t private = make(t, FS_MKNOD, t->a.dir, "private");
+    const struct fs_op list = {
+        .code = FS_READDIR, .ino = t->a.dir, .length = 99, .flags = FS_READDIR_PLUS};
+    set_owner(t, private, USER, 0600);
+    regrant(t, "projects/a", SQUASH);
+    assert_true(supplies(t, list, t->a.file));
+    assert_true(t->reply.reply.lease.left_ns > 0);
+    assert_false(supplies(t, list, private));
+    assert_false(supplies(t, named(FS_LOOKUP, t->a.dir, ".."), t->projects));
+    assert_false(supplies(t, named(FS_LOOKUP, t->projects, "a"), t->projects));
+    assert_false(supplies(t, OP(.code = FS_GETATTR, .ino = t->b.file), t->b.file));
+}
+
+/* CS3 */
+static void leases_end_when_a_directory_leaves(void **state)
+{
+    struct tree *t = *state;
+    const uint64_t deep = make(t, FS_MKNOD, t->a.sub, "deep");
+    const struct fs_op look = {.code = FS_GETATTR, .ino = deep};
+    regrant(t, "projects/a", WRITABLE);
+    assert_true(supplies(t, look, deep));
+    const uint64_t epoch = t->reply.reply.lease.epoch;
+    assert_int_equal(ask(t, moved(FS_RENAME, t->a.dir, "sub", t->projects)), OK);
+    assert_int_equal(promise_of_renewal(t), 0);
+    manager_pass(&t->m, FAILOVER);
+    assert_false(supplies(t, look, deep));
+    assert_true(supplies(t, OP(.code = FS_GETATTR, .ino = t->a.file), t->a.file));
+    assert_true(t->reply.reply.lease.left_ns > 0 && t->reply.reply.lease.epoch > epoch);
+}
+
 /* Returns what a request of the session gets afterwards. */
 static enum err claim_after_restart(struct tree *t, uint64_t ino)
 {
@@ -541,6 +597,8 @@ int main(void)
         TEST(transactions),
         TEST(root_squash),
         TEST(squashed_descriptors),
+        TEST(leases_stay_inside),
+        TEST(leases_end_when_a_directory_leaves),
         TEST(leases_end_with_the_grant),
         TEST(claims_of_locks),
         TEST(paths_and_lists),

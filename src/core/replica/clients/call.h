@@ -20,6 +20,7 @@
 
 #include "core/chunk/direct.h"
 #include "core/replica/clients/client_leases.h"
+#include "core/replica/clients/confined_leases.h"
 #include "core/replica/clients/schedule.h"
 #include "core/replica/execute.h"
 #include "core/wire/message.h"
@@ -100,6 +101,7 @@ struct call {
     bool dropped; /* nobody wants the answer any more */
     struct shared *payload;
     struct bytes scopes; /* confinement.h: its own copy; empty: it is not confined */
+    enum coverage coverage;
     struct path_search search;
     struct chunk_direct direct; /* direct.c */
 

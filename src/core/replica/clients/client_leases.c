@@ -44,7 +44,6 @@
 #include "core/fs/snapshots.h"
 #include "core/replica/clients/private.h"
 #include "core/txn/repeatable.h"
-#include "core/wire/scopes.h"
 
 #define TABLE_LEAST 1024u /* leases, however small the memory budget is */
 #define RECALL_MAX  1024u /* inodes in one message */
@@ -517,7 +516,9 @@ void client_leases_promise(struct clients *c, struct session *session, struct me
 void client_leases_answer(struct clients *c, struct session *session, struct bytes scopes,
                           struct message_lease *lease)
 {
-    if (!scopes.len || (scopes_only_read_all(scopes) && !session->write_back.ahead)) {
+    if (scopes.len && lease->epoch != session->epoch) /* its leases have been forgotten since */
+        lease->known = false;
+    if (confined_leases_allow(c, session, scopes)) {
         client_leases_promise(c, session, lease);
         return;
     }
@@ -587,7 +588,7 @@ static void forget(struct clients *c, struct session *session)
     grants_drop_all(&c->leases.grants, session);
     INVARIANT(now_ns(c) >= session->promised_until); /* H1: nobody will wait for it */
     session->epoch++;
-    session->crowded = session->passed_over = false;
+    session->crowded = session->passed_over = session->outdated = false;
 }
 
 static bool may_forget(const struct clients *c, const struct session *session)
@@ -650,14 +651,17 @@ void client_leases_tick(struct clients *c)
     uint64_t now = now_ns(c);
     client_leases_resize(c);
     bool crowded = c->leases.crowded;
-    c->leases.crowded = false;
+    const bool outdated = c->confined_leases.any_outdated;
+    c->leases.crowded = c->confined_leases.any_outdated = false;
     if (crowded)
         c->leases.share = equal_share(c);
-    if (crowded || c->leases.grants.recalled || c->leases.grants.count >= c->leases.most)
+    if (outdated || crowded || c->leases.grants.recalled ||
+        c->leases.grants.count >= c->leases.most)
         RB_FOREACH(session, sessions, lessees_of(c))
         {
-            if (is_left_behind(c, session))
+            if (is_left_behind(c, session) || (session->outdated && may_forget(c, session)))
                 forget(c, session);
+            c->confined_leases.any_outdated |= session->outdated; /* confined_leases.h, CS3 */
             if (session->recalled_grants.oldest && now >= session->remind_at) {
                 session->reminded++;
                 remind_later(c, session);

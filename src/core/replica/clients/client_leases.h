@@ -75,7 +75,7 @@ void client_leases_supply(struct call *call, struct session *session);
 uint32_t lease_ahead(struct call *call, struct session *session, struct ws_found out[LEASES_AHEAD]);
 /* Into an answer: for how long. */
 void client_leases_promise(struct clients *c, struct session *session, struct message_lease *lease);
-/* The same, unless the scopes of the question forbid it: confinement.c, CF6. */
+/* The same, unless the scopes of the question forbid it: confined_leases.h. */
 void client_leases_answer(struct clients *c, struct session *session, struct bytes scopes,
                           struct message_lease *lease);
 void client_leases_returned(struct clients *c, uint32_t from, const struct message *message);

@@ -15,9 +15,8 @@
  *   CF4  If all scopes that permit a call squash root, it runs without user 0 and group 0, and the
  *        replica checks its permissions. It cannot pass a directory that only root can search.
  *   CF5  No link or rename joins inodes with and without root squash.
- *   CF6  A confined client is promised nothing, so it cannot answer from its leases, and gets no
- *        objects but those that it has written back. The exception is one that may read all and
- *        has no exclusive lease. None gets a delegation or a reference to a chunk.
+ *   CF6  A confined client gets leases only as confined_leases.h says, and never a delegation or a
+ *        reference to a chunk.
  *   CF7  It keeps no lock that it claims outside its scopes.
  *   CF8  Under root squash, a call through an open file is exempt from the permission check if some
  *        user that the client may name could open the file for it now. So a descriptor keeps its
@@ -46,7 +45,7 @@ static bool same_name(struct bytes a, struct bytes b)
     return a.len == b.len && (!a.len || memcmp(a.data, b.data, a.len) == 0);
 }
 
-static bool is_own_attribute(struct bytes name)
+bool confinement_is_own_attribute(struct bytes name)
 {
     return name.len >= strlen(OWN_NAMES) && memcmp(name.data, OWN_NAMES, strlen(OWN_NAMES)) == 0;
 }
@@ -70,14 +69,6 @@ void confinement_covers_new(const struct call *call, struct scope_use *use)
     use->squashed = false;
     for (struct scope scope; scopes_next(&list, &scope);)
         use->squashed |= scope.root_squash && !scope.read_only;
-}
-
-/* CF6 */
-bool confinement_supplies(const struct call *call)
-{
-    if (!call_is_confined(call))
-        return true;
-    return call->change ? call->sequence != 0 : scopes_only_read_all(call->scopes);
 }
 
 /* --- CF3: operations --- */
@@ -140,10 +131,11 @@ static enum err screen_attribute(struct call *call)
 {
     const struct fs_op *op = &call->request.op;
     if (op->code != FS_GETXATTR)
-        return is_own_attribute(op->name) || same_name(op->name, bytes_from(RULE_ATTRIBUTE))
+        return confinement_is_own_attribute(op->name) ||
+                       same_name(op->name, bytes_from(RULE_ATTRIBUTE))
                    ? ERR_ACCES
                    : OK;
-    const bool of_inode = !is_own_attribute(op->name) ||
+    const bool of_inode = !confinement_is_own_attribute(op->name) ||
                           same_name(op->name, bytes_from(QUOTA_ATTRIBUTE)) ||
                           same_name(op->name, bytes_from(STATE_NAME));
     return of_inode ? OK : need_volume(call, false);

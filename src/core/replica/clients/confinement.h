@@ -27,8 +27,8 @@ enum err confinement_screen(struct call *call);
 /* Does the operation change op.ino? The second inode of any operation is always changed. */
 bool confinement_writes(const struct fs_op *op);
 
-/* May the answer to any call bring objects and leases? */
-bool confinement_supplies(const struct call *call);
+/* Is it the name of an attribute that PactFS computes, such as a quota? */
+bool confinement_is_own_attribute(struct bytes name);
 
 /* Is the operation a step on the way from the root to a scope, in the state `at`? */
 bool confinement_traverses(struct call *call, struct stamp at);

@@ -94,7 +94,8 @@ static bool is_leased(struct supply *s, uint64_t ino)
         return s->leased;
     s->last = ino;
     bool gone = ino == s->orphan && !s->call->able;
-    s->leased = gone ? give_up_orphan(s) : lease(s, ino, s->call->sequence);
+    s->leased = gone ? give_up_orphan(s)
+                     : confined_leases_cover(s->call, ino) && lease(s, ino, s->call->sequence);
     s->full |= !s->leased && s->ino_count == s->room;
     if (!s->leased && !s->full)
         s->inos[s->ino_count++] = ino;
@@ -352,6 +353,7 @@ static void fill_reply(struct call *call, struct session *session)
 void client_leases_supply(struct call *call, struct session *session)
 {
     fill_reply(call, session);
+    call->lease.epoch = session->epoch;
     client_leases_asked(call->clients);
     const bool excludes = call->sequence || call->lease.exclusive ||
                           (call->lease.prefetch && call->lease.prefetch->exclusive_count);

@@ -5,7 +5,7 @@ core_sources += files(
   'client_leases.c',
   'clients.c',
   'closed_list.c',
-  'confinement.c',
+  'confined_leases.c', 'confinement.c',
   'counting.c',
   'deadlock.c',
   'delegations.c',

@@ -421,12 +421,15 @@ static enum err check_confined(struct call *call)
                                (op->code == FS_SEEK && op->flags == FS_SEEK_CHANGES) ||
                                (op->ino >= FS_VERSIONS_INO && !lists_versions(op));
     struct stamp at;
+    call->coverage = COVERED_NOT;
     enum err err = confinement_screen(call);
     if (err != OK || names_nothing || traverses(call))
         return err;
     err = check_operands(call, uses);
     if (err == ERR_ACCES && seeks_snapshots(op))
         return ERR_NOENT;
+    if (err == OK)
+        call->coverage = uses[0].squashed ? COVERED_SQUASHED : COVERED_FULLY;
     if (err == OK && (uses[0].squashed || uses[1].squashed))
         confinement_squash(call, reads_snapshot(call, &at) ? at : STAMP_MAX);
     return err;

@@ -73,6 +73,7 @@ struct clients {
     struct orphans orphans;
     struct counting counting;
     struct client_leases leases;
+    struct confined_leases confined_leases;
     struct lessees lessees;
     struct locks locks;
     struct answers answers;

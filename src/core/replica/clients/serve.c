@@ -385,8 +385,8 @@ static void agreed(struct request *request)
             call->reason = REASON_LEASES;
     }
     struct session *session = lessee_find(c, call->session);
-    if (!call->reason && call->caches && session && !call->stepped && confinement_supplies(call) &&
-        (!call->stateless.irregular || call->sequence))
+    if (!call->reason && call->caches && session && !call->stepped &&
+        confined_leases_supply(call, session) && (!call->stateless.irregular || call->sequence))
         client_leases_supply(call, session);
 }
 
@@ -474,6 +474,8 @@ void call_executed(struct call *call)
         keep_in_memory(call);
     add_size(&call->request, c->store);
     paths_executed(call);
+    if (call->change && call->request.err == OK)
+        confined_leases_note_change(call);
     struct stamp need = near ? near_need(call) : leader_need(call);
     uint64_t sequence = call->sequence, id = call->session;
     struct session *session = sequence ? lessee_find(c, id) : NULL;

@@ -56,6 +56,8 @@ struct session {
     bool passed_over;  /* a change did not wait for a lease of it, and it has not given it back */
     bool due, crowded; /* is to be sent a recall; has as many leases as it may */
     struct session *due_next;
+    uint64_t terms;       /* confined_leases.h: a digest of the last that it asked under; 0: none */
+    bool outdated;        /* it has leases from other terms */
     uint64_t removes_in;  /* the directory in which it has removed a name last: lease_ahead.c */
     bool marked, claimed; /* it may hold locks; it has said which: see locks.c */
     bool forfeited;       /* confinement.c, CF7 */
