@@ -35,8 +35,14 @@ leaves the control group of its caller.
 # OPTIONS
 
 *timeout=*_SECONDS_, *wait=*_SECONDS_
-	The longest wait for the volume; 80 by default, and 0 tries once. systemd allows 90 seconds (*x-systemd.mount-timeout=*). Use
+	The longest wait for the volume; 80 by default, 0 tries once, and *forever* sets no limit. systemd allows 90 seconds (*x-systemd.mount-timeout=*). Use
 	*wait=* in autofs maps, because autofs consumes *timeout=*.
+
+*bg*, *fg*
+	With *bg*, a mount whose cell has not answered within the timeout keeps trying in the background, and *mount* exits with 0.
+	The timeout is then 10 by default. A refusal, such as an unknown volume, still fails. *pactfs umount* _DIR_ ends the
+	attempts. With *x-systemd.mount-timeout=infinity*, systemd's mount unit itself waits, so the units that require it start
+	when it is mounted. *bg* has no effect on automounts and local volumes. *fg* is the default.
 
 *home=*_DIR_
 	This machine's home in the cell. By default the links in _/var/lib/pactfs/cells_ and the default home are searched.

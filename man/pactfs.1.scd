@@ -17,7 +17,8 @@ PactFS stores volumes and mounts them through FUSE. A local volume lives on one 
 volumes, and each machine can mount any of them. *pactfs*(7) defines the terms, and *pactfs*(5) describes contracts.
 
 _HOME_ is the directory with a local volume, or with a machine's certificates and replicas. It defaults to _$PACTFS_HOME_,
-_$XDG_DATA_HOME/pactfs_ or _~/.local/share/pactfs_.
+_$XDG_DATA_HOME/pactfs_ or _~/.local/share/pactfs_; if that does not exist, to the home of the only cell that the user has joined.
+*cell:*_NAME_ stands for this machine's home in that cell.
 
 _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '10m ago' (ms, s, m, h, d), or @ and a Unix time.
 
@@ -1135,7 +1136,7 @@ See _docs/guides/kubernetes.md_.
 *pactfs up* [_HOME_]
 	Start this machine's node, or create and mount a local volume. It runs in the background. If HOME does not belong to a cell, it holds one local volume, which is created if necessary.
 
-	The command returns when the process is usable, and succeeds if it already runs. A failed start removes what it created. The mount point is created if its parent exists. With *--rebuild-index*, a node first asks the other replicas for a damaged record, and keeps a sound index that has snapshots. *--rescue-registry* is for any node of a cell whose registry has permanently lost most of its members, or its data; the other nodes add what they know. See docs/guides/disaster-recovery.md.
+	The command returns when the process is usable, and succeeds if it already runs. If the home's systemd unit is enabled, root starts it through that unit. Without HOME and *--mount*, a machine that has joined one cell starts its node. A failed start removes what it created. The mount point is created if its parent exists. With *--rebuild-index*, a node first asks the other replicas for a damaged record, and keeps a sound index that has snapshots. *--rescue-registry* is for any node of a cell whose registry has permanently lost most of its members, or its data; the other nodes add what they know. See docs/guides/disaster-recovery.md.
 
 	*--mount* _DIR_
 		the mount point of a local volume (default: ./mnt)
@@ -1161,7 +1162,7 @@ See _docs/guides/kubernetes.md_.
 *pactfs down* [_HOME_]
 	Stop this machine's node, or unmount and stop a local volume. If programs use the mount, it lists them and stops nothing. It succeeds if nothing runs. It warns if a volume or the registry needs this node.
 
-	It writes a checkpoint, and ends within a minute. A signal acts like *--force*.
+	It writes a checkpoint, and ends within a minute. A signal acts like *--force*. If the home's systemd unit is enabled, root stops that too; it starts again at the next boot.
 
 	*--force*
 		stop anyway; the programs' writes are kept, and later calls fail
@@ -1229,6 +1230,10 @@ See _docs/guides/kubernetes.md_.
 		the disk cache for access = whole-file (at first: 10G)
 	*--syncfs*
 		make sync(1) flush it; needs root, Linux 6.18 and a loop device
+	*--fstab*
+		also mount it at every boot, by a line in /etc/fstab
+	*--create*
+		first create the volume with the default contract, if it is missing
 	*--all*
 		all with mount = auto or boot, at DIR/CELL/NAME (default: /pactfs)
 	*--allow-other*
@@ -1370,8 +1375,12 @@ See _docs/guides/kubernetes.md_.
 		keep the registry in this existing etcd
 	*--etcd-tls* _DIR_
 		a directory with ca.crt, client.crt and client.key for that etcd
+	*--service*
+		run the node under systemd, now and at every boot
 	*--no-start*
 		do not start the node
+	*--invite* _N_
+		also print the commands with which N more nodes join
 
 *pactfs invite*
 	Print a code with which another machine joins the cell. On that machine, run pactfs cell join CODE. It becomes a node unless you give another role. The code works once, within 30 minutes.
@@ -1410,6 +1419,8 @@ See _docs/guides/kubernetes.md_.
 		the name of this machine
 	*--rack* _NAME_
 		the node's label rack, by which domain = rack spreads replicas
+	*--service*
+		run the node under systemd, now and at every boot
 	*--no-start*
 		do not start the node
 

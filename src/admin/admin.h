@@ -112,8 +112,12 @@ enum err resolve_path(const char *path, char out[HOME_PATH_MAX], struct store_er
 /* Likewise, but for a link that the path itself names; and the same with an exit code. */
 enum err named_path_find(const char *word, char path[HOME_PATH_MAX], struct store_error *error);
 int named_path(const char *word, char path[HOME_PATH_MAX]);
-/* `word`, or $PACTFS_HOME, or the user's data directory: $XDG_DATA_HOME/pactfs,
- * ~/.local/share/pactfs. */
+/* `word`, or $PACTFS_HOME, or the default home: $XDG_DATA_HOME/pactfs, ~/.local/share/pactfs. The
+ * word cell:NAME stands for this machine's home in that cell, and fails if there is none. */
+#define HOME_OF_CELL "cell:"
+enum err resolve_new_home(const char *word, char out[HOME_PATH_MAX], struct store_error *error);
+/* The same for a home that should exist. If none is named and the default one is missing, it is
+ * the home of the only cell that this user has joined. */
 enum err resolve_home(const char *word, char out[HOME_PATH_MAX], struct store_error *error);
 /* Makes the directories above the default home. */
 void make_default_parents(const char *home);

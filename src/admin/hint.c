@@ -42,7 +42,7 @@ void hint_home(const char *home, bool invites)
 {
     char usual[HOME_PATH_MAX];
     struct store_error error;
-    bool same = resolve_home(NULL, usual, &error) == OK && strcmp(usual, home) == 0;
+    bool same = resolve_new_home(NULL, usual, &error) == OK && strcmp(usual, home) == 0;
     snprintf(told[0].value, sizeof told[0].value, "%s", same ? "" : home);
     invites_here = invites;
 }

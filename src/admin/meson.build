@@ -23,6 +23,7 @@ cli_sources += files(
   'snapshot.c',
   'start.c',
   'table.c',
+  'unit.c',
   'volume_state.c',
   'wait.c',
 )

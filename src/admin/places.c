@@ -10,7 +10,9 @@
 #include <unistd.h>
 
 #include "admin/admin.h"
+#include "core/base/assert.h"
 #include "io/fuse/mount.h"
+#include "node/discovery/homes.h"
 
 static enum err too_long(struct store_error *error)
 {
@@ -98,14 +100,10 @@ int named_path(const char *word, char path[HOME_PATH_MAX])
     return named_path_find(word, path, &error) == OK ? EXIT_DONE : complain("%s", error.text);
 }
 
-enum err resolve_home(const char *word, char out[HOME_PATH_MAX], struct store_error *error)
+static enum err default_home(char out[HOME_PATH_MAX], struct store_error *error)
 {
     char path[HOME_PATH_MAX];
     const char *data = getenv("XDG_DATA_HOME"), *home = getenv("HOME");
-    if (!word)
-        word = getenv("PACTFS_HOME");
-    if (word && *word)
-        return resolve_path(word, out, error);
     if (data && data[0] == '/')
         snprintf(path, sizeof path, "%s/pactfs", data);
     else if (home && home[0] == '/')
@@ -114,6 +112,70 @@ enum err resolve_home(const char *word, char out[HOME_PATH_MAX], struct store_er
         return err_say(error, ERR_USAGE,
                        "there is no default directory, because HOME is not set; name a directory.");
     return resolve_path(path, out, error);
+}
+
+/* H1 gives a shared name to the first cell. A pasted command must not act on the wrong one. */
+static enum err home_of_cell(const char *name, char out[HOME_PATH_MAX], struct store_error *error)
+{
+    char plain[RECORD_NAME_MAX], usual[HOME_PATH_MAX];
+    struct joined_cell *cells;
+    struct cell_file *file = zalloc(sizeof *file);
+    const char *also = default_home(usual, error) == OK ? usual : NULL;
+    const uint32_t count = homes_list(also, &cells);
+    enum err err = homes_find(name, also, out, error);
+    for (uint32_t i = 0; err == OK && cell_name_plain(name, plain) && i < count; i++) {
+        if (strcmp(cells[i].home, out) == 0 || cell_file_load(cells[i].home, file, error) != OK ||
+            !homes_is_cell(file, plain))
+            continue;
+        err = err_say(error, ERR_USAGE,
+                      "this machine has joined several cells called '%s'; name one of the homes "
+                      "%.150s and %.150s.",
+                      plain, out, cells[i].home);
+    }
+    free(file);
+    free(cells);
+    return err;
+}
+
+enum err resolve_new_home(const char *word, char out[HOME_PATH_MAX], struct store_error *error)
+{
+    const size_t prefix = strlen(HOME_OF_CELL);
+    if (!word)
+        word = getenv("PACTFS_HOME");
+    if (!word || !*word)
+        return default_home(out, error);
+    return strncmp(word, HOME_OF_CELL, prefix) == 0 && access(word, F_OK) != 0
+               ? home_of_cell(word + prefix, out, error)
+               : resolve_path(word, out, error);
+}
+
+/* The nodes of a demo, which lie beside its demo.json, are not the machine's. */
+static bool may_be_default(const char *home)
+{
+    char demo[HOME_PATH_MAX + 16];
+    struct stat st;
+    snprintf(demo, sizeof demo, "%s/../demo.json", home);
+    return stat(home, &st) == 0 && st.st_uid == geteuid() && access(demo, F_OK) != 0;
+}
+
+enum err resolve_home(const char *word, char out[HOME_PATH_MAX], struct store_error *error)
+{
+    struct joined_cell *cells, *only = NULL;
+    struct stat st;
+    const char *named = word ? word : getenv("PACTFS_HOME");
+    enum err err = resolve_new_home(word, out, error);
+    if (err != OK || (named && *named) || lstat(out, &st) == 0 || errno != ENOENT)
+        return err;
+    uint32_t fitting = 0;
+    for (uint32_t i = homes_list(NULL, &cells); i-- > 0;)
+        if (may_be_default(cells[i].home)) {
+            only = &cells[i];
+            fitting++;
+        }
+    if (fitting == 1)
+        memcpy(out, only->home, HOME_PATH_MAX);
+    free(cells);
+    return OK;
 }
 
 void make_default_parents(const char *home)

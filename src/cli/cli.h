@@ -66,6 +66,11 @@ int command_complete(const struct arguments *arguments);
 /* command_complete.c: the presets and keys as JSON, also for scripts/contract_keys.py. */
 int print_contract_table(void);
 
+/* command_up.c: waits until the running node of this home reaches the registry. */
+int await_registry(const char *path);
+/* restore_volume.c: runs the command `words`, which has room for two more, with this one's home. */
+int run_command(const struct arguments *outer, const char *words[8]);
+
 /* command_cell.c: a code as plain text, from `word` or, for "-", standard input. free() it. */
 char *read_invitation(const char *word);
 

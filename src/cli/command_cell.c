@@ -16,6 +16,7 @@
 #include "admin/mounts.h"
 #include "admin/own_grants.h"
 #include "admin/progress.h"
+#include "admin/unit.h"
 #include "admin/wait.h"
 #include "cli/access/access.h"
 #include "cli/cli.h"
@@ -40,6 +41,7 @@
 #define JOIN_MS       10000u
 #define MINUTES       30u    /* that an invitation is good for */
 #define MINUTES_MOST  10080u /* a week */
+#define INVITED_MOST  16u    /* by init */
 #define REUSABLE_DAYS 30u
 #define GUESTS_DAYS   365u /* likewise, a code for guests */
 #define GUESTS_MOST   7300u
@@ -55,9 +57,7 @@ int cell_start(const char *home, bool quiet)
 
 int cell_start_with(const char *home, const char *option, bool quiet)
 {
-    const char *const plain[] = {"serve", "--", home, NULL};
-    const char *const words[] = {"serve", option, "--", home, NULL};
-    json_t *answer = start_background(option ? words : plain, START_MS);
+    json_t *answer = unit_or_background(home, (const char *const[]){option, NULL}, START_MS);
     int code = EXIT_DONE;
     if (!answer)
         code = complain("the node exited during start-up; see %s/log", home);
@@ -97,20 +97,84 @@ static int new_home(const struct arguments *arguments, const char *word, char ho
 {
     struct store_error error = {""};
     const char *given = word ? word : option_value(arguments, "--home");
-    enum err err = resolve_home(given, home, &error);
+    enum err err = resolve_new_home(given, home, &error);
     if (err != OK)
         return complain_error(&error, err);
+    if (option_given(arguments, "--service") && unit_check(home) != EXIT_DONE)
+        return EXIT_FAILED;
     if (!given)
         make_default_parents(home);
     hint_home(home, !joins);
     return EXIT_DONE;
 }
 
-static int made_json(const char *home, const struct setup_made *made)
+/* Consumes `codes`, which may be NULL. */
+static int made_json(const char *home, const struct setup_made *made, json_t *codes)
 {
-    print_json(json_pack("{s:b, s:o, s:s, s:s, s:I, s:s, s:s}", "ok", 1, "home", json_name(home),
-                         "cell", made->cell, "role", cell_role_name(made->role), "node",
-                         (json_int_t)made->node, "name", made->name, "address", made->listen));
+    print_json(json_pack("{s:b, s:o, s:s, s:s, s:I, s:s, s:s, s:o*}", "ok", 1, "home",
+                         json_name(home), "cell", made->cell, "role", cell_role_name(made->role),
+                         "node", (json_int_t)made->node, "name", made->name, "address",
+                         made->listen, "invitations", codes));
+    return EXIT_DONE;
+}
+
+/* The node of a new home, as --service and --no-start say. */
+static int start_new_node(const struct arguments *arguments, const char *home)
+{
+    const bool json = option_given(arguments, "--json");
+    if (option_given(arguments, "--service")) {
+        if (unit_enable(home) != EXIT_DONE)
+            return EXIT_FAILED;
+        if (!json)
+            printf("Its systemd unit is enabled, and starts it at every boot.\n");
+    }
+    return option_given(arguments, "--no-start") ? EXIT_DONE : cell_start(home, json);
+}
+
+/* `uid` -1: any. */
+static json_t *invite_request(enum node_role role, uint64_t minutes, json_int_t uid)
+{
+    return json_pack("{s:s, s:s, s:I, s:I}", "request", "invite", "role", cell_role_name(role),
+                     "minutes", (json_int_t)minutes, "uid", uid);
+}
+
+/* The codes, for the caller to free; NULL after saying why not. */
+static json_t *invite_nodes(const struct arguments *arguments, const char *path, uint64_t count)
+{
+    struct cell_home *home =
+        await_registry(path) == EXIT_DONE ? cell_home_find(arguments, path) : NULL;
+    json_t *codes = home ? json_array() : NULL;
+    while (codes && json_array_size(codes) < count) {
+        json_t *answer = cell_ask(home, invite_request(ROLE_NODE, MINUTES, -1), CELL_ASK_MS);
+        if (answer_ok(answer)) {
+            json_array_append(codes, json_object_get(answer, "code"));
+        } else {
+            complain_answer(answer);
+            json_decref(codes);
+            codes = NULL;
+        }
+        json_decref(answer);
+    }
+    free(home);
+    if (!codes)
+        complain("the cell is created, but no invitation. Try again with: pactfs invite");
+    return codes;
+}
+
+static int init_with_invitations(const struct arguments *arguments, const char *home,
+                                 const struct setup_made *made, uint64_t count)
+{
+    json_t *codes = invite_nodes(arguments, home, count);
+    if (!codes)
+        return EXIT_FAILED;
+    if (option_given(arguments, "--json"))
+        return made_json(home, made, codes);
+    printf("\nWithin %u minutes, run one of these on each other machine, with its own ADDRESS:\n\n",
+           MINUTES);
+    for (size_t i = 0; i < json_array_size(codes); i++)
+        printf("  pactfs join %s%s --listen ADDRESS\n", json_string_value(json_array_get(codes, i)),
+               option_given(arguments, "--service") ? " --service" : "");
+    json_decref(codes);
     return EXIT_DONE;
 }
 
@@ -124,6 +188,13 @@ int command_init(const struct arguments *arguments)
     if (!listen) {
         complain("give the address at which other machines reach this one, as in: pactfs init "
                  "--listen 10.0.0.1:4700");
+        return EXIT_USAGE;
+    }
+    uint64_t invited = 0;
+    if (!option_number(arguments, &(struct option_range){"--invite", 1, INVITED_MOST}, &invited))
+        return EXIT_USAGE;
+    if (invited && option_given(arguments, "--no-start")) {
+        complain("only a running node can invite; leave one of --invite and --no-start out");
         return EXIT_USAGE;
     }
     int code = labels_check_rack(arguments, true);
@@ -149,14 +220,15 @@ int command_init(const struct arguments *arguments)
                made.node, made.name, home);
     if (!json)
         warn_of_name(home);
-    if (!option_given(arguments, "--no-start"))
-        code = cell_start(home, json);
+    code = start_new_node(arguments, home);
     if (code == EXIT_DONE)
         code = labels_set_rack(arguments, home);
     if (code != EXIT_DONE)
         return code;
+    if (invited)
+        return init_with_invitations(arguments, home, &made, invited);
     if (json)
-        return made_json(home, &made);
+        return made_json(home, &made, NULL);
     say_hint("\n"
              "  add a machine:    pactfs invite          # then, there: pactfs join CODE --listen "
              "ADDR:PORT\n"
@@ -201,6 +273,11 @@ static int check_code(const struct arguments *arguments, const char *code)
     }
     if (invitation.role != ROLE_NODE && listen) {
         complain("the invitation is for %s, which does not listen: leave --listen out",
+                 role_words[invitation.role]);
+        return EXIT_USAGE;
+    }
+    if (invitation.role != ROLE_NODE && option_given(arguments, "--service")) {
+        complain("the invitation is for %s, which runs no node: leave --service out",
                  role_words[invitation.role]);
         return EXIT_USAGE;
     }
@@ -326,8 +403,8 @@ static int joined(const struct arguments *arguments, const char *home,
         complain("%s", made->warning);
     if (!made->node && made->role != ROLE_GUEST)
         learn_ring(home);
-    if (made->node && !option_given(arguments, "--no-start"))
-        code = cell_start(home, json);
+    if (made->node)
+        code = start_new_node(arguments, home);
     if (code == EXIT_DONE && made->node && !option_given(arguments, "--no-start"))
         code = wait_for_node(arguments, home);
     if (code == EXIT_DONE)
@@ -335,7 +412,7 @@ static int joined(const struct arguments *arguments, const char *home,
     if (code != EXIT_DONE)
         return code;
     if (json)
-        return made_json(home, made);
+        return made_json(home, made, NULL);
     if (made->role == ROLE_GUEST)
         say_hint("\n  list volumes:   pactfs volume list");
     if (is_restricted_home(home))
@@ -516,9 +593,7 @@ int command_invite(const struct arguments *arguments)
         !option_number(arguments, &(struct option_range){"--uid", 0, UID_MOST}, &uid))
         return EXIT_USAGE;
     json_t *request =
-        json_pack("{s:s, s:s, s:I, s:I}", "request", "invite", "role", cell_role_name(role),
-                  "minutes", (json_int_t)minutes, "uid",
-                  option_given(arguments, "--uid") ? (json_int_t)uid : (json_int_t)-1);
+        invite_request(role, minutes, option_given(arguments, "--uid") ? (json_int_t)uid : -1);
     bool valid = restrict_invitation(arguments, request);
     struct cell_home *home = valid ? cell_home_find(arguments, NULL) : NULL;
     if (!home) {

@@ -26,9 +26,24 @@
 #include "io/fuse/mount.h"
 #include "io/fuse/mounted.h"
 #include "io/json.h"
+#include "mount_helper/fstab.h"
 #include "mount_helper/joined.h"
 #include "node/discovery/homes.h"
 #include "node/mount/time_text.h"
+
+static int create_if_missing(const struct cell_home *home, const char *volume)
+{
+    static const struct option option = {"--home", "DIR"};
+    const struct arguments in_home = {
+        .program = "pactfs", .given = {{&option, home->path}}, .given_count = 1};
+    json_t *answer = cell_ask(home, cell_request("volume-show", "volume", volume), CELL_ASK_MS);
+    int code = answer_ok(answer) ? EXIT_DONE
+               : volume_is_absent(refusal_code(answer))
+                   ? run_command(&in_home, (const char *[8]){"volume", "create", volume})
+                   : complain_answer(answer);
+    json_decref(answer);
+    return code;
+}
 
 static int mount_cell(const struct arguments *arguments, const struct cell_home *home,
                       const char *volume, const char *subdirectory)
@@ -57,8 +72,19 @@ static int mount_cell(const struct arguments *arguments, const struct cell_home 
         return complain("'%s' is not a valid volume name; see: pactfs volume list", volume);
     if (start.committed && option_given(arguments, "--at"))
         return complain("--committed and --at cannot be combined: choose one");
-    int code = snapshot_or_moment(home, option_value(arguments, "--at"), &start);
-    return code == EXIT_DONE ? mount_volume(&start, dir, false) : code;
+    const bool fstab = option_given(arguments, "--fstab"),
+               create = option_given(arguments, "--create");
+    if ((fstab || create) && (start.committed || option_given(arguments, "--at")))
+        return complain("--fstab and --create are for a volume's current state; leave --at and "
+                        "--committed out");
+    int code = fstab ? fstab_check(home, &start, dir) : EXIT_DONE;
+    if (code == EXIT_DONE && create)
+        code = create_if_missing(home, volume);
+    if (code == EXIT_DONE)
+        code = snapshot_or_moment(home, option_value(arguments, "--at"), &start);
+    if (code != EXIT_DONE)
+        return code;
+    return fstab ? fstab_mount(home, &start, dir) : mount_volume(&start, dir, false);
 }
 
 static bool default_is_volume(void)
@@ -197,6 +223,9 @@ int command_mount(const struct arguments *arguments)
     else if (option_given(arguments, "--subdir"))
         code = complain(
             "--subdir is for volumes of a cell. Mount this volume whole, and use mount --bind");
+    else if (option_given(arguments, "--fstab") || option_given(arguments, "--create"))
+        code = complain("--fstab and --create are for volumes of a cell. To mount a local volume "
+                        "at boot, see: man mount.pactfs");
     else if (option_given(arguments, "--committed"))
         code = complain("--committed is for volumes of a cell with replicate = bayou");
     else if (option_given(arguments, "--cache"))

@@ -12,6 +12,7 @@
 #include "admin/leaving.h"
 #include "admin/mounts.h"
 #include "admin/resolve.h"
+#include "admin/unit.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
 #include "cli/down_check.h"
@@ -83,6 +84,8 @@ int command_down(const struct arguments *arguments)
     if (code == EXIT_STOPPED && dry_run(arguments))
         return dry_run_report(arguments, NULL, "stop nothing: %s does not run", home);
     if (code == EXIT_STOPPED) {
+        if (unit_stop(home) != EXIT_DONE)
+            return EXIT_FAILED;
         clear_after_death(home);
         printf("nothing was running for %s\n", home);
         return EXIT_DONE;
@@ -101,6 +104,8 @@ int command_down(const struct arguments *arguments)
         client_ask_to_end(&client, "stop", option_given(arguments, "--force"), STOP_MS);
     if (answer_ok(answer)) {
         home_wait_for_end(&state); /* it still has its log open */
+        /* The request can be refused, which a signal from systemd cannot; so it comes first. */
+        code = unit_stop(home);
         printf("stopped: %s\n", home);
         if (json_get_true(answer, "lost"))
             code = complain("writing back timed out: the last writes may be lost");

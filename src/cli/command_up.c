@@ -18,6 +18,7 @@
 #include "admin/hint.h"
 #include "admin/leaving.h"
 #include "admin/mounts.h"
+#include "admin/unit.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/top/top.h"
@@ -157,11 +158,11 @@ static int join_running(struct up *up, struct client *client)
 /* Starts the node; its one line, or NULL when it died without. */
 static json_t *start_node(const struct up *up)
 {
-    const char *words[16] = {"serve", "--mount", up->mount};
+    const char *words[16] = {"--mount", up->mount};
     static const char *const passed_on[] = {"--allow-other", "--rebuild-index", "--nosuid",
                                             "--nodev", "--noexec"};
     const char *cache = option_value(up->arguments, "--cache");
-    unsigned count = 3;
+    unsigned count = 2;
     for (size_t i = 0; i < sizeof passed_on / sizeof *passed_on; i++)
         if (option_given(up->arguments, passed_on[i]))
             words[count++] = passed_on[i];
@@ -169,18 +170,18 @@ static json_t *start_node(const struct up *up)
         words[count++] = "--cache";
         words[count++] = cache;
     }
-    words[count++] = "--";
-    words[count++] = up->home;
-    return start_background(words, READY_MS);
+    return unit_or_background(up->home, words, READY_MS);
 }
 
 static int start_new(struct up *up)
 {
     struct home_state state;
+    home_load_state(up->home, &state);
+    if (!option_given(up->arguments, "--mount") && state.last[0] && unit_is_enabled(up->home))
+        memcpy(up->mount, state.last, sizeof up->mount); /* as at boot */
     int code = check_places(up);
     if (code != EXIT_DONE)
         return code;
-    home_load_state(up->home, &state);
     home_wait_for_end(&state);
     if (state.mount[0])
         mount_clear_stale(state.mount);
@@ -228,8 +229,7 @@ static enum operation_state has_registry(void *ctx, const json_t *answer)
     return json_get_true(answer, "current") ? OPERATION_ENDED : OPERATION_SILENT;
 }
 
-/* The next command will need it. */
-static int await_registry(const char *path)
+int await_registry(const char *path)
 {
     struct cell_home *home = cell_home_at(path);
     if (!home)
@@ -266,17 +266,28 @@ static int up_cell(const struct up *up)
         printf("the node is already running\n");
         return EXIT_DONE;
     }
+    bool rescues = option_given(up->arguments, "--rescue-registry");
+    /* A unit that cannot start keeps trying, and would open the home while it is changed. */
+    if ((listen || rescues) && !dry_run(up->arguments) && unit_stop(up->home) != EXIT_DONE)
+        return EXIT_FAILED;
     if (!dry_run(up->arguments))
         clone_forget(up->home);
     if (listen && !dry_run(up->arguments) && setup_readdress(up->home, listen, &error) != OK)
         return complain("%s", error.text);
-    bool rescues = option_given(up->arguments, "--rescue-registry");
     int code = rescues ? rescue_registry(up) : EXIT_DONE;
     if (code != EXIT_DONE || dry_run(up->arguments))
         return code;
     code = cell_start_with(up->home, rebuilds ? "--rebuild-index" : NULL,
                            option_given(up->arguments, "--json"));
     return code == EXIT_DONE && rescues ? await_registry(up->home) : code;
+}
+
+/* --mount asks for a local volume, so a joined cell's home does not stand in for the default. */
+static enum err choose_home(const struct arguments *arguments, char home[HOME_PATH_MAX],
+                            struct store_error *error)
+{
+    return option_given(arguments, "--mount") ? resolve_new_home(arguments->words[0], home, error)
+                                              : resolve_home(arguments->words[0], home, error);
 }
 
 static int start_up(struct up *up)
@@ -292,7 +303,7 @@ static int start_up(struct up *up)
         return EXIT_USAGE;
     if (dry_run(arguments) && !option_given(arguments, "--rescue-registry"))
         return dry_run_unsupported("up");
-    if (resolve_home(arguments->words[0], up->home, &error) != OK ||
+    if (choose_home(arguments, up->home, &error) != OK ||
         resolve_path(mount ? mount : "mnt", up->mount, &error) != OK ||
         home_inspect(up->home, &kind, &error) != OK ||
         home_contract(up->home, &contract, &error) != OK)
@@ -397,9 +408,11 @@ int command_serve(const struct arguments *arguments)
         return EXIT_USAGE;
     if (ready && (options.ready_fd = ready_descriptor(ready)) < 0)
         return complain("--ready-fd is not an open descriptor; only pactfs up uses it");
-    if (resolve_home(arguments->words[0], home, &error) != OK ||
+    if (choose_home(arguments, home, &error) != OK ||
         (where && resolve_path(where, mount, &error) != OK))
         return complain("%s", error.text);
+    if (option_given(arguments, "--last-mount") && !unit_take_options(home))
+        return EXIT_FAILED;
     if (option_given(arguments, "--json"))
         service_report_failures(end_json);
     if (cell_file_there(home))

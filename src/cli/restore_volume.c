@@ -26,8 +26,7 @@ static json_t *settings_of(const struct restore *r)
     return text.len ? json_loadb((const char *)text.data, text.len, 0, NULL) : NULL;
 }
 
-/* Runs another command with this one's home. `words` has room for that. */
-static int run_command(const struct arguments *outer, const char *words[8])
+int run_command(const struct arguments *outer, const char *words[8])
 {
     const struct command *command = find_command(words[0]);
     struct arguments arguments;

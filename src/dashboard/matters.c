@@ -12,6 +12,7 @@
 #include "admin/chunk_state.h"
 #include "admin/hint.h"
 #include "admin/volume_state.h"
+#include "core/base/assert.h"
 #include "core/contract/duration.h"
 #include "io/json.h"
 
@@ -58,17 +59,35 @@ __attribute__((format(printf, 3, 4))) static void say(json_t *matter, uint64_t a
     json_array_append_new(json_object_get(matter, "now"), json);
 }
 
-/* A command for another machine is taken as it is: its home is its own. */
-static void step(json_t *matter, bool here, const char *when, const char *command)
+/* Consumes `command`. */
+static void add_step(json_t *matter, const char *when, struct text *command)
+{
+    json_array_append_new(json_object_get(matter, "steps"),
+                          json_pack("{s:s, s:s}", "text", when, "command", text_string(command)));
+    text_free(command);
+}
+
+/* A command for this machine, which gets this machine's home. */
+static void step(json_t *matter, const char *when, const char *command)
 {
     struct text whole = {0};
-    if (here)
-        hint_complete(command, &whole);
-    else
-        text_add(&whole, "%s", command);
-    json_array_append_new(json_object_get(matter, "steps"),
-                          json_pack("{s:s, s:s}", "text", when, "command", text_string(&whole)));
-    text_free(&whole);
+    hint_complete(command, &whole);
+    add_step(matter, when, &whole);
+}
+
+/* A command for another machine. The path of its home is unknown here, so each word HOME becomes
+ * cell:NAME, which that machine resolves or refuses. `last`: a further argument, or NULL. */
+static void step_elsewhere(const struct judge *judge, json_t *matter, const char *when,
+                           const char *command, const char *last)
+{
+    const char *cell = answer_text(json_object_get(judge->overview, "cell"), "name");
+    struct text whole = {0};
+    INVARIANT(strstr(command, "HOME") != NULL);
+    for (const char *home; (home = strstr(command, "HOME")); command = home + strlen("HOME"))
+        text_add(&whole, "%.*s" HOME_OF_CELL "%s", (int)(home - command), command,
+                 shell_word(cell));
+    text_add(&whole, "%s%s%s", command, last ? " " : "", last ? shell_word(last) : "");
+    add_step(matter, when, &whole);
 }
 
 /* pactfs WORDS NAME, on this machine. */
@@ -76,7 +95,7 @@ static void step_on(json_t *matter, const char *when, const char *words, const c
 {
     struct text command = {0};
     text_add(&command, "pactfs %s %s", words, shell_word(name));
-    step(matter, true, when, text_string(&command));
+    step(matter, when, text_string(&command));
     text_free(&command);
 }
 
@@ -187,7 +206,7 @@ static void judge_away(struct judge *judge, const json_t *node)
     say_replacement(judge, json, answer_number(node, "number"));
     char when[RECORD_NAME_MAX + 64];
     snprintf(when, sizeof when, "On %s, when the machine is on:", name);
-    step(json, false, when, "pactfs up");
+    step_elsewhere(judge, json, when, "pactfs up HOME", NULL);
     step_on(json, "Here, if the machine is permanently lost:", "leave", name);
 }
 
@@ -240,7 +259,7 @@ static void judge_disk(struct judge *judge, const json_t *node)
         "%s of %s are left%s. When it is full, writes to volumes with a replica there can fail.",
         print_bytes(available, left, sizeof left), print_bytes(total, all, sizeof all),
         space_use_words(json_object_get(node, "disk_use"), held));
-    step(json, true, "After deleting files, for each volume:", "pactfs clean VOLUME");
+    step(json, "After deleting files, for each volume:", "pactfs clean VOLUME");
 }
 
 static void judge_chunk_disks(struct judge *judge, const json_t *node)
@@ -250,7 +269,6 @@ static void judge_chunk_disks(struct judge *judge, const json_t *node)
     json_array_foreach(disks, i, disk)
     {
         const char *state = answer_text(disk, "state"), *path = answer_text(disk, "path");
-        struct text command = {0};
         if (strcmp(state, "ok") == 0 || json_get_true(disk, "home"))
             continue;
         json_t *json =
@@ -259,12 +277,11 @@ static void judge_chunk_disks(struct judge *judge, const json_t *node)
         say(json, 0,
             drains ? "The chunks on %s move to other disks." : "%s is not mounted, fails or hangs.",
             path);
-        text_add(&command, "pactfs disk %s %s", drains ? "add" : "remove", shell_word(path));
-        step(json, false,
-             drains ? "On that node, to keep the disk:"
-                    : "On that node, if the disk is permanently lost:",
-             text_string(&command));
-        text_free(&command);
+        step_elsewhere(judge, json,
+                       drains ? "On that node, to keep the disk:"
+                              : "On that node, if the disk is permanently lost:",
+                       drains ? "pactfs disk add --home HOME" : "pactfs disk remove --home HOME",
+                       path);
     }
 }
 
@@ -277,7 +294,7 @@ static void judge_certificate(struct judge *judge, const json_t *node)
                           answer_text(node, "name"));
     say(json, until * 1000,
         "The node requests a new one automatically. Until it gets one, it can take part until");
-    step(json, true, "To list the certificates:", "pactfs certificates");
+    step(json, "To list the certificates:", "pactfs certificates");
 }
 
 /* Of calls that clients make there. */
@@ -291,7 +308,7 @@ static void judge_speed(struct judge *judge, const json_t *node)
     json_t *json = matter(judge, LEVEL_LESS, "%s is slow", answer_text(node, "name"));
     say(json, 0, "Its latency is %llu ms%s%s.", took_ms,
         waits_for[0] ? ", most of it waiting for " : "", waits_for);
-    step(json, true, "To see the busiest clients and files:", "pactfs top");
+    step(json, "To see the busiest clients and files:", "pactfs top");
 }
 
 static void judge_links(struct judge *judge, const json_t *node)
@@ -305,7 +322,7 @@ static void judge_links(struct judge *judge, const json_t *node)
         json_t *json = matter(judge, LEVEL_LESS, "%s cannot reach %s", answer_text(node, "name"),
                               end_names(&names));
         say(json, 0, "The nodes are running, so check the routes and firewalls between them.");
-        step(json, true, "For their addresses:", "pactfs node list");
+        step(json, "For their addresses:", "pactfs node list");
     }
     text_free(&names.text);
 }
@@ -349,9 +366,9 @@ static void judge_registry(struct judge *judge)
         char when[400];
         snprintf(when, sizeof when,
                  "A majority of %s must be running. On those that are not:", end_names(&names));
-        step(json, false, when, "pactfs up");
-        step(json, false, "If most of them are permanently lost, on one that is left:",
-             "pactfs down; pactfs up --rescue-registry");
+        step_elsewhere(judge, json, when, "pactfs up HOME", NULL);
+        step_elsewhere(judge, json, "If most of them are permanently lost, on one that is left:",
+                       "pactfs down HOME; pactfs up HOME --rescue-registry", NULL);
     }
     text_free(&names.text);
 }
@@ -369,7 +386,7 @@ static void judge_members(struct judge *judge)
                               quorum.members[i].name);
         say(json, 0, "The registry survives %s.",
             failures_words(tolerance_of_registry(&quorum).failures, words));
-        step(json, true, "For the next step:", "pactfs doctor");
+        step(json, "For the next step:", "pactfs doctor");
     }
 }
 
@@ -447,7 +464,8 @@ static void judge_waiting(struct judge *judge, bool stuck)
             contract.failover_ns)
             say(json, 0, "When enough replicas are reachable, one of them takes over within %s.",
                 duration_print(contract.failover_ns, failover));
-        step(json, false, "On each machine whose replica is down:", "pactfs up");
+        step_elsewhere(judge, json, "On each machine whose replica is down:", "pactfs up HOME",
+                       NULL);
         if (stuck && !json_object_get(group.first, "charter"))
             step_on(json,
                     "Here, only if all up-to-date replicas are permanently lost:", "volume rescue",
@@ -504,7 +522,7 @@ static void judge_missing(struct judge *judge)
         json_t *json = matter(judge, LEVEL_LESS, "Too few nodes for all replicas of %s",
                               end_names(&group.names));
         say(json, 0, "%llu more %s to join.", missing, missing == 1 ? "has" : "have");
-        step(json, true, "For each of them, create an invitation:", "pactfs invite");
+        step(json, "For each of them, create an invitation:", "pactfs invite");
     }
     text_free(&group.names.text);
 }
@@ -612,7 +630,7 @@ json_t *matters_of(const json_t *overview)
     if (json_get_true(overview, "isolated")) {
         json_t *json = matter(&judge, LEVEL_LESS, "This node is partitioned, as requested");
         say(json, 0, "The other nodes are shown as this node sees them.");
-        step(json, true, "To reconnect it:", "pactfs demo heal");
+        step(json, "To reconnect it:", "pactfs demo heal");
     }
     json_array_foreach(json_object_get(overview, "nodes"), i, one)
     {

@@ -283,6 +283,15 @@ static enum err add_cell_home(json_t *facts, const char *path, struct store_erro
     return err;
 }
 
+static void add_local_home(json_t *facts, const char *path)
+{
+    struct home_state state;
+    json_t *home = add_home(facts, path, "local");
+    home_load_state(path, &state);
+    if (state.last[0])
+        json_object_set_new(home, "last_mount", json_string(state.last));
+}
+
 /* An empty directory is what a wiped or unmounted disk leaves. */
 static enum err add_place(json_t *facts, const char *path, struct store_error *error)
 {
@@ -293,7 +302,7 @@ static enum err add_place(json_t *facts, const char *path, struct store_error *e
         return add_disk(facts, path, error);
     enum err err = home_inspect(path, &kind, error);
     if (err == OK && kind == HOME_VOLUME)
-        add_home(facts, path, "local");
+        add_local_home(facts, path);
     else if (err == ERR_NOT_A_STORE || (err == OK && kind == HOME_MISSING))
         err = err_say(error, ERR_NOENT, "there is no home and no data disk at %.300s.", path);
     return err;

@@ -24,8 +24,10 @@ static json_t *local_step(const json_t *home)
             step_new("repair-disk", "Repair the disk of %s, and restart the volume.", path),
             step_run(step_new("salvage", "Stop the volume, and copy its files out."), "",
                      WORDS("salvage", path, "DIR")));
+    const char *last = json_get_string(home, "last_mount"); /* otherwise it goes to ./mnt */
     if (!json_get_true(home, "running"))
-        return step_run(step_new("start-node", "Start the volume."), "", WORDS("up", path));
+        return step_run(step_new("start-node", "Start the volume."), "",
+                        WORDS("up", path, last ? "--mount" : NULL, last));
     if (replica_damage(store))
         return step_run(step_new("restore-files", "Restore the unreadable files from a backup."),
                         "", WORDS("scrub", path, "--files"));

@@ -229,7 +229,7 @@ int command_kubernetes_join(const struct arguments *arguments)
         return EXIT_USAGE;
     enum err err = secret_open(&joiner.secret, option_value(arguments, "--secret"), &error);
     if (err == OK)
-        err = resolve_home(option_value(arguments, "--home"), joiner.home, &error);
+        err = resolve_new_home(option_value(arguments, "--home"), joiner.home, &error);
     if (err != OK)
         return complain_error(&error, err);
     pod_end_on_signal(EXIT_FAILED);

@@ -23,6 +23,8 @@
 #include "admin/wait.h"
 #include "io/fuse/mount.h"
 #include "io/json.h"
+#include "io/os/clock.h"
+#include "mount_helper/background.h"
 #include "mount_helper/joined.h"
 #include "mount_helper/noted.h"
 #include "mount_helper/options.h"
@@ -77,7 +79,9 @@ static void say_waits(void *ctx, const json_t *line)
 {
     struct asked *asked = ctx;
     const char *why = json_get_string(line, "waits");
-    if (why && !asked->waited)
+    if (why && !asked->waited && asked->wait_s == ASKED_FOREVER)
+        complain("waiting for %s: %s", asked->source, hint_sentence(why));
+    else if (why && !asked->waited)
         complain("waiting for %s, %u s at most: %s", asked->source, asked->wait_s,
                  hint_sentence(why));
     asked->waited = true;
@@ -91,6 +95,49 @@ static int choose_then(const struct cell_home *home, const char *text, struct mo
                                                       : snapshot_or_moment(home, text, start);
 }
 
+/* `timed_out`: it has failed after waiting as long as it may. A refusal comes sooner. */
+static int attempt(const struct asked *asked, struct mount_start start, bool *timed_out)
+{
+    const uint64_t began = clock_ns(CLOCK_MONOTONIC);
+    int code = mount_volume(&start, asked->dir, !asked->verbose);
+    *timed_out = code == EXIT_FAILED &&
+                 clock_ns(CLOCK_MONOTONIC) - began >= start.wait_s * UINT64_C(1000000000);
+    return code;
+}
+
+static bool is_being_mounted(const struct asked *asked, const char *home)
+{
+    char dir[HOME_PATH_MAX];
+    struct store_error error;
+    struct mount_entry entry;
+    return resolve_path(asked->dir, dir, &error) == OK && mounts_find(home, dir, &entry) &&
+           mounts_state(home, &entry) == MOUNT_STARTING;
+}
+
+/* As timeout= and bg say. An automounter takes the helper's exit for the result, so bg is void. */
+static int mount_in_time(struct asked *asked, struct mount_start *start)
+{
+    bool timed_out;
+    int code;
+    if (asked->background && mount_is_awaited(asked->dir))
+        asked->background = false;
+    if (asked->background && background_caller_waits(asked))
+        asked->wait_s = ASKED_FOREVER;
+    const bool forever = asked->wait_s == ASKED_FOREVER, leaves = asked->background && !forever;
+    if (leaves && is_being_mounted(asked, start->home)) {
+        (void)complain("another process keeps trying to mount %s", asked->dir);
+        asked->pending = true;
+        return EXIT_DONE;
+    }
+    /* Within no time at all, a refusal would look like a timeout. */
+    start->wait_s = forever ? WAIT_MOST_S : leaves && !asked->wait_s ? 1 : asked->wait_s;
+    do
+        code = attempt(asked, *start, &timed_out);
+    while (timed_out && forever);
+    asked->pending = timed_out && leaves;
+    return asked->pending ? background_retry(asked) : code;
+}
+
 static int mount_from(struct asked *asked, const struct cell_home *home, const char *volume,
                       const char *subdirectory)
 {
@@ -101,7 +148,6 @@ static int mount_from(struct asked *asked, const struct cell_home *home, const c
                                 .allow_other = asked->allow_other,
                                 .source = asked->source,
                                 .flags = flags,
-                                .wait_s = asked->wait_s,
                                 .waits = say_waits,
                                 .ctx = asked};
     hint_home(home->path, may_invite(&home->file));
@@ -111,7 +157,7 @@ static int mount_from(struct asked *asked, const struct cell_home *home, const c
     int code = choose_then(home, asked->at, &start);
     if (code != EXIT_DONE || asked->fake)
         return code;
-    return mount_volume(&start, asked->dir, !asked->verbose);
+    return mount_in_time(asked, &start);
 }
 
 /* home=DIR, or wherever the cell's home is. */
@@ -346,7 +392,7 @@ int mount_helper(int argc, char **argv)
         code = asked.remount            ? remount(&asked)
                : asked.source[0] == '/' ? mount_of_home(&asked)
                                         : mount_of_cell(&asked);
-    if (code == EXIT_DONE && !done && !asked.remount)
+    if (code == EXIT_DONE && !done && !asked.remount && !asked.pending)
         note(&asked);
     asked_free(&asked);
     return code == EXIT_DONE ? MOUNT_DONE : code == EXIT_USAGE ? MOUNT_MISUSED : MOUNT_FAILED;

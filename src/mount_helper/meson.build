@@ -1,4 +1,6 @@
 cli_sources += files(
+  'background.c',
+  'fstab.c',
   'helper.c',
   'joined.c',
   'noted.c',

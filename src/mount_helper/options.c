@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "admin/admin.h"
+#include "core/base/assert.h"
 #include "core/base/text.h"
 
 /* What the kernel is told of. */
@@ -47,7 +48,8 @@ static const char *const for_others[] = {"x-", "X-", "comment=", "user=", "helpe
 static const char *const values[] = {"home=", "at=", "cache=", "subdir=", "timeout=", "wait="};
 #define VALUES (sizeof values / sizeof *values)
 
-#define OPTION_WORDS 64u
+#define OPTION_WORDS 72u
+#define WAIT_UNSET   (ASKED_FOREVER - 1)
 
 static bool is_for_others(const char *word)
 {
@@ -88,6 +90,8 @@ static int unknown(const char *word)
     for (unsigned i = 0; i < VALUES; i++)
         names[count++] = values[i];
     names[count++] = "allow_other";
+    names[count++] = "bg";
+    names[count++] = "fg";
     names[count++] = "remount";
     names[count] = NULL;
     return complain_unknown("mount option '", word, names,
@@ -97,10 +101,15 @@ static int unknown(const char *word)
 static int take_wait(struct asked *asked, const char *text)
 {
     char *end = NULL;
+    if (strcmp(text, "forever") == 0) {
+        asked->wait_s = ASKED_FOREVER;
+        return EXIT_DONE;
+    }
     unsigned long seconds = text[0] >= '0' && text[0] <= '9' ? strtoul(text, &end, 10) : 0;
     if (!end || (*end && strcmp(end, "s") != 0) || seconds > WAIT_MOST_S) {
-        complain("timeout= and wait= take seconds from 0 to %u, as in timeout=80, not '%s'",
-                 WAIT_MOST_S, text);
+        complain(
+            "timeout= and wait= take seconds from 0 to %u, as in timeout=80, or forever; not '%s'",
+            WAIT_MOST_S, text);
         return EXIT_USAGE;
     }
     asked->wait_s = (uint32_t)seconds;
@@ -160,9 +169,13 @@ static int take_options(struct asked *asked)
             continue;
         if (strcmp(word, "allow_other") == 0)
             asked->allow_other = true;
+        else if (strcmp(word, "bg") == 0 || strcmp(word, "fg") == 0)
+            asked->background = word[0] == 'b';
         else if (strcmp(word, "remount") != 0)
             code = take_value(asked, word);
     }
+    if (asked->wait_s == WAIT_UNSET)
+        asked->wait_s = asked->background ? ASKED_BG_WAIT_S : ASKED_WAIT_S;
     if (code == EXIT_DONE && has_flag(asked, "nolock") && !has_flag(asked, "ro")) {
         complain("the mount option nolock needs ro: writers must see the locks of other machines");
         return EXIT_USAGE;
@@ -187,7 +200,7 @@ int asked_parse(int argc, char **argv, struct asked *asked, bool *done)
 {
     struct text texts = {0};
     int letter;
-    *asked = (struct asked){.wait_s = ASKED_WAIT_S};
+    *asked = (struct asked){.program = argv[0], .wait_s = WAIT_UNSET};
     opterr = 0; /* getopt would print the letter raw */
     *done = argc == 2 && strcmp(argv[1], "--help") == 0;
     while (!*done && (letter = getopt(argc, argv, "fhno:st:vN:")) != -1) {
@@ -209,6 +222,7 @@ int asked_parse(int argc, char **argv, struct asked *asked, bool *done)
         }
     }
     asked->texts = texts.data;
+    asked->options = allocated(strdup(text_string(&texts)));
     if (*done)
         return print_usage(stdout, EXIT_DONE);
     if (argc - optind != 2)
@@ -221,7 +235,8 @@ int asked_parse(int argc, char **argv, struct asked *asked, bool *done)
 void asked_free(struct asked *asked)
 {
     free(asked->texts);
-    asked->texts = NULL;
+    free(asked->options);
+    asked->texts = asked->options = NULL;
 }
 
 void asked_flags(const struct asked *asked, char out[ASKED_FLAGS_MAX])

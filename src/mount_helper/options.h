@@ -11,18 +11,22 @@
 #include <stdint.h>
 
 /* Systemd gives a mount 90 s, and then takes the reason with it. */
-#define ASKED_WAIT_S 80u
+#define ASKED_WAIT_S    80u
+#define ASKED_BG_WAIT_S 10u /* with bg, before it goes on in the background */
+#define ASKED_FOREVER   UINT32_MAX
 
 struct asked {
-    const char *source, *dir;
+    const char *program, *source, *dir;
+    char *options;              /* as they were given */
     bool fake, sloppy, verbose; /* -f: only looks; -s: passes over what it does not know; -v */
-    bool remount, allow_other;
+    bool remount, allow_other, background;
     bool netdev; /* _netdev: mount(8) notes such a mount itself (noted.h) */
     const char *home, *at, *cache, *subdirectory; /* or NULL */
-    uint32_t wait_s;
-    unsigned flags; /* of mount(8): bits */
-    bool waited;    /* it was said what for */
-    char *texts;    /* what the others point into */
+    uint32_t wait_s;                              /* or ASKED_FOREVER */
+    unsigned flags;                               /* of mount(8): bits */
+    bool waited;                                  /* it was said what for */
+    bool pending; /* bg: nothing is mounted yet, and another process keeps trying */
+    char *texts;  /* what the others point into */
 };
 
 /* EXIT_DONE, or EXIT_USAGE after saying what is wrong. `done`: it was only asked for help. */

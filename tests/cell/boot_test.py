@@ -5,6 +5,7 @@ wrong with a line of fstab.
 
 With PACTFS_SOAK=1 all machines lose power 50 times instead of twice.
 """
+import glob
 import json
 import os
 import re
@@ -18,7 +19,7 @@ import threading
 import time
 import unittest
 
-from harness import cell
+from harness import cell, supervisor
 from harness.cell import PACTFS, is_mounted
 
 ROUNDS = 50 if os.environ.get('PACTFS_SOAK') else 2
@@ -120,6 +121,26 @@ class Boot(cell.Case):
             self.assertEqual(len(os.listdir(self.where)), count + 1)
         print('seconds from all nodes to the mount:', ' '.join(f'{one:.1f}' for one in sorted(took)))
         self.assertLess(max(took), SOON_S)
+
+    def test_background(self):
+        """bg: a refusal is reported, a cell that is down is awaited by one process, and pactfs umount gives up."""
+        self.cell_of(1)
+        self.volume('v', replicas=2)
+        self.assertEqual(self.mount('cell/missing', self.where, options=',bg')[0], 32)
+        self.nodes[0].end(signal.SIGTERM)
+        for gives_up in (True, False):
+            code, said = self.mount('cell/v', self.where, options=',bg,timeout=1')
+            self.assertEqual((code, is_mounted(self.where)), (0, False), said)
+            self.assertIn(f'pactfs umount {self.where}', said)
+            self.wait_for('it tries again', lambda: self.agents() and glob.glob(f'{self.nodes[0].home}/mounts/*.control'))
+            self.assertEqual(self.mount('cell/v', self.where, options=',bg')[0], 0)
+            if gives_up:
+                supervisor.expect_exit(int(subprocess.check_output(['pgrep', '-f', f'{self.where} .*timeout=forever'])))
+                subprocess.run([PACTFS, 'umount', self.where], env=self.environment(), check=True, timeout=cell.PATIENCE_S)
+                self.wait_for('it has given up', lambda: subprocess.run(['pgrep', '-f', self.where], stdout=subprocess.DEVNULL).returncode)
+        self.nodes[0].start()
+        self.wait_for('it is mounted', lambda: is_mounted(self.where))
+        self.gone(by_helper=True)
 
     def test_options(self):
         """What fstab may have; and a sentence for what it must not."""

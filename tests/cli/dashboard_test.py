@@ -53,8 +53,16 @@ class Dashboard(unittest.TestCase):
         parts = ('primary', 'away', 'backup')
         text = self.check(self.state(node(1, 'a'), node(2, 'b', answers=False, gone_ms=NOW - 2 * MINUTE), node(3, 'c'), events=events,
                                      volumes=[volume(parts=parts, spares=1), volume('mail', parts=parts)]), 1, 'b does not answer')
-        for words in ('a took over: work."', 'catch up automatically', f'"at_ms": {NOW + 8 * MINUTE}', 'pactfs up', 'pactfs leave', ' b"'):
+        for words in ('a took over: work."', 'catch up automatically', f'"at_ms": {NOW + 8 * MINUTE}', 'pactfs up cell:home', 'pactfs leave', ' b"'):
             self.assertIn(words, text)
+
+    def test_other_machines(self):
+        """Each command for another machine names its home there, which need not be the default one."""
+        state = self.state(node(1, 'a', disks=[{'path': '/my disk', 'state': 'unavailable'}]), node(2, 'b', answers=False),
+                           registry={'reachable': False, 'members': [1, 2]}, volumes=[volume(serves=False, writes=False)])
+        self.assertEqual({step['command'] for matter in state['matters'] for step in matter['steps'] if 'Here' not in step['text']},
+                         {'pactfs up cell:home', 'pactfs down cell:home; pactfs up cell:home --rescue-registry',
+                          "pactfs disk remove --home cell:home '/my disk'"})
 
     def test_waits(self):
         state = self.state(volumes=[volume(parts=('primary', 'away', 'away'), writes=False)])

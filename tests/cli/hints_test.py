@@ -100,6 +100,29 @@ class Hints(volume.Case):
         self.follow(self.said('sync', self.home, code=3), 'up')
         self.said('down', self.home)
 
+    def test_doctor_mounts_where_it_was(self):
+        self.said('up', self.home, '--mount', self.mount)
+        self.said('down', self.home)
+        self.paste(re.search('pactfs up .*', self.run_pactfs('doctor', self.home, env=self.env).stdout)[0])
+        self.assertTrue(os.path.ismount(self.mount))
+        self.said('down', self.home)
+
+    def test_home_of_a_cell(self):
+        """cell:NAME, and no word at all, lead to the joined cell's home; neither creates a volume."""
+        default = os.path.join(self.top, '.local/share/pactfs')
+        self.env['PACTFS_CELLS'] = os.path.join(self.top, 'own cells')
+        made = self.said('init', self.home, '--cell', 'lab', '--listen', f'127.0.0.1:{free_ports()}', '--invite', '2')
+        self.assertEqual(len(set(re.findall(r'pactfs join (\w+) --listen', made))), 2)
+        for words in ('cell:lab', ''):
+            self.assertIn(f'stopped: {self.home}', self.paste(f'pactfs down {words}'))
+            self.assertIn('The node is running', self.paste(f'pactfs up {words}'))
+        self.paste('pactfs disk list --home cell:lab && pactfs invite && pactfs down')
+        self.assertIn('has not joined', self.said('up', 'cell:other', code=1))
+        self.assertFalse(os.path.exists(default))
+        self.said('init', '--cell', 'lab', '--listen', f'127.0.0.1:{free_ports()}', '--no-start')
+        self.assertTrue(os.path.exists(default + '/cell.json'))
+        self.assertIn('several cells', self.said('up', 'cell:lab', code=1))
+
     def kill_mount(self):
         mount, = json.loads(self.said('status', self.home, '--json'))['mounts']
         os.killpg(mount['pid'], signal.SIGKILL)  # with its keeper
@@ -114,7 +137,7 @@ class Hints(volume.Case):
         self.said('mount', 'work', self.mount, '--home', self.home)
         self.assertNotIn('DIED', self.said('status', self.home))
         self.kill_mount()
-        self.assertIn('had died', self.said('umount', self.mount))  # without its home
+        self.assertIn('had died', self.paste('PACTFS_HOME=elsewhere pactfs umount DIR'))  # without its home
         self.assertEqual(volume.mounts_below(self.top), [])
         self.said('mount', 'work', self.mount, '--home', self.home)
         status = self.kill_mount()

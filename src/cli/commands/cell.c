@@ -6,6 +6,7 @@
 
 #define RACK \
     FLAG("--rack", "NAME", "the node's label rack, by which domain = rack spreads replicas")
+#define SERVICE  FLAG("--service", NULL, "run the node under systemd, now and at every boot")
 #define NO_START FLAG("--no-start", NULL, "do not start the node")
 
 const struct verb cell_commands[] = {
@@ -24,8 +25,9 @@ const struct verb cell_commands[] = {
                     FLAG("--etcd", "URL[,URL]...", "keep the registry in this existing etcd"),
                     FLAG("--etcd-tls", "DIR",
                          "a directory with ca.crt, client.crt and client.key for that etcd"),
-                    NO_START),
-     .examples = "pactfs init --listen 10.0.0.1\n"
+                    SERVICE, NO_START,
+                    FLAG("--invite", "N", "also print the commands with which N more nodes join")),
+     .examples = "pactfs init --listen 10.0.0.1 --service --invite 2\n"
                  "pactfs init /srv/cell --listen 10.0.0.1:4700 --name alpha --cell lab",
      .run = command_init},
     {.name = "invite",
@@ -60,7 +62,7 @@ const struct verb cell_commands[] = {
              "with the same code and home.",
      .flags = FLAGS(
          FLAG("--listen", "ADDR[:PORT]", "where other machines reach this one; a node needs it"),
-         FLAG("--name", "NAME", "the name of this machine"), RACK, NO_START),
+         FLAG("--name", "NAME", "the name of this machine"), RACK, SERVICE, NO_START),
      .examples = "pactfs join PF04G... --listen 10.0.0.2\n"
                  "pactfs join PF04G... ~/client",
      .run = command_join},

@@ -25,10 +25,14 @@ const struct verb mount_commands[] = {
          FLAG("--committed", NULL, "read-only, without tentative changes (replicate = bayou)"),
          FLAG("--cache", "SIZE", "the disk cache for access = whole-file (at first: 10G)"),
          FLAG("--syncfs", NULL, "make sync(1) flush it; needs root, Linux 6.18 and a loop device"),
+         FLAG("--fstab", NULL, "also mount it at every boot, by a line in /etc/fstab"),
+         FLAG("--create", NULL,
+              "first create the volume with the default contract, if it is missing"),
          FLAG("--all", NULL, "all with mount = auto or boot, at DIR/CELL/NAME (default: /pactfs)"),
          ALLOW_OTHER, MOUNT_FLAGS),
      .examples = "pactfs mount work ~/work\n"
                  "pactfs mount lab/work ~/then --at '2h ago'\n"
+                 "pactfs mount work /srv/work --fstab\n"
                  "pactfs mount --all",
      .as = "mount $*"},
     {.name = "umount unmount",

@@ -16,6 +16,8 @@ const struct verb process_commands[] = {
      .text = "It runs in the background. If HOME does not belong to a cell, it holds one local "
              "volume, which is created if necessary.",
      .details = "The command returns when the process is usable, and succeeds if it already runs. "
+                "If the home's systemd unit is enabled, root starts it through that unit. Without "
+                "HOME and --mount, a machine that has joined one cell starts its node. "
                 "A failed start removes what it created. The mount point is created if its parent "
                 "exists. With --rebuild-index, a node first asks the other replicas for a damaged "
                 "record, and keeps a sound index that has snapshots. --rescue-registry is for any "
@@ -37,7 +39,9 @@ const struct verb process_commands[] = {
      .summary = "stop this machine's node, or unmount and stop a local volume",
      .text = "If programs use the mount, it lists them and stops nothing. It succeeds if nothing "
              "runs. It warns if a volume or the registry needs this node.",
-     .details = "It writes a checkpoint, and ends within a minute. A signal acts like --force.",
+     .details = "It writes a checkpoint, and ends within a minute. A signal acts like --force. "
+                "If the home's systemd unit is enabled, root stops that too; it starts again at "
+                "the next boot.",
      .flags = FLAGS(
          FLAG("--force", NULL, "stop anyway; the programs' writes are kept, and later calls fail"),
          FLAG("--if-safe", NULL, "refuse if a volume or the registry would stop with this node"),

@@ -408,16 +408,28 @@ static void launch(struct etcd_child *child)
     tell(child, true, "etcd was started.");
 }
 
+/* "": unknown. */
+static void own_folder(char out[PATH_MOST])
+{
+    ssize_t length = readlink("/proc/self/exe", out, PATH_MOST - 1);
+    char *slash = length > 0 ? memrchr(out, '/', (size_t)length) : NULL;
+    *(slash ? slash : out) = 0;
+}
+
+/* The administrator's own etcd comes first, because etcd cannot go back to an older version. The
+ * bundle's, beside this program, comes before the distribution's. */
 static bool find_program(const char *name, char out[PATH_MOST])
 {
-    static const char *const places[] = {"/usr/local/bin", "/usr/bin", "/bin"};
+    char beside[PATH_MOST];
+    const char *const places[] = {"/usr/local/bin", beside, "/usr/bin", "/bin"};
+    own_folder(beside);
     if (strchr(name, '/')) {
         snprintf(out, PATH_MOST, "%s", name);
         return access(out, X_OK) == 0;
     }
     for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
-        snprintf(out, PATH_MOST, "%s/%s", places[i], name);
-        if (access(out, X_OK) == 0)
+        if (places[i][0] && snprintf(out, PATH_MOST, "%s/%s", places[i], name) < (int)PATH_MOST &&
+            access(out, X_OK) == 0)
             return true;
     }
     return false;

@@ -105,11 +105,29 @@ static size_t on_header(char *data, size_t size, size_t count, void *ctx)
     return size * count;
 }
 
+/* libcurl knows the file of the distribution that built it, and the bundle runs on others. */
+static void find_authorities(CURL *easy)
+{
+    static const char *const files[] = {"/etc/pki/tls/certs/ca-bundle.crt",
+                                        "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"};
+    char *usual = NULL;
+    curl_easy_getinfo(easy, CURLINFO_CAINFO, &usual);
+    if (!usual || access(usual, R_OK) == 0)
+        return;
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++)
+        if (access(files[i], R_OK) == 0) {
+            curl_easy_setopt(easy, CURLOPT_CAINFO, files[i]);
+            return;
+        }
+}
+
 static void set_tls(const struct http *http, CURL *easy)
 {
     curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
-    if (!http->tls)
+    if (!http->tls) {
+        find_authorities(easy);
         return;
+    }
     curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
     curl_easy_setopt(easy, CURLOPT_CAINFO, http->ca);
     curl_easy_setopt(easy, CURLOPT_SSLCERT, http->certificate);
