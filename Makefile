@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test test-all test-rest coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image sim determinism bench failover fuzz soak clean install uninstall deb format lint sanitize deps help
+.PHONY: all run stop demo test test-all test-rest coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image sim determinism bench failover fuzz soak clean install uninstall deb bundle test-bundle format lint sanitize deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -125,6 +125,16 @@ uninstall: ## take away what make install has put there
 deb: ## packages for Debian, in deb/
 	@scripts/deps build deb
 	@scripts/deb
+
+bundle: ## a tar file, a .deb and an .rpm with all libraries and etcd, in build/bundle
+	@scripts/deps build bundle
+	@scripts/build $(BUILD) product
+	@scripts/bundle $(BUILD)
+
+test-bundle: bundle ## the bundle on Debian 11, 12 and 13, and under systemd; needs root; BUNDLE=NAME runs one test
+	@scripts/deps build test deb machines guest
+	@scripts/build $(BUILD) tests/posix/posix tests/posix/fsx
+	@for test in tests/bundle/$(or $(BUNDLE),*)_test.py; do PACTFS_BUILD=$(CURDIR)/$(BUILD) "$$test" || exit; done
 
 image: all ## an OCI image, in build/pactfs-image.tar
 	@scripts/deps image
