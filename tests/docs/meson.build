@@ -2,3 +2,5 @@
 test('docs_links', python, suite: ['lint', 'quick'], args: [files('links_test.py'), meson.project_source_root()])
 test('docs_tutorial', python, suite: ['cell', 'quick'], args: [files('tutorial_test.py'), meson.project_source_root()],
   depends: pactfs, env: {'PACTFS': pactfs.full_path()}, timeout: 300)
+test('docs_growing', python, suite: 'cell', args: [files('growing_test.py'), meson.project_source_root()],
+  depends: pactfs, env: {'PACTFS': pactfs.full_path()}, timeout: 300)
