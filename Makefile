@@ -131,7 +131,7 @@ bundle: ## a tar file, a .deb and an .rpm with all libraries and etcd, in build/
 	@scripts/build $(BUILD) product
 	@scripts/bundle $(BUILD)
 
-test-bundle: bundle ## the bundle on Debian 11, 12 and 13, and under systemd; needs root; BUNDLE=NAME runs one test
+test-bundle: bundle ## the bundle on Debian 11, 12 and 13, under systemd, and on Linux 5.10; needs root; BUNDLE=NAME runs one test
 	@scripts/deps build test deb machines guest
 	@scripts/build $(BUILD) tests/posix/posix tests/posix/fsx
 	@for test in tests/bundle/$(or $(BUNDLE),*)_test.py; do PACTFS_BUILD=$(CURDIR)/$(BUILD) "$$test" || exit; done
