@@ -72,7 +72,8 @@ void answer(struct byzantine *b, const struct saying *saying)
 
 static bool knows_pass(const struct byzantine *b, const struct pass *pass)
 {
-    for (uint32_t i = 0; i < PASSES; i++)
+    static const struct pass unused;
+    for (uint32_t i = 0; i < PASSES && memcmp(&unused, pass, sizeof *pass) != 0; i++)
         if (memcmp(&b->passes[i], pass, sizeof *pass) == 0)
             return true;
     return false;
