@@ -143,7 +143,7 @@ struct scene *scene_new(uint32_t self, uint64_t seed)
         s->nets[i]->ops->listen(s->nets[i], hear, &ears[i]);
     }
     begin_life(s);
-    sim_advance(s->sim, READ_LEASE_NS); /* LS2 */
+    sim_advance(s->sim, READ_LEASE_NS); /* QG2 */
     s->count = 0;
     s->height = 1;
     s->began_us = s->env->ops->wall_ns(s->env) / 1000;

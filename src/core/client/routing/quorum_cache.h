@@ -8,7 +8,7 @@
  *        moment before its request was first sent.
  *   QC2  While a change of this client is under way, nothing is used and no lease is requested.
  *        The result of a read that was under way when a change began is not kept.
- *   QC3  When a change ends, its returned inodes (RL2) are dropped with their names. If it failed,
+ *   QC3  When a change ends, its returned inodes (QL2) are dropped with their names. If it failed,
  *        or its result will never be known, everything is dropped.
  *   QC4  A read asks for a lease only with a serial above those of all earlier changes. A change
  *        that was given up, also by an earlier process, therefore cannot pass that lease.

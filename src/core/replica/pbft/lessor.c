@@ -55,7 +55,7 @@ bool lessor_grant(struct lessor *lessor, const struct message *request,
            (!result->attr.ino || grant(lessor, result->attr.ino, request, now_ns));
 }
 
-/* RL2 */
+/* QL2 */
 static bool is_returned(const struct read_lease *lease, const struct message *request,
                         const struct fs_result *result)
 {
@@ -85,7 +85,7 @@ bool lessor_may_write(struct lessor *lessor, const struct write_set *writes,
         if (!is_read || lease->ino != key.ino || lease->until_ns <= now_ns ||
             is_returned(lease, request, result))
             continue;
-        INVARIANT(lease->until_ns <= lessor->all_end_ns); /* LS3 relies on it */
+        INVARIANT(lease->until_ns <= lessor->all_end_ns); /* QG3 relies on it */
         lessor->grants_from_ns = now_ns + LESSOR_REST_NS;
         return false;
     }

@@ -4,10 +4,10 @@
  * and are never recalled: a change waits for their end, and so does the rest of its batch.
  *
  * Invariants
- *   LS1  No change of an inode is executed while a lease on it lasts, except by RL2.
- *   LS2  A replica that restarts executes no change for one term, since it has forgotten its leases.
- *   LS3  A state transfer skips changes, so no client is answered until the leases have ended.
- *   LS4  After a change has waited, no lease is granted for LESSOR_REST_NS. Leases therefore take
+ *   QG1  No change of an inode is executed while a lease on it lasts, except by QL2.
+ *   QG2  A replica that restarts executes no change for one term: it has forgotten its leases.
+ *   QG3  A state transfer skips changes, so no client is answered until the leases have ended.
+ *   QG4  After a change has waited, no lease is granted for LESSOR_REST_NS. Leases therefore take
  *        at most a 26th of the volume's time, whatever clients do.
  *
  * Times are those of the monotonic clock. A zeroed lessor has granted nothing.
@@ -29,7 +29,7 @@ struct lessor {
         uint64_t serial;     /* of the holder's latest read */
     } leases[LESSOR_INODES]; /* by inode number */
     uint64_t all_end_ns;     /* also those of the previous process */
-    uint64_t executes_from_ns, answers_from_ns, grants_from_ns; /* LS2, LS3, LS4 */
+    uint64_t executes_from_ns, answers_from_ns, grants_from_ns; /* QG2, QG3, QG4 */
 };
 
 void lessor_restarted(struct lessor *lessor, uint64_t now_ns);

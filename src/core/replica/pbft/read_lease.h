@@ -7,9 +7,9 @@
  * later answer needs 2f + 1 replicas too, and so a correct one that has promised.
  *
  * Invariants
- *   RL1  The term is a constant of the protocol. The contract comes from the registry, which could
+ *   QL1  The term is a constant of the protocol. The contract comes from the registry, which could
  *        tell the client a longer one than the replicas.
- *   RL2  A lease does not delay a change that its holder wrote after the read, on the inodes of
+ *   QL2  A lease does not delay a change that its holder wrote after the read, on the inodes of
  *        read_lease_returned. The holder stops using these by itself.
  *
  * The two sides are lessor.h and client/routing/quorum_cache.h.
@@ -31,7 +31,7 @@ static inline bool read_lease_covers(const struct fs_op *op)
 
 #define READ_LEASE_RETURNED 4u
 
-/* RL2. The client does not see the result of a step that is not the last. 0 is no inode. */
+/* QL2. The client does not see the result of a step that is not the last. 0 is no inode. */
 static inline void read_lease_returned(const struct fs_op *op, const struct fs_result *result,
                                        uint64_t inos[READ_LEASE_RETURNED])
 {
