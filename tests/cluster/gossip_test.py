@@ -121,6 +121,7 @@ class Gossip(unittest.TestCase):
             write(f'{where}/both', text)
             with open(f'{where}/log', 'a', encoding='utf-8') as file:
                 file.write(text)
+        os.mkdir(f'{away}/.snapshots/trip')
         self.assertEqual([row['name'] for row in self.shown(first)['replicas'] if row.get('needs_transfer')], [third.name])
         self.assertIn('STATE TRANSFER', self.shown(first)['health_text'])
 
@@ -133,6 +134,11 @@ class Gossip(unittest.TestCase):
                          {'both': 'at home\n', copy: 'on the way\n', 'removed': 'still needed\n', 'after': 'back\n',
                           'log': 'as it was\nat home\non the way\n'})
         self.assertEqual(sorted(one['path'] for one in first.json('conflicts', 'work')['conflicts']), ['/' + copy, '/removed'])
+        kept, = third.json('quarantine', 'list', '--home', third.home)['entries']
+        where = os.path.dirname(third.home) + '/kept'
+        third.run('quarantine', 'mount', kept['id'], where, '--home', third.home)
+        self.addCleanup(third.run, 'umount', where)
+        self.assertEqual(read(f'{where}/.snapshots/trip/both'), 'on the way\n')
 
     def state(self, path):
         return os.getxattr(path, 'system.pactfs.state').decode()

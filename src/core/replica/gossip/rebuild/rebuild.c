@@ -9,6 +9,7 @@
 #include "core/replica/gossip/omitted.h"
 #include "core/replica/gossip/optimistic/orderer.h"
 #include "core/replica/gossip/rebuild/salvage.h"
+#include "core/replica/lineage.h"
 #include "core/store/replicate.h"
 
 #define HOLD_MAX    5u /* times `failover`: so long the clients of a frozen replica wait for it */
@@ -205,6 +206,13 @@ static void salvage(struct lazy *l)
     }
     if (!run_salvage(l, &err))
         return;
+    if (err == OK && salvage_is_partial(r->salvage) && l->group.guard) {
+        tell(&l->group,
+             "node %u cannot take all snapshots, attributes and renames of this replica: a copy of "
+             "it goes into quarantine",
+             r->peer);
+        l->group.guard->lineage->diverged = true;
+    }
     salvage_free(r->salvage);
     r->salvage = NULL;
     r->stage = REBUILD_LINGERS;

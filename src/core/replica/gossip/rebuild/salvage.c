@@ -60,6 +60,7 @@ struct effects {
     struct old_name *moved, *parked;
     uint64_t parked_dir, copy;
     struct name parked_name, conflict;
+    bool overruled; /* SV7 */
 };
 
 struct salvage {
@@ -79,6 +80,7 @@ struct salvage {
     uint32_t next_old;     /* STAGE_REMOVE: index of an old name */
     uint32_t next_outcome; /* STAGE_UNMARK */
     bool removed;          /* something, in this pass over them */
+    bool overruled;        /* by any step */
     struct hash_table outcomes;
     struct effects effects;
 };
@@ -189,8 +191,11 @@ static void merge_xattr(struct salvage *v, const struct item *item, struct bytes
     struct value mine = get_xattr(v, SIDE_MINE, item->mine.ino, name);
     struct value theirs = get_xattr(v, SIDE_THEIRS, item->theirs.ino, name);
     struct value base = item->base.ino ? get_xattr(v, SIDE_BASE, item->base.ino, name) : theirs;
-    if (base.err == ERR_BUSY)
+    bool unknown = base.err == ERR_BUSY;
+    if (unknown)
         base = item->base.ctime == item->theirs.ctime ? theirs : mine;
+    v->effects.overruled |= (unknown || !is_same_value(mine, base)) &&
+                            !is_same_value(theirs, base) && !is_same_value(mine, theirs);
     if (is_same_value(mine, base) || !is_same_value(theirs, base))
         return;
     script_try(v->script, SIDE_THEIRS,
@@ -215,6 +220,11 @@ static void merge_xattrs_of(struct salvage *v, const struct item *item, enum sid
     }
 }
 
+static bool all_differ(uint32_t mine, uint32_t base, uint32_t theirs)
+{
+    return mine != base && theirs != base && mine != theirs;
+}
+
 /* Without a base the peer's file is a new copy, which gets all attributes. */
 static void merge_attributes(struct salvage *v, const struct item *item)
 {
@@ -222,6 +232,9 @@ static void merge_attributes(struct salvage *v, const struct item *item)
     const struct fs_attr *base = item->base.ino ? &item->base : theirs;
     struct fs_op op = {.code = FS_SETATTR, .ino = theirs->ino, .attr = *mine};
     op.attr.mode &= FS_PERM;
+    v->effects.overruled |= all_differ(mine->uid, base->uid, theirs->uid) ||
+                            all_differ(mine->gid, base->gid, theirs->gid) ||
+                            all_differ(mine->mode, base->mode, theirs->mode);
     if (mine->uid != base->uid && theirs->uid == base->uid)
         op.set |= FS_SET_UID;
     if (mine->gid != base->gid && theirs->gid == base->gid)
@@ -523,14 +536,24 @@ static void copy_file(struct salvage *v, const struct item *item)
                           : put_file(v, &spot, &item->mine, outcome_of(v, item->mine.ino).copy);
 }
 
+/* Both sides have made the same move, or an interrupted salvage has. */
+static bool has_name_there(struct salvage *v, const struct item *item)
+{
+    const struct frame *top = &v->frames[v->depth - 1];
+    return look_up(v, top->theirs ? top->theirs : top->attr.ino, item->name).ino == item->mine.ino;
+}
+
 /* The peer's inode gets the name that it got here. A move that the peer made holds. */
 static void move_or_link(struct salvage *v, const struct item *item)
 {
     struct old_name *old = base_old_names(v->base, item->mine.ino);
     while (old && old->done)
         old = old->next;
-    if (old ? look_up(v, old->dir, old->name).ino != item->mine.ino
-            : type_of(&item->mine) == FS_DIR || item->mine.nlink < 2)
+    if (old && look_up(v, old->dir, old->name).ino != item->mine.ino) {
+        v->effects.overruled |= !has_name_there(v, item);
+        return;
+    }
+    if (!old && (type_of(&item->mine) == FS_DIR || item->mine.nlink < 2))
         return;
     const struct spot spot = find_spot(v, their_directory(v), item, true);
     if (spot.found)
@@ -539,6 +562,8 @@ static void move_or_link(struct salvage *v, const struct item *item)
         put_file(v, &spot, &item->mine, item->mine.ino);
     else if (rename_to(v, old->dir, old->name, &spot) == OK)
         v->effects.moved = old;
+    else
+        v->effects.overruled = true;
 }
 
 /* Appended bytes are kept together with whatever the peer has written. */
@@ -732,6 +757,7 @@ static void take_effects(struct salvage *v, const struct item *item)
         INVARIANT(item != NULL); /* a removal copies nothing */
         outcome_add(v, item->mine.ino)->copy = effects->copy;
     }
+    v->overruled |= effects->overruled;
     if (effects->moved)
         effects->moved->done = true;
     if (effects->parked)
@@ -926,6 +952,7 @@ static void load(struct salvage *v)
     merge_in_place(v, &root);
     if (!script_ok(v->script))
         return;
+    v->overruled |= v->effects.overruled;
     push(v, &(struct frame){.attr = root.mine, .theirs = FS_ROOT_INO, .all_new = !v->base});
     v->stage = STAGE_WALK;
 }
@@ -986,6 +1013,26 @@ void salvage_free(struct salvage *salvage)
     arena_free(&salvage->scratch);
     free(salvage->frames);
     free(salvage);
+}
+
+static bool note_found(void *ctx, const struct object_key *key,
+                       const struct object_version *version)
+{
+    (void)key;
+    (void)version;
+    *(bool *)ctx = true;
+    return false;
+}
+
+/* A snapshot's number is its time, and the peer has every update up to the shared floor. */
+bool salvage_is_partial(const struct salvage *salvage)
+{
+    bool has_snapshot = false;
+    INVARIANT(salvage->stage == STAGE_END);
+    enum err err =
+        store_scan(salvage->l->store, OBJECT_ORPHAN, OBJECT_SNAPSHOTS, salvage->shared.floor + 1,
+                   UINT64_MAX, STAMP_MAX, note_found, &has_snapshot);
+    return salvage->overruled || has_snapshot || err != OK;
 }
 
 struct script *salvage_script(const struct salvage *salvage)

@@ -18,6 +18,8 @@
  *        as they are, and all of this replica's become conflict copies.
  *   SV6  A program that has written a file here and holds it open goes on with the copy, or gets
  *        STALE. It never writes the other side's version.
+ *   SV7  The other replica cannot take this one's snapshots, nor an attribute or a move where it
+ *        has changed the same. Such a salvage is partial, and this store must be preserved.
  *
  * SV4 to SV6 need WIRE_FEATURE_OMISSION on all replicas, and so does SV2 for a file that is changed
  * there during the salvage.
@@ -40,6 +42,8 @@ struct salvage_options {
 /* Begins at once; never NULL. The journal is settled, and the tree stays as it is until the end. */
 struct salvage *salvage_new(const struct salvage_options *options);
 void salvage_free(struct salvage *salvage);
+/* SV7, of one that has succeeded. */
+bool salvage_is_partial(const struct salvage *salvage);
 struct script *salvage_script(const struct salvage *salvage);
 
 #endif
