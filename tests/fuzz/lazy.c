@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/fs/snapshots.h"
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/omitted.h"
 #include "core/replica/gossip/optimistic/bundle.h"
