@@ -5,6 +5,8 @@
  */
 #include "scene.h"
 
+#include "core/replica/pbft/liar.h"
+
 #define SUSPECT (500 * MS)
 #define LEADER  0u
 #define FAR     (UINT64_C(1) << 30) /* bytes that never all arrive */
@@ -94,10 +96,22 @@ static void large_proposal_in_transit_is_not_repeated(void **state)
     scene_free(s);
 }
 
+/* Every replica of a demo sends through one. */
+static void a_liar_reports_the_flow(void **state)
+{
+    struct scene *s = asked_to_write(1, 10);
+    (void)state;
+    struct net *liar = liar_new(&(struct liar_options){.env = s->env, .net = s->net});
+    assert_int_equal(net_flow_of(liar, LEADER + 1).sent, FAR);
+    liar_free(liar);
+    scene_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(leader_stays_while_its_data_arrives),
+        cmocka_unit_test(a_liar_reports_the_flow),
         cmocka_unit_test(data_of_others_excuses_no_leader),
         cmocka_unit_test(endless_data_excuses_no_leader),
         cmocka_unit_test(large_proposal_in_transit_is_not_repeated),

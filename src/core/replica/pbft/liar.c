@@ -223,7 +223,13 @@ static void listen(struct net *net, void (*deliver)(void *ctx, uint32_t from, st
     l->options.net->ops->listen(l->options.net, deliver, ctx);
 }
 
-static const struct net_ops ops = {.send = send, .listen = listen};
+/* Without it, a replica of a demo would repeat what is still in transit: progress.c. */
+static struct net_flow flow(struct net *net, uint32_t peer)
+{
+    return net_flow_of(of(net)->options.net, peer);
+}
+
+static const struct net_ops ops = {.send = send, .listen = listen, .flow = flow};
 
 struct net *liar_new(const struct liar_options *options)
 {
