@@ -215,7 +215,9 @@ static bool check_destination(struct rollback *r, const struct level *level, con
         return true;
     const struct level inner = {.destination = now.fd, .bytes = level->bytes};
     *level->bytes += bytes_of(&now.st);
-    bool good = !S_ISDIR(now.st.st_mode) || each_name(r, now.fd, &inner, check_destination);
+    bool good = S_ISDIR(now.st.st_mode)
+                    ? each_name(r, now.fd, &inner, check_destination)
+                    : !S_ISREG(now.st.st_mode) || inode_check_unlocked(&now); /* RB5 */
     inode_release(&now);
     return good;
 }
@@ -299,6 +301,12 @@ static bool may_overwrite(const struct stat *then, const struct stat *now)
            now->st_mode == then->st_mode;
 }
 
+/* A file that cannot be written is replaced later. */
+static bool shorten(const struct held_inode *file, off_t size)
+{
+    return inode_check_unlocked(file) && (truncate(file->path, size) == 0 || errno != EIO);
+}
+
 static bool prune(struct rollback *r, const struct level *level, const char *name);
 
 static bool prune_directory(struct rollback *r, const struct held_inode *then,
@@ -324,8 +332,8 @@ static bool prune(struct rollback *r, const struct level *level, const char *nam
         else if (S_ISDIR(now.st.st_mode))
             good = prune_directory(r, &then, &now);
         else if (S_ISREG(now.st.st_mode) && now.st.st_size > then.st.st_size &&
-                 may_overwrite(&then.st, &now.st) && truncate(now.path, then.st.st_size) != 0)
-            good = errno != EIO; /* a file that cannot be written is replaced later */
+                 may_overwrite(&then.st, &now.st))
+            good = shorten(&now, then.st.st_size);
     }
     inode_release(&then);
     inode_release(&now);
@@ -399,8 +407,7 @@ static bool update(struct rollback *r, const struct held_inode *then, struct hel
         return false;
     if (regular && !inode_same_contents(r, then, now)) {
         errno = EPERM;
-        int fd = writable ? open(now->path, O_RDWR | O_CLOEXEC) : -1;
-        if (fd < 0 || !inode_copy_contents(r, then, fd))
+        if (!writable || !inode_overwrite(r, then, now))
             return false;
     }
     return inode_copy_metadata(r, then, now);

@@ -13,6 +13,8 @@
  *        needs no quota for both states. With `shares`, a large file that differs gets the
  *        source's chunks instead.
  *   RB4  A run that was interrupted is completed by another one with the same arguments.
+ *   RB5  The check fails if another program has locked a file of the destination. A file is locked
+ *        while it is overwritten.
  */
 #ifndef PACTFS_BACKUP_ROLLBACK_H
 #define PACTFS_BACKUP_ROLLBACK_H
@@ -34,7 +36,7 @@ struct rollback {
     const volatile sig_atomic_t *stop; /* not 0: the work ends with EINTR */
     bool shares; /* the source is in the destination's mount, whose copies share chunks */
     /* out */
-    int error;                /* errno of the failure; EXDEV: something is mounted there */
+    int error;                /* errno; EXDEV: something is mounted there; EWOULDBLOCK: RB5 */
     struct text failed;       /* where it failed, below the destination: "" or "/a/b" */
     uint64_t lacking;         /* rollback_check with EDQUOT: the bytes that do not fit */
     uint64_t not_chowned;     /* inodes whose owner the caller could not set */
@@ -52,8 +54,8 @@ struct rollback {
 
 /* All return false on failure, with `error` and `failed` set. */
 
-/* Changes nothing. Checks that the source is readable, that nothing is mounted in the destination,
- * and that the result fits. */
+/* Changes nothing. Checks that the source is readable, that nothing is mounted or locked in the
+ * destination, and that the result fits. */
 bool rollback_check(struct rollback *r, struct entry_at source, struct entry_at destination);
 /* Creates the destination, or changes it in place. Returns after the changes are durable. */
 bool rollback_run(struct rollback *r, struct entry_at source, struct entry_at destination);

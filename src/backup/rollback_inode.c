@@ -9,6 +9,7 @@
 #include <linux/limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -260,4 +261,57 @@ bool inode_copy_metadata(struct rollback *r, const struct held_inode *source,
     /* Members of a group restore files in a shared directory, whose time only its owner sets. */
     return utimensat(AT_FDCWD, inode->path, times, 0) == 0 ||
            (errno == EPERM && S_ISDIR(now->st_mode));
+}
+
+/* --- locks --- */
+
+/* Of a lock call's result. Where a mount has no locks, no other program holds one. */
+static bool granted(int result)
+{
+    if (result != 0 && errno == EACCES)
+        errno = EWOULDBLOCK;
+    return result == 0 || errno == ENOSYS || errno == EOPNOTSUPP;
+}
+
+/* Closing alone would free the locks only a little later. Keeps errno. */
+static void unlock_and_close(int fd, bool has_range)
+{
+    int number = errno;
+    if (has_range)
+        fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK});
+    flock(fd, LOCK_UN);
+    close(fd);
+    errno = number;
+}
+
+bool inode_check_unlocked(const struct held_inode *file)
+{
+    struct flock range = {.l_type = F_WRLCK};
+    int fd = open(file->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        fd = open(file->path, O_WRONLY | O_CLOEXEC);
+    if (fd < 0) /* it is not overwritten either, but gets a new inode */
+        return true;
+    int result = fcntl(fd, F_OFD_GETLK, &range);
+    if (result == 0 && range.l_type != F_UNLCK) {
+        result = -1;
+        errno = EWOULDBLOCK;
+    }
+    bool unlocked = granted(result) && granted(flock(fd, LOCK_EX | LOCK_NB));
+    unlock_and_close(fd, false);
+    return unlocked;
+}
+
+bool inode_overwrite(struct rollback *r, const struct held_inode *source,
+                     const struct held_inode *file)
+{
+    int fd = open(file->path, O_RDWR | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool locked = granted(fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK})) &&
+                  granted(flock(fd, LOCK_EX | LOCK_NB));
+    int copy = locked ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+    bool good = copy >= 0 && inode_copy_contents(r, source, copy);
+    unlock_and_close(fd, true);
+    return good;
 }

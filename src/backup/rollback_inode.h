@@ -24,6 +24,13 @@ struct held_inode {
 bool inode_hold(int fd, struct held_inode *out);
 void inode_release(struct held_inode *inode); /* keeps errno */
 
+/* These two fail with EWOULDBLOCK if another program has a lock of fcntl(2) or flock(2) on the
+ * regular file. A file that the caller cannot open passes the check. */
+bool inode_check_unlocked(const struct held_inode *file);
+/* As inode_copy_contents, and holds both kinds of lock meanwhile. */
+bool inode_overwrite(struct rollback *r, const struct held_inode *source,
+                     const struct held_inode *file);
+
 /* False also when one of them cannot be read. */
 bool inode_same_contents(struct rollback *r, const struct held_inode *source,
                          const struct held_inode *file);

@@ -153,6 +153,10 @@ static int say_failure(const struct restoring *r, const char *outcome)
         return complain("a file system is mounted on %s%s, and no snapshot has its files; unmount "
                         "it first. %s",
                         r->path, below, outcome);
+    if (rollback->error == EWOULDBLOCK)
+        return complain("%s%s is locked by a program on this or another machine. Stop that program "
+                        "first, or restore a copy without --overwrite. %s",
+                        r->path, below, outcome);
     if (rollback->lacking)
         return complain("%s needs %s more than the quota or the volume has free. %s", r->path,
                         print_bytes(rollback->lacking, size, sizeof size), outcome);

@@ -3,6 +3,7 @@
 """Snapshots of a volume of three nodes: taken, found below every directory, mounted, brought back; while its primary dies."""
 import contextlib
 import errno
+import fcntl
 import json
 import os
 import shutil
@@ -107,6 +108,24 @@ class Snapshots(Mounting):
         self.pactfs('snapshot', 'delete', 'v', 'a')
 
         self.wait_for('the space', lambda: all(taken(os.path.join(node.home, 'volumes')) < LARGE * 3 / 4 for node in self.nodes))
+
+    def test_locked_files_are_not_overwritten(self):
+        self.volume('v')
+        here, there = (self.mount(node).where for node in self.nodes[:2])
+        os.mkdir(f'{here}/d')
+        write(f'{here}/d/image', b'old')
+        self.pactfs('snapshot', 'v', 'then')
+        with open(f'{there}/d/image', 'r+b', buffering=0) as image:
+            image.write(b'newer')
+            for lock in (lambda how: fcntl.lockf(image, how, 1, 100), lambda how: fcntl.flock(image, how)):  # the first as QEMU
+                lock(fcntl.LOCK_SH)
+                for path in (f'{here}/d/image', f'{here}/d'):
+                    self.pactfs('restore', path, '--at', 'then', '--overwrite', code=1, says=['d/image is locked', 'Nothing was changed'])
+                self.assertEqual(os.pread(image.fileno(), 9, 0), b'newer')
+                lock(fcntl.LOCK_UN)
+            self.pactfs('restore', f'{here}/d', '--at', 'then', '--overwrite')
+            fcntl.flock(image, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            self.assertEqual(os.pread(image.fileno(), 9, 0), b'old')
 
     def bring_back(self, now, state):
         top, other = os.path.join(now, 'd'), os.path.join(now, 'd.vor_dem_Umbau')
