@@ -3,6 +3,7 @@
 """A volume of preset bft keeps its size, and can be backed up. Its owner can replace a lost replica, and revoke a lost key."""
 import errno
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -151,6 +152,14 @@ class Bft(cell.Mounting):
         self.wait_for('the mounts follow', lambda: self.usable(copied) and not self.usable(added))
         self.assertRaises(PermissionError, os.listdir, added)
         self.assertNotIn(keys[1], self.pactfs('key', 'list', 'v', at=1, says=[keys[2]]))
+
+        d.start()
+        create = 'volume', 'create', '--contract', 'bft'
+        said = self.pactfs(*create, 'x', at=2, code=1, says=['has been revoked'])
+        os.rename(f'{c.home}/tls/owner.key', f'{c.home}/tls/' + re.search(r'owner-\w+\.key', said)[0])
+        self.wait_for('d is back', lambda: all(self.alive(node) == 4 for node in self.nodes))
+        self.pactfs(*create, 'x', at=2)
+        self.pactfs(*create, 'y')
 
 
 if __name__ == '__main__':

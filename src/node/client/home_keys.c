@@ -4,6 +4,7 @@
  */
 #include "node/client/home_keys.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,9 +51,42 @@ static const char *path_of(const char *home, const char *name, char path[PATH_BY
     return path;
 }
 
+/* By any charter that this home has verified and stored (trust.h). */
+static bool is_revoked(const char *home, const uint8_t key[SIGN_KEY])
+{
+    char path[HOME_PATH_MAX + 300];
+    bool revoked = false;
+    snprintf(path, sizeof path, "%s/charters", home);
+    DIR *folder = opendir(path);
+    if (!folder)
+        return false;
+    for (const struct dirent *entry; !revoked && (entry = readdir(folder));) {
+        struct charter charter;
+        size_t len = 0;
+        snprintf(path, sizeof path, "%s/charters/%s", home, entry->d_name);
+        char *bytes = entry->d_name[0] == '.' ? NULL : whole_file_read(path, &len);
+        revoked = bytes && charter_decode((struct bytes){(uint8_t *)bytes, len}, &charter) == OK &&
+                  charter_was_owner(&charter, key);
+        free(bytes);
+    }
+    closedir(folder);
+    return revoked;
+}
+
 enum err home_key_default_owner(const char *home, struct signer **out, struct store_error *error)
 {
-    return open_key(home, OWNER_KEY, true, out, error);
+    char name[NAME_BYTES];
+    enum err err = open_key(home, OWNER_KEY, true, out, error);
+    if (err != OK || !is_revoked(home, (*out)->key))
+        return err;
+    name_of((*out)->key, name);
+    signer_free(*out);
+    *out = NULL;
+    return err_say(error, ERR_PERM,
+                   "This machine's owner.key has been revoked, so it cannot own a new volume. "
+                   "Create the volume on the owner's machine. Or, to get a new key here, rename "
+                   "%.200s/tls/owner.key to %s.key and repeat the command.",
+                   home, name);
 }
 
 enum err home_key_machine(const char *home, struct signer **out, struct store_error *error)

@@ -14,7 +14,8 @@
 #include "core/replica/pbft/charter.h"
 #include "node/client/trust.h"
 
-/* These two create the key if it is missing. */
+/* These two create the key if it is missing. PERM: the home has seen a charter that revokes
+ * owner.key. */
 enum err home_key_default_owner(const char *home, struct signer **out, struct store_error *error);
 enum err home_key_machine(const char *home, struct signer **out, struct store_error *error);
 
