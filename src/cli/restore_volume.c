@@ -67,9 +67,18 @@ static int check_mount_point(const char *dir)
                             dir);
 }
 
-static int check_create(const struct arguments *arguments, const json_t *settings, const char *dir)
+/* NULL: none, or an interrupted run of this restore has created and mounted it. */
+static const char *volume_to_create(const struct arguments *arguments, struct restore *r)
 {
     const char *name = option_value(arguments, "--create");
+    struct place place;
+    bool resumes = name && backup_place_mounted(r->dir, &place) && place.of_cell &&
+                   strcmp(place.volume, name) == 0 && restore_is_into_empty(r);
+    return resumes ? NULL : name;
+}
+
+static int check_create(const char *name, const json_t *settings, const char *dir)
+{
     if (name && !record_name_sound(name))
         return complain("'%s' is not a valid volume name", name);
     if (name && !json_get_string(settings, "contract"))
@@ -93,13 +102,13 @@ static int create(const struct arguments *arguments, const char *name, const cha
     return code;
 }
 
-int restore_volume_create(const struct arguments *arguments, const struct restore *r)
+int restore_volume_create(const struct arguments *arguments, struct restore *r)
 {
-    const char *name = option_value(arguments, "--create");
+    const char *name = volume_to_create(arguments, r);
     if (!name)
         return EXIT_DONE;
     json_t *settings = settings_of(r);
-    int code = check_create(arguments, settings, r->dir);
+    int code = check_create(name, settings, r->dir);
     if (code == EXIT_DONE &&
         (create(arguments, name, json_get_string(settings, "contract")) != EXIT_DONE ||
          run_command(arguments, (const char *[8]){"mount", name, r->dir}) != EXIT_DONE))
@@ -171,9 +180,8 @@ static int check_store(const struct cell_home *home, const char *text)
 }
 
 /* Placement is not tried. */
-static int preview_create(const struct arguments *arguments, const char *contract)
+static int preview_create(const struct arguments *arguments, const char *name, const char *contract)
 {
-    const char *name = option_value(arguments, "--create");
     if (!name)
         return EXIT_DONE;
     struct cell_home *home = cell_home_find(arguments, NULL);
@@ -193,7 +201,8 @@ int restore_dry_run(const struct arguments *arguments, struct restore *r)
 {
     struct place place;
     json_t *settings = settings_of(r);
-    if (check_create(arguments, settings, r->dir) != EXIT_DONE) {
+    const char *name = volume_to_create(arguments, r);
+    if (check_create(name, settings, r->dir) != EXIT_DONE) {
         json_decref(settings);
         return EXIT_FAILED;
     }
@@ -206,7 +215,7 @@ int restore_dry_run(const struct arguments *arguments, struct restore *r)
     size_t names = (size_t)r->chain->tree.file_count + r->chain->tree.link_count;
     if (applies)
         output_lines(stdout, answer_text(settings, "contract"));
-    if (preview_create(arguments, answer_text(settings, "contract")) != EXIT_DONE) {
+    if (preview_create(arguments, name, answer_text(settings, "contract")) != EXIT_DONE) {
         json_decref(existing);
         json_decref(settings);
         return EXIT_FAILED;

@@ -15,8 +15,9 @@ struct arguments;
 
 /* These return exit codes, after saying what is wrong. */
 
-/* With --create: makes the volume with the backup's contract, and mounts it at restore->dir. */
-int restore_volume_create(const struct arguments *arguments, const struct restore *restore);
+/* With --create: makes the volume with the backup's contract, and mounts it at restore->dir,
+ * unless it is mounted there and is empty or holds this restore, unfinished. */
+int restore_volume_create(const struct arguments *arguments, struct restore *restore);
 /* Contract and labels come before the files, and quotas after them: usage may exceed a quota.
  * *applies: see RV1; restore_volume_finish is to follow. */
 int restore_volume_begin(const struct arguments *arguments, struct restore *restore, bool *applies);

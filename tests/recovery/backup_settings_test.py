@@ -15,6 +15,21 @@ class Settings(site.Case):
                   for row in node.json('quota', name)['accounts'] if row['limit_bytes'] or row['limit_files']}
         return shown['contract'], shown['labels'], quotas
 
+    def interrupt_and_repeat(self, node, target):
+        """A quota interrupts the first run, so its volume is created beforehand."""
+        node.create('resumed', 'replicas=2')
+        where = node.mount('resumed')
+        restore = 'backup', 'restore', target, where, '--create', 'resumed'
+        node.run('quota', 'set', where, '--files', 3)
+        self.assertIn('restore is incomplete', node.run(*restore[:-2], code=1).stderr)
+        node.run('quota', 'remove', where)
+        self.assertIn('not empty', node.run(*restore[:-1], 'another', code=1).stderr)
+        node.run(*restore, '--dry-run')
+        node.run(*restore)
+        self.assertEqual(os.listdir(where), ['outer'])
+        self.assertEqual(site.read(f'{where}/outer/inner/file'), bytes(2 << 20))
+        self.assertIn('not empty', node.run(*restore, code=1).stderr)
+
     def test_cell(self):
         node, _ = self.cell(2)
         target = self.path('backups')
@@ -34,10 +49,11 @@ class Settings(site.Case):
 
         node.run('backup', '--restore', target, self.path('created'), '--create', 'created')
         self.assertEqual(site.read(self.path('created/outer/inner/file')), bytes(2 << 20))
+        self.interrupt_and_repeat(node, target)
         node.create('empty', 'replicas=2')
         empty = node.mount('empty')
         node.run('backup', '--restore', target, empty)
-        for name in ('created', 'empty'):
+        for name in ('created', 'resumed', 'empty'):
             self.wait_for(f'{name} has the settings', lambda: self.settings(node, name) == wanted)
 
         node.create('other', 'replicas=2', 'failover=5s')
