@@ -25,6 +25,14 @@ static bool is_named(const json_t *on, uint32_t node)
     return false;
 }
 
+static bool names_members(const json_t *on, const struct charter *charter)
+{
+    for (uint32_t i = 0; i < charter->count; i++)
+        if (!is_named(on, charter->members[i].node))
+            return false;
+    return json_array_size(on) == charter->count;
+}
+
 /* False: the plan is not what was asked for. */
 static bool follow_plan(const json_t *plan, const json_t *on, struct charter *charter)
 {
@@ -75,6 +83,16 @@ static int report(const struct arguments *arguments, const struct trust *trust, 
     return EXIT_DONE;
 }
 
+static int report_unchanged(const struct arguments *arguments, const char *name)
+{
+    if (dry_run(arguments))
+        return dry_run_report(arguments, NULL, "keep the replicas of '%s' where they are", name);
+    if (option_given(arguments, "--json"))
+        return print_answer(json_pack("{s:b}", "ok", true));
+    printf("These nodes already have the replicas of '%s'; nothing was changed.\n", name);
+    return EXIT_DONE;
+}
+
 int volume_replace(const struct arguments *arguments, const struct cell_home *home,
                    const json_t *volume, json_t *on)
 {
@@ -90,6 +108,9 @@ int volume_replace(const struct arguments *arguments, const struct cell_home *ho
         return complain(
             "replace the replica with --on first, and change the contract with a second command");
     enum err err = trust_check(&trust, &trusted, &error);
+    /* With a warning, the cell may have other replicas than this home knows. */
+    if (err == OK && !trusted.warning.text[0] && names_members(on, &trusted.charter))
+        return report_unchanged(arguments, trust.name);
     if (err == OK)
         err = home_key_owner(&trust, &trusted.charter, &owner, &error);
     json_t *plan = err != OK ? NULL

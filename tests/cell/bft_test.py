@@ -69,6 +69,7 @@ class Bft(cell.Mounting):
         self.pactfs('volume', 'set', 'v', '--on', 'a,b,c,e', at=1, code=1, says=['key of its owner'])
         self.pactfs('volume', 'set', 'v', '--on', 'a,b,d,e', code=1, says=['d is unreachable'])
         self.pactfs('volume', 'set', 'v', '--on', 'a,b,c,e', says=['e replaces d'])
+        self.pactfs('volume', 'set', 'v', '--on', 'e,a,b,c', says=['already have the replicas'])
         self.whole(a, b, c, e)
         shown = self.good(e, 'volume-show', volume='v')
         forged = shown['amendment'].replace('01', '02', 1)  # the next epoch

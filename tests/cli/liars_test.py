@@ -145,7 +145,7 @@ class Liars(demo_test.Shown):
     def refused(self):
         home = os.path.join(self.dir, 'alpha')
         self.bad('volume', 'set', 'demo', 'replicas=7', '--home', home, says=["'replicas' can only be set at creation"])
-        self.bad('volume', 'set', 'demo', '--on', 'alpha,beta', '--home', home, says=['first record'])
+        self.bad('volume', 'set', 'demo', '--on', 'alpha,beta', '--home', home, says=['always has 4 replicas'])
         self.bad('volume', 'create', 'five', '--contract', 'bft', 'replicas=5', '--home', home, says=["'replicas = 4'"])
 
 

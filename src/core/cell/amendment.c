@@ -45,14 +45,14 @@ enum err charter_admits(const struct record_volume *record, uint32_t node, struc
     struct charter charter;
     uint8_t uuid[16];
     if (charter_decode(record->charter, &charter) != OK)
-        return err_say(why, ERR_DECODE, "The volume's first record is missing.");
+        return err_say(why, ERR_DECODE, "The volume's list of replicas and keys is missing.");
     charter_uuid(signer, record->charter, uuid);
     uint32_t self = charter_find(&charter, node);
     if (memcmp(uuid, record->identity.uuid, sizeof uuid) != 0 ||
         charter.salt != record->identity.salt || charter.created != record->identity.created)
         return err_say(
             why, ERR_DECODE,
-            "The registry has another first record than the one that the volume was created with.");
+            "The registry names other original replicas or keys than the volume was created with.");
     if (!charter_authentic(signer, record->charter))
         return err_say(why, ERR_DECODE,
                        "The registry names replicas that the volume's owner has not signed for.");
@@ -95,11 +95,10 @@ enum err amendment_plan(struct amendment_plan *plan, const struct catalog *catal
             plan->comes = on->nodes[i];
     if (plan->comes && going == 1 && on->count == record->replica_count) /* AM1 */
         return OK;
-    return err_say(
-        &plan->why, ERR_CONTRACT,
-        "The first record of '%s' fixes %u replicas, which are replaced one at a time. Name "
-        "the %u nodes that keep theirs, and one that has none and is not leaving.",
-        record->name, record->replica_count, record->replica_count - 1);
+    return err_say(&plan->why, ERR_CONTRACT,
+                   "The volume '%s' always has %u replicas, which are replaced one at a time. Name "
+                   "the %u nodes that keep theirs, and one that has none and is not leaving.",
+                   record->name, record->replica_count, record->replica_count - 1);
 }
 
 enum err amendment_check_members(struct amendment_plan *plan, const struct survey *survey)

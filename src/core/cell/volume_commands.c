@@ -185,8 +185,8 @@ static enum err check_pin_count(const struct setting *s, struct store_error *why
     INVARIANT(s->replaces_on);
     if (contract_traits(&s->contract)->byzantine)
         return err_say(why, ERR_CONTRACT,
-                       "The volume's first record names its replicas, and only its owner can amend "
-                       "it. That needs a newer version of the pactfs command.");
+                       "Only the volume's owner can replace its replicas. "
+                       "That needs a newer version of the pactfs command.");
     if (s->on.count && s->on.count < s->contract.least)
         return err_say(
             why, ERR_NO_VIEW,

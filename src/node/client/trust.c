@@ -151,12 +151,14 @@ static enum err check_charter(const struct trust *trust, const char *uuid, struc
     uint8_t volume[16];
     out->record.len = 0; /* the name may have been another volume's at an earlier attempt */
     if (!json_get_string(trust->said, "charter") || !record_uuid(uuid, volume))
-        return err_say(error, ERR_DECODE, "The cell sends no first record for the volume '%s'.",
+        return err_say(error, ERR_DECODE,
+                       "The cell sends no list of replicas and keys for the volume '%s'.",
                        trust->name);
     if (take_newest(trust, volume, out) == CHARTER_FORGED)
         return err_say(error, ERR_PERM,
-                       "The cell sends another first record than the one that volume %s was "
-                       "created with: a node is faulty, or the registry is damaged.",
+                       "The cell names other replicas or keys than volume %s was "
+                       "created with, or than its owner has signed: a node is faulty, or the "
+                       "registry is damaged.",
                        uuid);
     return OK;
 }
