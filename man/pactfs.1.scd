@@ -1457,7 +1457,7 @@ See _docs/guides/kubernetes.md_.
 
 	*--retry* _N_
 		run COMMAND again after a conflict, up to N times
-	*--timeout* _SECONDS_
+	*--timeout* _DURATION_
 		abort after this time, with exit code 124
 
 *pactfs apply* _RULE_ _DIR_ [_WORD_]...

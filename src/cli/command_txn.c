@@ -21,6 +21,7 @@
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
+#include "cli/run/run.h"
 #include "cli/txn/namespaces.h"
 #include "cli/txn/places.h"
 #include "cli/txn/proxy.h"
@@ -29,9 +30,10 @@
 #include "io/os/process.h"
 #include "node/mount/mounting.h"
 
-#define RETRY_MOST   1000000u
-#define ALONE_AFTER  3u  /* attempts */
-#define EXIT_TIMEOUT 124 /* as timeout(1) */
+#define TIMEOUT_MOST_MS (UINT64_C(7) * 86400 * 1000)
+#define RETRY_MOST      1000000u
+#define ALONE_AFTER     3u  /* attempts */
+#define EXIT_TIMEOUT    124 /* as timeout(1) */
 
 struct attempt {
     struct mounting_options options;
@@ -225,13 +227,17 @@ static int run(struct attempt *attempt, uint64_t retry)
     return code;
 }
 
-static int choose_numbers(const struct arguments *arguments, uint64_t *retry, uint64_t *seconds)
+static int choose_numbers(const struct arguments *arguments, uint64_t *retry, uint64_t *ms)
 {
     static const struct option_range retries = {"--retry", 0, RETRY_MOST};
-    static const struct option_range timeout = {"--timeout", 1, 7 * 86400};
-    return option_number(arguments, &retries, retry) && option_number(arguments, &timeout, seconds)
-               ? EXIT_DONE
-               : EXIT_USAGE;
+    if (!option_number(arguments, &retries, retry) || !option_ms(arguments, "--timeout", ms))
+        return EXIT_USAGE;
+    if (option_given(arguments, "--timeout") && (!*ms || *ms > TIMEOUT_MOST_MS)) {
+        complain("--timeout takes a time above 0 and up to 7d, not '%s'",
+                 option_value(arguments, "--timeout"));
+        return EXIT_USAGE;
+    }
+    return EXIT_DONE;
 }
 
 /* Where the view is mounted: over the mount that was named, also if it is a bind mount. */
@@ -296,8 +302,8 @@ int command_txn(const struct arguments *arguments)
 {
     static struct attempt attempt;
     static char cwd[HOME_PATH_MAX];
-    uint64_t retry = 0, seconds = 0;
-    if (choose_numbers(arguments, &retry, &seconds) != EXIT_DONE)
+    uint64_t retry = 0, timeout_ms = 0;
+    if (choose_numbers(arguments, &retry, &timeout_ms) != EXIT_DONE)
         return EXIT_USAGE;
     if (!arguments->rest || !arguments->rest[0]) {
         complain("the command is missing, as in: pactfs txn %s -- COMMAND", arguments->words[0]);
@@ -313,7 +319,7 @@ int command_txn(const struct arguments *arguments)
     if (shared == MAP_FAILED)
         return complain("out of memory");
     attempt.transaction =
-        (struct mounting_transaction){.timeout_ms = seconds * 1000, .end = &shared->end};
+        (struct mounting_transaction){.timeout_ms = timeout_ms, .end = &shared->end};
     attempt.command =
         (struct txn_command){.words = arguments->rest, .cwd = cwd, .input = &shared->input};
     if (txn_inherited_find(&attempt.command.inherited, &shared->end.error) != OK)

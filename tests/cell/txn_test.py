@@ -63,6 +63,8 @@ class Transactions(Mounting):
         self.txn(a, 'no-such-program', code=127)
         done = subprocess.run([PACTFS, 'txn', '--timeout', '1', a, '--', 'sh', '-c', 'printf late > file; exec sleep 30'], cwd=a, timeout=30, check=False)
         self.assertEqual((done.returncode, self.read('file')), (124, 'later'))
+        for limit, code in (('300ms', 124), ('0s', 2), ('8d', 2), ('soon', 2)):
+            self.assertEqual(subprocess.run([PACTFS, 'txn', '--timeout', limit, a, '--', 'sleep', '20'], timeout=30, check=False).returncode, code)
         self.assertEqual(subprocess.run([PACTFS, 'txn', self.top, '--', 'true'], timeout=30, check=False).returncode, 3)
         # More than one record can hold, and more than memory is given.
         self.txn(a, 'sh', '-c', 'rm d/x; head -c 9000000 /dev/zero > large')

@@ -24,7 +24,7 @@ const struct verb program_commands[] = {
              "the transaction has committed.",
      .details = "Only the files of those volumes are covered. See docs/guides/transactions.md.",
      .flags = FLAGS(FLAG("--retry", "N", "run COMMAND again after a conflict, up to N times"),
-                    FLAG("--timeout", "SECONDS", "abort after this time, with exit code 124")),
+                    FLAG("--timeout", "DURATION", "abort after this time, with exit code 124")),
      .examples = "pactfs txn ~/work -- tar -x -C ~/work/site -f site.tar\n"
                  "pactfs txn ~/work ~/archive -- mv ~/work/2025 ~/archive/\n"
                  "pactfs txn --retry 20 ~/work -- sh -c 'n=$(cat n); echo $((n + 1)) > n'",

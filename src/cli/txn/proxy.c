@@ -81,7 +81,7 @@ static int connect_to_root(const struct path_mount *mount)
 static int begin(const struct txn_proxy *proxy, const struct mounting_transaction *transaction)
 {
     struct txn_message message = {.kind = TXN_BEGIN,
-                                  .timeout_s = (uint32_t)(transaction->timeout_ms / 1000),
+                                  .timeout_s = (uint32_t)((transaction->timeout_ms + 999) / 1000),
                                   .alone = transaction->alone};
     struct txn_files files = {.count = proxy->count + 1};
     for (uint32_t i = 0; i < files.count; i++)
