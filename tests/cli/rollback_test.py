@@ -124,6 +124,16 @@ class Rollback(volume.Case):
         self.bad('restore', self.dir, '--at', 'then', '--over', says=['quota', 'Nothing was changed'])
         self.assertEqual(read(f'{self.dir}/z'), b'small')
 
+    def test_listed_snapshot_has_its_own_attributes(self):
+        os.chmod(self.dir, 0o750)
+        then = os.stat(self.dir)
+        self.snapshot()
+        os.chown(self.dir, 7, 7)
+        os.chmod(self.dir, 0o777)
+        self.assertEqual(os.listdir(f'{self.dir}/.snapshots'), ['then'])
+        shown = os.stat(f'{self.dir}/.snapshots/then')
+        self.assertEqual((shown.st_mode, shown.st_uid, shown.st_ctime_ns), (then.st_mode, then.st_uid, then.st_ctime_ns))
+
     def test_mounts_below(self):
         """Of another file system, and of another part of the same volume."""
         for source in (f'{self.top}/other', f'{self.mount}/other'):

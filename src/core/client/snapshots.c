@@ -212,8 +212,8 @@ static bool next(struct asked *asked, struct request *request, enum fs_code code
     return ask(asked->view, request);
 }
 
-/* Snapshots of before the directory was made do not have it. A kernel may take the attributes for
- * those that the directory had, until it looks: nobody gets more rights by that than he has now. */
+/* Snapshots of before the directory was made do not have it. Entries have only a number and a type:
+ * the attributes that the directory had in a snapshot take a LOOKUP. */
 static void list_names(struct asked *asked, struct request *request)
 {
     struct fs_result *result = &request->result;
@@ -225,7 +225,7 @@ static void list_names(struct asked *asked, struct request *request)
         if (from->attr.btime < asked->dir.btime)
             continue;
         entries[count] = *from;
-        entries[count].attr = asked->dir;
+        entries[count].attr = (struct fs_attr){.mode = FS_DIR};
         entries[count++].attr.ino = in_snapshot(asked->view, from->attr.ino, below(asked->ino));
     }
     result->entries = entries;
