@@ -283,7 +283,7 @@ class Shell(jobs_test.Case):
         signal_all(family, signal.SIGSTOP)
         signal_all(family, signal.SIGKILL)
         self.serve('--lost-after', '100ms')
-        place = re.search(r'are still on alpha in (\S+)\.', self.jobs('--wait', job).stderr)[1]
+        place = re.search(r'are still on alpha in (\S+)\.', self.jobs('--wait', job, '--buffer').stderr)[1]
         self.assertEqual(read(f'{place}/shm/f'), 'precious')
         self.serve(scratch=f'{self.top}/crashes')
         self.assertEqual((self.found(self.jobs('--log', job).stderr, 'f'), os.path.exists(place)), (['precious'], False))
