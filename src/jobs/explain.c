@@ -219,10 +219,13 @@ json_t *worker_json(const struct fields *worker)
         json_object_set_new(labels, label.key, json_name(label.value));
     for (uint32_t i = 0; (at = fields_next(worker, "user", &i));)
         json_array_append_new(users, json_number(strtoull(at, NULL, 10)));
-    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:o?}", "worker",
-                     json_name(fields_get(worker, "id")), "node",
-                     json_name(fields_get(worker, "node")), "slots",
-                     json_number(fields_number(worker, "slots")), "running",
-                     json_number(fields_number(worker, "running")), "labels", labels, "uids", users,
-                     "criu", job_uses_criu(worker), "paused", paused[0] ? json_name(paused) : NULL);
+    json_t *json = json_pack(
+        "{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:o?}", "worker", json_name(fields_get(worker, "id")),
+        "node", json_name(fields_get(worker, "node")), "slots",
+        json_number(fields_number(worker, "slots")), "running",
+        json_number(fields_number(worker, "running")), "labels", labels, "uids", users, "criu",
+        job_uses_criu(worker), "paused", paused[0] ? json_name(paused) : NULL);
+    if (fields_get(worker, "silent")[0])
+        json_object_set_new(json, "silent", json_true());
+    return json;
 }

@@ -1,2 +1,2 @@
-cli_sources += files('explain.c', 'files.c', 'queue.c', 'reach.c', 'volumes.c')
+cli_sources += files('explain.c', 'files.c', 'pulse.c', 'queue.c', 'reach.c', 'volumes.c')
 subdir('worker')

@@ -18,6 +18,7 @@
 #include "core/base/assert.h"
 #include "core/lock/attribute.h"
 #include "io/os/clock.h"
+#include "jobs/pulse.h"
 
 #define SHARED_MODE 01777
 
@@ -130,6 +131,17 @@ void add_machine_name(struct fields *fields, const char *key, const char *name)
         *at = (char)tolower((unsigned char)*at);
 }
 
+static bool read_advertisement(int fd, struct fields *out)
+{
+    if (!fields_read(fd, out))
+        return false;
+    if (pulse_is_marked(fd)) {
+        fields_add(out, "silent", "yes");
+        fields_add(out, "paused", "it is silent");
+    }
+    return true;
+}
+
 void queue_workers(const struct queue *queue, bool tidy, struct queue_workers *out)
 {
     struct fields names = {0};
@@ -149,7 +161,7 @@ void queue_workers(const struct queue *queue, bool tidy, struct queue_workers *o
         }
         if (unlocked && tidy)
             unlinkat(queue->workers, name, 0);
-        if (!unlocked && fields_read(fd, &out->list[out->count]))
+        if (!unlocked && read_advertisement(fd, &out->list[out->count]))
             out->count++;
         file_close(&fd);
     }
@@ -245,7 +257,13 @@ bool job_is_locked(const struct job *job)
 
 bool job_runs(const struct job *job)
 {
-    return !job->state.finished && job->state.newest[ENTRY_ATTEMPT] && job_is_locked(job);
+    struct fields status;
+    if (job->state.finished || !job->state.newest[ENTRY_ATTEMPT] || !job_is_locked(job))
+        return false;
+    job_attempt_status(job, &status);
+    const bool silent = pulse_worker_is_marked(job->queue, fields_get(&status, "worker"));
+    fields_free(&status);
+    return !silent;
 }
 
 void job_status(const struct job *job, const char *entry, struct fields *status)
@@ -253,6 +271,13 @@ void job_status(const struct job *job, const char *entry, struct fields *status)
     int dir = entry ? dir_open(job->dir, entry) : -1;
     fields_load(dir, "status", status);
     file_close(&dir);
+}
+
+void job_attempt_status(const struct job *job, struct fields *status)
+{
+    char name[JOB_NAME_MAX];
+    const uint32_t number = job->state.newest[ENTRY_ATTEMPT];
+    job_status(job, number ? job_entry_name(ENTRY_ATTEMPT, number, name) : NULL, status);
 }
 
 const char *job_latest(const struct job *job, char name[JOB_NAME_MAX])

@@ -5,7 +5,8 @@
  *     new/ID            a job that is being written or removed
  *     waiting/ID        a job without a result: job, lock, in/, and its attempts
  *     done/ID           the same, so that workers need not look at it again
- *     workers/NAME      a worker's advertisement (core/jobs/match.h), locked while it lives
+ *     workers/NAME      a worker's advertisement (core/jobs/match.h), locked while it lives;
+ *                       also has its pulse (pulse.h), and as `patience` its --lost-after in ms
  *     checkpoints/      root's: CRIU images
  *
  * The first four are sticky and writable by all; a job's directory is its owner's alone. An
@@ -63,7 +64,8 @@ struct queue_workers {
     struct fields *list;
     uint32_t count;
 };
-/* The advertisements of those that live. `tidy`: removes the others. */
+/* The advertisements of those that live; a silent one gets "silent" and "paused". `tidy`: removes
+ * the others. */
 void queue_workers(const struct queue *queue, bool tidy, struct queue_workers *out);
 void queue_workers_free(struct queue_workers *workers);
 
@@ -86,10 +88,12 @@ bool job_look(struct job *job);
 int job_lock(const struct job *job, int kind);
 /* Does a worker hold that lock? */
 bool job_is_locked(const struct job *job);
-/* Does a worker run it? */
+/* Does a worker run it, and is not known to be silent? */
 bool job_runs(const struct job *job);
 /* `status` is empty if the entry has none. */
 void job_status(const struct job *job, const char *entry, struct fields *status);
+/* That of its unfinished attempt; empty if it has none. */
+void job_attempt_status(const struct job *job, struct fields *status);
 /* The entry that has its latest output; NULL: there is none. */
 const char *job_latest(const struct job *job, char name[JOB_NAME_MAX]);
 /* Adds the names of its attempts, however they ended, oldest first, with the key "name". */

@@ -188,6 +188,27 @@ class Shell(jobs_test.Case):
         self.release('go')
         self.assertEqual((self.jobs('--wait', job).stdout, self.job(job)['lost_attempts'], self.job(job)['worker']), ('runs\n', 0, first.name))
 
+    def check_stopped_worker(self):
+        """Its mount lives, and keeps its locks."""
+        stopped = self.serve('--lost-after', '3s')
+        self.queue = self.queue.replace(self.work, self.sides[1].where)
+        job = self.submit(f'[ -e {self.queue}.again ] && exec echo second; echo kept >/tmp/f; echo first; sleep 1000')
+        self.printed(job, 'first')
+        other = self.serve('--lost-after', '3s')
+        family = family_of(stopped.pid)
+        signal_all(family, signal.SIGSTOP)
+        try:
+            self.release('again')
+            self.wait_for('the other has run it', lambda: self.job(job)['state'] == 'done')
+            self.assertRegex(self.jobs().stdout, f'{stopped.name} .* silent\n')
+        finally:
+            signal_all(family, signal.SIGCONT)
+        self.wait_for('it has ended its attempt', lambda: f'{job}: ended' in read(stopped.log))
+        self.wait_for('both are ready', lambda: self.jobs().stdout.count(' ready\n') == 2)
+        done = self.jobs('--wait', job)
+        self.assertEqual((done.stdout, self.found(done.stderr, 'f')), ('second\n', ['kept\n']))
+        self.assertEqual((self.job(job)['lost_attempts'], self.job(job)['worker']), (1, other.name))
+
     # --- durability ---
 
     def check_writes_to_a_mount_that_dies(self):

@@ -95,7 +95,10 @@ static void print_workers(const json_t *workers)
         table_cell(&table, "%llu of %llu", answer_number(worker, "running"),
                    answer_number(worker, "slots"));
         table_cell(&table, "%s", labels_text(worker, &labels));
-        table_cell(&table, "%s%s", paused ? "paused: " : "ready", paused ? paused : "");
+        if (json_is_true(json_object_get(worker, "silent")))
+            table_cell(&table, "silent");
+        else
+            table_cell(&table, "%s%s", paused ? "paused: " : "ready", paused ? paused : "");
     }
     text_free(&labels);
     putchar('\n');

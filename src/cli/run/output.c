@@ -51,7 +51,7 @@ static bool report_loss(const struct job_output *output)
                  output->number, output->job->id, worker[0] ? worker : "its worker",
                  error[0]                    ? error
                  : kinds[i] == ENTRY_STOPPED ? "the worker gave it back"
-                                             : "the worker died or was partitioned");
+                                             : "the worker died or stayed silent");
         fields_free(&status);
         return true;
     }

@@ -17,6 +17,7 @@
 #include "core/contract/size.h"
 #include "io/json_name.h"
 #include "io/os/clock.h"
+#include "jobs/pulse.h"
 
 #define POLL_LEAST_MS 5u
 #define POLL_MOST_MS  250u
@@ -30,6 +31,7 @@ struct waiter {
     struct job *job;
     struct waiting how;
     struct job_output output;
+    struct pulse_watch pulses;
     uint64_t printed_ms;
 };
 
@@ -125,7 +127,7 @@ static bool has_result(const struct job *job)
 static bool explain_delay(struct job *job)
 {
     struct queue_workers workers;
-    if (!job_look(job) || job->state.finished || job_runs(job))
+    if (job->state.finished || job_runs(job))
         return false;
     queue_workers(job->queue, false, &workers);
     json_t *json = job_json(job, &workers);
@@ -135,6 +137,15 @@ static bool explain_delay(struct job *job)
     json_decref(json);
     queue_workers_free(&workers);
     return stuck;
+}
+
+/* There may be no other worker to notice that the job's worker, or the only one, is silent. */
+static void watch_workers(struct waiter *waiter)
+{
+    struct fields status;
+    job_attempt_status(waiter->job, &status);
+    pulse_watch_look(&waiter->pulses, fields_get(&status, "worker"), waiter->job->dir);
+    fields_free(&status);
 }
 
 /* What cannot be read now is printed later. */
@@ -161,9 +172,10 @@ static int await_result(struct waiter *waiter)
         if ((errno != ENOENT || !file_exists(job->dir, "job")) && !last_signal)
             return -1;
         uint64_t now = monotonic_ms(), pause = POLL_LEAST_MS + (now - begun) / 20;
-        if (!explained && now - looked >= EXPLAIN_MS) {
-            explained = explain_delay(job);
-            looked = now;
+        if (now - looked >= EXPLAIN_MS && job_look(job)) {
+            watch_workers(waiter);
+            explained = explained || explain_delay(job);
+            looked = monotonic_ms();
         }
         if (!last_signal)
             print_so_far(waiter);
@@ -362,10 +374,13 @@ static int wait_and_report(struct waiter *waiter)
 int job_wait(struct job *job, struct waiting how)
 {
     struct waiter waiter = {.job = job, .how = how, .printed_ms = monotonic_ms()};
+    waiter.pulses =
+        (struct pulse_watch){.queue = job->queue, .interval_ms = EXPLAIN_MS, .as_advertised = true};
     output_begin(&waiter.output, job);
     if (how.attached)
         handle_signals(on_signal);
     const int code = wait_and_report(&waiter);
     output_end(&waiter.output);
+    pulse_watch_clear(&waiter.pulses);
     return code;
 }

@@ -654,7 +654,7 @@ static bool give_up(struct job *job)
     const char *worker = fields_get(&last, "worker"), *error = fields_get(&last, "error");
     text_add(&why, "%u attempts were lost, the last on %s: %s", job->state.lost,
              worker[0] ? worker : "a worker",
-             error[0] ? error : "the worker died or was partitioned");
+             error[0] ? error : "the worker died or stayed silent");
     const char *reason = job->damage.text[0] ? job->damage.text : why.data;
     bool concluded = job_conclude(job, "error", reason);
     int number = errno;

@@ -35,6 +35,7 @@
 #define LOOK_MS       1000u  /* at the machine */
 #define RENEW_MS      10000u /* of an advertisement, whose lock a partition may have taken */
 #define SALVAGE_MS    5000u  /* between two looks for the files of dead attempts */
+#define PULSE_LOOKS   10u    /* at the other workers within --lost-after, at most */
 #define ADVERTISE_MS  200u   /* at least between two that differ only in the number of jobs */
 
 static const struct backoff machine_backoff = {1000, 30000}; /* until it is checked again */
@@ -61,6 +62,8 @@ struct serving {
     uint32_t next;
     json_t *retry_at;   /* id: time */
     json_t *suspicions; /* by id */
+    json_t *blocked;    /* by id: since when an unknown worker has had its lock */
+    struct pulse_watch pulses;
     struct fields advertisement;
     int advertised, noted, alive; /* locked files, and the other end of worker.alive */
     uint64_t advertised_ms, looked_ms, swept_ms, salvaged_ms, reaped_ms;
@@ -94,6 +97,7 @@ static void describe(struct serving *serving)
         fields_add(out, worker->machine.list[i].key, worker->machine.list[i].value);
     if (worker->criu)
         fields_add(out, "checkpoint", JOB_CRIU);
+    fields_add_number(out, "patience", worker->lost_after_ms);
     fields_add_number(out, "slots", worker->slots);
     fields_add_number(out, "running", serving->running);
     if (serving->paused.text[0])
@@ -123,11 +127,15 @@ static bool advertise(struct serving *serving)
     unlinkat(dir, fresh, 0);
     int fd = file_open(dir, fresh, O_WRONLY | O_CREAT | O_EXCL);
     bool good = fd >= 0 && fchmod(fd, 0644) == 0 && fields_write(fd, &serving->advertisement) &&
-                fsync(fd) == 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 &&
-                renameat(dir, fresh, dir, worker->id) == 0;
-    file_close(good ? &serving->advertised : &fd);
+                fsync(fd) == 0 && flock(fd, LOCK_EX | LOCK_NB) == 0;
     if (good)
-        serving->advertised = fd;
+        pulse_attach(fd);
+    good = good && renameat(dir, fresh, dir, worker->id) == 0;
+    if (good && serving->advertised < 0)
+        good = (serving->advertised = fcntl(fd, F_DUPFD_CLOEXEC, 0)) >= 0;
+    else if (good) /* the pulse's thread uses this number */
+        good = dup3(fd, serving->advertised, O_CLOEXEC) >= 0;
+    file_close(&fd);
     serving->advertised_ms = monotonic_ms();
     serving->changed = false;
     return good;
@@ -235,6 +243,7 @@ static enum err start_attempt(struct serving *serving, struct job *job, int lock
         file_close(&serving->advertised);
         file_close(&serving->noted);
         file_close(&serving->alive);
+        pulse_watch_clear(&serving->pulses);
         if (serving->worker.idle || serving->worker.busy_if)
             setpriority(PRIO_PROCESS, 0, PRIO_MAX);
         attempt_run(&serving->worker, job, lock, &serving->reports[at]);
@@ -267,13 +276,24 @@ static bool wants(struct serving *serving, const struct job *job)
             !job_prefers_others(job, &serving->advertisement));
 }
 
+static int take_lock(struct serving *serving, const struct job *job)
+{
+    int lock = job_lock(job, LOCK_EX);
+    if (lock < 0 && errno == EWOULDBLOCK &&
+        suspicion_break_lock(serving->blocked, job, &serving->pulses))
+        lock = job_lock(job, LOCK_EX);
+    if (lock >= 0)
+        json_object_del(serving->blocked, job->id);
+    return lock;
+}
+
 static void try_job(struct serving *serving, const char *id)
 {
     struct job job;
     struct store_error error = {""};
     int lock = -1;
     if (job_open(&serving->worker.queue, id, &job) && wants(serving, &job) &&
-        (lock = job_lock(&job, LOCK_EX)) >= 0 && job_look(&job) &&
+        (lock = take_lock(serving, &job)) >= 0 && job_look(&job) &&
         !suspicion_is_young(serving->suspicions, &job, serving->worker.lost_after_ms) &&
         (machine_prepare(&serving->worker, &error) != OK ||
          start_attempt(serving, &job, lock, &error) != OK))
@@ -301,6 +321,7 @@ static bool begin_pass(struct serving *serving)
     bool listed = dir_names(serving->worker.queue.waiting, &serving->ids);
     forget_others(&serving->retry_at, &serving->ids);
     forget_others(&serving->suspicions, &serving->ids);
+    forget_others(&serving->blocked, &serving->ids);
     return listed;
 }
 
@@ -389,6 +410,7 @@ static int serve(struct serving *serving)
         uint64_t now = monotonic_ms();
         if (!serving->stops && now - serving->looked_ms >= LOOK_MS)
             look_around(serving);
+        pulse_watch_look(&serving->pulses, "", serving->advertised);
         /* Other errors pass, as when the volume has too few replicas for a while. */
         bool readable = serving->paused.text[0] ? queue_is_there(serving) : take_jobs(serving);
         if (!readable && (errno == ENOTCONN || errno == ENOENT || errno == ESTALE))
@@ -431,6 +453,12 @@ static int prepare(struct serving *serving)
     look_around(serving);
     if (!advertise(serving))
         return complain("the worker cannot write to %s: %s", worker->queue.name, strerror(errno));
+    if (!pulse_start(serving->advertised))
+        return complain("the worker cannot start: %s", strerror(errno));
+    const uint64_t share_ms = worker->lost_after_ms / PULSE_LOOKS;
+    serving->pulses = (struct pulse_watch){.queue = &worker->queue,
+                                           .interval_ms = share_ms > LOOK_MS ? share_ms : LOOK_MS,
+                                           .lost_after_ms = worker->lost_after_ms};
     worker_log("worker %s serves %s", worker->id, worker->queue.path);
     return EXIT_DONE;
 }

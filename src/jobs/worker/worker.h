@@ -16,6 +16,7 @@
 
 #include <signal.h>
 
+#include "jobs/pulse.h"
 #include "jobs/queue.h"
 #include "jobs/worker/homes.h"
 
@@ -186,6 +187,9 @@ void salvage_sweep(const struct worker *worker);
 /* Of a job whose lock this worker has got: may its unfinished attempt still be alive? `suspicions`
  * is an object in which the function notes what it has seen. */
 bool suspicion_is_young(json_t *suspicions, const struct job *job, uint64_t lost_after_ms);
+/* Of a job whose lock this worker has not got. If a silent worker has it, fences that one's attempt
+ * and gives the job a new lock file. `blocked` is like `suspicions`. True: try the lock again. */
+bool suspicion_break_lock(json_t *blocked, const struct job *job, const struct pulse_watch *pulses);
 /* For a running attempt, from time to time. Replaces *lock if the job's lock was lost. */
 void suspicion_refute(const struct job *job, int attempt, int *lock);
 
