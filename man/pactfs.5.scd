@@ -33,7 +33,6 @@ keys *guarantee* and *locate* only to refuse them with the reason.
 
 # PRESETS
 
-The presets *vm* and *bft* are experimental.
 ; begin generated presets (scripts/contract_keys.py)
 
 *local*

@@ -61,7 +61,7 @@ static void say_rest(struct speaker *s, const struct contract *c)
     say(s, "Tested in simulated cells whose replicas have several kinds of Byzantine faults, crash "
            "and are partitioned. The clients' histories are checked against these guarantees. "
            "pactfs sim repeats it: scenarios byzantine-*.");
-    say(s, "Experimental: everything else.");
+    say(s, "Experimental: real networks and disks of several machines.");
 }
 
 void explain_byzantine(struct speaker *s, const struct contract *contract,
