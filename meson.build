@@ -59,7 +59,7 @@ pactfs = executable('pactfs', cli_sources, cli_variant_sources, c_args: cli_args
 install_subdir('scenarios', install_dir: get_option('datadir') / 'pactfs')
 subdir('man')
 install_subdir('docs', install_dir: get_option('datadir') / 'doc' / 'pactfs')
-install_data('README.md', install_dir: get_option('datadir') / 'doc' / 'pactfs')
+install_data('README.md', 'CHANGELOG.md', install_dir: get_option('datadir') / 'doc' / 'pactfs')
 subdir('packaging')
 subdir('packaging/names')
 install_data('completion/pactfs.bash', rename: 'pactfs',
