@@ -83,7 +83,7 @@ class Doctor(site.Case):
         local.up()
         until('it is healthy', lambda: local.succeeds('doctor'))
         local.down()
-        self.assertEqual(local.json('doctor', code=5)['next']['commands'][0]['argv'], ['pactfs', 'up', local.home])
+        self.assertEqual(local.json('doctor', code=5)['next']['commands'][0]['argv'], ['pactfs', 'up', local.home, '--mount', self.path('mnt')])
         cells = [self.machine(name).init().home for name in 'ab']
         self.assertIn('another cell', local.run('doctor', *cells, code=1).stderr)
 
