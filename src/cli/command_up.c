@@ -33,6 +33,7 @@
 #include "node/service.h"
 
 #define READY_MS (10 * 60 * 1000) /* a store that was badly damaged may rebuild its index */
+#define DYING_MS 5000
 
 struct up {
     const struct arguments *arguments;
@@ -245,10 +246,23 @@ int await_registry(const char *path)
     return code;
 }
 
+/* A process that was killed still accepts connections until its last thread has ended. */
+static bool node_runs(const char *home)
+{
+    struct client client;
+    if (!client_open(&client, home))
+        return false;
+    json_decref(client_ask(&client, "status", DYING_MS));
+    client_close(&client);
+    if (!client_open(&client, home))
+        return false;
+    client_close(&client);
+    return true;
+}
+
 /* The node of a cell home; what it has is mounted by `pactfs mount`. */
 static int up_cell(const struct up *up)
 {
-    struct client client;
     struct store_error error = {""};
     const char *listen = option_value(up->arguments, "--listen");
     bool rebuilds = option_given(up->arguments, "--rebuild-index");
@@ -258,8 +272,7 @@ static int up_cell(const struct up *up)
         return complain("the home %s belongs to a cell: start its node without --mount and mount "
                         "flags, and mount a volume with pactfs mount VOLUME DIR",
                         up->home);
-    if (client_open(&client, up->home)) {
-        client_close(&client);
+    if (node_runs(up->home)) {
         if (listen || rebuilds || option_given(up->arguments, "--rescue-registry"))
             return complain("the node is running; stop it first: pactfs down %s",
                             shell_word(up->home));
