@@ -76,7 +76,7 @@ static void read_block(struct defragment *d)
         return;
     }
     if (!d->bytes)
-        d->bytes = allocated(malloc(BLOCK_SIZE));
+        d->bytes = allocated(malloc((size_t)BLOCK_SIZE));
     d->range = (struct store_range){.block = *key, .length = BLOCK_SIZE, .into = d->bytes};
     d->read =
         (struct store_read){.at = STAMP_MAX, .ranges = &d->range, .count = 1, .done = block_read};

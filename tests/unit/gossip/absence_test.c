@@ -160,7 +160,7 @@ static void crashes_of_either_side_lose_nothing(void **state)
             for (uint32_t i = 0; i < LONG * 100 && !rebuild_isolates(lazy_at(c)); i++)
                 sim_advance(cell.sim, 100000);
             struct site *site = crashes == 1 ? &cell.sites[delay % 2] : c;
-            sim_advance(cell.sim, delay * delay * UINT64_C(500000));
+            sim_advance(cell.sim, UINT64_C(500000) * delay * delay);
             kill_site(site);
             sim_disk_crash(site->disk, delay);
             start(site);

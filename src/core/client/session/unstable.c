@@ -90,6 +90,7 @@ static void drop_first(struct unstable *all, struct unstable_file *file)
     struct unstable_change *change = TAILQ_FIRST(&file->changes);
     INVARIANT(change != all->asked_change && all->bytes >= change->size);
     TAILQ_REMOVE(&file->changes, change, link);
+    INVARIANT(TAILQ_FIRST(&file->changes) != change);
     all->bytes -= change->size;
     free(change);
 }
@@ -503,6 +504,8 @@ void unstable_free(struct remote *remote)
     request_abandon(&all->request);
     all->asked_file = NULL;
     all->asked_change = NULL;
-    while (!LIST_EMPTY(&all->files))
-        drop_file(all, LIST_FIRST(&all->files));
+    for (struct unstable_file *file = LIST_FIRST(&all->files), *next; file; file = next) {
+        next = LIST_NEXT(file, link);
+        drop_file(all, file);
+    }
 }

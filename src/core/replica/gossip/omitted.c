@@ -14,7 +14,8 @@
 #define PARTS_MAX   6u
 #define FIXED_BYTES (50u + 4 * GROUP_MAX)
 
-STATIC_ASSERT(FIXED_BYTES + 3 * PAST_BYTES(PAST_MOST) + 24 * PAST_MOST <= PARTS_MAX * PART_BYTES,
+STATIC_ASSERT(FIXED_BYTES + 3 * PAST_BYTES(PAST_MOST) + (size_t)24 * PAST_MOST <=
+                  (size_t)PARTS_MAX * PART_BYTES,
               "it fits");
 
 static void copy_clock(struct past *to, struct stamp *room, const struct past *from)
