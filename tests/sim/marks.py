@@ -157,6 +157,7 @@ LIKELY = {
     'election_again': ('quorum-everything3', 'quorum-everything5'),
     'session_fenced': ('primary-fenced',),
     'primary_left': ('quorum-places',),
+    'primary_slow': ('quorum-pauses',),
     'answered_change_failed': ('primary-fenced', 'primary-write-back'),
     'quota_reached': ('primary-limits',),
     'quota_counted': ('primary-limits',),
