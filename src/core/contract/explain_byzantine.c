@@ -23,6 +23,8 @@ static void say_see(struct speaker *s, const struct contract *c)
         "A machine asks all replicas, and accepts an answer that %u of them give. So a read "
         "returns the latest write, whichever machine made it (linearisability).",
         c->least);
+    say(s, "It caches names and attributes for a fifth of a second, under leases from as many "
+           "replicas. That assumes clocks whose rates differ by less than a tenth.");
     explain_operations(s, c);
     say(s, "Locks (flock, fcntl) hold among the programs of all machines. A machine that reaches "
            "too few replicas loses its locks after 30 seconds, and its programs get an error; "

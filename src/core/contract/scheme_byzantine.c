@@ -50,9 +50,10 @@ const struct scheme scheme_byzantine = {
                               "follows from 'replicas'"},
             [KEY_SHARE] = {LEGAL(SHARE_UNIX) | LEGAL(SHARE_IMMUTABLE),
                            "no single replica is trusted to know which files are open"},
-            [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE), ALL_ASKED "so it asks them each time"},
-            [KEY_CACHE] = {0, "a client has no cache (access = remote), because no single replica "
-                              "is trusted to grant a lease"},
+            [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE), ALL_ASKED "so it asks them for all data"},
+            [KEY_CACHE] = {0,
+                           "a client caches no data (access = remote), because no single replica "
+                           "is trusted to grant a lease"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_LEASE] = {0, LEASE_NEEDS_PRIMARY},
             [KEY_GRACE] = {0, GRACE_NEEDS_PRIMARY},
