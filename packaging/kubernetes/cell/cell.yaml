@@ -81,7 +81,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: join
-          image: localhost/pactfs:0.4.0
+          image: localhost/pactfs:0.5.0
           args:
             - kubernetes
             - join
@@ -101,7 +101,7 @@ spec:
             - &home {name: home, mountPath: /var/lib/pactfs}
       containers:
         - name: node
-          image: localhost/pactfs:0.4.0
+          image: localhost/pactfs:0.5.0
           args: [serve]
           ports:
             - {name: pactfs, containerPort: 4700}
@@ -127,7 +127,7 @@ spec:
           securityContext: *confined
           volumeMounts: [*home]
         - name: invite
-          image: localhost/pactfs:0.4.0
+          image: localhost/pactfs:0.5.0
           args: [kubernetes, invite, --nodes, pactfs-node, --administrators, pactfs-administrator]
           resources:
             requests: {cpu: 10m, memory: 32Mi}

@@ -21,7 +21,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: join
-          image: localhost/pactfs:0.4.0
+          image: localhost/pactfs:0.5.0
           args: [kubernetes, join, --secret, pactfs-administrator, --replace, --name=$(POD)]
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
@@ -33,7 +33,7 @@ spec:
             - &home {name: home, mountPath: /var/lib/pactfs}
       containers:
         - name: controller
-          image: localhost/pactfs:0.4.0
+          image: localhost/pactfs:0.5.0
           args: [csi, controller, --endpoint, "unix:///csi/csi.sock"]
           livenessProbe:
             exec:
@@ -49,7 +49,7 @@ spec:
             - &socket {name: socket, mountPath: /csi}
         # The home ends with the pod, so this keeps an invitation ready for the next pod, and one for new hosts.
         - name: invite
-          image: localhost/pactfs:0.4.0
+          image: localhost/pactfs:0.5.0
           args: [kubernetes, invite, --administrators, pactfs-administrator, --clients, pactfs-client]
           resources: *small
           securityContext: *confined

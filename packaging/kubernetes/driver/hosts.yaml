@@ -41,14 +41,14 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       initContainers:
         - name: join
-          image: localhost/pactfs:0.4.0
+          image: localhost/pactfs:0.5.0
           args: [kubernetes, join, --secret, pactfs-client]
           securityContext: {privileged: true}
           volumeMounts:
             - &home {name: home, mountPath: /var/lib/pactfs}
       containers:
         - name: plugin
-          image: localhost/pactfs:0.4.0
+          image: localhost/pactfs:0.5.0
           args:
             - csi
             - node
@@ -96,14 +96,14 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       initContainers:
         - name: join
-          image: localhost/pactfs:0.4.0
+          image: localhost/pactfs:0.5.0
           args: [kubernetes, join, --secret, pactfs-client]
           securityContext: {privileged: true}
           volumeMounts:
             - &home {name: home, mountPath: /var/lib/pactfs}
       containers:
         - name: mounter
-          image: localhost/pactfs:0.4.0
+          image: localhost/pactfs:0.5.0
           args:
             - csi
             - mounter
