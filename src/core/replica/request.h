@@ -49,6 +49,7 @@ struct request {
     bool track;      /* `seen` is wanted */
     bool merges;     /* it carries another replica's changes, which `size` does not limit */
     bool answered;   /* whoever asks for the change has answered it already */
+    bool by_job;     /* its caller may act only while it has a lease: io/fuse/job_fence.h */
     uint64_t token;  /* names the call across a restart: client/journal/restart.h; or 0 */
     struct sync_target target;
     struct program_id program;   /* of a change, a lock or a sync */
@@ -83,6 +84,8 @@ struct request {
      * change of what was found, and of the directory that it was found in. */
     bool alone;
     bool outer; /* it has changed the volume itself, and not the edition that it names */
+    /* A job's change has met a suspension. After LOCK_LOST it may be repeated under a new lease. */
+    bool withdrawn;
     /* private to whoever executes: replica/execute.c */
     struct store_sync sync;
     struct store_read read;

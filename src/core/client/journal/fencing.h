@@ -12,6 +12,7 @@
  *   FG3  A fence lasts until the program ends, or the kept changes are recovered or discarded.
  *   FG4  A lock may protect any change of the user who took it. Root may act for every user, and
  *        stands for one that is unknown.
+ *   FG5  Only a job's lock protects a job's call. Its worker's locks merely detect failures.
  */
 #ifndef PACTFS_CLIENT_JOURNAL_FENCING_H
 #define PACTFS_CLIENT_JOURNAL_FENCING_H
@@ -54,5 +55,7 @@ void fencing_tick(struct remote *remote, uint64_t now);
 void fencing_note_lock(struct remote *remote, const struct request *request);
 /* FG4: might a lock on this file have protected a change of the program that is not yet made? */
 bool fencing_lock_covers(const struct remote *remote, uint64_t ino, struct program_id program);
+/* FG5: may a job have locked that file, or with 0 any file? */
+bool fencing_job_has_locked(const struct remote *remote, uint64_t ino);
 
 #endif
