@@ -12,6 +12,7 @@ cli_sources += files(
   'mount_volume.c',
   'mounts.c',
   'output.c',
+  'own_cells.c',
   'own_grants.c',
   'path_mount.c',
   'places.c',

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "admin/admin.h"
+#include "admin/own_cells.h"
 #include "core/base/assert.h"
 #include "io/fuse/mount.h"
 #include "node/discovery/homes.h"
@@ -149,31 +150,16 @@ enum err resolve_new_home(const char *word, char out[HOME_PATH_MAX], struct stor
                : resolve_path(word, out, error);
 }
 
-/* The nodes of a demo, which lie beside its demo.json, are not the machine's. */
-static bool may_be_default(const char *home)
-{
-    char demo[HOME_PATH_MAX + 16];
-    struct stat st;
-    snprintf(demo, sizeof demo, "%s/../demo.json", home);
-    return stat(home, &st) == 0 && st.st_uid == geteuid() && access(demo, F_OK) != 0;
-}
-
 enum err resolve_home(const char *word, char out[HOME_PATH_MAX], struct store_error *error)
 {
-    struct joined_cell *cells, *only = NULL;
+    struct joined_cell *cells;
     struct stat st;
     const char *named = word ? word : getenv("PACTFS_HOME");
     enum err err = resolve_new_home(word, out, error);
     if (err != OK || (named && *named) || lstat(out, &st) == 0 || errno != ENOENT)
         return err;
-    uint32_t fitting = 0;
-    for (uint32_t i = homes_list(NULL, &cells); i-- > 0;)
-        if (may_be_default(cells[i].home)) {
-            only = &cells[i];
-            fitting++;
-        }
-    if (fitting == 1)
-        memcpy(out, only->home, HOME_PATH_MAX);
+    if (own_cells_list(&cells) == 1)
+        memcpy(out, cells[0].home, HOME_PATH_MAX);
     free(cells);
     return OK;
 }

@@ -18,6 +18,7 @@
 #include "admin/hint.h"
 #include "admin/leaving.h"
 #include "admin/mounts.h"
+#include "admin/own_cells.h"
 #include "admin/unit.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
@@ -303,6 +304,25 @@ static enum err choose_home(const struct arguments *arguments, char home[HOME_PA
                                               : resolve_home(arguments->words[0], home, error);
 }
 
+/* On a machine of several cells, a bare `up` means one of their nodes. A new volume in the default
+ * home would also receive all later commands that name no home. */
+static int check_new_volume_is_meant(const struct arguments *arguments)
+{
+    struct joined_cell *cells;
+    const char *named = arguments->words[0] ? arguments->words[0] : getenv("PACTFS_HOME");
+    if ((named && *named) || option_given(arguments, "--mount"))
+        return EXIT_DONE;
+    int code = EXIT_DONE;
+    const uint32_t count = own_cells_list(&cells);
+    for (uint32_t i = 0; i < count && code == EXIT_DONE; i++)
+        if (cells[i].role == ROLE_NODE)
+            code = complain("this machine has joined several cells. To create a local volume, add "
+                            "--mount DIR. To start a node, name its home, as in: pactfs up %s",
+                            shell_word(cells[i].home));
+    free(cells);
+    return code;
+}
+
 static int start_up(struct up *up)
 {
     const struct arguments *arguments = up->arguments;
@@ -323,6 +343,8 @@ static int start_up(struct up *up)
         return complain("%s", error.text);
     if (kind == HOME_CELL)
         return up_cell(up);
+    if (kind == HOME_MISSING && check_new_volume_is_meant(arguments) != EXIT_DONE)
+        return EXIT_FAILED;
     if (option_given(arguments, "--rescue-registry"))
         return complain("--rescue-registry is for the home of a node of a cell, and %s is not one",
                         up->home);

@@ -13,6 +13,7 @@
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/own_cells.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
 #include "dashboard/web.h"
@@ -199,6 +200,9 @@ int command_web(const struct arguments *arguments)
     else if (option_given(arguments, "--revoke"))
         code = end_all(arguments, home);
     else if (option_given(arguments, "--foreground") || start->options.ready_fd >= 0) {
+        char demo[HOME_PATH_MAX];
+        if (demo_of_home(home->path, demo))
+            hint_demo(demo);
         prctl(PR_SET_NAME, "pactfs");
         code = web_serve(&start->options);
     } else {

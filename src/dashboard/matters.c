@@ -240,6 +240,19 @@ static void judge_repairs(struct judge *judge, const json_t *node)
     text_free(&names.text);
 }
 
+/* For the first volumes with a replica on that node. All are also cleaned when they are idle. */
+static void steps_to_clean(const struct judge *judge, json_t *matter, uint64_t number)
+{
+    const json_t *volumes = json_object_get(judge->overview, "volumes"), *volume;
+    size_t i, count = 0;
+    json_array_foreach(volumes, i, volume)
+    {
+        if (replica_at(volume, number) && !answer_number(volume, "deleted") && count++ < NAMES_TOLD)
+            step_on(matter, "After deleting files in this volume:", "clean",
+                    answer_text(volume, "name"));
+    }
+}
+
 static void judge_disk(struct judge *judge, const json_t *node)
 {
     char left[32], all[32], held[256];
@@ -259,7 +272,7 @@ static void judge_disk(struct judge *judge, const json_t *node)
         "%s of %s are left%s. When it is full, writes to volumes with a replica there can fail.",
         print_bytes(available, left, sizeof left), print_bytes(total, all, sizeof all),
         space_use_words(json_object_get(node, "disk_use"), held));
-    step(json, "After deleting files, for each volume:", "pactfs clean VOLUME");
+    steps_to_clean(judge, json, answer_number(node, "number"));
 }
 
 static void judge_chunk_disks(struct judge *judge, const json_t *node)

@@ -2,6 +2,7 @@
  *
  * plan_machines.c: the rules about nodes, their disks and the registry; see step.h.
  */
+#include "admin/own_cells.h"
 #include "doctor/step.h"
 
 #define REGISTRY_LOSS "changes of the cell's configuration that no surviving node has seen"
@@ -13,6 +14,14 @@ static const json_t *first_in(const json_t *facts, enum node_condition condition
         if (node_condition(facts, node) == condition)
             return node;
     return NULL;
+}
+
+static json_t *reconnect_step(const json_t *node)
+{
+    char dir[HOME_PATH_MAX];
+    const bool known = demo_of_home(answer_text(status_of(node), "home"), dir);
+    return step_run(step_new("reconnect", "End the partition of %s.", name_of(node)), name_of(node),
+                    WORDS("demo", "heal", known ? "--dir" : NULL, dir));
 }
 
 static json_t *local_step(const json_t *home)
@@ -137,8 +146,7 @@ json_t *plan_await_nodes(const json_t *facts)
                             "the firewall for %s.",
                             name_of(node), answer_text(node, "address"));
         if (json_get_true(status_of(node), "isolated"))
-            return step_run(step_new("reconnect", "End the partition of %s.", name_of(node)),
-                            name_of(node), WORDS("demo", "heal"));
+            return reconnect_step(node);
         if (status_of(node) && answer_number(status_of(node), "up_seconds") < STARTING_S)
             return step_new("wait", "Wait a few seconds: %s has just started.", name_of(node));
     }

@@ -97,6 +97,12 @@ class Dashboard(unittest.TestCase):
                           'The disk of a is nearly full', 'The certificate of b was not renewed', 'c is leaving the cell', 'd is slow')
         self.assertIn('latency is 900 ms, most of it waiting for a disk', text)
 
+    def test_full_disk_names_its_volumes(self):
+        state = self.state(node(1, 'a'), node(2, 'b'), node(3, 'c', disk_available=1 << 30),
+                           volumes=[volume(), volume('elsewhere', parts=('primary', 'backup'))])
+        [steps] = [matter['steps'] for matter in state['matters'] if 'nearly full' in matter['title']]
+        self.assertEqual([step['command'].split()[-1] for step in steps], ['work'])
+
     def test_volumes(self):
         """Many of the same kind are one matter; the worst comes first."""
         rows = [volume(f'v{i}', missing=1, parts=('primary', 'backup')) for i in range(6)]

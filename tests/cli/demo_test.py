@@ -5,11 +5,13 @@ Every contract can be shown so; nothing is left, however it ends."""
 import json
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
 import time
 import unittest.mock
+import urllib.request
 
 from harness import supervisor, volume
 
@@ -74,6 +76,23 @@ class Demo(Shown):
         for name in ('alpha', 'beta', 'gamma'):
             self.assertTrue(json.loads(self.good('nodes', '--json', '--home', os.path.join(self.dir, name)))['current'], name)
         self.good('volume', 'show', 'demo', '--watch', '--home', os.path.join(self.dir, 'beta'))
+        self.assertEqual(self.states(), ['running'] * 3)
+
+    def test_advice_names_the_demo(self):
+        """Without --dir, the commands of doctor and of the dashboard would heal the demo in the default place."""
+        self.demo('--mount', self.mount)
+        self.demo('cut', '1')
+        home = os.path.join(self.dir, 'alpha')
+        advice = re.search('pactfs demo .*', self.run_pactfs('doctor', home).stdout)[0]
+        self.assertEqual(shlex.split(advice, comments=True), ['pactfs', 'demo', 'heal', '--dir', self.dir])
+        link = json.loads(self.good('web', '--home', home, '--listen', '127.0.0.1:0', '--json'))['url']
+        browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
+        browser.open(link).close()
+
+        def steps():
+            with browser.open(link.split('/enter')[0] + '/state') as state:
+                return [matter['steps'][0] for matter in json.load(state).get('matters', []) if 'as requested' in matter['title']]
+        self.good(*shlex.split(self.wait_for('the dashboard shows the partition', steps)[0]['command'])[1:])
         self.assertEqual(self.states(), ['running'] * 3)
 
     def test_demo(self):

@@ -123,6 +123,15 @@ class Hints(volume.Case):
         self.assertTrue(os.path.exists(default + '/cell.json'))
         self.assertIn('several cells', self.said('up', 'cell:lab', code=1))
 
+    def test_up_among_several_cells(self):
+        self.env['PACTFS_CELLS'] = os.path.join(self.top, 'own cells')
+        for cell, home in (('lab', self.home), ('other', self.home + '2')):
+            self.said('init', home, '--cell', cell, '--listen', f'127.0.0.1:{free_ports()}', '--no-start')
+        self.assertIn('The node is running', self.follow(self.paste('! pactfs up'), 'up'))
+        self.said('down', self.home)
+        self.assertFalse(os.path.exists(os.path.join(self.top, '.local/share/pactfs')))
+        self.assertIn('with a new volume', self.paste('pactfs up --mount DIR && pactfs down'))
+
     def kill_mount(self):
         mount, = json.loads(self.said('status', self.home, '--json'))['mounts']
         os.killpg(mount['pid'], signal.SIGKILL)  # with its keeper

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * own_cells.h: the cells that a command can mean when it names no home.
+ */
+#ifndef PACTFS_ADMIN_OWN_CELLS_H
+#define PACTFS_ADMIN_OWN_CELLS_H
+
+#include "node/discovery/homes.h"
+
+/* As homes_list, without the homes of other users and of demos. The caller frees *out. */
+uint32_t own_cells_list(struct joined_cell **out);
+
+/* The --dir of the demo that this resolved home belongs to. False: it belongs to none. */
+bool demo_of_home(const char *home, char dir[HOME_PATH_MAX]);
+
+#endif
