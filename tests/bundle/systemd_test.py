@@ -171,4 +171,5 @@ class Systemd(machines.Case):
 
 
 if __name__ == '__main__':
-    machines.main(with_release)
+    upgrades = len(sys.argv) == 1 or any('upgrade' in word or word == 'Systemd' for word in sys.argv[1:])
+    machines.main(with_release if upgrades else lambda: debian(12))  # building the release takes minutes

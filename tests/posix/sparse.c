@@ -113,7 +113,10 @@ static void zero_range(void)
 {
     int fd = file_of(MIB, 'x');
 
-    OK(fallocate(fd, FALLOC_FL_ZERO_RANGE, 4000, 200000));
+    const int zeroed = fallocate(fd, FALLOC_FL_ZERO_RANGE, 4000, 200000);
+    if (zeroed < 0 && errno == EOPNOTSUPP)
+        skip_case("no FALLOC_FL_ZERO_RANGE here");
+    OK(zeroed);
     check_bytes(fd, 0, 4000, 'x');
     check_bytes(fd, 4000, 200000, 0);
     check_bytes(fd, 204000, 1000, 'x');

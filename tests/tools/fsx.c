@@ -2,7 +2,8 @@
  *
  * fsx: random operations on files, each compared with an image in memory.
  *
- *     fsx [--ops N] [--seed S] [--size MAX] [--files N] [--large] [--seek-synced] [--quiet] FILE
+ *     fsx [--ops N] [--seed S] [--size MAX] [--files N] [--large] [--seek-synced] [--quiet]
+ *         [--no-zero-range] FILE
  *
  * An operation covers up to 64 KiB; with --large, every fourth one up to 1 MiB.
  *
@@ -56,7 +57,8 @@ struct fsx {
     uint64_t ops, seed, max, number;
     uint64_t random;
     bool quiet, large;
-    bool seek_synced; /* SEEK_DATA and SEEK_HOLE only after fsync */
+    bool seek_synced;   /* SEEK_DATA and SEEK_HOLE only after fsync */
+    bool no_zero_range; /* punches holes instead, for kernels whose FUSE refuses it */
     uint8_t *buffer;
     struct entry log[LOG_ENTRIES];
 };
@@ -387,6 +389,10 @@ static void op_punch(struct fsx *x, struct file *f)
 
 static void op_zero(struct fsx *x, struct file *f)
 {
+    if (x->no_zero_range) {
+        op_punch(x, f);
+        return;
+    }
     struct span s = choose(x, x->max);
     bool keep = below(x, 2) == 0;
     uint64_t end = s.offset + s.length;
@@ -623,10 +629,15 @@ static uint64_t number_or_exit(const char *text, uint64_t most)
 static const char *parse(struct fsx *x, int argc, char **argv)
 {
     static const struct option options[] = {
-        {"ops", required_argument, NULL, 'o'},   {"seed", required_argument, NULL, 's'},
-        {"size", required_argument, NULL, 'm'},  {"files", required_argument, NULL, 'f'},
-        {"large", no_argument, NULL, 'l'},       {"quiet", no_argument, NULL, 'q'},
-        {"seek-synced", no_argument, NULL, 'n'}, {NULL, 0, NULL, 0},
+        {"ops", required_argument, NULL, 'o'},
+        {"seed", required_argument, NULL, 's'},
+        {"size", required_argument, NULL, 'm'},
+        {"files", required_argument, NULL, 'f'},
+        {"large", no_argument, NULL, 'l'},
+        {"quiet", no_argument, NULL, 'q'},
+        {"seek-synced", no_argument, NULL, 'n'},
+        {"no-zero-range", no_argument, NULL, 'z'},
+        {NULL, 0, NULL, 0},
     };
     int c;
 
@@ -645,12 +656,14 @@ static const char *parse(struct fsx *x, int argc, char **argv)
             x->quiet = true;
         else if (c == 'n')
             x->seek_synced = true;
+        else if (c == 'z')
+            x->no_zero_range = true;
         else
             exit(2);
     }
     if (optind != argc - 1 || x->max < 2 * PAGE || x->file_count == 0) {
         fprintf(stderr, "usage: fsx [--ops N] [--seed S] [--size MAX>=8192] [--files N] "
-                        "[--large] [--seek-synced] [--quiet] FILE\n");
+                        "[--large] [--seek-synced] [--quiet] [--no-zero-range] FILE\n");
         exit(2);
     }
     return argv[optind];
