@@ -28,6 +28,8 @@ exec </dev/null >/dev/ttyS1 2>&1
 export HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DM_DISABLE_UDEV=1
 modprobe -a fuse dm-crypt virtio-rng; chmod 666 /dev/fuse; hostname guest; ip link set lo up
 '''
+# The guest's clock counts its instructions, so a slow or busy host causes no timeouts in it.
+EMULATED = ['-accel', 'tcg', '-icount', 'shift=0,sleep=off']
 PARTS = {
     'kernel': r'uname -r | grep "^5\.10\."',
     'local': f'''pactfs up /srv/vol --mount /srv/files; posix {SKIPS} /srv/files {TOPICS}
@@ -78,7 +80,7 @@ def main():
         shell(f'cp -a {system} {top}/root')
         fill(f'{top}/root', parts)
         shell(f'cd {top}; truncate -s 8G root.img; truncate -s 300M spare.img; mke2fs -q -t ext4 -d root root.img')
-        subprocess.run(['qemu-system-x86_64', '-machine', 'q35,sata=off', '-accel', 'kvm' if guest.has_kvm() else 'tcg', '-cpu', 'Nehalem,+rdrand',
+        subprocess.run(['qemu-system-x86_64', '-machine', 'q35,sata=off', *(['-accel', 'kvm'] if guest.has_kvm() else EMULATED), '-cpu', 'Nehalem,+rdrand',
                         '-m', '2048', '-nodefaults', '-display', 'none', '-no-reboot', '-device', 'virtio-rng-pci',
                         '-kernel', f'{top}/root/vmlinuz', '-initrd', f'{top}/root/initrd.img',
                         '-append', 'root=/dev/vda rw rootflags=noinit_itable '
