@@ -261,6 +261,17 @@ class Scripts(site.Case):
         self.assertEqual((sorted(os.listdir(f'{self.b}/dir')), os.stat(f'{self.b}/dir').st_nlink), (['b', 'd'], 4))
         subprocess.run(['rmdir', 'dir/b', 'dir/d', 'dir'], cwd=self.b, check=True)
 
+    def test_prepared_transactions_merge_names_too(self):
+        self.node.run('volume', 'create', 'other', 'replicas=2')
+        other = self.node.mount('other')
+        for index, (inside, volumes) in enumerate(((f'touch {other}/f', [other]), ('head -c 8M /dev/urandom 1<>file', []))):
+            txn = self.begin(f'{inside}; mkdir dir/in{index}; {PAUSE}', *volumes)
+            with self.paused(txn):
+                os.mkdir(f'{self.b}/dir/out{index}')
+            self.end(txn)
+        self.assertEqual(os.stat(f'{self.b}/dir').st_nlink, 6)
+        subprocess.run(['rmdir', 'dir/in0', 'dir/in1', 'dir/out0', 'dir/out1', 'dir'], cwd=self.b, check=True)
+
 
 if __name__ == '__main__':
     harness.main()

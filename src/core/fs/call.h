@@ -85,5 +85,8 @@ enum err fs_snapshots(struct fs_call *call);
  * number *from on, and moves *from on behind them; UINT32_MAX: at all, and at what it has listed.
  * ABORTED: no. */
 enum err fs_validate(struct fs_call *call, uint32_t *from, uint32_t most);
+/* For a write of a transaction that is validated and has its locks: adds the counts of the names
+ * that others have changed, if it writes a directory (C3). The new value is in call->ws. */
+enum err fs_merge_directory(struct fs_call *call, struct write *write);
 
 #endif

@@ -114,20 +114,18 @@ static bool may_become_empty(const struct fs_work *work, const struct dir_versio
     return dir->theirs.entries <= names;
 }
 
-/* A prepared transaction stores its writes as they are, so only a commit can merge them. */
 static bool commutes(struct fs_call *call, struct object_key key, struct dir_versions *dir)
 {
     struct arena *arena = &call->ws->arena;
     if (!load_versions(call, key, dir) || !differs_in_names_only(arena, &dir->base, dir->theirs) ||
         may_become_empty(call->op->work, dir))
         return false;
-    return !dir->is_written ||
-           (call->op->code == FS_COMMIT && dir->ours.data_version != dir->base.data_version &&
-            differs_in_names_only(arena, &dir->base, dir->ours) &&
-            (uint64_t)dir->theirs.nlink + dir->ours.nlink <= FS_LINK_MAX);
+    return !dir->is_written || (dir->ours.data_version != dir->base.data_version &&
+                                differs_in_names_only(arena, &dir->base, dir->ours) &&
+                                (uint64_t)dir->theirs.nlink + dir->ours.nlink <= FS_LINK_MAX);
 }
 
-static void put_merged(struct fs_call *call, const struct dir_versions *dir)
+static struct write merged_write(struct fs_call *call, const struct dir_versions *dir)
 {
     struct inode merged = dir->theirs;
     INVARIANT(dir->is_written);
@@ -136,7 +134,31 @@ static void put_merged(struct fs_call *call, const struct dir_versions *dir)
     inode_touch(call, &merged);
     if (dir->ours.mtime != dir->ours.ctime) /* a program has set it */
         merged.mtime = dir->ours.mtime;
-    inode_put(call, &merged);
+    return (struct write){.action = WRITE_PUT,
+                          .key = key_inode(merged.ino),
+                          .value = inode_encode(&call->ws->arena, &merged)};
+}
+
+static bool was_directory(struct fs_call *call, struct object_key key)
+{
+    const struct fs_work *work = call->op->work;
+    struct object_version base;
+    struct inode inode;
+    return key.kind == OBJECT_INODE && call->volume->versioned &&
+           !fs_made(work->made, work->made_count, key.ino) && ws_supplied(work->ws, key, &base) &&
+           decode_dir(&call->ws->arena, key.ino, &base, &inode);
+}
+
+enum err fs_merge_directory(struct fs_call *call, struct write *write)
+{
+    struct object_version theirs;
+    struct dir_versions dir;
+    if (!was_directory(call, write->key))
+        return OK;
+    const enum err err = ws_get(call->ws, write->key, &theirs);
+    if (err == OK && commutes(call, write->key, &dir))
+        *write = merged_write(call, &dir);
+    return err;
 }
 
 /* --- validating --- */
@@ -224,10 +246,10 @@ enum err fs_commit(struct fs_call *call)
         return err;
     for (size_t i = 0; i < work->writes.count; i++) {
         struct dir_versions dir;
-        if (commutes(call, work->writes.items[i].key, &dir))
-            put_merged(call, &dir);
-        else
-            ws_write(call->ws, &work->writes.items[i], true);
+        struct write write = work->writes.items[i];
+        if (commutes(call, write.key, &dir))
+            write = merged_write(call, &dir);
+        ws_write(call->ws, &write, true);
     }
     return note_decision(call);
 }

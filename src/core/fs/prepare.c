@@ -56,18 +56,43 @@ static enum err more(struct fs_call *call, const struct staged *staged)
 
 /* --- preparing --- */
 
-static void put_group(struct fs_call *call, struct staged *staged)
+/* At least the writes of the next group, as they shall take effect. */
+static enum err next_writes(struct fs_call *call, uint32_t from, struct write_set *out)
+{
+    const struct fs_work *work = call->op->work;
+    const size_t left = work->writes.count - from;
+    size_t count = 0;
+    enum err err = OK;
+    for (size_t bytes = 0; count < left && count < STEP_READS && bytes <= work->step_bytes;)
+        bytes += work->writes.items[from + count++].value.len;
+    INVARIANT(count > 0);
+    *out = (struct write_set){arena_alloc(&call->ws->arena, count * sizeof *out->items), count};
+    for (size_t i = 0; i < count && (err == OK || err == ERR_NEED); i++) {
+        out->items[i] = work->writes.items[from + i];
+        const enum err one = fs_merge_directory(call, &out->items[i]);
+        err = one == OK ? err : one;
+    }
+    return err;
+}
+
+static enum err put_group(struct fs_call *call, struct staged *staged)
 {
     uint64_t sub = STAGED_DATA + staged->groups * STAGED_GROUP;
-    const struct fs_work *work = call->op->work;
+    struct write_set writes;
+    uint32_t packed = 0;
+    const enum err err = next_writes(call, staged->written, &writes);
+    if (err != OK)
+        return err;
     struct bytes group =
-        staged_pack(&work->writes, &staged->written, work->step_bytes, &call->ws->arena);
+        staged_pack(&writes, &packed, call->op->work->step_bytes, &call->ws->arena);
+    staged->written += packed;
     for (size_t at = 0; at < group.len; at += OBJECT_VALUE_MAX) {
         size_t left = group.len - at;
         ws_put(call->ws, key_of(call, sub++),
                (struct bytes){group.data + at, left < OBJECT_VALUE_MAX ? left : OBJECT_VALUE_MAX});
     }
     staged->groups++;
+    return OK;
 }
 
 static void put_locks(struct fs_call *call, struct staged *staged)
@@ -122,7 +147,9 @@ enum err fs_prepare(struct fs_call *call)
     if (staged.validated != UINT32_MAX)
         return more(call, &staged);
     if (staged.written < work->writes.count)
-        put_group(call, &staged);
+        err = put_group(call, &staged);
+    if (err != OK)
+        return err;
     if (staged.written < work->writes.count)
         return more(call, &staged);
     put_locks(call, &staged);
