@@ -20,6 +20,13 @@ from harness.processes import family_of, signal_all
 from jobs_test import ANNA, BEN, read, write
 
 
+def shares_pid_namespace(pid):
+    try:
+        return os.path.samefile(f'/proc/{pid}/ns/pid', '/proc/self/ns/pid')
+    except OSError:  # it has ended
+        return False
+
+
 class Shell(jobs_test.Case):
     def test_all(self):
         self.data = self.other_volume('data')
@@ -208,6 +215,26 @@ class Shell(jobs_test.Case):
         done = self.jobs('--wait', job)
         self.assertEqual((done.stdout, self.found(done.stderr, 'f')), ('second\n', ['kept\n']))
         self.assertEqual((self.job(job)['lost_attempts'], self.job(job)['worker']), (1, other.name))
+
+    def check_lost_attempt_is_fenced(self):
+        """Only its worker is stopped, so the job runs on beside its successor."""
+        stopped = self.serve('--lost-after', '3s')
+        report = f'{self.queue}.report'
+        job = self.submit(f'[ -e {self.queue}.again ] && exec echo second >{report}; echo runs; '
+                          f'until [ -e {self.queue}.late ]; do sleep 0.05; done; : >/tmp/overwrites; echo first >{report}; sleep 1000')
+        self.printed(job, 'runs')
+        self.serve('--lost-after', '3s')
+        outside = [pid for pid in family_of(stopped.pid) if shares_pid_namespace(pid)]
+        signal_all(outside, signal.SIGSTOP)
+        try:
+            self.release('again')
+            self.wait_for('the other has run it', lambda: self.job(job)['state'] == 'done')
+            self.release('late')
+            self.wait_for('the lost attempt writes', lambda: any(os.path.exists(f'/proc/{pid}/root/tmp/overwrites') for pid in family_of(stopped.pid)))
+        finally:
+            signal_all(outside, signal.SIGCONT)
+        self.wait_for('it has ended its attempt', lambda: f'{job}: ended' in read(stopped.log))
+        self.assertEqual(read(report), 'second\n')
 
     # --- durability ---
 

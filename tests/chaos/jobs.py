@@ -40,7 +40,7 @@ if [ "$PACTFS_JOB" ]; then
     mktemp $1/start.XXXXXX >$PACTFS_OUT/start
 fi
 seq $1 $(($1 * 3000))
-until [ -e $2 ]; do sleep 0.2; done
+until [ -e $2 ]; do echo unfinished >$1/sum || exit 9; PROGRESS; sleep 0.2; done
 seq $1 | cksum | tee $1/sum
 exit $(($1 % 3))
 '''
@@ -100,15 +100,8 @@ class KillMachine(KillWorker):
 
 
 class LongPartition(faults.Partition):
-    """It lasts until other workers have taken the jobs."""
+    """It lasts until other workers have finished the jobs. So whatever a lost attempt then writes is wrong."""
     targets = ('client',)
-
-    def heal(self) -> None:
-        try:
-            self.deployment.expect('another worker takes over', lambda: shell.sh(
-                self.deployment.users[1].mount, 'ls -d queue/waiting/*/lost.*', RECOVERY_S) != b'')
-        finally:
-            super().heal()
 
 
 LOSING = {'kill-worker': KillWorker, 'kill-machine': KillMachine, 'long-partition': LongPartition}
@@ -147,10 +140,15 @@ class Round:
     def submit(self, gate: str) -> None:
         number, output = len(self.jobs) + 1, pathlib.Path(self.cell.new_path('output'))
         script = SCRIPT.replace('PLACE', self.chance.choice(PLACES))
+        script = script.replace('PROGRESS', ':' if self.name in LOSING else 'echo >&2')  # two attempts would differ in that
         with output.open('wb') as out, output.with_suffix('.err').open('wb') as err:
             run = self.submitter.machine.popen('env', '-C', self.folder, mm.BINARY, 'run', self.queue, '--', 'sh', '-c', script, 'job', str(number), gate,
                                                stdin=subprocess.DEVNULL, stdout=out, stderr=err)
         self.jobs.append(Job(number, script, self.precious(number), output, run))
+
+    def finish_jobs(self) -> None:
+        shell.sh(self.folder, 'touch gate', RECOVERY_S)
+        self.cell.expect('all jobs end', lambda: all(job.run.poll() is not None for job in self.jobs))
 
     def play(self) -> None:
         self.prepare()
@@ -162,10 +160,12 @@ class Round:
             for _ in range(SHORT_JOBS):
                 self.submit('.')
                 time.sleep(self.fault.hold_s / SHORT_JOBS)  # lint: sleep-ok the fault's duration
+            if isinstance(self.fault, LongPartition):
+                self.finish_jobs()
         finally:
             self.fault.heal()
-        shell.sh(self.folder, 'touch gate')
-        self.cell.expect('all jobs end', lambda: all(job.run.poll() is not None for job in self.jobs))
+        self.finish_jobs()
+        self.cell.expect('all attempts end', lambda: all(len(family_of(worker.process.pid)) == 1 for worker in self.options.workers))
         self.cell.wait_healthy()
         listed = self.cell.ask(self.submitter.machine, 'job', 'list', self.queue)['jobs']
         for job in self.jobs:

@@ -37,6 +37,8 @@
  *   J13 A file in a job's private directories may be the only copy. The worker deletes it only when
  *       it is in the queue, or when its owner has deleted the job. The attempt's status says where
  *       it is, from before the command starts.
+ *   J14 A job changes volumes only under a lease, which its worker renews while the attempt has its
+ *       name. The successor of a fenced attempt starts after that lease has ended.
  */
 #ifndef PACTFS_CORE_JOBS_STATE_H
 #define PACTFS_CORE_JOBS_STATE_H

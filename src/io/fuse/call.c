@@ -58,12 +58,29 @@ static bool is_held(struct call *call)
     return call->mount->options.shared && !call->syncs && kernel_hold(&call->kernel);
 }
 
-static void call_done(struct request *request)
+static void finish(struct call *call)
 {
-    struct call *call = request->ctx;
     came_back(call);
     if (call->answered || !is_held(call))
         call_reply(call);
+}
+
+/* JF3 */
+static void repeat_withdrawn(struct call *call, bool passes)
+{
+    if (passes)
+        request_again(&call->request);
+    if (!passes || agent_execute(call->mount->agent, &call->request))
+        finish(call);
+}
+
+static void call_done(struct request *request)
+{
+    struct call *call = request->ctx;
+    if (!request->withdrawn || request->err != ERR_LOCK_LOST)
+        finish(call);
+    else if (!job_fence_delays(call, repeat_withdrawn))
+        repeat_withdrawn(call, true);
 }
 
 static struct call *take(struct mount *mount)
@@ -85,6 +102,7 @@ static struct call *take(struct mount *mount)
     /* 0: whoever executes it knows the time, the same for all machines. */
     call->request.op.now = mount->options.shared ? 0 : file_time();
     call->room = 0;
+    call->job_fence = (struct job_fence_wait){0};
     call->follows = false;
     call->writes = 0;
     call->unique = ((const struct fuse_in_header *)(const void *)mount->current->data)->unique;
@@ -165,6 +183,27 @@ void call_groups(struct call *call)
     call->request.op.cred.group_count = (uint32_t)count;
 }
 
+static void leave_fence(struct call *call, bool passes)
+{
+    if (passes) {
+        call_run(call, call->reply);
+        return;
+    }
+    call->request.err = ERR_IO;
+    call_reply(call);
+}
+
+/* A page that the kernel writes back may hold any program's stores. */
+static bool waits_at_fence(struct call *call)
+{
+    if (call->request.op.code == FS_LOCK) {
+        job_fence_identify(call);
+        return false;
+    }
+    return !fs_only_reads(&call->request.op) && !call->kernel.writes_page &&
+           job_fence_delays(call, leave_fence);
+}
+
 void call_run(struct call *call, void (*reply)(struct call *call))
 {
     call->reply = reply;
@@ -172,6 +211,8 @@ void call_run(struct call *call, void (*reply)(struct call *call))
         call_reply(call);
         return;
     }
+    if (waits_at_fence(call))
+        return;
     caller_complete(call);
     restricted_name_caller(call);
     if (call->mount->options.shared && order_delays(call))

@@ -461,13 +461,15 @@ static void start_handles(struct mount *mount)
         problem = uv_timer_init(mount->loop, &mount->deadline);
     if (problem == 0)
         problem = uv_timer_init(mount->loop, &mount->interrupts);
+    if (problem == 0)
+        problem = uv_timer_init(mount->loop, &mount->job_fence.timer);
     INVARIANT(problem == 0);
     awake_open(&mount->awake, mount->loop);
     if (mount->options.shared)
         awake_watch(&mount->awake);
     mount->poll.data = mount->idle.data = mount->deadline.data = mount;
-    mount->awake.timer.data = mount->interrupts.data = mount;
-    mount->handles = 5;
+    mount->awake.timer.data = mount->interrupts.data = mount->job_fence.timer.data = mount;
+    mount->handles = 6;
 }
 
 /* The kernel sends FUSE_INIT at once; with it answered, read-ahead can be set. */

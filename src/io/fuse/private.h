@@ -20,6 +20,7 @@
 #include "io/fuse/callers.h"
 #include "io/fuse/ending.h"
 #include "io/fuse/interrupts.h"
+#include "io/fuse/job_fence.h"
 #include "io/fuse/judged.h"
 #include "io/fuse/lock.h"
 #include "io/fuse/making.h"
@@ -92,6 +93,7 @@ struct call {
     uint64_t victim;                    /* the directory that the kernel takes a name from */
     struct kernel_call kernel;          /* see caches.h */
     struct ordered order;
+    struct job_fence_wait job_fence;
     struct set_id set_id;
     void (*looked_up)(struct call *call); /* see overlay.c */
     /* see session.c */
@@ -127,6 +129,7 @@ struct mount {
     uv_timer_t interrupts; /* see interrupts.c */
     struct backlog backlog;
     struct order order;
+    struct job_fence job_fence;
     struct overlay overlay;
     struct call *live;
     uint64_t top;        /* the directory at the mount point: the root, unless mount_rebound */

@@ -345,6 +345,19 @@ static void probe_quota(struct call *call, struct opened *opened)
         probed(request);
 }
 
+/* A lost attempt of a job publishes nothing, not at its last close either. */
+static void publish_unless_fenced(struct call *call, bool passes)
+{
+    struct opened *opened = opened_find(call->mount, call->file);
+    if (opened && passes) {
+        edition_publish(opened->edition, &call->publishing);
+        return;
+    }
+    if (opened)
+        opened->writes = false;
+    published(&call->publishing, ERR_IO);
+}
+
 bool session_publishes(struct call *call, const struct fuse_file_info *fi, bool closes,
                        void (*next)(struct call *call))
 {
@@ -360,9 +373,10 @@ bool session_publishes(struct call *call, const struct fuse_file_info *fi, bool 
         return false;
     call->published = next;
     call->publishing = (struct publishing){.goes_on = !closes, .done = published};
+    call->file = fi->fh;
     if (stays_open)
         probe_quota(call, opened);
-    else
+    else if (!job_fence_delays(call, publish_unless_fenced))
         edition_publish(opened->edition, &call->publishing);
     return true;
 }

@@ -208,6 +208,18 @@ static bool is_superseded(const struct attempt *attempt)
             (errno == ENOENT || errno == ESTALE || errno == ENOTCONN));
 }
 
+/* J14. False: the attempt has ended. */
+static bool check_lease(struct attempt *attempt)
+{
+    struct store_error error;
+    const int number = renewal_error();
+    if (!number)
+        return true;
+    err_say(&error, ERR_IO, "the job's lease could not be renewed: %s", strerror(number));
+    return_job(attempt, error.text);
+    return false;
+}
+
 /* A job that was cancelled keeps what it has made so far, as after Ctrl-C in a shell. */
 static void abandon(struct attempt *attempt)
 {
@@ -492,6 +504,8 @@ static void on_exited(struct attempt *attempt, int code)
     if (limit[0])
         code = strcmp(limit, "time") == 0 ? JOB_EXIT_TIMEOUT : JOB_EXIT_MEMORY;
     enum job_outcome outcome = job_outcome((struct job_end){code, attempt->asked_with, own});
+    if (!attempt->cancelled && !check_lease(attempt))
+        return;
     sandbox_stop(&attempt->box);
     if (attempt->cancelled) {
         abandon(attempt);
@@ -570,7 +584,7 @@ static void look_for_orders(struct attempt *attempt)
         suspicion_refute(attempt->job, attempt->dir, &attempt->lock);
         attempt->refuted_ms = monotonic_ms();
     }
-    if (attempt->cancelled)
+    if (!check_lease(attempt) || attempt->cancelled)
         return;
     if (file_exists(attempt->job->dir, JOB_CANCEL) &&
         queue_check_mount(attempt->job->queue, NULL) == OK &&
@@ -759,6 +773,8 @@ static void start_job(struct attempt *attempt, uint32_t resumes)
     become_user(job->owner);
     if (err == OK)
         err = load_files(attempt, resumes, restores);
+    if (err == OK && !renewal_start(&attempt->box.lease, job, attempt->name))
+        err = err_say(&attempt->error, ERR_IO, "the job gets no lease: %s", strerror(errno));
     attempt->phase = restores ? PHASE_RESTORING : PHASE_RUNNING;
     snprintf(order, sizeof order, "elapsed %llu", (unsigned long long)attempt->elapsed_ms);
     if (err == OK) {
@@ -796,6 +812,7 @@ void attempt_run(const struct worker *worker, struct job *job, int lock,
             withdraw(&attempt);
         return;
     }
+    suspicion_outwait_lease(job);
     start_job(&attempt, resumes);
     supervise(&attempt);
     become_user(0);

@@ -213,6 +213,19 @@ static enum err await_init(struct sandbox *box, int info, struct store_error *er
                    len > 0 ? said : "");
 }
 
+static enum err create_lease(struct sandbox *box, const struct job *job, struct store_error *error)
+{
+    char path[48];
+    snprintf(path, sizeof path, "/proc/%d/ns/pid", box->init);
+    box->pinned_namespace = open(path, O_RDONLY | O_CLOEXEC);
+    if (!box->pid_namespace)
+        return err_say(error, ERR_IO, "bubblewrap is too old: jobs need version 0.4 or later");
+    if (!job_lease_create(&box->lease, (struct job_lease_name){box->pid_namespace, job->owner}))
+        return err_say(error, ERR_IO, "the job's lease cannot be written to /dev/shm: %s",
+                       strerror(errno));
+    return OK;
+}
+
 static enum err start(struct sandbox *box, const struct job *job, struct store_error *error)
 {
     int fds[INIT_FDS];
@@ -225,7 +238,7 @@ static enum err start(struct sandbox *box, const struct job *job, struct store_e
                        ? await_init(box, fds[INIT_INFO], error)
                        : err_say(error, ERR_IO, "the sandbox cannot start: %s", strerror(errno));
     file_close(&fds[INIT_INFO]);
-    return err;
+    return err == OK ? create_lease(box, job, error) : err;
 }
 
 static bool write_shadow(int shadows, const char *program)
@@ -281,6 +294,7 @@ enum err sandbox_make(struct sandbox *box, const struct worker *worker, const st
                             .dir = -1,
                             .areas = {-1, -1, -1, -1, -1},
                             .criu = -1,
+                            .pinned_namespace = -1,
                             .orders = -1,
                             .events = -1,
                             .output = {-1, -1}};
@@ -305,6 +319,8 @@ void sandbox_stop(struct sandbox *box)
     struct pollfd events = {box->events, POLLIN, 0};
     if (box->bwrap <= 0)
         return;
+    renewal_stop();
+    job_lease_end(&box->lease);
     /* Init has the pipe open while it lives, and its number is not free before. */
     if (box->init > 0 && poll(&events, 1, 0) >= 0 && !(events.revents & POLLHUP))
         kill(box->init, SIGKILL);
@@ -316,6 +332,8 @@ void sandbox_stop(struct sandbox *box)
 void sandbox_remove(struct sandbox *box)
 {
     sandbox_stop(box);
+    job_lease_remove(&box->lease);
+    file_close(&box->pinned_namespace);
     bindings_close(&box->bindings);
     if (box->dir >= 0 && !file_exists(box->dir, SANDBOX_ORIGIN))
         tree_remove(box->worker->scratch, box->name);

@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -105,6 +106,21 @@ bool suspicion_break_lock(json_t *blocked, const struct job *job, const struct p
                                   is_blocked(blocked, job, pulses->lost_after_ms);
     fields_free(&status);
     return breaks && replace_lock(job);
+}
+
+/* An attempt that has noted its error has ended by itself. Clocks may differ by a tenth. */
+void suspicion_outwait_lease(const struct job *job)
+{
+    char name[JOB_NAME_MAX];
+    struct fields status;
+    const uint64_t end_ms = monotonic_ms() + JOB_LEASE_MS + JOB_LEASE_MS / 10;
+    const uint32_t lost = job->state.newest[ENTRY_LOST];
+    if (!lost || lost != job->state.last)
+        return;
+    job_status(job, job_entry_name(ENTRY_LOST, lost, name), &status);
+    for (uint64_t now; !fields_get(&status, "error")[0] && (now = monotonic_ms()) < end_ms;)
+        poll(NULL, 0, (int)(end_ms - now));
+    fields_free(&status);
 }
 
 void suspicion_refute(const struct job *job, int attempt, int *lock)

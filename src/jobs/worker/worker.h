@@ -16,6 +16,7 @@
 
 #include <signal.h>
 
+#include "io/os/job_lease.h"
 #include "jobs/pulse.h"
 #include "jobs/queue.h"
 #include "jobs/worker/homes.h"
@@ -104,7 +105,9 @@ struct sandbox {
     struct timespec loaded; /* the local disk's time when the command could start; 0: not yet */
     struct bindings bindings;
     pid_t bwrap, init;
-    uint64_t pid_namespace;        /* its inode */
+    uint64_t pid_namespace; /* its inode */
+    int pinned_namespace;   /* so that no other gets its number while it has a lease */
+    struct job_lease lease;
     int orders, events, output[2]; /* pipes; output: stdout and stderr */
 };
 
@@ -190,8 +193,20 @@ bool suspicion_is_young(json_t *suspicions, const struct job *job, uint64_t lost
 /* Of a job whose lock this worker has not got. If a silent worker has it, fences that one's attempt
  * and gives the job a new lock file. `blocked` is like `suspicions`. True: try the lock again. */
 bool suspicion_break_lock(json_t *blocked, const struct job *job, const struct pulse_watch *pulses);
+/* J14, before a new attempt starts its command. Call it as the job's owner. */
+void suspicion_outwait_lease(const struct job *job);
 /* For a running attempt, from time to time. Replaces *lock if the job's lock was lost. */
 void suspicion_refute(const struct job *job, int attempt, int *lock);
+
+/* --- renewal.c (J14) --- */
+
+/* Once in a process, as the job's owner: renews the lease while the attempt has this name. False:
+ * with errno. */
+bool renewal_start(struct job_lease *lease, const struct job *job, const char *attempt);
+/* 0, or the errno of a failure. The job may then have got errors from its volumes. */
+int renewal_error(void);
+/* The lease is the caller's again. Does nothing without a renewal. */
+void renewal_stop(void);
 
 /* --- criu.c; all need root's access to files --- */
 

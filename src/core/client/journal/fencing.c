@@ -107,6 +107,7 @@ void fencing_tick(struct remote *remote, uint64_t now)
 struct locker {
     uint64_t ino;
     uint32_t uid;
+    bool by_job;
 };
 static const struct hash_shape by_ino = {sizeof(uint64_t), sizeof(struct locker)};
 
@@ -123,6 +124,7 @@ void fencing_note_lock(struct remote *remote, const struct request *request)
     if (op->code != FS_LOCK || (op->flags & FS_LOCK_TEST) || !remote->journal.file)
         return;
     struct locker *locker = hash_add(&remote->journal.fencing.lockers, by_ino, &op->ino, &fresh);
+    locker->by_job = request->by_job || (fresh ? may_be_unnoted(remote, op->ino) : locker->by_job);
     if (fresh && !may_be_unnoted(remote, op->ino))
         locker->uid = request->program.uid;
     else if (fresh || (op->lock.type != LOCK_NONE && locker->uid != request->program.uid))
@@ -135,4 +137,26 @@ bool fencing_lock_covers(const struct remote *remote, uint64_t ino, struct progr
     if (!locker)
         return may_be_unnoted(remote, ino);
     return locker->uid == program.uid || locker->uid == ANY_USER || program.uid == ANY_USER;
+}
+
+struct job_lock_search {
+    const struct remote *remote;
+    uint64_t ino;
+    bool found;
+};
+
+static void note_job_lock(void *ctx, const struct lock *lock)
+{
+    struct job_lock_search *search = ctx;
+    const struct locker *locker =
+        hash_find(&search->remote->journal.fencing.lockers, by_ino, &lock->ino);
+    if (!search->ino || search->ino == lock->ino)
+        search->found |= !locker || locker->by_job;
+}
+
+bool fencing_job_has_locked(const struct remote *remote, uint64_t ino)
+{
+    struct job_lock_search search = {.remote = remote, .ino = ino};
+    lock_each(remote->locks.table, 0, note_job_lock, &search);
+    return search.found;
 }

@@ -15,6 +15,8 @@
  *        on an earlier one. So each is sent only when the one before has been made.
  *   JP7  Changes that were not answered wait for all of those. After a refusal they fail if their
  *        program is fenced, or unknown.
+ *   JP8  A job's change that was neither answered nor made is withdrawn, because another worker may
+ *        have taken the job meanwhile.
  */
 #include "core/base/assert.h"
 #include "core/base/mark.h"
@@ -52,14 +54,27 @@ static void note_held(void *ctx, const struct lock *lock)
 static void fence_call(struct remote *remote, struct asked *asked)
 {
     asked->fenced = true;
+    asked->request->withdrawn = false;
     if (asked->entry)
         UNSENT_SET(remote->journal.file, asked->entry->replay, REPLAY_NEVER);
+}
+
+/* FG5 */
+static bool concerns_a_job(const struct loss *loss)
+{
+    struct bytes rest = loss->taken;
+    for (struct taken_lock lock; taken_next(&rest, &lock);)
+        if (fencing_job_has_locked(loss->remote, lock.ino))
+            return true;
+    return loss->all && fencing_job_has_locked(loss->remote, 0);
 }
 
 static void fence_if_protected(void *ctx, struct asked *asked)
 {
     const struct loss *loss = ctx;
     const struct fs_op *op = &asked->request->op;
+    if (asked->request->by_job && !concerns_a_job(loss))
+        return;
     if (was_protected(loss, op->code == FS_COPY ? op->ino2 : op->ino, asked->request->program))
         fence_call(loss->remote, asked);
 }
@@ -76,6 +91,16 @@ static void fence_calls(struct loss *loss)
 
 /* --- resuming --- */
 
+/* JP8 */
+static void withdraw_if_by_job(void *ctx, struct asked *asked)
+{
+    struct request *request = asked->request;
+    if (!request->by_job || asked->fenced || request->op.code == FS_LOCK)
+        return;
+    fence_call(ctx, asked);
+    request->withdrawn = true;
+}
+
 static void set_rules(struct loss *loss)
 {
     struct unsent *file = loss->remote->journal.file;
@@ -89,6 +114,7 @@ static void set_rules(struct loss *loss)
         else if (entry->replay == REPLAY_NONE)
             UNSENT_SET(file, entry->replay, REPLAY_IF_UNCHANGED);
     }
+    slots_each_unanswered(loss->remote, withdraw_if_by_job, loss->remote);
     lock_each(loss->remote->locks.table, 0, note_held, loss);
     if (loss->held)
         fence_calls(loss);
