@@ -17,6 +17,7 @@
 #include "admin/mounts.h"
 #include "admin/resolve.h"
 #include "admin/snapshot.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/command_salvage.h"
 #include "cli/taken.h"
@@ -36,7 +37,13 @@ static int create_if_missing(const struct cell_home *home, const char *volume)
     static const struct option option = {"--home", "DIR"};
     const struct arguments in_home = {
         .program = "pactfs", .given = {{&option, home->path}}, .given_count = 1};
-    json_t *answer = cell_ask(home, cell_request("volume-show", "volume", volume), CELL_ASK_MS);
+    json_t *answer = NULL;
+    /* A node that has just started does not know yet which volumes exist. */
+    for (struct wait wait = {.interval_ms = 100, .deadline_ms = WAIT_FAILOVER_MS};
+         (!answer || refusal_code(answer) == ERR_REGISTRY) && wait_next(&wait);) {
+        json_decref(answer);
+        answer = cell_ask(home, cell_request("volume-show", "volume", volume), CELL_ASK_MS);
+    }
     int code = answer_ok(answer) ? EXIT_DONE
                : volume_is_absent(refusal_code(answer))
                    ? run_command(&in_home, (const char *[8]){"volume", "create", volume})
