@@ -231,8 +231,9 @@ int command_mount(const struct arguments *arguments)
         code = complain(
             "--subdir is for volumes of a cell. Mount this volume whole, and use mount --bind");
     else if (option_given(arguments, "--fstab") || option_given(arguments, "--create"))
-        code = complain("--fstab and --create are for volumes of a cell. To mount a local volume "
-                        "at boot, see: man mount.pactfs");
+        code = complain("--fstab and --create are for volumes of a cell, and the default home "
+                        "belongs to none. Join a cell first, or name its home with --home. To "
+                        "mount a local volume at boot, see: man mount.pactfs");
     else if (option_given(arguments, "--committed"))
         code = complain("--committed is for volumes of a cell with replicate = bayou");
     else if (option_given(arguments, "--cache"))

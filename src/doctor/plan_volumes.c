@@ -301,8 +301,10 @@ json_t *plan_add_node(const json_t *facts)
         if (key_heir(facts))
             return plan_without_key(facts);
         json_t *step =
-            step_new("add-node", "Add a machine for the %s of %s. The first command prints CODE.",
-                     lacks_fragments ? "fragments" : "replicas", name_of(volume));
+            step_new("add-node",
+                     "Add a machine for the %s of %s. The cell has %u usable so far. The first "
+                     "command prints CODE. Under systemd, add --service to the second.",
+                     lacks_fragments ? "fragments" : "replicas", name_of(volume), usable);
         step_run_in_cell(step, facts, WORDS("invite"));
         return step_run(step, "new", WORDS("join", "CODE", "HOME", "--listen", "ADDRESS"));
     }

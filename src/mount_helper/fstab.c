@@ -47,17 +47,18 @@ static int compose(const struct cell_home *home, const struct mount_start *start
 {
     char unit[UNIT_NAME_MAX];
     struct store_error error = {""};
-    const bool by_name = is_found_by_name(home);
+    /* The cell's name alone would lead to any home that joins the cell later. */
+    const bool names_home = !strpbrk(home->path, ",\"");
     if (resolve_path(where, line->dir, &error) != OK)
         return complain("%s", error.text);
-    if (!by_name && strpbrk(home->path, ",\""))
+    if (!names_home && !is_found_by_name(home))
         return complain("a mount option cannot name the home %s, which has a comma or a quotation "
                         "mark; move the home",
                         home->path);
     text_add(&line->source, "%s/%s%s%s", home->file.name, start->volume,
              start->subdirectory ? "/" : "", start->subdirectory ? start->subdirectory : "");
     text_add(&line->options, "_netdev%s%s", start->flags[0] ? "," : "", start->flags);
-    if (!by_name)
+    if (names_home)
         text_add(&line->options, ",home=%s", home->path);
     /* At shutdown the mount then writes back before this machine's node stops. */
     if (home->file.node && unit_of_home(home->path, unit))

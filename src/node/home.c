@@ -136,7 +136,9 @@ static enum err fits(const struct home_open_options *options, const char *path, 
                        command_on("serve", path, command));
     if (kind == HOME_VOLUME && options->cell)
         return err_say(error, ERR_NOT_A_STORE,
-                       "%.300s is the home of a local volume. Name another directory.", path);
+                       "%.300s is the home of a local volume. Name another directory. If you do "
+                       "not need that volume, you can instead stop it and move its home away.",
+                       path);
     if (kind == HOME_EMPTY && !options->create)
         return err_say(error, ERR_NOT_A_STORE, "%.300s holds no volume.", path);
     return OK;

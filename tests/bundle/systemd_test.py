@@ -104,6 +104,7 @@ class Systemd(machines.Case):
         alpha.good(f'pactfs down; systemctl restart lan; test "$(systemctl is-active {UNIT})" != activating; pactfs up')
 
         before = alpha.good('cat /etc/fstab')
+        self.assertIn(f'home={HOME}', before, 'a later join must not redirect the mount')
         alpha.good('pactfs mount work /srv/work --create --fstab')
         for refused in ('work /srv/work --fstab --noexec', 'missing /srv/other --fstab'):
             self.assertEqual(alpha.run(f'pactfs mount {refused}').returncode, 1)
