@@ -25,6 +25,8 @@ ALLOWED = {
         'node/mount/unsent_file.c': 3},
     'the log of an open file whose changes are published, refused, or held by the process or its disk cache': {
         'node/mount/edition_files.c': 1},
+    'the lease of a job that has ended': {
+        'io/os/job_lease.c': 2},
     'a home or file whose creation did not finish': {
         'io/nofollow.c': 1, 'io/whole_file.c': 1, 'node/cell/machines/join.c': 2, 'node/cell/machines/setup.c': 7,
         'node/client/home_keys.c': 2, 'node/client/seen_file.c': 1, 'node/home.c': 6},
