@@ -6,6 +6,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
@@ -32,6 +34,7 @@
 struct env_file {
     int fd;
     bool writable;
+    bool in_memory;    /* it lies on tmpfs, as posix_file_read_now has found */
     bool random;       /* the kernel has been told not to read ahead */
     uint64_t read_end; /* of the last posix_file_read_now */
     pthread_mutex_t writing;
@@ -141,18 +144,31 @@ static void advise(struct env_file *file, uint64_t offset, size_t len)
     file->random = random;
 }
 
+/* It refuses RWF_NOWAIT, but waits for nothing except swap, like the process's own memory. */
+static bool is_on_tmpfs(int fd)
+{
+    struct statfs st;
+    return fstatfs(fd, &st) == 0 && st.f_type == TMPFS_MAGIC;
+}
+
 enum err posix_file_read_now(struct env_file *file, uint64_t offset, void *buf, size_t len,
                              size_t *got)
 {
     struct iovec iov = {buf, len};
     ssize_t n;
+    if (file->in_memory)
+        return posix_file_read(file, offset, buf, len, got);
     advise(file, offset, len);
     direct_io_note_read(&file->direct_io, len);
     do
         n = preadv2(file->fd, &iov, 1, (off_t)offset, RWF_NOWAIT);
     while (n < 0 && errno == EINTR);
+    if (n < 0 && errno == EOPNOTSUPP) {
+        file->in_memory = is_on_tmpfs(file->fd);
+        return ERR_AGAIN;
+    }
     if (n < 0) /* a file system that cannot promise not to wait: ask again from a worker */
-        return errno == EAGAIN || errno == EOPNOTSUPP || errno == ENOSYS ? ERR_AGAIN : failed();
+        return errno == EAGAIN || errno == ENOSYS ? ERR_AGAIN : failed();
     *got = (size_t)n;
     return OK;
 }
