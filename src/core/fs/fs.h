@@ -132,7 +132,7 @@ enum {
     FS_READDIR_PLUS = 1,  /* with attributes */
     FS_READDIR_ATIME = 2, /* as FS_READ_ATIME */
     /* first_block -> next_block; value: of each block its number (8 bytes), which pages hold
-     * data (4), the time of its stamp (8) */
+     * data (4), the time of its stamp (8). For `length`, see core/replica/changes.h */
     FS_SEEK_BLOCKS = 16,
     FS_SEEK_CHANGES = 17, /* in the volume as it was: core/replica/changes.h. INVAL here */
     /* ino, version (an offline client and an order) -> version_ino: the inode that has what the

@@ -16,6 +16,7 @@
 #include "core/chunk/blocks.h"
 #include "core/fs/inode.h"
 #include "core/store/chunked.h"
+#include "core/store/page_sums.h"
 #include "core/store/replicate.h"
 
 struct looking {
@@ -187,4 +188,54 @@ enum err changes_list(struct store *store, struct stamp at, struct request *requ
 enum err changes_list_alike(struct store *store, struct stamp at, struct request *request)
 {
     return list(store, at, request, false);
+}
+
+/* --- the changed pages of a block --- */
+
+#define BLOCK_ENTRY ((size_t)20) /* bytes, as in FS_SEEK_BLOCKS */
+
+struct block_entry {
+    uint64_t block;
+    uint32_t pages;
+    uint64_t time;
+};
+
+static void put_runs(struct cursor *out, struct block_entry entry, uint32_t older, uint64_t since)
+{
+    while (entry.pages) {
+        const bool is_older = older >> __builtin_ctz(entry.pages) & 1;
+        const uint32_t others = entry.pages & (is_older ? ~older : older);
+        const uint32_t below = others ? (UINT32_C(1) << __builtin_ctz(others)) - 1 : UINT32_MAX;
+        put_u64(out, entry.block);
+        put_u32(out, entry.pages & below);
+        put_u64(out, is_older ? since : entry.time);
+        entry.pages &= ~below;
+    }
+}
+
+void changes_split_blocks(struct store *store, struct request *request)
+{
+    const struct fs_op *op = &request->op;
+    struct fs_result *result = &request->result;
+    const uint64_t since = op->length;
+    if (op->code != FS_SEEK || op->flags != FS_SEEK_BLOCKS || !since || !request->at.time ||
+        request->err != OK || !result->value.len || store_has_chunks(store))
+        return;
+    const size_t most = result->value.len * BLOCK_PAGES;
+    const size_t room = most < FS_XATTR_MAX ? most : FS_XATTR_MAX;
+    uint8_t *value = arena_alloc(&request->ws.arena, room);
+    struct cursor in = cursor_over(result->value.data, result->value.len);
+    struct cursor out = cursor_over(value, room);
+    while (cursor_left(&in) >= BLOCK_ENTRY && cursor_left(&out) >= BLOCK_ENTRY * BLOCK_PAGES) {
+        struct block_entry entry = {.block = get_u64(&in)};
+        entry.pages = get_u32(&in);
+        entry.time = get_u64(&in);
+        const struct object_key key = key_block(op->ino, entry.block);
+        put_runs(&out, entry,
+                 entry.time > since ? store_pages_until(store, &key, request->at, since) : 0,
+                 since);
+    }
+    if (cursor_left(&in))
+        result->next_block = get_u64(&in);
+    result->value = (struct bytes){value, room - cursor_left(&out)};
 }

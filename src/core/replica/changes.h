@@ -22,4 +22,10 @@ enum err changes_list(struct store *store, struct stamp at, struct request *requ
  * request may pass over any number of deleted objects. */
 enum err changes_list_alike(struct store *store, struct stamp at, struct request *request);
 
+/* Refines the result of an FS_SEEK_BLOCKS in a pinned state, if op.length has the time of an
+ * earlier state. A block that has changed since then becomes several entries in the order of its
+ * pages, and those with only older pages carry that time. Other requests stay as they are, and so
+ * do volumes with chunks. Release 0.4 ignores op.length, so a caller must accept both forms. */
+void changes_split_blocks(struct store *store, struct request *request);
+
 #endif

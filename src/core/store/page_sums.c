@@ -23,3 +23,16 @@ enum err store_page_sums(struct store *store, const struct object_key *block, st
     }
     return OK;
 }
+
+uint32_t store_pages_until(struct store *store, const struct object_key *block, struct stamp at,
+                           uint64_t time)
+{
+    struct version version;
+    uint32_t pages = 0;
+    if (!store_readable(store, at) || lookup(store, block, at, &version) != OK)
+        return 0;
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++)
+        if (version.pages[i].state == PAGE_DATA && version.pages[i].stamp.time <= time)
+            pages |= UINT32_C(1) << i;
+    return pages;
+}

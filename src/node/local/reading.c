@@ -125,6 +125,7 @@ static void answer(struct request *request)
     struct message reply = {
         .kind = MESSAGE_REPLY, .serial = asked->message.serial, .err = request->err};
     struct bytes data = {NULL, 0};
+    changes_split_blocks(node->store, request);
     if (request->err == OK) {
         reply.reply.result = request->result;
         reply.reply.result.pieces = NULL;

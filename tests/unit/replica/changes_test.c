@@ -193,6 +193,33 @@ static void test_blocks_of_a_file(void **state)
     request_free(&request);
 }
 
+static void test_changed_pages_of_a_block(void **state)
+{
+    static const uint32_t runs[] = {0x3, 0x4, 0x10, UINT32_C(1) << 31}; /* older, newer, in turns */
+    struct fixture *f = *state;
+    struct request request = {0};
+    uint64_t ino = fixture_make(f, FS_ROOT_INO, "file");
+    for (uint64_t page = 0; page < 5; page += page == 2 ? 2 : 1)
+        fixture_write(f, ino, page * PAGE_BYTES, "old");
+    uint64_t since = store_last_stamp(f->store).time;
+    fixture_write(f, ino, UINT64_C(2) * PAGE_BYTES, "new");
+    fixture_write(f, ino, UINT64_C(31) * PAGE_BYTES, "new");
+    request_for(&request, FS_SEEK, ino);
+    request.op.flags = FS_SEEK_BLOCKS;
+    request.op.length = since;
+    assert_int_equal(fixture_run(f, &request, NULL), OK);
+    request.at = store_last_stamp(f->store);
+    changes_split_blocks(f->store, &request);
+    struct cursor c = cursor_over(request.result.value.data, request.result.value.len);
+    for (uint32_t i = 0; i < 4; i++) {
+        assert_int_equal(get_u64(&c), 0);
+        assert_int_equal(get_u32(&c), runs[i]);
+        assert_int_equal(get_u64(&c) > since, i % 2);
+    }
+    assert_true(cursor_left(&c) == 0 && !c.bad && request.result.next_block == 0);
+    request_free(&request);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -201,6 +228,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_many_come_in_pages, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_large_file_comes_in_pages, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_blocks_of_a_file, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_changed_pages_of_a_block, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
