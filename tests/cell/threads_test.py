@@ -28,6 +28,16 @@ for number in itertools.count():
         file.write(data)
         os.fsync(file.fileno())
 '''
+STREAM = '''
+import os, sys
+file = os.open(sys.argv[1] + '/stream', os.O_CREAT | os.O_RDWR)
+while True:
+    data = os.urandom(8 << 20)
+    os.pwrite(file, data, 0)
+    os.fsync(file)
+    os.posix_fadvise(file, 0, 0, os.POSIX_FADV_DONTNEED)
+    assert os.pread(file, len(data), 0) == data
+'''
 
 
 def processor_ns(node):
@@ -89,7 +99,7 @@ class Busy(Threads):
         write(f'{places[0]}/file', 0, 28)
         self.wait_for('a chunk on each node', lambda: all(self.copies(node) for node in self.nodes))
         for node in self.nodes:
-            self.assertTrue(threads(node, 'data-loop') and self.good(node, 'status')['traffic']['data_connections'])
+            self.assertTrue(self.good(node, 'status')['traffic']['data_connections'])
 
         writers = [self.writer(where) for where in places]
         self.wait_for('two volume loops', lambda: any(threads(node, 'volume-loop') == 2 for node in self.nodes))
@@ -142,6 +152,12 @@ class Shares(Threads):
 
 @SOAK
 class Everything(Threads):
+    def stream(self, where):
+        process = subprocess.Popen([sys.executable, '-c', STREAM, where])
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
     def test_under_load(self):
         self.policy('always')
         self.cell_on_disks(3, 600)
@@ -151,7 +167,10 @@ class Everything(Threads):
         writers = [self.writer(where) for where in places]
         write(f'{places[0]}/file', 0, 44)
         self.wait_for('chunks', lambda: all(self.copies(node) for node in self.nodes))
-        write(f'{places[1]}/large', 0, 24)  # workers send it to the other replicas
+        write(f'{places[1]}/large', 0, 24)
+        streams = [self.stream(where) for where in places[:2]]
+        for node in self.nodes:
+            self.wait_for('an I/O thread', lambda node=node: threads(node, 'tls-io'))
         self.pactfs(first, 'disk', 'add', self.disk('second', 4000))
         for node in self.nodes:
             self.assertEqual(threads(node, 'volume-loop'), 3)
@@ -162,6 +181,10 @@ class Everything(Threads):
         for node in self.nodes:
             self.good(node, 'log', slow='off')
         self.move('v', 2)
+        for stream in streams:
+            self.assertIsNone(stream.poll(), 'a large file was not read as it was written')
+            stream.kill()
+            stream.wait()
         self.pactfs(first, 'snapshot', 'v', 's')
         self.pactfs(first, 'scrub', 'v')
         self.pactfs(first, 'clean', 'w')

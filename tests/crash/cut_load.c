@@ -130,7 +130,7 @@ static struct payload *payload_new(struct load *load, size_t len)
 {
     struct payload *payload = malloc(sizeof *payload + len + 8);
     INVARIANT(payload != NULL);
-    payload->shared = (struct shared){1, payload_release};
+    payload->shared = (struct shared){.refs = 1, .release = payload_release};
     for (size_t i = 0; i < len; i += 8) {
         uint64_t v = load_random(load) | UINT64_C(0x0101010101010101); /* no zeros: a target too */
         memcpy(payload->data + i, &v, 8);

@@ -34,23 +34,25 @@ static inline struct bytes bytes_copy(uint8_t **at, struct bytes from)
     return copy;
 }
 
-/* A reference-counted buffer: file data on its way from a mount into the log without a copy.
- * Not thread-safe: references are taken and dropped on the loop only. */
+/* A reference-counted buffer: file data on its way from a mount or a socket to the log and to other
+ * sockets, without a copy. The data does not change while it is shared. Any thread may count
+ * references, and `release` runs on the thread that drops the last one. */
 struct shared {
     uint32_t refs;
     void (*release)(struct shared *s); /* called once, when refs reaches 0; owns the memory */
+    const struct shared_sums *sums;    /* shared_sums.h; or NULL */
 };
 
 static inline struct shared *shared_ref(struct shared *s)
 {
     if (s)
-        s->refs++;
+        __atomic_add_fetch(&s->refs, 1, __ATOMIC_RELAXED);
     return s;
 }
 
 static inline void shared_unref(struct shared *s)
 {
-    if (s && --s->refs == 0)
+    if (s && __atomic_sub_fetch(&s->refs, 1, __ATOMIC_ACQ_REL) == 0)
         s->release(s);
 }
 

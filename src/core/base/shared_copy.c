@@ -10,12 +10,23 @@ static void release(struct shared *shared)
     free(shared);
 }
 
+struct shared *shared_new(size_t len, uint8_t **data)
+{
+    struct shared *shared = allocated(malloc(sizeof *shared + len));
+    *shared = (struct shared){.refs = 1, .release = release};
+    *data = (uint8_t *)(shared + 1);
+    return shared;
+}
+
 struct shared *shared_copy(struct bytes *bytes)
 {
-    struct shared *shared = allocated(malloc(sizeof *shared + bytes->len));
-    *shared = (struct shared){1, release};
-    if (bytes->len)
-        memcpy(shared + 1, bytes->data, bytes->len);
-    bytes->data = (const uint8_t *)(shared + 1);
+    uint8_t *at;
+    struct shared *shared = shared_new(bytes->len, &at);
+    *bytes = bytes_copy(&at, *bytes);
     return shared;
+}
+
+struct shared *shared_keep(struct shared *owner, struct bytes *bytes)
+{
+    return owner ? shared_ref(owner) : shared_copy(bytes);
 }

@@ -9,5 +9,9 @@
 
 /* Points *bytes at a copy, which lasts as long as the result has references. It has one. */
 struct shared *shared_copy(struct bytes *bytes);
+/* Likewise, but if the bytes have an `owner`, the result is a new reference to that. */
+struct shared *shared_keep(struct shared *owner, struct bytes *bytes);
+/* Points *data at `len` uninitialised bytes. The result has one reference. */
+struct shared *shared_new(size_t len, uint8_t **data);
 
 #endif

@@ -144,10 +144,11 @@ enum err chunk_packet_decode(struct bytes body, struct bytes payload, struct are
 enum err chunk_packet_send(struct net *net, uint32_t to, struct message *message,
                            const struct chunk_packet *packet, struct arena *arena)
 {
-    struct env_iov payload = {(void *)(uintptr_t)packet->payload.data, packet->payload.len};
+    message->payload = packet->payload;
+    message->owner = packet->owner;
     arena_reset(arena);
     message->body = chunk_packet_encode(packet, arena);
-    return wire_send(net, to, message, &payload, payload.len ? 1 : 0, arena);
+    return wire_send_shared(net, to, message, arena);
 }
 
 /* --- references --- */

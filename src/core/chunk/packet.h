@@ -91,6 +91,7 @@ struct chunk_packet {
     struct chunk_form form; /* of an append: zero unless it writes a fragment */
     const char *store;      /* NULL, or a sound name */
     struct bytes payload;   /* `pages` frames, or nothing */
+    struct shared *owner;   /* of the payload, or NULL; never sent */
 };
 
 struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena *arena);

@@ -10,6 +10,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/base/shared_copy.h"
 #include "core/chunk/client.h"
 #include "core/chunk/copy_quarantine.h"
 #include "core/chunk/loop_read.h"
@@ -35,7 +36,8 @@ struct work {
     struct copy_files files;
     struct chunk_packet request; /* its payload or names lie in `memory` */
     uint8_t *memory;             /* of a read: the frames that were read */
-    struct work *joined;         /* the append that continues this one in the same job */
+    struct shared *owner; /* of an append's payload, or of `memory`; NULL: that is malloc'd */
+    struct work *joined;  /* the append that continues this one in the same job */
     struct copy_list list;
     struct chunk_name found;
     struct chunk_form form; /* of that copy */
@@ -148,7 +150,7 @@ static enum err perform(struct work *work)
         return append_all(work);
     case CHUNK_READ:
     case CHUNK_VERIFY:
-        work->memory = allocated(malloc((size_t)request->pages * CHUNK_FRAME));
+        work->owner = shared_new((size_t)request->pages * CHUNK_FRAME, &work->memory);
         return use_or_restore(work, request->name);
     case CHUNK_FIND:
         return copy_find(&work->files, request, &work->found, &work->form);
@@ -213,6 +215,7 @@ static void answer(const struct work *work)
     } else if (work->err == OK && packet.op == CHUNK_READ) {
         packet.pages = work->request.pages;
         packet.payload = (struct bytes){work->memory, (size_t)packet.pages * CHUNK_FRAME};
+        packet.owner = work->owner;
     } else if (work->err == OK && packet.op == CHUNK_LIST) {
         packet.names = work->list.names;
         packet.name_count = work->list.count;
@@ -235,7 +238,9 @@ static void work_free(struct work *work)
         INVARIANT(work->disk->held >= work->held);
         work->disk->held -= work->held;
     }
-    free(work->memory);
+    if (!work->owner)
+        free(work->memory);
+    shared_unref(work->owner);
     free(work->list.names);
     free(work);
 }
@@ -470,7 +475,7 @@ static enum err admit(const struct disk *disk, uint32_t from, const struct chunk
     return disk->held < HELD_MOST ? OK : ERR_AGAIN; /* S4 */
 }
 
-static void keep_request(struct work *work)
+static void keep_request(struct work *work, struct shared *owner)
 {
     struct chunk_packet *request = &work->request;
     size_t len = request->name_count * sizeof *request->names;
@@ -479,7 +484,7 @@ static void keep_request(struct work *work)
     if (request->op == CHUNK_APPEND || request->op == CHUNK_PULL)
         len = (size_t)request->pages * CHUNK_FRAME;
     if (request->op == CHUNK_APPEND)
-        request->payload.data = keep(work, request->payload.data, len);
+        request->owner = work->owner = shared_keep(owner, &request->payload);
     work->held = sizeof *work + len;
     work->disk->held += work->held;
     work->files.disk = work->disk->path;
@@ -522,7 +527,7 @@ void chunk_server_deliver(struct chunk_server *server, uint32_t from, const stru
         work_free(work);
         return;
     }
-    keep_request(work);
+    keep_request(work, message->owner);
     if (work->request.chain_count)
         forward(work);
     if (work->request.op == CHUNK_PULL)

@@ -40,6 +40,10 @@ struct net_ops {
     void (*listen)(struct net *net, void (*deliver)(void *ctx, uint32_t from, struct bytes message),
                    void *ctx);
     struct net_flow (*flow)(struct net *net, uint32_t peer); /* or NULL; of `self`: the sums */
+    /* As `send`, but it may take a reference to `owner`, which has the last piece, instead of
+     * copying that. It drops the reference on the process's main loop. Both may be NULL. */
+    enum err (*send_shared)(struct net *net, uint32_t to, const struct env_iov *pieces, int count,
+                            struct shared *owner);
 };
 
 struct net {
@@ -50,6 +54,13 @@ struct net {
 static inline struct net_flow net_flow_of(struct net *net, uint32_t peer)
 {
     return net->ops->flow && peer ? net->ops->flow(net, peer) : (struct net_flow){0};
+}
+
+static inline enum err net_send_shared(struct net *net, uint32_t to, const struct env_iov *pieces,
+                                       int count, struct shared *owner)
+{
+    return net->ops->send_shared ? net->ops->send_shared(net, to, pieces, count, owner)
+                                 : net->ops->send(net, to, pieces, count);
 }
 
 #endif

@@ -58,7 +58,7 @@ static struct packet *packet_new(const struct speech *m)
     uint8_t head[SPEECH_HEAD_MAX];
     size_t len = speech_encode(m, head);
     struct packet *packet = allocated(malloc(sizeof *packet + len + m->bytes.len));
-    packet->shared = (struct shared){1, release};
+    packet->shared = (struct shared){.refs = 1, .release = release};
     packet->payload = m->bytes.len > 0;
     packet->repeated = m->repeated;
     packet->len = len + m->bytes.len;
@@ -125,7 +125,7 @@ static void entry_add(struct cast *c, uint32_t stream, uint64_t at, const struct
 {
     struct stream *s = &c->streams[stream];
     struct entry *entry = zalloc(sizeof *entry + m->bytes.len);
-    entry->shared = (struct shared){1, release};
+    entry->shared = (struct shared){.refs = 1, .release = release};
     entry->stream = stream;
     entry->at = at;
     entry->said = m->said;

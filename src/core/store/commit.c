@@ -2,6 +2,7 @@
  *
  * commit.c: a write set becomes a record of the log, and is applied.
  */
+#include "core/base/shared_sums.h"
 #include "core/store/recent.h"
 #include "core/store/store_private.h"
 #include "core/store/versions.h"
@@ -79,7 +80,8 @@ static void entry_of_write(struct store *store, const struct write *write, struc
     uint32_t *sums = ARENA_ARRAY(&store->arena, uint32_t, n);
     for (uint32_t i = 0; i < n; i++) {
         uint32_t offset = i * PAGE_BYTES, rest = entry->length - offset;
-        sums[i] = checksum32(write->value.data + offset, rest < PAGE_BYTES ? rest : PAGE_BYTES);
+        sums[i] = shared_checksum(write->owner, write->value.data + offset,
+                                  rest < PAGE_BYTES ? rest : PAGE_BYTES);
     }
     entry->sums = sums;
     entry->value = (struct bytes){NULL, 0};

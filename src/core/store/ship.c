@@ -7,6 +7,7 @@
 
 #include "core/store/ship.h"
 
+#include "core/base/shared_sums.h"
 #include "core/store/elsewhere.h"
 
 #define ENTRIES_AT_FIRST 16u
@@ -32,11 +33,12 @@ static void keep_entry(void *ctx, const struct entry *entry)
 }
 
 /* The checksums of an entry's bytes, which begin at `data`. */
-static bool intact(const struct entry *entry, const uint8_t *data)
+static bool intact(const struct entry *entry, const uint8_t *data, const struct shared *owner)
 {
     for (uint32_t i = 0; i < entry_pages(entry); i++) {
         uint32_t offset = i * PAGE_BYTES, rest = entry->length - offset;
-        if (checksum32(data + offset, rest < PAGE_BYTES ? rest : PAGE_BYTES) != entry->sums[i])
+        if (shared_checksum(owner, data + offset, rest < PAGE_BYTES ? rest : PAGE_BYTES) !=
+            entry->sums[i])
             return false;
     }
     return true;
@@ -62,7 +64,8 @@ enum err shipment_open_lossy(struct store *store, const struct store_shipped *sh
             return ERR_DECODE;
         if (entry->action != WRITE_PAGES)
             continue;
-        if (!intact(entry, shipped->payload.data + at) && !MUTANT(ship_payload_unchecked))
+        if (!intact(entry, shipped->payload.data + at, shipped->owner) &&
+            !MUTANT(ship_payload_unchecked))
             return ERR_CORRUPT;
         at += entry->length;
     }

@@ -186,3 +186,13 @@ enum err wire_send(struct net *net, uint32_t to, const struct message *message,
         memcpy(&pieces[1], payload, sizeof *pieces * (size_t)count);
     return net->ops->send(net, to, pieces, count + 1);
 }
+
+enum err wire_send_shared(struct net *net, uint32_t to, const struct message *message,
+                          struct arena *arena)
+{
+    const struct bytes head = wire_encode(message, arena), payload = message->payload;
+    const struct env_iov pieces[] = {{(void *)(uintptr_t)head.data, head.len},
+                                     {(void *)(uintptr_t)payload.data, payload.len}};
+    return payload.len ? net_send_shared(net, to, pieces, 2, message->owner)
+                       : net->ops->send(net, to, pieces, 1);
+}

@@ -65,6 +65,7 @@ struct message {
     struct bytes scopes;  /* scopes.h: set by the node that admits it; empty: no limits */
     struct bytes body;    /* encoded by the scheme, or by core/chunk */
     struct bytes payload; /* decode: what is behind the head. For encode see wire_encode. */
+    struct shared *owner; /* of `payload`, or NULL; set by the node that admits it; never sent */
 
     union {
         uint8_t zeroed[sizeof(struct message_request)]; /* an initialiser clears only the first */
@@ -121,6 +122,9 @@ enum err wire_decode(struct bytes bytes, struct arena *arena, struct message *ou
 /* Encodes, and sends head and payload as one message. As net_ops.send. */
 enum err wire_send(struct net *net, uint32_t to, const struct message *message,
                    const struct env_iov *payload, int count, struct arena *arena);
+/* Likewise with message->payload, which is not copied if it has message->owner. */
+enum err wire_send_shared(struct net *net, uint32_t to, const struct message *message,
+                          struct arena *arena);
 
 /* What is kept of a reply, to be given again: a value of at most OBJECT_VALUE_MAX bytes in arena
  * memory. Operations that only read (but for access times) are not kept, so the result has no

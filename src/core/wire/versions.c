@@ -120,14 +120,20 @@ static bool read_prefix(const void *data, size_t len, uint32_t *version, uint32_
     return !c.bad;
 }
 
-static enum err send(struct net *net, uint32_t to, const struct env_iov *pieces, int count)
+static enum err send_shared(struct net *net, uint32_t to, const struct env_iov *pieces, int count,
+                            struct shared *owner)
 {
     struct versions *versions = (struct versions *)net;
     uint32_t version, kind;
     if (count > 0 && read_prefix(pieces[0].data, pieces[0].len, &version, &kind) &&
         !may_hear(versions, to, kind))
         return ERR_NOTSUP;
-    return versions->inner->ops->send(versions->inner, to, pieces, count);
+    return net_send_shared(versions->inner, to, pieces, count, owner);
+}
+
+static enum err send(struct net *net, uint32_t to, const struct env_iov *pieces, int count)
+{
+    return send_shared(net, to, pieces, count, NULL);
 }
 
 static void arrived(void *ctx, uint32_t from, struct bytes message)
@@ -154,7 +160,8 @@ static struct net_flow flow(struct net *net, uint32_t peer)
     return net_flow_of(((struct versions *)net)->inner, peer);
 }
 
-static const struct net_ops versions_ops = {.send = send, .listen = listen, .flow = flow};
+static const struct net_ops versions_ops = {
+    .send = send, .listen = listen, .flow = flow, .send_shared = send_shared};
 
 void versions_open(struct versions *versions, struct net *inner, uint32_t own)
 {

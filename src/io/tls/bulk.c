@@ -9,10 +9,13 @@
  * Definitions
  *   control  a small message of a kind that core/wire/message.h names; all others are data
  *   quantum  what TCP transmits in QUANTUM_MS at its present rate, within bounds
+ *   lane     the messages of the volumes whose UUIDs have the same hash; a message without a
+ *            volume belongs to every lane
  *
  * Invariants
- *   B1  A control message goes to TLS at once. Data keeps its order: a small message bypasses the
- *       queue only while that is empty.
+ *   B1  A control message goes to TLS at once. The data of a lane keeps its order: a small message
+ *       bypasses the queue only while its lane has nothing there. At most PASSING_MOST bytes
+ *       pass waiting data between two segments, which B2 does not count.
  *   B2  Data is written only while the socket holds less than a quantum that TCP has not
  *       transmitted. But one segment may always be in flight, so an acknowledgement is always due
  *       while data waits.
@@ -30,11 +33,12 @@
 
 #include "core/base/assert.h"
 #include "core/wire/message.h"
+#include "io/tls/message_buffer.h"
 #include "io/tls/transport_private.h"
 
 #define QUANTUM_MS    10u
 #define QUANTUM_LEAST (8u << 10)
-#define QUANTUM_MOST  (2u << 20)
+#define PASSING_MOST  LARGE
 #define SEGMENT_LEAST (4u << 10)
 #define BACKLOG_LONG  (8u << 20) /* whatever TCP takes the rate to be */
 #define QUEUE_MS      30u        /* more delay than this: there is a queue on the way */
@@ -46,8 +50,7 @@
 #define WINDOW_SMALL  (128u << 10) /* as much as a shallow queue holds */
 #define WINDOW_MOST   (16u << 20)
 
-_Static_assert(QUANTUM_MOST <= FRAMES_COUNT_MOST, "a segment's length fits its header");
-_Static_assert(QUANTUM_MOST < OFFLOAD_RECORDS * OUTBOX_CHUNK, "one job can send a segment");
+_Static_assert(BULK_QUANTUM_MOST <= FRAMES_COUNT_MOST, "a segment's length fits its header");
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -96,9 +99,9 @@ static void look_at_socket(struct conn *conn)
 {
     struct bulk *bulk = &conn->bulk;
     struct tcp_state tcp = tcp_state_of(conn->fd);
-    uint64_t quantum = tcp.bytes_per_s ? tcp.bytes_per_s / 1000 * QUANTUM_MS : QUANTUM_MOST;
-    uint64_t waiting = tcp.unsent + conn->plain.bytes + conn->sealed.bytes;
-    quantum = least(most(quantum, QUANTUM_LEAST), least(QUANTUM_MOST, bulk->window));
+    uint64_t quantum = tcp.bytes_per_s ? tcp.bytes_per_s / 1000 * QUANTUM_MS : BULK_QUANTUM_MOST;
+    uint64_t waiting = tcp.unsent + conn->plain.bytes + conn->sealed.bytes + io_thread_unsent(conn);
+    quantum = least(most(quantum, QUANTUM_LEAST), least(BULK_QUANTUM_MOST, bulk->window));
     bulk->allowance = quantum > waiting ? quantum - waiting : 0;
     bulk->tcp = tcp;
 }
@@ -110,7 +113,7 @@ static uint64_t segment_size(struct conn *conn, uint64_t wanted)
     if (seal_is_blocked(conn))
         return 0;
     if (conn->state == CONN_RETIRED) /* the other end may acknowledge nothing any more */
-        return least(wanted, QUANTUM_MOST);
+        return least(wanted, BULK_QUANTUM_MOST);
     if (!in_flight(bulk) && transport_now(conn->transport) - bulk->progress_ms > IDLE_MS)
         bulk->window = least(bulk->window, WINDOW_FIRST);
     uint64_t room = bulk->window > in_flight(bulk) ? bulk->window - in_flight(bulk) : 0;
@@ -166,6 +169,7 @@ static void begin_segment(struct conn *conn, uint64_t size)
     if (!in_flight(bulk))
         bulk->progress_ms = now;
     bulk->written += size;
+    bulk->passed = 0;
     bulk->allowance -= least(size, bulk->allowance);
     if (!bulk->timed) {
         bulk->timed = bulk->written;
@@ -234,16 +238,38 @@ static uint32_t kind_of(const struct env_iov *first)
     return !c.bad && memcmp(first->data, "PFSW", 4) == 0 ? kind : 0;
 }
 
+/* The volume is the first field of the head (proto/wire.proto). Lane 0: there is none. */
+static uint32_t lane_of(const struct env_iov *first)
+{
+    enum { VOLUME_TAG = 1 << 3 | 2, VOLUME_BYTES = 16 };
+    struct cursor c = cursor_over(first->data, first->len);
+    get_bytes(&c, WIRE_PREFIX);
+    if (!kind_of(first) || get_u8(&c) != VOLUME_TAG || get_u8(&c) != VOLUME_BYTES)
+        return 0;
+    const uint8_t *volume = get_bytes(&c, VOLUME_BYTES);
+    return volume ? 1 + checksum32(volume, VOLUME_BYTES) % (BULK_LANES - 1) : 0;
+}
+
+/* B1 */
+static bool passes_queue(struct bulk *bulk, uint32_t lane, uint32_t len)
+{
+    if (!lane || most(bulk->lane_ends[lane], bulk->lane_ends[0]) > bulk->written ||
+        bulk->passed + len > PASSING_MOST)
+        return false;
+    bulk->passed += len;
+    return true;
+}
+
 /* B1, B2 */
-static bool bypasses(struct conn *conn, uint32_t kind, uint32_t len)
+static bool bypasses(struct conn *conn, const struct env_iov *first, uint32_t len)
 {
     struct bulk *bulk = &conn->bulk;
     if (len >= LARGE)
         return false;
-    if (message_kind_is_control(kind))
+    if (message_kind_is_control(kind_of(first)))
         return true;
     if (bulk->queue.bytes > 0)
-        return false;
+        return passes_queue(bulk, lane_of(first), len);
     if (bulk->allowance < len)
         look_at_socket(conn);
     if (bulk->allowance < len)
@@ -252,15 +278,16 @@ static bool bypasses(struct conn *conn, uint32_t kind, uint32_t len)
     return true;
 }
 
-/* B5. On a fast link the original arrives before anybody repeats it, and nothing is hashed. */
-static bool is_repeated(struct bulk *bulk, const struct env_iov *pieces, int count, uint32_t len)
+/* B5. On a fast link the original arrives before anybody repeats it, and nothing is hashed. Nor
+ * is a shared payload: the stamp or the serial in its head identifies it. */
+static bool is_repeated(struct bulk *bulk, const struct outgoing *m)
 {
-    uint64_t end = bulk->written + bulk->queue.bytes + FRAMES_HEAD + len, hash = 0;
+    uint64_t end = bulk->written + bulk->queue.bytes + FRAMES_HEAD + m->len, hash = m->len;
     uint64_t quick = least(bulk->tcp.bytes_per_s / 1000 * QUANTUM_MS, BACKLOG_LONG);
-    if (len < LARGE || end - bulk->arrived < quick)
+    if (m->len < LARGE || end - bulk->arrived < quick)
         return false;
-    for (int i = 0; i < count; i++)
-        hash = checksum64(pieces[i].data, pieces[i].len, hash);
+    for (int i = 0; i < (m->owner ? 1 : m->count); i++)
+        hash = checksum64(m->pieces[i].data, m->pieces[i].len, hash);
     for (uint32_t i = 0; i < BULK_PRINTS; i++)
         if (bulk->prints[i].hash == hash && bulk->prints[i].end > bulk->arrived)
             return true;
@@ -268,31 +295,45 @@ static bool is_repeated(struct bulk *bulk, const struct env_iov *pieces, int cou
     return false;
 }
 
+static void enqueue(struct conn *conn, struct bytes bytes, struct shared *owner)
+{
+    uint8_t *at;
+    if (owner || !conn->io.thread || bytes.len < MESSAGE_BUFFER_LEAST) {
+        outbox_share(&conn->bulk.queue, bytes, owner);
+        return;
+    }
+    struct shared *copy = message_buffer_new(bytes.len, &at);
+    outbox_share(&conn->bulk.queue, bytes_copy(&at, bytes), copy);
+    shared_unref(copy);
+}
+
 /* False: the connection broke. */
-static bool put_as_it_is(struct conn *conn, const struct env_iov *pieces, uint32_t len)
+static bool put_as_it_is(struct conn *conn, const struct outgoing *m)
 {
     uint8_t head[FRAMES_HEAD];
-    struct rest rest = {{head, sizeof head}, pieces, sizeof head + len};
-    frames_put_head(head, len);
-    if (!offload_suits(conn, len) && !write_through(conn, &rest))
+    struct rest rest = {{head, sizeof head}, m->pieces, sizeof head + m->len};
+    frames_put_head(head, m->len);
+    if (!conn->io.thread && !write_through(conn, &rest))
         return false;
     while (rest.len > 0) {
         struct bytes next = rest_take(&rest, rest.len);
-        outbox_add(&conn->bulk.queue, next.data, next.len);
+        enqueue(conn, next, rest.next == m->pieces + m->count ? m->owner : NULL);
     }
     return true;
 }
 
-bool bulk_put(struct conn *conn, const struct env_iov *pieces, int count, uint32_t len)
+bool bulk_put(struct conn *conn, const struct outgoing *m)
 {
     struct bulk *bulk = &conn->bulk;
-    uint32_t kind = kind_of(&pieces[0]);
-    if (!bulk->agreed || conn->state != CONN_OPEN || bypasses(conn, kind, len))
+    const struct env_iov *first = &m->pieces[0];
+    if (!bulk->agreed || conn->state != CONN_OPEN || bypasses(conn, first, m->len))
         return false;
-    if (kind && is_repeated(bulk, pieces, count, len))
+    if (kind_of(first) && is_repeated(bulk, m))
         return true;
+    io_thread_note(conn, m->len);
     uint64_t written = bulk->written, queued = bulk->queue.bytes;
-    bool good = packed_put(conn, true, pieces, count, len) || put_as_it_is(conn, pieces, len);
+    bool good = packed_put(conn, true, m->pieces, m->count, m->len) || put_as_it_is(conn, m);
+    bulk->lane_ends[lane_of(first)] = bulk->written + bulk->queue.bytes;
     conn->transport->bulk.sent += bulk->written - written + bulk->queue.bytes - queued;
     if (conn->peer >= TRANSPORT_GUESTS)
         conn->transport->guests_queued += bulk->queue.bytes - queued;
@@ -309,7 +350,7 @@ static void acknowledge(struct conn *conn)
 {
     uint8_t head[FRAMES_HEAD];
     uint64_t count = conn->in.received - conn->bulk.said;
-    INVARIANT(count <= FRAMES_COUNT_MOST); /* READ_BUDGET */
+    INVARIANT(count <= FRAMES_COUNT_MOST); /* READ_BUDGET, IO4 */
     conn->bulk.said += count;
     conn->transport->bulk.received += count;
     if (count == 0 || conn->shut)

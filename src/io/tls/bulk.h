@@ -12,10 +12,20 @@
 #include "io/tls/tcp_state.h"
 
 /* The protocol (ALPN) of two ends that multiplex: its length, its name. They pack heads, too. */
-#define BULK_PROTOCOL "\x0cpactfs-mux-1"
-#define BULK_PRINTS   64u
+#define BULK_PROTOCOL     "\x0cpactfs-mux-1"
+#define BULK_PRINTS       64u
+#define BULK_QUANTUM_MOST (2u << 20) /* bytes of data that wait below the queue: B2 */
+#define BULK_LANES        32u
 
 struct conn;
+
+/* A message that is to be sent. */
+struct outgoing {
+    const struct env_iov *pieces;
+    int count;
+    uint32_t len;
+    struct shared *owner; /* of the last piece, or NULL */
+};
 
 /* A large message that is slow to arrive: B5. */
 struct bulk_print {
@@ -40,6 +50,8 @@ struct bulk {
     uint64_t progress_ms;     /* the last acknowledgement; or since when one is due */
     struct bulk_print prints[BULK_PRINTS];
     uint32_t print_next;
+    uint64_t lane_ends[BULK_LANES]; /* where each lane's last message ends: B1 */
+    uint64_t passed;                /* bytes that have passed the queue since the last segment */
 };
 
 /* The handshake has agreed on BULK_PROTOCOL. */
@@ -48,7 +60,7 @@ void bulk_end(struct conn *conn);
 
 /* Takes the message into the bulk stream; the connection may have ended afterwards. False: it is
  * to be sent at once, as a frame of its own. */
-bool bulk_put(struct conn *conn, const struct env_iov *pieces, int count, uint32_t len);
+bool bulk_put(struct conn *conn, const struct outgoing *message);
 /* Sends what is queued, as far as it may go. False: the connection broke. */
 bool bulk_pump(struct conn *conn);
 /* After reading: takes acknowledgements, and sends one. False: the other end has acknowledged more

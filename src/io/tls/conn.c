@@ -36,6 +36,7 @@ struct conn *conn_new(struct transport *t, int fd, bool server)
     conn->server = server;
     conn->state = CONN_CONNECTING;
     conn->plain.spare = conn->sealed.spare = conn->bulk.queue.spare = &t->spare;
+    STAILQ_INIT(&conn->io.arrivals);
     conn->in.longest = STRANGER_MAX;
     conn->progress_ms = transport_now(t);
     INVARIANT(uv_poll_init(t->loop, &conn->poll, fd) == 0);
@@ -57,7 +58,7 @@ static void on_closed(uv_handle_t *handle)
     transport_free_when_empty(t);
 }
 
-static void count_part(struct conn *conn)
+void conn_count_part(struct conn *conn)
 {
     struct transport *t = conn->transport;
     size_t held = conn->in.trusted ? 0 : frames_held(&conn->in);
@@ -80,7 +81,9 @@ void conn_end(struct conn *conn)
     struct transport *t = conn->transport;
     if (conn->state == CONN_ENDED)
         return;
-    (void)offload_recall(conn);
+    io_thread_stop(conn);
+    for (struct io_arrival *arrival; (arrival = io_arrival_take(conn));)
+        io_arrival_free(arrival);
     peers_ended(conn);
     conn->state = CONN_ENDED;
     if (conn->in_flush)
@@ -98,7 +101,7 @@ void conn_end(struct conn *conn)
     outbox_clear(&conn->sealed);
     bulk_end(conn);
     frames_free(&conn->in);
-    count_part(conn);
+    conn_count_part(conn);
     uv_poll_stop(&conn->poll);
     uv_close((uv_handle_t *)&conn->poll, on_closed);
 }
@@ -151,7 +154,7 @@ static bool conn_may_read(struct conn *conn)
 {
     if (conn->state == CONN_HANDSHAKE || conn->state == CONN_LINGERING)
         return !conn->in_shaking;
-    if ((conn->state != CONN_OPEN && conn->state != CONN_RETIRED) || conn->eof || conn->lent)
+    if ((conn->state != CONN_OPEN && conn->state != CONN_RETIRED) || conn->eof || conn->io.thread)
         return false;
     if (conn->peer < TRANSPORT_GUESTS)
         return true;
@@ -172,7 +175,7 @@ void conn_update(struct conn *conn)
         events |= UV_WRITABLE;
     if (may && conn->unread)
         turn_again(conn);
-    conn->unread = !may && conn->state == CONN_OPEN && !conn->lent;
+    conn->unread = !may && conn->state == CONN_OPEN && !conn->io.thread;
     if (conn->unread)
         events |= UV_DISCONNECT; /* or its end would not be noticed */
     if (events == conn->events)
@@ -289,7 +292,7 @@ static void connected(struct conn *conn)
     socklen_t len = sizeof number;
     char sentence[SENTENCE];
     if (getsockopt(conn->fd, SOL_SOCKET, SO_ERROR, &number, &len) == 0 && number == 0) {
-        if (conn->transport->data.is_loop)
+        if (conn->transport->data.parent)
             data_announce(conn);
         conn_start_tls(conn);
         return;
@@ -315,7 +318,7 @@ void conn_count_record(struct conn *conn)
 /* The buffers go with the next record: SSL_free_buffers is unsafe before OpenSSL 3.0.14. */
 void conn_sweep(struct conn *conn)
 {
-    if (conn->lent) /* OF1 */
+    if (conn->io.thread) /* IO1 */
         return;
     if (conn->lately >= BUSY_RECORDS)
         SSL_set_mode(conn->ssl, SSL_MODE_RELEASE_BUFFERS);
@@ -328,7 +331,7 @@ void conn_sweep(struct conn *conn)
 static bool may_send(const struct conn *conn, struct bytes message)
 {
     struct cursor c = cursor_over(message.data, message.len);
-    if (conn->transport->data.is_loop) /* DC1 */
+    if (conn->transport->data.parent) /* DC1 */
         return data_is_chunk_message(message.data, message.len);
     if (conn->identity.role)
         return true;
@@ -352,19 +355,28 @@ static bool take_welcome(struct conn *conn)
     return conn->state != CONN_ENDED;
 }
 
-static bool take_message(void *ctx, struct bytes message)
+static bool deliver(struct conn *conn, struct frame_origin origin, struct bytes message)
 {
-    struct conn *conn = ctx;
     struct transport *t = conn->transport;
     if (message.len == 0)
         return take_welcome(conn);
-    if ((!conn->server && !conn->welcomed) || !packed_take(conn, &message) ||
+    if ((!conn->server && !conn->welcomed) || !packed_take(conn, origin, &message) ||
         !may_send(conn, message))
         return refuse_message(conn);
     t->status.messages_in++;
+    io_thread_note(conn, message.len);
+    t->delivered = message.data;
+    t->delivered_owner = origin.packed ? NULL : origin.owner;
     if (t->deliver && !t->closing)
         t->deliver(t->deliver_ctx, conn->peer, message);
+    t->delivered = NULL;
     return conn->state != CONN_ENDED;
+}
+
+static bool take_message(void *ctx, struct bytes message)
+{
+    struct conn *conn = ctx;
+    return deliver(conn, frames_origin(&conn->in), message);
 }
 
 static void read_ended(struct conn *conn)
@@ -383,13 +395,32 @@ static void read_ended(struct conn *conn)
     conn_end(conn);
 }
 
+/* IO2 */
+static void take_arrivals(struct conn *conn)
+{
+    if (conn->io.thread)
+        io_thread_collect(conn);
+    for (struct io_arrival *arrival; (arrival = io_arrival_take(conn));) {
+        conn->in.received = arrival->received;
+        conn->in.acknowledged = arrival->acknowledged;
+        if (arrival->event == IO_MESSAGE)
+            deliver(conn, arrival->origin, arrival->message);
+        else if (arrival->event == IO_TOO_LONG)
+            refuse_message(conn);
+        else if (arrival->event == IO_ENDED)
+            read_ended(conn);
+        io_arrival_free(arrival);
+    }
+}
+
 /* One record at most. 0: there is no more, or it is over. */
 static size_t read_some(struct conn *conn)
 {
     struct transport *t = conn->transport;
     size_t room = sizeof t->scratch, got;
+    INVARIANT(!conn->io.thread && STAILQ_EMPTY(&conn->io.arrivals)); /* IO1, IO2 */
     uint8_t *at = frames_place(&conn->in, &room);
-    count_part(conn);
+    conn_count_part(conn);
     if (!at)
         at = t->scratch;
     if (conn->anybody && room > ANYBODY_STEP)
@@ -411,7 +442,7 @@ static size_t read_some(struct conn *conn)
         refuse_message(conn);
         return 0;
     }
-    count_part(conn);
+    conn_count_part(conn);
     return got;
 }
 
@@ -427,12 +458,13 @@ void conn_read(struct conn *conn)
         conn->transport->status.refused_certificate++;
         conn_end(conn);
     }
+    take_arrivals(conn);
     while (got > 0 && left > 0 && conn->state != CONN_ENDED && conn_may_read(conn)) {
         got = read_some(conn);
         left -= got < left ? got : left;
         if (got > 0 && conn->anybody && uv_hrtime() >= conn->transport->anybody_until)
             left = 0;
-        if (got > 0 && conn->drained && !conn->lent && !SSL_has_pending(conn->ssl))
+        if (got > 0 && conn->drained && !SSL_has_pending(conn->ssl))
             break; /* the poll reports what comes later */
     }
     if (conn->state == CONN_ENDED)
@@ -481,11 +513,11 @@ void conn_relieved(struct conn *conn)
 void conn_retire(struct conn *conn)
 {
     struct transport *t = conn->transport;
-    bool stands = offload_recall(conn);
+    io_thread_stop(conn);
     conn->state = CONN_RETIRED;
     conn->deadline_ms = transport_now(t) + t->options.handshake_ms;
     turn_due(t, conn->deadline_ms);
-    if (stands && seal_flush(conn))
+    if (seal_flush(conn))
         conn_relieved(conn);
     else
         conn_end(conn);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "io/tls/message_buffer.h"
 
 static size_t least(size_t a, size_t b)
 {
@@ -42,7 +43,25 @@ size_t frames_wants(const struct frames *frames)
 static void make_room(struct frames *frames)
 {
     frames->room = (uint32_t)next_room(frames);
-    frames->part = allocated(realloc(frames->part, frames->room));
+    INVARIANT(!frames->owner);
+    if (!frames->part && frames->trusted && frames->len >= MESSAGE_BUFFER_LEAST)
+        frames->owner = message_buffer_new(frames->len, &frames->part);
+    else
+        frames->part = allocated(realloc(frames->part, frames->room));
+}
+
+static void free_part(uint8_t *part, struct shared *owner)
+{
+    if (part && owner)
+        shared_unref(owner);
+    else
+        free(part);
+}
+
+struct frame_origin frames_origin(const struct frames *frames)
+{
+    const struct frames *stream = frames->of_bulk ? frames->bulk : frames;
+    return (struct frame_origin){frames->of_bulk, stream->packed, stream->owner};
 }
 
 uint8_t *frames_place(struct frames *frames, size_t *len)
@@ -63,7 +82,7 @@ uint8_t *frames_place(struct frames *frames, size_t *len)
 
 void frames_free(struct frames *frames)
 {
-    free(frames->part);
+    free_part(frames->part, frames->owner);
     frames->part = NULL;
     frames->len = frames->have = frames->room = frames->head_have = frames->segment_left = 0;
     if (frames->bulk)
@@ -73,11 +92,12 @@ void frames_free(struct frames *frames)
 static bool give_part(struct frames *frames, frames_each each, void *ctx)
 {
     uint8_t *part = frames->part;
+    struct shared *owner = frames->owner;
     struct bytes message = {part, frames->len};
     frames->part = NULL; /* each may free the frames */
     frames->len = frames->have = frames->room = 0;
     bool go_on = each(ctx, message);
-    free(part);
+    free_part(part, owner);
     return go_on;
 }
 
@@ -140,6 +160,7 @@ static enum err begin(struct frames *frames, struct bytes *bytes, frames_each ea
     uint32_t len = get_u32_be(&c);
     frames->packed = frames->packs && (len & FRAMES_PACKED);
     frames->of_bulk = false;
+    frames->owner = NULL;
     if (take_count(frames, len))
         return OK;
     len ^= frames->packed ? FRAMES_PACKED : 0;

@@ -32,13 +32,20 @@ struct frames {
     bool packed; /* it is in that of the message which is given, or under way */
     uint8_t head[FRAMES_HEAD];
     uint32_t head_have;
-    uint8_t *part; /* what is there of the message that is under way; NULL: none is */
+    uint8_t *part;        /* what is there of the message that is under way; NULL: none is */
+    struct shared *owner; /* of `part` or the given message, if that is in a message buffer */
     uint32_t len, have, room;
     struct frames *bulk;   /* takes the segments, and is freed with this; NULL: there are none */
     bool of_bulk;          /* the message which is given is the bulk stream's */
     uint32_t segment_left; /* bytes of the segment that is under way */
     uint64_t received;     /* bytes of all segments */
     uint64_t acknowledged; /* the sum of all acknowledgements */
+};
+
+/* How a message has come. */
+struct frame_origin {
+    bool bulk, packed;
+    struct shared *owner; /* a message buffer, for a trusted sender's large message; or NULL */
 };
 
 /* Returns false to stop: the rest is dropped. */
@@ -49,6 +56,8 @@ uint8_t *frames_place(struct frames *frames, size_t *len);
 /* Bytes that were read: in frames_place, or elsewhere. LIMIT: a message longer than `longest`
  * begins, nothing more is taken then; CONFLICT: `each` said stop; else OK. */
 enum err frames_add(struct frames *frames, struct bytes bytes, frames_each each, void *ctx);
+/* During `each`, of its message. */
+struct frame_origin frames_origin(const struct frames *frames);
 /* Memory that is held; what more the next frames_place takes. */
 size_t frames_held(const struct frames *frames);
 size_t frames_wants(const struct frames *frames);

@@ -9,6 +9,13 @@
 
 #include "core/base/assert.h"
 
+static void append(struct outbox *outbox, struct outbox_chunk *chunk)
+{
+    chunk->next = NULL;
+    outbox_move(outbox, &(struct outbox){
+                            .first = chunk, .last = chunk, .bytes = chunk->end - chunk->start});
+}
+
 static struct outbox_chunk *chunk_new(struct outbox *outbox)
 {
     struct outbox_spare *spare = outbox->spare;
@@ -17,15 +24,10 @@ static struct outbox_chunk *chunk_new(struct outbox *outbox)
         spare->first = chunk->next;
         spare->count--;
     } else {
-        chunk = allocated(malloc(sizeof *chunk));
+        chunk = allocated(malloc(sizeof *chunk + OUTBOX_CHUNK));
     }
-    chunk->next = NULL;
-    chunk->start = chunk->end = 0;
-    if (outbox->last)
-        outbox->last->next = chunk;
-    else
-        outbox->first = chunk;
-    outbox->last = chunk;
+    *chunk = (struct outbox_chunk){.data = (uint8_t *)(chunk + 1)};
+    append(outbox, chunk);
     return chunk;
 }
 
@@ -36,7 +38,8 @@ static void drop_first(struct outbox *outbox)
     outbox->first = chunk->next;
     if (!outbox->first)
         outbox->last = NULL;
-    if (spare->count == OUTBOX_SPARE) {
+    if (chunk->owner || spare->count == OUTBOX_SPARE) {
+        shared_unref(chunk->owner);
         free(chunk);
         return;
     }
@@ -51,7 +54,7 @@ void outbox_add(struct outbox *outbox, const void *data, size_t len)
     outbox->bytes += len;
     while (len > 0) {
         struct outbox_chunk *chunk = outbox->last;
-        if (!chunk || chunk->end == OUTBOX_CHUNK)
+        if (!chunk || chunk->owner || chunk->end == OUTBOX_CHUNK)
             chunk = chunk_new(outbox);
         size_t n = OUTBOX_CHUNK - chunk->end;
         if (n > len)
@@ -61,6 +64,19 @@ void outbox_add(struct outbox *outbox, const void *data, size_t len)
         from += n;
         len -= n;
     }
+}
+
+void outbox_share(struct outbox *outbox, struct bytes bytes, struct shared *owner)
+{
+    if (!owner || bytes.len < OUTBOX_CHUNK) {
+        outbox_add(outbox, bytes.data, bytes.len);
+        return;
+    }
+    struct outbox_chunk *chunk = allocated(malloc(sizeof *chunk));
+    *chunk = (struct outbox_chunk){.end = (uint32_t)bytes.len,
+                                   .data = (uint8_t *)(uintptr_t)bytes.data,
+                                   .owner = shared_ref(owner)};
+    append(outbox, chunk);
 }
 
 struct bytes outbox_peek(const struct outbox *outbox)
@@ -109,16 +125,14 @@ void outbox_move(struct outbox *to, struct outbox *from)
     from->bytes = 0;
 }
 
-static void move_chunk(struct outbox *to, struct outbox *from)
+void outbox_move_chunk(struct outbox *to, struct outbox *from)
 {
     struct outbox_chunk *chunk = from->first;
-    struct outbox one = {.first = chunk, .last = chunk, .bytes = chunk->end - chunk->start};
     from->first = chunk->next;
     if (!from->first)
         from->last = NULL;
-    from->bytes -= one.bytes;
-    chunk->next = NULL;
-    outbox_move(to, &one);
+    from->bytes -= chunk->end - chunk->start;
+    append(to, chunk);
 }
 
 void outbox_move_first(struct outbox *to, struct outbox *from, size_t len)
@@ -128,9 +142,9 @@ void outbox_move_first(struct outbox *to, struct outbox *from, size_t len)
         struct bytes next = outbox_peek(from);
         size_t n = next.len < len ? next.len : len;
         if (n == next.len && n >= OUTBOX_CHUNK / 2) {
-            move_chunk(to, from);
+            outbox_move_chunk(to, from);
         } else {
-            outbox_add(to, next.data, n);
+            outbox_share(to, (struct bytes){next.data, n}, from->first->owner);
             outbox_consume(from, n);
         }
         len -= n;

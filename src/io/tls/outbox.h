@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * outbox.h: bytes that wait to go out, in chunks as long as a TLS record.
+ * outbox.h: bytes that wait to go out. A chunk has a copy of at most a TLS record, or refers to any
+ * number of bytes in a shared buffer.
  */
 #ifndef PACTFS_IO_TLS_OUTBOX_H
 #define PACTFS_IO_TLS_OUTBOX_H
@@ -15,7 +16,8 @@
 struct outbox_chunk {
     struct outbox_chunk *next;
     uint32_t start, end;
-    uint8_t data[OUTBOX_CHUNK];
+    uint8_t *data;
+    struct shared *owner; /* of data; NULL: OUTBOX_CHUNK bytes follow this struct */
 };
 
 /* Chunks that are not in use, shared by all outboxes. */
@@ -31,6 +33,8 @@ struct outbox {
 };
 
 void outbox_add(struct outbox *outbox, const void *data, size_t len);
+/* Likewise by a reference to `owner`, unless that is NULL or the bytes are few. */
+void outbox_share(struct outbox *outbox, struct bytes bytes, struct shared *owner);
 /* The first bytes, as many as are in one piece; none when it is empty. */
 struct bytes outbox_peek(const struct outbox *outbox);
 /* As many of the first chunks as fit; returns how many. */
@@ -40,6 +44,8 @@ void outbox_consume(struct outbox *outbox, size_t len);
 void outbox_move(struct outbox *to, struct outbox *from);
 /* Likewise its first `len` bytes. Only short pieces are copied, which then share a record. */
 void outbox_move_first(struct outbox *to, struct outbox *from, size_t len);
+/* Likewise its first chunk. This allocates and frees nothing, so any thread may do it. */
+void outbox_move_chunk(struct outbox *to, struct outbox *from);
 void outbox_clear(struct outbox *outbox);
 void outbox_spare_free(struct outbox_spare *spare);
 

@@ -99,13 +99,12 @@ bool packed_put(struct conn *conn, bool bulk, const struct env_iov *pieces, int 
     return true;
 }
 
-bool packed_take(struct conn *conn, struct bytes *message)
+bool packed_take(struct conn *conn, struct frame_origin origin, struct bytes *message)
 {
     struct packed_work *work = &conn->transport->packing;
     struct bytes rest = *message, head;
-    bool bulk = conn->in.of_bulk;
-    struct pack_last *last = bulk ? &conn->packed.bulk_received : &conn->packed.received;
-    if (!(bulk ? conn->bulk.in.packed : conn->in.packed))
+    struct pack_last *last = origin.bulk ? &conn->packed.bulk_received : &conn->packed.received;
+    if (!origin.packed)
         return true;
     if (unpack(&work->pack, last, &rest, &head) != OK || rest.len > PACKED_LESS)
         return false;

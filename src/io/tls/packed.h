@@ -39,6 +39,6 @@ void packed_agree(struct conn *conn);
 bool packed_put(struct conn *conn, bool bulk, const struct env_iov *pieces, int count,
                 uint32_t len);
 /* *message as it was before it was packed, if it was; false: it is broken. */
-bool packed_take(struct conn *conn, struct bytes *message);
+bool packed_take(struct conn *conn, struct frame_origin origin, struct bytes *message);
 
 #endif

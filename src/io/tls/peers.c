@@ -172,7 +172,7 @@ static bool take_slot(struct conn *conn)
 static void take_guest(struct conn *conn)
 {
     struct transport *t = conn->transport;
-    if (t->data.is_loop && conn->anybody) { /* DC2 */
+    if (t->data.parent && conn->anybody) { /* DC2 */
         t->status.refused_certificate++;
         conn_end(conn);
         return;

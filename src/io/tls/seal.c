@@ -8,7 +8,7 @@
  *
  * Small messages are copied and leave at the end of the loop's turn, many in one record and one
  * system call; those of LARGE bytes and more are encrypted at once from where they are, without a
- * copy, for as long as the socket takes them. Between nodes, workers take larger ones (offload.h).
+ * copy, for as long as the socket takes them. A thread may take all this over (io_thread.h).
  *
  * Keys of AES-GCM are good for 2^24.5 full records (RFC 8446, 5.5). OpenSSL leaves the counting to
  * its user, and connections last for months. The end that has counted enough, both ways together,
@@ -27,12 +27,12 @@
 
 uint64_t seal_waiting(const struct conn *conn)
 {
-    return conn->plain.bytes + conn->sealed.bytes + conn->bulk.queue.bytes;
+    return conn->plain.bytes + conn->sealed.bytes + conn->bulk.queue.bytes + io_thread_unsent(conn);
 }
 
 bool seal_is_blocked(const struct conn *conn)
 {
-    return conn->sealed.bytes > 0 || conn->lent;
+    return conn->sealed.bytes > 0;
 }
 
 /* --- the socket under TLS, as OpenSSL sees it --- */
@@ -41,10 +41,8 @@ static int bio_write(BIO *bio, const char *data, int len)
 {
     struct conn *conn = BIO_get_data(bio);
     struct transport *t = conn->transport;
-    if (conn->lent) {
-        offload_put(conn->lent, data, (size_t)len);
-        return len;
-    }
+    if (conn->io.thread)
+        return io_thread_put(conn->io.thread, data, (size_t)len) ? len : -1;
     if (t->cipher_len > 0 && (t->cipher_of != conn || t->cipher_len + (size_t)len > CIPHER_ROOM))
         seal_push(t->cipher_of);
     INVARIANT((size_t)len <= CIPHER_ROOM);
@@ -62,7 +60,6 @@ static int bio_read(BIO *bio, char *data, int len)
 {
     struct conn *conn = BIO_get_data(bio);
     ssize_t n;
-    INVARIANT(!conn->lent); /* OF1 */
     do
         n = recv(conn->fd, data, (size_t)len, MSG_DONTWAIT);
     while (n < 0 && errno == EINTR);
@@ -181,36 +178,32 @@ static bool renew_keys(struct conn *conn)
     return SSL_key_update(conn->ssl, SSL_KEY_UPDATE_REQUESTED) == 1; /* sent with the next write */
 }
 
-static bool encrypt(struct conn *conn, const void *data, size_t len)
+bool seal_record(struct conn *conn, const void *data, size_t len)
 {
     size_t done;
-    INVARIANT(!conn->lent); /* OF1 */
-    if (ERR_peek_error())   /* clearing an empty queue is not cheap */
+    if (ERR_peek_error()) /* clearing an empty queue is not cheap */
         ERR_clear_error();
     if (!renew_keys(conn))
         return false;
     conn_count_record(conn); /* OUTBOX_CHUNK at most */
-    if (SSL_write_ex(conn->ssl, data, len, &done) != 1 || done != len)
-        return false;
-    return conn->transport->cipher_len < CIPHER_PUSH || seal_push(conn);
+    return SSL_write_ex(conn->ssl, data, len, &done) == 1 && done == len;
 }
 
-static bool lend(struct conn *conn)
+static bool encrypt(struct conn *conn, const void *data, size_t len)
 {
-    if (!seal_push(conn) || !renew_keys(conn))
-        return false;
-    if (!seal_is_blocked(conn))
-        offload_begin(conn);
-    return true;
+    INVARIANT(!conn->io.thread); /* IO1 */
+    return seal_record(conn, data, len) &&
+           (conn->transport->cipher_len < CIPHER_PUSH || seal_push(conn));
 }
 
 static bool encrypt_plain(struct conn *conn)
 {
     bool may = conn->state == CONN_OPEN || conn->state == CONN_RETIRED;
-    if (!seal_is_blocked(conn) && offload_suits(conn, conn->plain.bytes))
-        return lend(conn);
+    if (conn->io.thread)
+        io_thread_send(conn);
     while (may && !seal_is_blocked(conn) && conn->plain.bytes > 0) {
         struct bytes next = outbox_peek(&conn->plain);
+        next.len = next.len < OUTBOX_CHUNK ? next.len : OUTBOX_CHUNK;
         if (!encrypt(conn, next.data, next.len))
             return false;
         outbox_consume(&conn->plain, next.len);
@@ -253,11 +246,14 @@ static bool put_pieces(struct conn *conn, const struct env_iov *pieces, int coun
     return seal_flush(conn);
 }
 
-void seal_message(struct conn *conn, const struct env_iov *pieces, int count, uint32_t len)
+void seal_message(struct conn *conn, const struct outgoing *message)
 {
+    const struct env_iov *pieces = message->pieces;
+    const int count = message->count;
+    const uint32_t len = message->len;
     uint8_t head[FRAMES_HEAD];
     conn->transport->status.messages_out++;
-    if (bulk_put(conn, pieces, count, len))
+    if (bulk_put(conn, message))
         return;
     if (packed_put(conn, false, pieces, count, len)) {
         if (conn->sealed.bytes == 0)

@@ -9,12 +9,15 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "io/tls/message_buffer.h"
 #include "io/tls/transport_private.h"
 
 #define QUEUE_BYTES  (UINT64_C(64) << 20)
 #define HANDSHAKE_MS 3000u
 #define AGAIN_MS     100u
 #define KEY_RECORDS  (1u << 22)
+#define IO_THREADS   32u
+#define IO_PAUSE_MS  200u
 #define FAST_LINK    125000000u
 
 static struct transport *transport_of(struct net *net)
@@ -90,7 +93,8 @@ static enum err send_later(struct transport *t, struct node_place *node,
     return OK;
 }
 
-static enum err net_send(struct net *net, uint32_t to, const struct env_iov *pieces, int count)
+static enum err send_shared(struct net *net, uint32_t to, const struct env_iov *pieces, int count,
+                            struct shared *owner)
 {
     struct transport *t = transport_of(net);
     struct node_place *node = to < TRANSPORT_NODES ? node_known(t, to) : NULL;
@@ -107,15 +111,20 @@ static enum err net_send(struct net *net, uint32_t to, const struct env_iov *pie
     if (to == net->self && to != 0)
         return send_own(t, pieces, count, len);
     if (data_carries(t, to, &pieces[0]))
-        return data_send(t, to, pieces, count);
+        return data_send(t, to, pieces, count, owner);
     if (!conn && node)
         conn = node->attempt;
     if (!conn)
         return node && node->address[0] ? send_later(t, node, pieces, count) : ERR_UNREACHABLE;
     if (full(t, seal_waiting(conn), len) || public_full(t, conn, len) || guests_full(t, conn, len))
         return ERR_LIMIT;
-    seal_message(conn, pieces, count, (uint32_t)len);
+    seal_message(conn, &(struct outgoing){pieces, count, (uint32_t)len, owner});
     return OK;
+}
+
+static enum err net_send(struct net *net, uint32_t to, const struct env_iov *pieces, int count)
+{
+    return send_shared(net, to, pieces, count, NULL);
 }
 
 static void net_listen(struct net *net, void (*deliver)(void *, uint32_t, struct bytes), void *ctx)
@@ -136,7 +145,8 @@ static struct net_flow net_flow(struct net *net, uint32_t peer)
     return conn && conn->bulk.agreed ? bulk_flow(conn) : (struct net_flow){0};
 }
 
-static const struct net_ops ops = {.send = net_send, .listen = net_listen, .flow = net_flow};
+static const struct net_ops ops = {
+    .send = net_send, .listen = net_listen, .flow = net_flow, .send_shared = send_shared};
 
 struct net *transport_net(struct transport *transport)
 {
@@ -159,6 +169,7 @@ static void free_all(struct transport *t)
         free(message);
     }
     outbox_spare_free(&t->spare);
+    message_buffers_trim(0);
     pack_end(&t->packing.pack);
     SSL_CTX_free(t->ctx);
     free(t->nodes);
@@ -186,10 +197,12 @@ static struct transport *transport_new(const struct transport_options *options)
         t->options.key_records = KEY_RECORDS;
     if (!t->options.fast_bytes_per_s)
         t->options.fast_bytes_per_s = FAST_LINK;
-    if (!t->options.data_loops)
-        t->options.data_loops = uv_available_parallelism();
-    if (t->options.data_loops > DATA_LOOPS_MAX)
-        t->options.data_loops = DATA_LOOPS_MAX;
+    if (!t->options.io_threads)
+        t->options.io_threads = 4 * uv_available_parallelism();
+    if (t->options.io_threads > IO_THREADS)
+        t->options.io_threads = IO_THREADS;
+    if (!t->options.io_pause_ms)
+        t->options.io_pause_ms = IO_PAUSE_MS;
     LIST_INIT(&t->conns);
     TAILQ_INIT(&t->flush);
     TAILQ_INIT(&t->again);
@@ -218,12 +231,12 @@ enum err transport_open(const struct transport_options *options, struct transpor
     return OK;
 }
 
-struct transport *transport_for_data(const struct transport_options *options, uint32_t first_guest)
+struct transport *transport_for_data(const struct transport_options *options,
+                                     struct transport *parent)
 {
     struct transport *t = transport_new(options);
-    INVARIANT(first_guest >= DATA_GUESTS && first_guest % TRANSPORT_PEERS == 0);
-    t->data.is_loop = true;
-    t->first_guest = first_guest;
+    t->data.parent = parent;
+    t->first_guest = DATA_GUESTS;
     t->generations = DATA_SPAN / TRANSPORT_PEERS;
     turn_start(t);
     return t;
@@ -271,7 +284,8 @@ void transport_place(struct transport *t, uint32_t number, const char *address)
     if (strcmp(node->address, address ? address : "") == 0)
         return;
     snprintf(node->address, sizeof node->address, "%s", address ? address : "");
-    data_place(t, number, node->address);
+    if (t->data.child)
+        transport_place(t->data.child, number, address);
     node->trouble[0] = 0;
     node->next_ms = 0;
     dial_forget(node);
@@ -284,7 +298,16 @@ void transport_place(struct transport *t, uint32_t number, const char *address)
 const struct identity *transport_who(const struct transport *transport, uint32_t peer)
 {
     const struct conn *conn = peer_conn(transport, peer);
-    return conn ? &conn->identity : data_who(transport, peer);
+    if (!conn && transport->data.child)
+        conn = peer_conn(transport->data.child, peer);
+    return conn ? &conn->identity : NULL;
+}
+
+struct shared *transport_owner(const struct transport *t, struct bytes message)
+{
+    if (t->delivered && t->delivered == message.data)
+        return t->delivered_owner;
+    return t->data.child ? transport_owner(t->data.child, message) : NULL;
 }
 
 void transport_drop(struct transport *transport, uint32_t peer)
@@ -292,7 +315,8 @@ void transport_drop(struct transport *transport, uint32_t peer)
     struct conn *conn = peer_conn(transport, peer);
     if (conn)
         conn_end(conn);
-    data_drop(transport, peer);
+    if (transport->data.child)
+        transport_drop(transport->data.child, peer);
 }
 
 const char *transport_trouble(const struct transport *transport, uint32_t number)
@@ -381,7 +405,6 @@ void transport_close(struct transport *t, uint64_t grace_ms, void (*done)(void *
     t->done_ctx = ctx;
     listen_close(t);
     data_close(t, grace_ms);
-    offload_close(t);
     for (uint32_t i = 0; i < t->node_room; i++)
         if (t->nodes[i])
             dial_forget(t->nodes[i]);

@@ -19,18 +19,18 @@
  *       to us; a guest that leaves answers unread is not read, or gets no more data), a handshake
  *       of at most `handshake_ms`, messages of at most NET_MESSAGE_MAX + TRANSPORT_SLACK. What
  *       breaks one is refused, counted, and ends its connection and nothing else.
- *   T4  Messages of one connection arrive in order, once; but control messages overtake data, and
- *       a large message that repeats one in transit is dropped (bulk.c). When a connection breaks,
+ *   T4  Messages of one connection arrive in order, once; but control messages overtake data,
+ *       small messages overtake the data of other volumes, and a large message that repeats one in transit is dropped (bulk.c). When a connection breaks,
  *       both sides are told (lost); what was on its way may be lost. It is tried again when there
  *       is something to send, at most every `again_ms`. An attempt that fails loses what waited for
  *       it, and is told too (lost, without joined before it).
  *   T5  Two nodes have one connection. When both connect at once, that of the lower number stays;
  *       what was sent on the other still arrives. A connection that its other end has given up is
  *       replaced by the new one, and told (lost, then joined).
- *   T6  The messages of chunk servers have connections of their own, which other threads serve
- *       (data.h). They keep no order with other messages, and net_flow counts them only in its
- *       sums. A client's data connection has another number than its first. All callbacks run on
- *       `loop`.
+ *   T6  The messages of chunk servers have connections of their own (data.h). They keep no order
+ *       with other messages, and net_flow counts them only in its sums. A client's data connection
+ *       has another number than its first.
+ *   T7  A connection with large messages gets a thread (io_thread.h). All callbacks run on `loop`.
  */
 #ifndef PACTFS_IO_TLS_TRANSPORT_H
 #define PACTFS_IO_TLS_TRANSPORT_H
@@ -59,7 +59,8 @@ struct transport_options {
     uint32_t handshake_ms, again_ms; /* 0: 3000, 100 */
     uint32_t key_records;            /* of one connection, before it gets new keys; 0: 2^22 */
     uint64_t fast_bytes_per_s;       /* of a link that needs no packing; 0: 1 Gbit/s */
-    uint32_t data_loops;             /* 0: one for each processor; at most 8 */
+    uint32_t io_threads;             /* at most; 0: four for each processor, up to 32 */
+    uint32_t io_pause_ms; /* without a large message, after which a thread ends; 0: 200 */
     /* May be NULL. joined and lost are never called from inside a call of the transport, nor after
      * transport_close. A stranger's identity has role 0. `joined` of a node that this side
      * connected to is told when that node has accepted this side's certificate. */
@@ -81,6 +82,9 @@ const char *transport_address(const struct transport *transport);
 void transport_place(struct transport *transport, uint32_t number, const char *address);
 /* Who a peer is; NULL: not connected. Valid until control goes back to the loop. */
 const struct identity *transport_who(const struct transport *transport, uint32_t peer);
+/* During the delivery of `message`: a reference to the result keeps its bytes. NULL: they last only
+ * for the delivery. */
+struct shared *transport_owner(const struct transport *transport, struct bytes message);
 /* Reads certificate and key anew, for connections from now on; ends those of revoked ones. */
 enum err transport_renew(struct transport *transport, struct store_error *error);
 /* Ends the connection; `lost` is told. */

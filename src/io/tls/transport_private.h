@@ -9,8 +9,8 @@
  *     conn.c       a connection's life: handshake, reading, its end
  *     seal.c       its writing half: from outboxes through TLS to the socket
  *     bulk.c       data in segments, so that control messages overtake it
- *     offload.c    workers that encrypt and send large amounts
- *     data.c       connections and threads for the messages of chunk servers
+ *     io_thread.c  a thread for a connection with large messages
+ *     data.c       connections for the messages of chunk servers
  *     packed.c     heads of messages made short
  *     peers.c      who is connected: nodes, guests; laws T2, T5
  *     call.c       one question, without a loop
@@ -24,7 +24,7 @@
 
 #include "io/tls/bulk.h"
 #include "io/tls/data.h"
-#include "io/tls/offload.h"
+#include "io/tls/io_thread.h"
 #include "io/tls/packed.h"
 #include "io/tls/private.h"
 #include "io/tls/verify.h"
@@ -88,7 +88,7 @@ struct conn {
     struct outbox plain, sealed;
     struct packed_end packed;
     struct bulk bulk;
-    struct offload_job *lent; /* NULL: no worker has it */
+    struct io_side io;
     uint64_t deadline_ms, opened_ms;
     uint64_t progress_ms; /* when the socket last took something */
     uint64_t part_ms;     /* when an unfinished message began, or last grew by PART_STEP */
@@ -115,7 +115,6 @@ struct node_place {
     bool refuses;      /* this side's certificate, as of the last try */
     char address[RECORD_ADDR_MAX];
     char trouble[SENTENCE];
-    struct identity data_identity; /* of its data connection; role 0: there is none */
 };
 
 struct self_message {
@@ -166,7 +165,9 @@ struct transport {
     uint32_t generation, next_slot;
     uint32_t resolving;
     struct data_side data;
-    struct offload offload;
+    uint32_t io_threads;
+    const uint8_t *delivered; /* the message that is being delivered, or NULL */
+    struct shared *delivered_owner;
 
     struct outbox_spare spare;
     struct conn *cipher_of;
@@ -226,6 +227,8 @@ void conn_start_tls(struct conn *conn);
 /* The next step of the handshake; takes a good part of a millisecond. */
 void conn_shake(struct conn *conn);
 void conn_read(struct conn *conn);
+/* Counts the memory of its unfinished messages anew. */
+void conn_count_part(struct conn *conn);
 /* A TLS record was read or written. */
 void conn_count_record(struct conn *conn);
 /* Once in SWEEP_MS, or more often. */
@@ -241,10 +244,12 @@ void conn_relieved(struct conn *conn);
 /* --- seal.c --- */
 enum err seal_start(struct conn *conn); /* NOMEM */
 uint64_t seal_waiting(const struct conn *conn);
-/* Nothing more is encrypted now: the socket is full, or a worker has the connection. */
+/* Nothing more is encrypted now: the socket is full. */
 bool seal_is_blocked(const struct conn *conn);
 /* A message in pieces, now or in this turn of the loop. */
-void seal_message(struct conn *conn, const struct env_iov *pieces, int count, uint32_t len);
+void seal_message(struct conn *conn, const struct outgoing *message);
+/* Encrypts at most OUTBOX_CHUNK bytes, on the thread that has the TLS state. False: it broke. */
+bool seal_record(struct conn *conn, const void *data, size_t len);
 /* Bytes of the stream, behind all others; without a copy if they can leave. False: it broke. */
 bool seal_bytes(struct conn *conn, const void *data, size_t len);
 /* Sends what is there, as far as the socket takes it. False: the connection broke. */

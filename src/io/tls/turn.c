@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "io/tls/message_buffer.h"
 #include "io/tls/transport_private.h"
 
 static void on_idle(uv_idle_t *idle)
@@ -62,6 +63,7 @@ static void flush_all(struct transport *t)
     while ((conn = TAILQ_FIRST(&t->flush))) {
         TAILQ_REMOVE(&t->flush, conn, flush);
         conn->in_flush = false;
+        io_thread_adapt(conn);
         if (seal_flush(conn)) {
             conn_relieved(conn);
         } else {
@@ -206,10 +208,12 @@ static void on_timer(uv_timer_t *timer)
     uint64_t now = transport_now(t);
     struct conn *conn;
     t->due_ms = UINT64_MAX;
+    message_buffers_trim(SWEEP_MS);
     LIST_FOREACH(conn, &t->conns, all)
     {
         if (conn->state == CONN_ENDED)
             continue;
+        io_thread_adapt(conn);
         conn_sweep(conn);
         look_at(conn, now);
         if (conn->state != CONN_ENDED && conn->deadline_ms)

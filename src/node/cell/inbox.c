@@ -115,6 +115,8 @@ void inbox_deliver(void *ctx, uint32_t from, struct bytes bytes)
             transport_drop(cell->transport, from);
         return;
     }
+    if (message.payload.len > bytes.len / 2) /* who keeps the payload keeps the head too */
+        message.owner = transport_owner(cell->transport, bytes);
     const struct identity *identity = transport_who(cell->transport, from);
     if (migration_inbox(cell, from, identity, &message))
         return;

@@ -84,8 +84,8 @@ static enum err hold(struct partition *partition, uint32_t to, const struct env_
     return OK;
 }
 
-static enum err partition_send(struct net *net, uint32_t to, const struct env_iov *pieces,
-                               int count)
+static enum err send_shared(struct net *net, uint32_t to, const struct env_iov *pieces, int count,
+                            struct shared *owner)
 {
     struct partition *partition = (struct partition *)net;
     if ((partition->mute && is_behind(partition, to)) || is_elsewhere(partition, to)) {
@@ -94,7 +94,13 @@ static enum err partition_send(struct net *net, uint32_t to, const struct env_io
     }
     if (to != partition->net.self && (partition->late_ns || !STAILQ_EMPTY(&partition->held)))
         return hold(partition, to, pieces, count);
-    return partition->inner->ops->send(partition->inner, to, pieces, count);
+    return net_send_shared(partition->inner, to, pieces, count, owner);
+}
+
+static enum err partition_send(struct net *net, uint32_t to, const struct env_iov *pieces,
+                               int count)
+{
+    return send_shared(net, to, pieces, count, NULL);
 }
 
 static void arrived(void *ctx, uint32_t from, struct bytes message)
@@ -125,8 +131,10 @@ static struct net_flow partition_flow(struct net *net, uint32_t peer)
     return cut ? (struct net_flow){0} : net_flow_of(partition->inner, peer);
 }
 
-static const struct net_ops partition_ops = {
-    .send = partition_send, .listen = partition_listen, .flow = partition_flow};
+static const struct net_ops partition_ops = {.send = partition_send,
+                                             .listen = partition_listen,
+                                             .flow = partition_flow,
+                                             .send_shared = send_shared};
 
 void partition_open(struct partition *partition, struct transport *transport, struct env *env)
 {

@@ -44,7 +44,7 @@ static void payload_release(struct shared *shared)
 static struct payload *payload_new(size_t len)
 {
     struct payload *payload = allocated(malloc(sizeof *payload + len));
-    payload->shared = (struct shared){1, payload_release};
+    payload->shared = (struct shared){.refs = 1, .release = payload_release};
     payload->len = len;
     return payload;
 }

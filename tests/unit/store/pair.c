@@ -56,7 +56,7 @@ void pair_ship(struct pair *p)
 {
     struct copy *copy = malloc(sizeof *copy + p->payload_len);
     assert_non_null(copy);
-    copy->shared = (struct shared){1, copy_release};
+    copy->shared = (struct shared){.refs = 1, .release = copy_release};
     memcpy(copy->data, p->payload, p->payload_len);
     struct store_shipped shipped = {{p->head, p->head_len},
                                     {copy->data, p->payload_len},

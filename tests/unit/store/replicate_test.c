@@ -337,7 +337,7 @@ static struct stamp commit_large(struct world *w, uint32_t n)
 {
     struct payload *payload = calloc(1, sizeof *payload);
     assert_non_null(payload);
-    payload->shared = (struct shared){1, payload_release};
+    payload->shared = (struct shared){.refs = 1, .release = payload_release};
     payload->bytes[n] = 1;
     struct write write = {
         WRITE_PAGES, {OBJECT_BLOCK, 5, n}, {payload->bytes, sizeof payload->bytes}, 0,

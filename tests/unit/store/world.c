@@ -197,7 +197,7 @@ static void put_pages(struct world *w, struct change *change, uint32_t i, struct
     uint32_t tail = 1 + (uint32_t)(world_random(w) % PAGE_BYTES), len = (n - 1) * PAGE_BYTES + tail;
     struct owned *owned = malloc(sizeof *owned + len);
     assert_non_null(owned);
-    owned->shared = (struct shared){1, owned_release};
+    owned->shared = (struct shared){.refs = 1, .release = owned_release};
     for (uint32_t c = 0; c < n; c++) {
         uint64_t seed = world_random(w) | 1;
         uint32_t clen = c + 1 == n ? tail : PAGE_BYTES;

@@ -148,6 +148,39 @@ static void repetition_in_transit_is_dropped(void **state)
     assert_int_equal(records, ahead + 3);
 }
 
+static void note_length(void *ctx, uint32_t from, struct bytes message)
+{
+    (void)ctx, (void)from;
+    two->len[two->got++] = message.len;
+}
+
+static void send_of_volume(uint8_t volume, size_t len)
+{
+    static uint8_t data[MIB];
+    struct arena arena;
+    const struct message record = {
+        .kind = MESSAGE_RECORD, .volume = {volume}, .payload = {data, len}};
+    arena_init(&arena);
+    assert_int_equal(wire_send_shared(one->net, 2, &record, &arena), OK);
+    arena_free(&arena);
+}
+
+/* B1. The third message of volume 2 would exceed what may pass, and the fourth stays behind it. */
+static void small_messages_pass_other_volumes(void **state)
+{
+    (void)state;
+    static const size_t expected[] = {6000, 7000, MIB, 1000, 8000, 2000};
+    two->net->ops->listen(two->net, note_length, NULL);
+    send_of_volume(1, MIB);
+    send_of_volume(1, 1000);
+    for (size_t len = 6000; len <= 8000; len += 1000)
+        send_of_volume(2, len);
+    send_of_volume(2, 2000);
+    ENDS_UNTIL(two->got == 6);
+    for (size_t i = 0; i < 6; i++)
+        assert_in_range(two->len[i], expected[i], expected[i] + 100);
+}
+
 /* Segments mean nothing to a peer of an earlier version: it gets whole messages. */
 static void earlier_version_is_sent_no_segments(void **state)
 {
@@ -205,6 +238,7 @@ int main(void)
         TEST(progress_is_reported),
         TEST(lost_message_is_not_pending),
         TEST(repetition_in_transit_is_dropped),
+        TEST(small_messages_pass_other_volumes),
         TEST(earlier_version_is_sent_no_segments),
         TEST(acknowledging_too_much_ends_the_connection),
         TEST(closing_sends_what_is_queued),

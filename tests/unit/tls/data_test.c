@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * data_test.c: data connections and their loops: the invariants of io/tls/data.h.
+ * data_test.c: data connections: the invariants of io/tls/data.h.
  */
-#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -17,16 +16,6 @@
 #define MIB (1u << 20)
 
 static struct end *one, *two;
-static pthread_t main_thread;
-
-/* The loops' counters change without an event on this loop. */
-#define POLL_UNTIL(condition)                  \
-    do {                                       \
-        ends_watch(#condition);                \
-        while (!(condition))                   \
-            uv_run(&ends.loop, UV_RUN_NOWAIT); \
-        ends_watched();                        \
-    } while (0)
 
 static uint8_t *message_new(uint32_t kind, size_t len)
 {
@@ -50,7 +39,6 @@ static enum err send_kind(struct end *from, uint32_t to, uint32_t kind, size_t l
 static void on_message(void *ctx, uint32_t from, struct bytes message)
 {
     struct end *end = ctx;
-    assert_true(pthread_equal(pthread_self(), main_thread)); /* T6 */
     assert_non_null(transport_who(end->t, from));
     for (size_t i = WIRE_PREFIX; i < message.len; i++)
         if (message.data[i] != (uint8_t)(i * 7 + message.len))
@@ -62,7 +50,6 @@ static void on_message(void *ctx, uint32_t from, struct bytes message)
 static struct end *open_end(int which, const char *name, uint32_t self)
 {
     struct transport_options options = ends_options(&ends.end[which], name, self);
-    options.data_loops = 2;
     options.strangers = true;
     struct end *end = ends_open_with(which, &options);
     end->net->ops->listen(end->net, on_message, end);
@@ -72,7 +59,6 @@ static struct end *open_end(int which, const char *name, uint32_t self)
 static int open_two(void **state)
 {
     ends_begin(state);
-    main_thread = pthread_self();
     one = open_end(0, "node-1", 1);
     two = open_end(1, "node-2", 2);
     ends_place(one, two, 2);
@@ -106,8 +92,8 @@ static void chunk_messages_have_their_own_connection(void **state)
     assert_int_equal(send_kind(one, 2, MESSAGE_HEARTBEAT, 100), OK);
     ENDS_UNTIL(two->got == 7);
     assert_int_equal(ends_status(two).peers, 1);
-    POLL_UNTIL(ends_status(two).data_connections == 1 && ends_status(two).bytes_in > MIB);
-    POLL_UNTIL(net_flow_of(one->net, 1).received >= MIB);
+    ENDS_UNTIL(ends_status(two).data_connections == 1 && ends_status(two).bytes_in > MIB);
+    ENDS_UNTIL(net_flow_of(one->net, 1).received >= MIB);
     assert_int_equal(send_kind(one, 3, MESSAGE_CHUNK_REQUEST, 100), ERR_UNREACHABLE);
 }
 
@@ -138,11 +124,11 @@ static void revocation_ends_and_refuses_it(void **state)
     ENDS_UNTIL(two->lost == 1 && client->lost == 1);
     assert_int_equal(send_kind(client, 2, MESSAGE_CHUNK_REQUEST, 100), OK);
     ENDS_UNTIL(client->lost == 2);
-    POLL_UNTIL(ends_status(two).refused_certificate == 2);
+    ENDS_UNTIL(ends_status(two).refused_certificate == 2);
     assert_int_equal(two->got, 1);
 }
 
-/* DC5 */
+/* DC3 */
 static void its_end_is_no_loss_of_a_connected_node(void **state)
 {
     struct end *client;
@@ -152,7 +138,7 @@ static void its_end_is_no_loss_of_a_connected_node(void **state)
     ENDS_UNTIL(two->got == 2 && client->joined == 1);
     transport_drop(two->t, peer);
     ENDS_UNTIL(two->lost == 1);
-    POLL_UNTIL(ends_status(client).broken == 1);
+    ENDS_UNTIL(ends_status(client).broken == 1);
     assert_int_equal(send_kind(client, 2, MESSAGE_CHUNK_REQUEST, 100), OK);
     ENDS_UNTIL(two->got == 3);
     assert_int_equal(send_kind(two, two->from[2], MESSAGE_CHUNK_ANSWER, 100), OK);
@@ -196,7 +182,7 @@ static void other_kinds_strangers_and_rubbish_are_refused(void **state)
     raw_data_connection(&raw, NULL);
     raw_until_closed(&raw);
     raw_close(&raw);
-    POLL_UNTIL(ends_status(two).refused_message == 1 && ends_status(two).refused_certificate == 1);
+    ENDS_UNTIL(ends_status(two).refused_message == 1 && ends_status(two).refused_certificate == 1);
     assert_int_equal(two->joined, 1);
 
     raw_connect(&raw, two);

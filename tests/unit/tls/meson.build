@@ -13,7 +13,7 @@ test('transport_bounds', executable('bounds_test', 'bounds_test.c', 'raw.c', 'en
   suite: 'unit', timeout: 120)
 test('transport_bulk', executable('bulk_test', 'bulk_test.c', 'raw.c', 'ends.c', 'cell.c', dependencies: [tls_dep, cmocka]),
   suite: 'unit', timeout: 120)
-test('transport_offload', executable('offload_test', 'offload_test.c', 'ends.c', 'cell.c', dependencies: [tls_dep, cmocka]),
+test('transport_io_thread', executable('io_thread_test', 'io_thread_test.c', 'ends.c', 'cell.c', dependencies: [tls_dep, cmocka]),
   suite: 'unit', timeout: 120)
 test('transport_data', executable('data_test', 'data_test.c', 'raw.c', 'ends.c', 'cell.c', dependencies: [tls_dep, cmocka]),
   suite: 'unit', timeout: 120)

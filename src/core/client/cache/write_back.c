@@ -238,7 +238,6 @@ static void copy_op(struct owed *owed, const struct fs_op *from)
     owed->size = size_of(from);
     if (from->owner && owed->size == from->value.len && owed->size >= FS_IO_MAX / 2) {
         *op = *from;
-        op->owner = NULL;
         owed->lender = shared_ref(from->owner);
         return;
     }

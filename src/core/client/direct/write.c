@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/base/shared_copy.h"
 #include "core/client/direct/private.h"
 #include "core/client/routing/locate.h"
 
@@ -197,17 +198,14 @@ static void release_prefix(struct stream *stream)
 static void appended(struct chunk_call *call, enum err err, const struct chunk_packet *answer);
 
 /* Page by page, so that each is copied once and summed while it is in the processor's cache. */
-static uint8_t *frames_of(struct chunk_place place, struct bytes data)
+static void make_frames(uint8_t *frame, struct chunk_place place, struct bytes data)
 {
-    uint32_t pages = chunk_pages_over(0, (uint32_t)data.len);
-    uint8_t *frames = allocated(malloc((size_t)pages * CHUNK_FRAME)), *frame = frames;
     for (size_t at = 0; at < data.len; at += PAGE_BYTES, frame += CHUNK_FRAME, place.page++) {
         size_t len = data.len - at < PAGE_BYTES ? data.len - at : PAGE_BYTES;
         memcpy(frame, data.data + at, len);
         memset(frame + len, 0, PAGE_BYTES - len);
         chunk_frames_make(&place, frame, 1);
     }
-    return frames;
 }
 
 static void send_piece(struct direct *d, struct direct_write *write)
@@ -227,9 +225,10 @@ static void send_piece(struct direct *d, struct direct_write *write)
                                    .chain_count = stream->copy_count - 1,
                                    .wait_ms = chunk_next_wait_ms(timeout_ns / MS)};
     INVARIANT(write->piece_count < PIECES_MOST && write->sent % PAGE_BYTES == 0);
-    uint8_t *frames = frames_of(
-        (struct chunk_place){d->client.volume, stream->chunk, request.page},
-        (struct bytes){op_of(write)->value.data + write->reference.at + write->sent, len});
+    uint8_t *frames;
+    request.owner = shared_new((size_t)request.pages * CHUNK_FRAME, &frames);
+    make_frames(frames, (struct chunk_place){d->client.volume, stream->chunk, request.page},
+                (struct bytes){op_of(write)->value.data + write->reference.at + write->sent, len});
     request.payload = (struct bytes){frames, (size_t)request.pages * CHUNK_FRAME};
     struct piece *piece = &write->pieces[write->piece_count++];
     *piece = (struct piece){
@@ -237,7 +236,7 @@ static void send_piece(struct direct *d, struct direct_write *write)
     write->sent += len;
     window_enter(d, &d->out, len);
     chunk_call(&d->client, &piece->call, &request);
-    free(frames);
+    shared_unref(request.owner);
 }
 
 static void send_pieces(struct direct *d, struct direct_write *write)

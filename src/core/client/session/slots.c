@@ -98,6 +98,13 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
     slot->sum = slots_sum(slot);
 }
 
+/* Of the payload, or NULL. A direct write sends a copy of its edges instead of the value. */
+static struct shared *owner_of(const struct slot *slot)
+{
+    const struct fs_op *op = &slot->asked.request->op;
+    return slot->payload.len && slot->payload.data == op->value.data ? op->owner : NULL;
+}
+
 /* False: the transport took no more. */
 static bool send_to(struct remote *remote, struct slot *slot, uint32_t to, uint64_t now)
 {
@@ -107,7 +114,8 @@ static bool send_to(struct remote *remote, struct slot *slot, uint32_t to, uint6
         encode(remote, slot, to);
     struct env_iov pieces[2] = {{(void *)(uintptr_t)slot->head.data, slot->head.len},
                                 {(void *)(uintptr_t)slot->payload.data, slot->payload.len}};
-    if (remote->net->ops->send(remote->net, to, pieces, slot->payload.len ? 2 : 1) == ERR_LIMIT) {
+    if (net_send_shared(remote->net, to, pieces, slot->payload.len ? 2 : 1, owner_of(slot)) ==
+        ERR_LIMIT) {
         remote->full = true;
         return false;
     }

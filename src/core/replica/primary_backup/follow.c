@@ -148,7 +148,7 @@ void follow_record(struct primary *p, uint32_t from, const struct message *m)
     }
     struct store_shipped shipped = {.head = m->record.head, .payload = m->payload};
     if (shipped.payload.len >= WINDOW_SHARES)
-        shipped.owner = shared_copy(&shipped.payload);
+        shipped.owner = shared_keep(m->owner, &shipped.payload);
     enum err err = store_commit_record(p->store, &shipped);
     shared_unref(shipped.owner);
     if (err == ERR_FAILED || err == ERR_IO)

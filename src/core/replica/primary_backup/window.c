@@ -191,12 +191,13 @@ static bool has_payload(struct primary *p, uint32_t node, const struct record *r
 void record_send(struct primary *p, uint32_t to, const struct record *record, uint64_t view)
 {
     struct message m = message_new(&p->group, MESSAGE_RECORD);
-    struct env_iov payload = {(void *)(uintptr_t)record->payload, record->payload_len};
+    m.payload = (struct bytes){record->payload, record->payload_len};
+    m.owner = record->owner;
     if (has_payload(p, to, record)) {
         m.session = record->author.session;
         m.slot = record->author.slot;
         m.serial = record->author.serial;
-        payload.len = 0;
+        m.payload.len = 0;
     }
     m.number = view;
     m.record.before = record->before;
@@ -207,5 +208,5 @@ void record_send(struct primary *p, uint32_t to, const struct record *record, ui
     m.record.later = record->later;
     p->status.records_sent++;
     arena_reset(&p->group.arena);
-    wire_send(p->group.net, to, &m, &payload, payload.len ? 1 : 0, &p->group.arena);
+    wire_send_shared(p->group.net, to, &m, &p->group.arena);
 }

@@ -146,8 +146,9 @@ struct parcel {
     uint32_t from;
     struct gate_peer peer;
     struct gate_user user;
-    size_t len;      /* of the message; 0: the connection was lost */
-    uint8_t bytes[]; /* the message, then the peer's scopes */
+    struct bytes message; /* empty: the connection was lost */
+    struct shared *owner; /* of the message; NULL: it lies in `bytes` */
+    uint8_t bytes[];      /* the message, then the peer's scopes */
 };
 
 static void deliver_parcel(struct loop_task *task)
@@ -156,17 +157,18 @@ static void deliver_parcel(struct loop_task *task)
     struct host_loop *loop = parcel->loop;
     struct replica_manager *manager = loop->host->manager;
     struct message message;
-    if (manager && !parcel->len) {
+    if (manager && !parcel->message.len) {
         rm_lost(manager, parcel->from);
     } else if (manager) {
         arena_reset(&loop->arena);
-        enum err err =
-            wire_decode((struct bytes){parcel->bytes, parcel->len}, &loop->arena, &message);
+        enum err err = wire_decode(parcel->message, &loop->arena, &message);
         INVARIANT(err == OK);
+        message.owner = parcel->owner;
         enum gate_verdict verdict = gate_message(&parcel->peer, &message);
         INVARIANT(verdict == GATE_PASS);
         rm_deliver(manager, parcel->from, &message);
     }
+    shared_unref(parcel->owner);
     free(parcel);
     atomic_fetch_sub(&loop->parcels, 1);
 }
@@ -174,10 +176,8 @@ static void deliver_parcel(struct loop_task *task)
 static struct parcel *parcel_new(struct host_loop *loop, uint32_t from, size_t len)
 {
     struct parcel *parcel = allocated(malloc(sizeof *parcel + len));
-    *parcel = (struct parcel){.task = {.run = deliver_parcel, .bytes = sizeof *parcel + len},
-                              .loop = loop,
-                              .from = from,
-                              .len = len};
+    *parcel = (struct parcel){
+        .task = {.run = deliver_parcel, .bytes = sizeof *parcel + len}, .loop = loop, .from = from};
     atomic_fetch_add(&loop->parcels, 1);
     return parcel;
 }
@@ -199,9 +199,12 @@ bool host_loop_takes(struct cell *cell, const struct inbound *inbound,
     if (!must_queue(host) || strand_bytes(host->strand) > WAITING_MOST)
         return false;
     const struct bytes scopes = inbound->peer->scopes;
-    struct parcel *parcel = parcel_new(host->loop, inbound->from, inbound->bytes.len + scopes.len);
+    const size_t copied = message->owner ? 0 : inbound->bytes.len;
+    struct parcel *parcel = parcel_new(host->loop, inbound->from, copied + scopes.len);
     uint8_t *at = parcel->bytes;
-    parcel->len = bytes_copy(&at, inbound->bytes).len;
+    parcel->owner = shared_ref(message->owner);
+    parcel->message = copied ? bytes_copy(&at, inbound->bytes) : inbound->bytes;
+    parcel->task.bytes += inbound->bytes.len - copied;
     parcel->peer = *inbound->peer;
     parcel->peer.scopes = bytes_copy(&at, scopes);
     if (inbound->peer->user) {

@@ -51,6 +51,7 @@ struct request {
     uint32_t peer;
     const struct env_iov *pieces;
     int count;
+    struct shared *owner;
     enum err err;
 };
 
@@ -88,7 +89,8 @@ static void send_waited(void *ctx)
 {
     struct request *request = ctx;
     struct net *inner = request->net->inner;
-    request->err = inner->ops->send(inner, request->peer, request->pieces, request->count);
+    request->err =
+        net_send_shared(inner, request->peer, request->pieces, request->count, request->owner);
     read_one(request);
 }
 
@@ -125,10 +127,12 @@ static void post(struct loop_net *net, const struct request *request, size_t len
     strand_post_main(net->strand, &out->task);
 }
 
-static enum err net_send(struct net *outer, uint32_t to, const struct env_iov *pieces, int count)
+static enum err send_shared(struct net *outer, uint32_t to, const struct env_iov *pieces, int count,
+                            struct shared *owner)
 {
     struct loop_net *net = (struct loop_net *)outer;
-    struct request request = {.net = net, .peer = to, .pieces = pieces, .count = count};
+    struct request request = {
+        .net = net, .peer = to, .pieces = pieces, .count = count, .owner = owner};
     size_t len = 0;
     if (net->mutes_clients && to > RECORD_NODE_LAST)
         return OK;
@@ -139,6 +143,11 @@ static enum err net_send(struct net *outer, uint32_t to, const struct env_iov *p
     else
         strand_call_main(net->strand, send_waited, &request);
     return request.err;
+}
+
+static enum err net_send(struct net *net, uint32_t to, const struct env_iov *pieces, int count)
+{
+    return send_shared(net, to, pieces, count, NULL);
 }
 
 static struct known_flow *add(struct loop_net *net, uint32_t peer)
@@ -169,7 +178,7 @@ static struct net_flow net_flow(struct net *outer, uint32_t peer)
     return known->flow;
 }
 
-static const struct net_ops ops = {.send = net_send, .flow = net_flow};
+static const struct net_ops ops = {.send = net_send, .flow = net_flow, .send_shared = send_shared};
 
 void loop_net_open(struct loop_net *net, struct strand *strand, struct net *inner)
 {
