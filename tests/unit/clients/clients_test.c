@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "core/replica/clients/throttle.h"
 #include "core/txn/staged.h"
 #include "manager.h"
 
@@ -198,6 +199,83 @@ static void answers_again_what_it_came_to(void **state)
     assert_int_equal(make_answered(1).reply.result.attr.ino, made);
 }
 
+/* --- throttle.h: small changes pass large writes --- */
+
+static uint64_t make_file(const char *name)
+{
+    const struct fs_op op = {
+        .code = FS_MKNOD, .ino = FS_ROOT_INO, .name = bytes_from(name), .mode = S_IFREG | 0666};
+    return ask(true, (struct asked){.op = op}).reply.result.attr.ino;
+}
+
+/* Does it enter the log at once? Only AGENT's writes are large. */
+static bool is_logged(bool other, uint32_t slot, uint64_t ino)
+{
+    static uint8_t data[THROTTLE_LEAST];
+    static uint64_t serial = 1000;
+    const struct stamp before = store_last_stamp(m.store);
+    const struct fs_op op = {
+        .code = FS_WRITE, .ino = ino, .value = {data, other ? PAGE_BYTES : sizeof data}};
+    memset(data, 1, sizeof data);
+    manager_ask(&m, &(struct asked){.other = other, .slot = slot, .serial = ++serial, .op = op});
+    return stamp_compare(before, store_last_stamp(m.store)) < 0;
+}
+
+static int set_up_with_backup(void **state)
+{
+    (void)state;
+    manager_new(&m);
+    m.other = manager_open(&m, OTHER, false);
+    m.alive[2] = m.takes[2] = true;
+    m.has[2] = store_last_stamp(m.store);
+    manager_view(&m, m.view.number + 1, SELF, 1u << 1 | 1u << 2);
+    manager_pass(&m, FAILOVER);
+    return 0;
+}
+
+static void small_changes_pass_large_writes(void **state)
+{
+    (void)state;
+    const uint64_t large = make_file("large"), small = make_file("small");
+    for (int round = 0; round < 6; round++) { /* WT2: each halves the limit */
+        m.stuck[2] = true;
+        m.durable[2] = m.has[2];
+        is_logged(false, 0, large);
+        is_logged(true, 0, small);
+        manager_pass(&m, 200 * MS);
+        m.stuck[2] = false;
+        manager_pass(&m, FAILOVER / 3);
+    }
+    assert_true(is_logged(false, 0, large));
+    assert_false(is_logged(false, 1, large));
+    assert_true(is_logged(true, 0, small));
+    manager_pass(&m, FAILOVER / 4);
+    assert_int_equal(manager_got(&m, AGENT, MESSAGE_REPLY)->slot, 1); /* WT1 */
+    manager_pass(&m, THROTTLE_LASTS_NS);
+    assert_true(is_logged(false, 0, large) && is_logged(false, 1, large)); /* WT4 */
+}
+
+/* WT2, WT3 */
+static void only_slowed_neighbours_lower_the_limit(void **state)
+{
+    (void)state;
+    struct throttle t = {0};
+    uint64_t now = 10 * MS;
+    throttle_answered(&t, throttle_probe(&t, OTHER, 0), now);
+    for (uint64_t i = 1; i <= THROTTLE_WRITES + 8; i++)
+        throttle_logged(&t, &(struct throttled_write){{i, SELF}, AGENT, THROTTLE_LARGE});
+    for (int i = 0; i < 8; i++, now += 100 * MS) {
+        throttle_answered(&t, throttle_probe(&t, OTHER, now), now + 15 * MS);
+        throttle_answered(&t, throttle_probe(&t, AGENT, now + 20 * MS), now + 90 * MS);
+    }
+    assert_true(throttle_admits(&t, now));
+    for (int i = 0; i < 8; i++) /* side by side, so they halve it once */
+        throttle_answered(&t, throttle_probe(&t, OTHER, now), now + 30 * MS);
+    assert_false(throttle_admits(&t, now + 30 * MS));
+    assert_true(throttle_stable(&t, (struct stamp){9, SELF}));
+    assert_true(throttle_admits(&t, now + 30 * MS));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +285,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(answered_changes_bring_no_leases_without_end,
                                         set_up_few_leases, tear_down),
         cmocka_unit_test_setup_teardown(answers_again_what_it_came_to, set_up_syncing, tear_down),
+        cmocka_unit_test_setup_teardown(small_changes_pass_large_writes, set_up_with_backup,
+                                        tear_down),
+        cmocka_unit_test(only_slowed_neighbours_lower_the_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

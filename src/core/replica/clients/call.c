@@ -98,6 +98,8 @@ static void enqueue(struct call *call)
     } else if (call->reason == REASON_BACKLOG) {
         list = &c->held;
         metric = WAIT_BACKLOG;
+    } else if (call->reason == REASON_THROTTLE) {
+        metric = WAIT_BACKLOG;
     } else if (call->reason == REASON_GUESTS || call->reason == REASON_PATH) {
         list = call->reason == REASON_GUESTS ? &c->guests.waiting : &c->paths.searching;
         metric = WAIT_NONE;
@@ -175,6 +177,21 @@ void call_block(struct call *call, enum call_reason reason)
     call_enter(call, CALL_BLOCKED);
 }
 
+/* A lazy replica answers alone, and the other writes bring no data into the log by themselves. */
+bool call_is_large_write(const struct call *call)
+{
+    const struct fs_op *op = &call->request.op;
+    return op->code == FS_WRITE && op->value.len >= THROTTLE_LARGE && call->kind == CALL_LEADER &&
+           !op->txn && !(op->flags & FS_WRITE_CHANGES) && !call->request.direct &&
+           !contract_is_lazy(&call->clients->contract);
+}
+
+bool call_is_throttled(const struct call *call)
+{
+    const struct clients *c = call->clients;
+    return call_is_large_write(call) && !call->revoked && !throttle_admits(&c->throttle, now_ns(c));
+}
+
 /* Another reason may have come while it waited. Only execution shows those that are not here. */
 static enum call_reason obstacle(const struct call *call)
 {
@@ -186,6 +203,8 @@ static enum call_reason obstacle(const struct call *call)
         return REASON_PREPARED;
     if (client_leases_block(call))
         return REASON_LEASES;
+    if (call_is_throttled(call))
+        return REASON_THROTTLE;
     return delegated_blocks(call) ? REASON_DELEGATION : REASON_NONE;
 }
 
@@ -250,11 +269,6 @@ void call_free(struct call *call)
     call_unlink(call);
     request_end(&call->request);
     arena_reset(&call->reply);
-    if (call->into_room > FS_IO_MAX / 4) { /* large buffers are not hoarded */
-        free(call->into);
-        call->into = NULL;
-        call->into_room = 0;
-    }
     call->next = c->free_calls;
     c->free_calls = call;
 }
@@ -269,6 +283,8 @@ static void call_destroy(struct call *call)
 
 void calls_abandon(struct clients *c)
 {
+    if (c->throttle_opens.fire)
+        c->env->ops->timer_stop(c->env, &c->throttle_opens);
     while (c->calls) {
         struct call *call = c->calls;
         dequeue(call);

@@ -22,6 +22,7 @@
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/confined_leases.h"
 #include "core/replica/clients/schedule.h"
+#include "core/replica/clients/throttle.h"
 #include "core/replica/execute.h"
 #include "core/wire/message.h"
 
@@ -58,6 +59,7 @@ enum call_reason {
     REASON_PREPARED,    /* likewise one that awaits its decision */
     REASON_TRANSACTION, /* its own cannot begin or end yet */
     REASON_SCHEME,      /* the replicas have to decide something first */
+    REASON_THROTTLE,    /* a large write lets small changes pass: throttle.h */
 };
 
 /* Calls that wait for the same kind of thing. Each is in one list at most. */
@@ -95,12 +97,12 @@ struct call {
     uint32_t slot, from;
     uint32_t asker; /* relay.c */
     uint64_t began_ns;
-    int64_t now;  /* op.now as it came */
-    bool change;  /* an operation that alters the volume */
-    bool durable; /* answered when what it rests on is stable: group.h */
-    bool dropped; /* nobody wants the answer any more */
-    struct shared *payload;
-    struct bytes scopes; /* confinement.h: its own copy; empty: it is not confined */
+    int64_t now;            /* op.now as it came */
+    bool change;            /* an operation that alters the volume */
+    bool durable;           /* answered when what it rests on is stable: group.h */
+    bool dropped;           /* nobody wants the answer any more */
+    struct shared *payload; /* of a write, or of a large read */
+    struct bytes scopes;    /* confinement.h: its own copy; empty: it is not confined */
     enum coverage coverage;
     struct path_search search;
     struct chunk_direct direct; /* direct.c */
@@ -110,6 +112,7 @@ struct call {
     struct stamp recorded; /* and besides */
     uint64_t read_at;      /* that was read then; 0: it is committed by itself */
     bool stepped;          /* a part of the change is committed */
+    struct throttle_probe probe;
 
     /* --- leases and write-back --- */
     bool caches;                     /* its sender keeps what it is supplied with */
@@ -182,6 +185,10 @@ void call_enter(struct call *call, enum call_phase phase);
 void call_block(struct call *call, enum call_reason reason);
 /* What is remembered of whoever asked; NULL: nothing. */
 struct slot *call_slot(const struct call *call);
+
+/* A write that throttle.h counts; one that it does not admit now. */
+bool call_is_large_write(const struct call *call);
+bool call_is_throttled(const struct call *call);
 
 void calls_go_on(struct clients *c);   /* those that are parked, as far as their way is free */
 void calls_abandon(struct clients *c); /* also those under way: the process dies */

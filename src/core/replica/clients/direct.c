@@ -47,7 +47,7 @@ static bool take_write(struct call *call, const struct chunk_references *all)
     uint32_t tail = (uint32_t)edges.len - all->head;
     struct shared *owner = zalloc(sizeof *owner + all->length);
     uint8_t *bytes = (uint8_t *)(owner + 1);
-    *owner = (struct shared){1, release};
+    *owner = (struct shared){.refs = 1, .release = release};
     memcpy(bytes, edges.data, all->head);
     memcpy(bytes + all->length - tail, edges.data + all->head, tail);
     shared_unref(call->payload);

@@ -41,6 +41,7 @@ core_sources += files(
   'stateful.c',
   'stateless.c',
   'suspension.c',
+  'throttle.c',
   'transaction.c',
   'trash.c',
   'write_back.c',

@@ -28,7 +28,7 @@ struct call *near_call(struct clients *c, enum call_kind kind, uint32_t from,
     call->near.state =
         stamp_less(c->group->committed, m->request.seen) ? m->request.seen : c->group->committed;
     read_held(call);
-    call_adopt(call, &m->request.op);
+    call_adopt(call, m);
     fs_forget_atime(&call->request.op);
     /* What the client has seen before has to be here, too. */
     if (stamp_less(store_last_stamp(c->store), m->request.seen) || prepared_hides(c)) {

@@ -14,6 +14,7 @@
  *                      prefetch.c, time_slices.c, extras.c: leases that it did not need;
  *                      lessees.c: where each replica answers alone
  *   locks, open files  locks.c, orphans.c
+ *   large writes       throttle.c: small changes pass them
  *   limits             counting.c
  *   transactions       transaction.c; schedule.c: isolation; spill.c: large ones; snapshot_read.c
  *   several volumes    prepared.c: commit; deadlock.c; elsewhere.c: messages to other volumes
@@ -70,6 +71,8 @@ struct clients {
     struct call_list held;             /* changes, for room, in their order */
     struct call_list parked, resuming; /* for others; about to be executed anew */
     bool room_asked;
+    struct throttle throttle;
+    struct env_timer throttle_opens;
     struct orphans orphans;
     struct counting counting;
     struct client_leases leases;

@@ -17,9 +17,12 @@
 #include "core/base/shared_copy.h"
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
+#include "core/replica/changes.h"
 #include "core/replica/clients/direct.h"
 #include "core/replica/clients/private.h"
 #include "core/store/salvage.h"
+
+#define SHARED_READ (128u << 10) /* bytes; the transport takes such a buffer over */
 
 /* --- response: when what it rests on cannot be lost any more --- */
 
@@ -59,7 +62,6 @@ static void response(struct call *call)
     struct clients *c = call->clients;
     struct request *request = &call->request;
     struct message m = message_new(c->group, MESSAGE_REPLY);
-    struct env_iov payload = {0};
     m.session = call->session;
     m.slot = call->slot;
     m.serial = call->serial;
@@ -85,10 +87,11 @@ static void response(struct call *call)
     holdings_note_reply(call, &m);
     direct_call_reply(call, &m);
     if (m.err == OK && request->op.code == FS_READ && request->into)
-        payload = (struct env_iov){request->into, request->direct ? m.reply.result.length
+        m.payload = (struct bytes){request->into, request->direct ? m.reply.result.length
                                                                   : request->result.length};
+    m.owner = call->payload;
     arena_reset(&c->group->arena);
-    wire_send(c->group->net, call->from, &m, &payload, payload.len ? 1 : 0, &c->group->arena);
+    wire_send_shared(c->group->net, call->from, &m, &c->group->arena);
 }
 
 static bool may_answer(const struct call *call)
@@ -112,6 +115,7 @@ static void tell_served(struct call *call)
     struct clients *c = call->clients;
     struct request *request = &call->request;
     uint64_t now = now_ns(c);
+    throttle_answered(&c->throttle, call->probe, now);
     c->answered++;
     c->answered_ns += now - call->began_ns;
     if (!c->served)
@@ -141,6 +145,33 @@ static void call_answer(struct call *call)
     call_free(call);
 }
 
+static void throttle_opened(struct env_timer *timer)
+{
+    calls_go_on(OWNER(timer, struct clients, throttle_opens));
+}
+
+/* By a timer, because the scheme may be in the middle of a commit. */
+static void resume_throttled(struct clients *c)
+{
+    if (!throttle_stable(&c->throttle, c->group->stable) || !c->parked.first)
+        return;
+    c->throttle_opens.fire = throttle_opened;
+    c->env->ops->timer_start(c->env, &c->throttle_opens, 0);
+}
+
+static void tell_throttle(struct call *call)
+{
+    struct clients *c = call->clients;
+    const struct request *request = &call->request;
+    if (call->kind != CALL_LEADER || !stamp_less(c->group->stable, call->need))
+        return;
+    if (call_is_large_write(call))
+        throttle_logged(&c->throttle, &(struct throttled_write){request->stamp, call->session,
+                                                                request->op.value.len});
+    else if (call->change || call->durable)
+        call->probe = throttle_probe(&c->throttle, call->session, now_ns(c));
+}
+
 void clients_release(struct clients *c)
 {
     struct call *call = c->waiting.first;
@@ -156,6 +187,7 @@ void clients_release(struct clients *c)
     if (MUTANT(answer_before_committed))
         while (c->waiting.first && may_answer(c->waiting.first))
             call_answer(c->waiting.first);
+    resume_throttled(c);
 }
 
 void call_wait(struct call *call, struct stamp need)
@@ -164,6 +196,7 @@ void call_wait(struct call *call, struct stamp need)
     call->need = need;
     /* What commits a record of its own in this reign has shown that nobody else could. */
     call->read_at = stamp_equal(need, call->request.stamp) ? 0 : now_ns(c);
+    tell_throttle(call);
     call_enter(call, CALL_COMMITTING);
     c->group->ops->awaits(c->group, need, call->durable, call->sequence != 0);
     clients_release(c);
@@ -267,8 +300,9 @@ enum before serve_asked_before(struct clients *c, struct slot *slot, struct obje
 
 /* --- coordination: the operation becomes ours --- */
 
-void call_adopt(struct call *call, const struct fs_op *from)
+void call_adopt(struct call *call, const struct message *m)
 {
+    const struct fs_op *from = &m->request.op;
     struct fs_op *op = &call->request.op;
     bool big = from->code == FS_WRITE;
     size_t groups = sizeof *from->cred.groups * from->cred.group_count;
@@ -291,7 +325,8 @@ void call_adopt(struct call *call, const struct fs_op *from)
         op->value = bytes_copy(&at, from->value);
         return;
     }
-    op->owner = call->payload = shared_copy(&op->value);
+    op->owner = call->payload =
+        shared_keep(op->value.data == m->payload.data ? m->owner : NULL, &op->value);
 }
 
 static void make_room(struct call *call)
@@ -301,6 +336,11 @@ static void make_room(struct call *call)
         return;
     if (op->length > FS_IO_MAX)
         op->length = FS_IO_MAX;
+    if (op->length >= SHARED_READ) {
+        shared_unref(call->payload);
+        call->payload = shared_new(op->length, &call->request.into);
+        return;
+    }
     if (op->length > call->into_room) {
         free(call->into);
         call->into = malloc(op->length);
@@ -473,6 +513,7 @@ void call_executed(struct call *call)
     if (call->change && call->kind != CALL_OWN)
         keep_in_memory(call);
     add_size(&call->request, c->store);
+    changes_split_blocks(c->store, &call->request);
     paths_executed(call);
     if (call->change && call->request.err == OK)
         confined_leases_note_change(call);
@@ -522,6 +563,10 @@ void call_execute(struct call *call)
     INVARIANT(call_is_near(call) || leads(c)); /* C1 */
     if (refused != OK) {
         call_answer_now(call, refused);
+        return;
+    }
+    if (call_is_throttled(call)) {
+        call_block(call, REASON_THROTTLE);
         return;
     }
     if (paths_takes(call))
@@ -603,7 +648,7 @@ void serve_new(struct call *call, struct slot *slot, const struct message *m)
         slot->quiet.present = false;
         slot->call = call;
     }
-    call_adopt(call, &m->request.op);
+    call_adopt(call, m);
     if (!direct_call_begin(call, m))
         return;
     if (!has_least(c) || m->request.op.txn)

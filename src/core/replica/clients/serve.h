@@ -137,7 +137,7 @@ void serve_new(struct call *call, struct slot *slot, const struct message *messa
 /* Tells the client to ask another replica, and frees the call. */
 void call_redirect(struct call *call);
 /* Copies the operation into the call: the message's memory goes when it has been delivered. */
-void call_adopt(struct call *call, const struct fs_op *from);
+void call_adopt(struct call *call, const struct message *m);
 void call_execute(struct call *call);
 void call_executed(struct call *call);                 /* its request has err, result and seen */
 void call_answer_now(struct call *call, enum err err); /* without being executed */

@@ -349,6 +349,9 @@ static void note_progress(struct clients *c)
         note_link(c, session);
     note_calls(c, &c->held);
     note_calls(c, &c->waiting);
+    for (const struct call *call = c->parked.first; call; call = call->wait_next)
+        if (call->reason == REASON_THROTTLE)
+            note_waiting(c, call);
     note_chunk_reads(c);
 }
 
