@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test test-all test-rest coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image sim determinism bench failover fuzz soak clean install uninstall deb bundle test-bundle format lint sanitize deps help
+.PHONY: all run stop demo test test-all test-rest coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image sim determinism bench failover fuzz soak clean install uninstall deb bundle test-bundle format lint sanitize tsan deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -105,6 +105,11 @@ soak: ## the long versions of all tests, for hours; with HOURS=n the scenarios f
 sanitize: ## unit and fuzz tests and one real cell, under AddressSanitizer and UBSan
 	@scripts/deps build test all
 	@scripts/test --only sanitize
+
+tsan: ## a real cell with large transfers and volume threads, under ThreadSanitizer; needs root
+	@scripts/deps build test all
+	@scripts/build $(BUILD) tests/cell/cell_tool
+	@PACTFS_SOAK=1 PYTHONPATH=tests CELL_TOOL=$(CURDIR)/$(BUILD)/tests/cell/cell_tool tests/tools/thread_sanitizer.py $(BUILD)
 
 lint: ## style, purity, the usual linters and cppcheck
 	@scripts/deps build test lint

@@ -45,7 +45,7 @@ sqlite = dependency('sqlite3', version: '>=3.31')
 cmocka = dependency('cmocka', required: false)
 cmocka_plain = cmocka
 # For the code in which tests spend their time, where the sanitized build does not optimise the rest.
-hot_args = get_option('b_sanitize') != 'none' and get_option('optimization') == '0' ? ['-O1'] : []
+hot_args = get_option('b_sanitize') not in ['none', 'thread'] and get_option('optimization') == '0' ? ['-O1'] : []
 if cmocka.found() and (get_option('buildtype') == 'debugoptimized' or hot_args.length() > 0)
   # Unit tests spend their time in the product, and some in a model. Their own code compiles much faster this way.
   cmocka = declare_dependency(dependencies: cmocka, compile_args: cc.get_supported_arguments('-Wno-format-truncation'))

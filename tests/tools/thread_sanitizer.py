@@ -15,8 +15,8 @@ SKIPPED = 77
 
 def built(folder):
     # The instrumentation gives gcc warnings of its own.
-    subprocess.run(['scripts/build', folder, '-Dwerror=false', '-Db_sanitize=thread', '-Db_lundef=false', '-Doptimization=1',
-                    '-Dc_args=-g1', 'pactfs'], cwd=TOP, check=True)
+    subprocess.run(['scripts/build', folder, '-Dwerror=false', '-Db_sanitize=thread', '-Db_lundef=false', '-Doptimization=0',
+                    '-Ddebug=false', '-Dc_args=-g1', 'pactfs'], cwd=TOP, check=True)
     return os.path.join(folder, 'pactfs')
 
 
