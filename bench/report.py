@@ -19,9 +19,9 @@ import throughput
 
 TOP = Path(__file__).resolve().parents[1]
 PAGE = 'docs/reference/benchmarks.md'
-THROUGHPUT, DISTANCE = 'Throughput beside the peers', 'Distant clients'
+THROUGHPUT, DISTANCE, AGED = 'Throughput beside the peers', 'Distant clients', 'An aged file'
 HEADLINES = {THROUGHPUT: ('unpack', 'write, fsync', 'write a large', 'read it', 'random 4 KiB reads'),
-             DISTANCE: ('10 ms: read', '10 ms: `chmod', '10 ms: create')}
+             DISTANCE: ('10 ms: read', '10 ms: `chmod', '10 ms: create'), AGED: ('ageing',)}
 # Heading, method, and the command whose output follows.
 COMMANDS = (
     ('Failover latency', 'Seconds from a fault to the first acknowledged write that began after it, on `strong` with two writing mounts.',
@@ -94,6 +94,7 @@ def further(_: argparse.Namespace) -> list[str]:
 
 SECTIONS: dict[str, Callable[[argparse.Namespace], list[str]]] = {
     THROUGHPUT: throughput.beside_peers, DISTANCE: throughput.distant, 'Parallel clients': throughput.parallel,
+    AGED: throughput.aged, 'A noisy neighbour': throughput.neighbour, 'A large volume and its repair': throughput.large_volume,
     'Throughput of other presets': throughput.presets, 'Repeated work': throughput.repeated,
     **{heading: functools.partial(transcript, method, command) for heading, method, command in COMMANDS}, 'Kubernetes': kubernetes,
     'Further benchmarks': further}

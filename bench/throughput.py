@@ -42,6 +42,11 @@ REPEATED = {'reread_stream': 'reread a large file, MB/s', 'reread_random': 'at r
             'sqlite_commits': 'SQLite commits/s'}
 COSTS = {'write_stream_cpu': 'processor seconds/GB written', 'read_stream_cold_cpu': 'processor seconds/GB read'}
 PARALLEL = {'create': 'create and sync, files/s', 'write': 'write, MB/s', 'read': "read another client's files, MB/s"}
+AGED = {'read_fresh': 'ageing: read a fresh file, MB/s', 'read_aged': 'ageing: read it after random writes, MB/s'}
+NEIGHBOUR = {'alone_ms': 'alone, median ms', 'beside_ms': 'beside the stream, median ms', 'beside_p95_ms': 'beside the stream, 95th percentile ms',
+             'stream': 'the stream meanwhile, MB/s'}
+GROWN = {'create': 'create and write, files/s', 'save': 'write, fsync, rename, files/s', 'write': 'write a large file, MB/s', 'read': 'read it, MB/s',
+         'remove': 'remove, files/s'}
 
 
 def output_of(options: argparse.Namespace, name: str, system: str, command: list[str]) -> list[str]:
@@ -155,6 +160,34 @@ def parallel(options: argparse.Namespace) -> list[str]:
     command = ['bench/parallel.py', f'--large={2 * options.sizes.large_mib}', f'--seconds={2 * options.sizes.seconds}']
     return [f'`bench/parallel.py`: the sum of 16 processes on four mounts, each in its own directory; {rounds(options)}.',
             table(measure(options, 'parallel', dict.fromkeys(COMPARED, command)), PARALLEL, COMPARED)]
+
+
+def aged(options: argparse.Namespace) -> list[str]:
+    large = 2 * options.sizes.large_mib
+    return [f'`bench/ageing.py`; {rounds(options)}. Random writes of 4 KiB replace an eighth of a file of {large} MiB.\n'
+            "The kernel's caches are dropped before each read. The second read follows at once, so PactFS has not defragmented the file yet.",
+            table(measure(options, 'ageing', dict.fromkeys(COMPARED, ['bench/ageing.py', f'--large={large}'])), AGED, COMPARED)]
+
+
+def neighbour(options: argparse.Namespace) -> list[str]:
+    command = ['bench/neighbour.py', f'--seconds={3 * options.sizes.seconds}']
+    return [f'`bench/neighbour.py`; {rounds(options)}. One client appends 4 KiB and calls `fsync`, with pauses of 10 ms.\n'
+            'Another client writes a large file to the same volume as fast as it can.',
+            table(measure(options, 'neighbour', dict.fromkeys(COMPARED, command)), NEIGHBOUR, COMPARED)]
+
+
+def large_volume(options: argparse.Namespace) -> list[str]:
+    files, gigabytes = (2000, 0.1) if options.sizes == TINY else (1_000_000, 20)
+    results = measure(options, 'volume', {'strong': ['bench/large_volume.py', f'--files={files}', f'--gigabytes={gigabytes}']}, once=True)
+    value = {name: values[0] for (_, name), values in results.items()}
+    if 'live' not in value:
+        raise OSError('the repair was not measured')
+    rows = [f'| {label} | {value["empty_" + name]:,.0f} | {value["full_" + name]:,.0f} |' for name, label in GROWN.items()]
+    return [f'`bench/large_volume.py`; one round on `strong` with three replicas. A mount fills the volume with {files:,} files of 100 bytes\n'
+            f'and {gigabytes} GB of large files. The same workloads run before and directly after that.',
+            '\n'.join(['| Workload | empty volume | full volume |', '|---|--:|--:|', *rows]),
+            f'A backup then lost its store. Its repair took {value["repair"]:,.0f} s for {value["live"]:.1f} GB, '
+            f'or {1000 * value["live"] / value["repair"]:,.0f} MB/s, while the client was idle.']
 
 
 def presets(options: argparse.Namespace) -> list[str]:
