@@ -25,7 +25,7 @@ def main(build, *test):
         print('skipped: PACTFS_SOAK=1')
         return SKIPPED
     program = os.environ.get('PACTFS_TSAN') or built(os.path.join(os.path.abspath(build), 'tsan'))
-    os.environ.update(PACTFS=program)
+    os.environ.update(PACTFS=program, TSAN_OPTIONS=f'{os.environ.get("TSAN_OPTIONS", "")}:suppressions={TOP}/tests/tools/thread_sanitizer.txt')
     return subprocess.call([sys.executable, *(test or [os.path.join(TOP, 'tests', 'cell', 'threads_test.py'), 'Everything'])])
 
 
