@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * page_sums.h: the checksums and ages of a block's pages, from the index. A page may be stored without
- * the zeros at its end, so two stores can have different checksums for the same bytes.
+ * page_sums.h: the checksums and ages of a block's pages, from the index. A page may be stored
+ * without the zeros at its end, so two stores can have different checksums for equal bytes.
  */
 #ifndef PACTFS_STORE_PAGE_SUMS_H
 #define PACTFS_STORE_PAGE_SUMS_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * message_buffer.c: see message_buffer.h. The buffers are mapped, because malloc would keep a peak's
- * worth of them in the heap of each thread.
+ * message_buffer.c: see message_buffer.h. The buffers are mapped, because malloc would keep a
+ * peak's worth of them in the heap of each thread.
  */
 #include "io/tls/message_buffer.h"
 

@@ -20,10 +20,11 @@
  *       of at most `handshake_ms`, messages of at most NET_MESSAGE_MAX + TRANSPORT_SLACK. What
  *       breaks one is refused, counted, and ends its connection and nothing else.
  *   T4  Messages of one connection arrive in order, once; but control messages overtake data,
- *       small messages overtake the data of other volumes, and a large message that repeats one in transit is dropped (bulk.c). When a connection breaks,
- *       both sides are told (lost); what was on its way may be lost. It is tried again when there
- *       is something to send, at most every `again_ms`. An attempt that fails loses what waited for
- *       it, and is told too (lost, without joined before it).
+ *       small messages overtake the data of other volumes, and a large message that repeats one in
+ *       transit is dropped (bulk.c). When a connection breaks, both sides are told (lost); what was
+ *       on its way may be lost. It is tried again when there is something to send, at most every
+ *       `again_ms`. An attempt that fails loses what waited for it, and is told too (lost, without
+ *       joined before it).
  *   T5  Two nodes have one connection. When both connect at once, that of the lower number stays;
  *       what was sent on the other still arrives. A connection that its other end has given up is
  *       replaced by the new one, and told (lost, then joined).
