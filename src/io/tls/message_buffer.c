@@ -113,6 +113,17 @@ struct shared *message_buffer_new(size_t len, uint8_t **data)
     return &buffer->shared;
 }
 
+/* On x86-64, xxHash may have a variant that uses the processor's widest vector registers. It leaves
+ * them in a state that slows down SSE code, so only I/O threads use it, between two TLS records. */
+extern uint64_t XXH3_64bits_dispatch(const void *data, size_t len) __attribute__((weak));
+
+/* Equals checksum32. */
+static uint32_t page_sum(const uint8_t *page)
+{
+    return XXH3_64bits_dispatch ? (uint32_t)XXH3_64bits_dispatch(page, SHARED_PAGE)
+                                : checksum32(page, SHARED_PAGE);
+}
+
 void message_buffer_sum(struct shared *shared, const uint8_t *end)
 {
     struct message_buffer *buffer = OWNER(shared, struct message_buffer, shared);
@@ -120,5 +131,5 @@ void message_buffer_sum(struct shared *shared, const uint8_t *end)
     INVARIANT(shared->refs == 1 && end <= buffer->memory + buffer->size);
     const uint8_t *page = sums->first + (size_t)sums->count * SHARED_PAGE;
     for (; end - page >= (ptrdiff_t)SHARED_PAGE; page += SHARED_PAGE)
-        sums->of_page[sums->count++] = checksum32(page, SHARED_PAGE);
+        sums->of_page[sums->count++] = page_sum(page);
 }
