@@ -405,7 +405,7 @@ static void try_write(struct model *m)
         return;
     size_t at = draw_offset(m), len = draw_length(m) + 1;
     bool append = !draw(m, 8) && n->size + len <= SIZE_MAX_;
-    struct test_owner owner = {{1, release}, malloc(len), 0};
+    struct test_owner owner = {{.refs = 1, .release = release}, malloc(len), 0};
     assert_non_null(owner.data);
     for (size_t i = 0; i < len; i++)
         owner.data[i] = (uint8_t)(draw(m, 255) + 1);

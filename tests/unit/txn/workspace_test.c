@@ -203,7 +203,7 @@ static void release(struct shared *s)
 static void owners_are_held_until_reset(void **state)
 {
     struct workspace *ws = *state;
-    struct owner o = {{1, release}, 0};
+    struct owner o = {{.refs = 1, .release = release}, 0};
     static uint8_t data[PAGE_BYTES];
     ws_write_pages(ws, block(0), 0, (struct bytes){data, sizeof data}, &o.shared);
     uint64_t mark = ws_mark(ws);
