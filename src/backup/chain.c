@@ -175,7 +175,7 @@ static enum err give_all(struct chain *chain, struct archive *archive, uint64_t 
 
 static bool lacks_data(const struct chain *chain)
 {
-    return chain->spans.first < chain->spans.count;
+    return spans_remain(&chain->spans);
 }
 
 /* From the `count` newest backups. */

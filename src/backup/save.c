@@ -169,6 +169,8 @@ static struct ask *ask_first(struct save *save, const struct fs_attr *attr)
     } else if (wants_map(save, attr)) {
         op.code = FS_SEEK;
         op.flags = FS_SEEK_BLOCKS;
+        if (source_has_common_stamps(save->source) && !source_is_byzantine(save->source))
+            op.length = data_since(save); /* asks for the changed pages: changes.h */
     } else {
         return NULL;
     }

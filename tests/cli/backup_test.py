@@ -143,6 +143,23 @@ class Backup(volume.Case):
         self.same(states[-1], where)
         self.assertIn('sound: 4 backups', self.good('backup', '--check', self.target))
 
+    def test_increments_have_only_the_changed_pages(self):
+        self.up()
+        chance = random.Random(1)
+        write(f'{self.mount}/table', chance.randbytes(4 << 20))
+        self.backup()
+        for _ in range(2):
+            fd = os.open(f'{self.mount}/table', os.O_WRONLY)
+            for page in chance.sample(range(1024), 40):
+                os.pwrite(fd, chance.randbytes(4096), page * 4096)
+            os.close(fd)
+            state = self.state()
+            self.assertEqual(self.backup()['bytes'], 40 * 4096)
+        self.same(state, self.restore())
+        where = os.path.join(self.top, 'unpacked')
+        subprocess.run([sys.executable, f'{self.target}/unpack.py', os.path.dirname(self.files()[0]), where], check=True)
+        self.same(state, where)
+
     def test_part_beside_others(self):
         """One file or directory; what is there stays, unless it is to be replaced."""
         self.up()

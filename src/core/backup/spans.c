@@ -5,7 +5,6 @@
 #include "core/backup/spans.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "core/base/assert.h"
 #include "core/base/grow.h"
@@ -14,6 +13,7 @@ void spans_add(struct spans *spans, uint64_t from, uint64_t to)
 {
     struct span *last = spans->count > spans->first ? &spans->list[spans->count - 1] : NULL;
     INVARIANT(from <= to && (!last || last->to <= from)); /* SP1 */
+    INVARIANT(spans->before == 0);
     if (from == to)
         return;
     if (last && last->to == from) {
@@ -24,61 +24,51 @@ void spans_add(struct spans *spans, uint64_t from, uint64_t to)
     spans->list[spans->count++] = (struct span){from, to};
 }
 
-/* The first that ends behind `from`. */
-static uint32_t find(const struct spans *spans, uint64_t from)
+/* Afterwards `first` is the first that ends behind `from`. */
+static void move_gap(struct spans *spans, uint64_t from)
 {
-    uint32_t low = spans->first, high = spans->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (spans->list[middle].to <= from)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    struct span *list = spans->list;
+    INVARIANT(spans->before <= spans->first && spans->first <= spans->count);
+    while (spans->before > 0 && list[spans->before - 1].to > from)
+        list[--spans->first] = list[--spans->before];
+    while (spans->first < spans->count && list[spans->first].to <= from)
+        list[spans->before++] = list[spans->first++];
 }
 
-static void remove_one(struct spans *spans, uint32_t i)
+/* Makes room for as many spans as it has to move. */
+static void open_gap(struct spans *spans)
 {
-    if (i == spans->first) { /* most are taken from the front */
-        spans->first++;
-        return;
+    const uint32_t behind = spans->count - spans->first;
+    INVARIANT(spans->before == spans->first && behind > 0);
+    for (uint32_t i = 0; i < behind; i++) {
+        spans->list = grow(spans->list, spans->count, &spans->room, sizeof *spans->list);
+        spans->list[spans->count++] = spans->list[spans->first++];
     }
-    spans->count--;
-    memmove(&spans->list[i], &spans->list[i + 1], sizeof *spans->list * (spans->count - i));
-}
-
-static void split(struct spans *spans, uint32_t i, const struct span *part)
-{
-    spans->list = grow(spans->list, spans->count, &spans->room, sizeof *spans->list);
-    memmove(&spans->list[i + 1], &spans->list[i], sizeof *spans->list * (spans->count - i));
-    spans->count++;
-    spans->list[i].to = part->from;
-    spans->list[i + 1].from = part->to;
 }
 
 bool spans_take(struct spans *spans, uint64_t from, uint64_t to, struct span *part)
 {
-    uint32_t i = find(spans, from);
-    if (i == spans->count || spans->list[i].from >= to || from >= to)
+    move_gap(spans, from);
+    if (spans->first == spans->count || spans->list[spans->first].from >= to || from >= to)
         return false;
-    struct span *span = &spans->list[i];
-    part->from = span->from > from ? span->from : from;
-    part->to = span->to < to ? span->to : to;
-    if (part->from == span->from && part->to == span->to)
-        remove_one(spans, i);
-    else if (part->from == span->from)
-        span->from = part->to;
-    else if (part->to == span->to)
-        span->to = part->from;
+    const struct span span = spans->list[spans->first];
+    part->from = span.from > from ? span.from : from;
+    part->to = span.to < to ? span.to : to;
+    if (part->to == span.to)
+        spans->first++;
     else
-        split(spans, i, part);
+        spans->list[spans->first].from = part->to;
+    if (part->from == span.from)
+        return true;
+    if (spans->before == spans->first)
+        open_gap(spans);
+    spans->list[spans->before++] = (struct span){span.from, part->from};
     return true;
 }
 
 void spans_clear(struct spans *spans)
 {
-    spans->first = spans->count = 0;
+    spans->before = spans->first = spans->count = 0;
 }
 
 void spans_free(struct spans *spans)

@@ -16,12 +16,19 @@ struct span {
     uint64_t from, to; /* to: behind the last byte */
 };
 
+/* A gap buffer. Each backup takes its ranges in order, so its pass moves each span at most twice. */
 struct spans {
     struct span *list;
-    uint32_t first, count, room; /* those from `first` to `count` are there */
+    uint32_t before, first, count, room; /* the gap is from `before` to `first` */
 };
 
-/* The range lies behind all others, or touches the last; an empty one changes nothing. */
+static inline bool spans_remain(const struct spans *spans)
+{
+    return spans->before > 0 || spans->first < spans->count;
+}
+
+/* Before the first spans_take. The range lies behind all others, or touches the last; an empty one
+ * changes nothing. */
 void spans_add(struct spans *spans, uint64_t from, uint64_t to);
 /* Takes the first part of [from, to) that is in them out of them. False: nothing of it is. */
 bool spans_take(struct spans *spans, uint64_t from, uint64_t to, struct span *part);

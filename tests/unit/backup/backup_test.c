@@ -57,8 +57,9 @@ static void test_spans(void **state)
         uint64_t left = 0, counted = 0;
         for (uint64_t i = 0; i < SIZE; i++)
             left += wanted[i];
-        for (uint32_t i = spans.first; i < spans.count; i++)
-            counted += spans.list[i].to - spans.list[i].from;
+        assert_int_equal(spans_remain(&spans), left > 0);
+        for (struct span part; spans_take(&spans, 0, SIZE, &part);)
+            counted += part.to - part.from;
         assert_int_equal(left, counted);
     }
     spans_free(&spans);
