@@ -207,7 +207,7 @@ void reading_request(struct node *node, struct control_peer *peer, const struct 
     request->done = answer;
     request->op = asked->message.request.op;
     fs_forget_atime(&request->op);
-    if (request->op.length > FS_IO_MAX)
+    if (request->op.code != FS_SEEK && request->op.length > FS_IO_MAX) /* see changes.h */
         request->op.length = FS_IO_MAX;
     node->readings.under_way++;
     if (carry_out(node, request))
