@@ -16,7 +16,7 @@ struct span {
     uint64_t from, to; /* to: behind the last byte */
 };
 
-/* A gap buffer. Each backup takes its ranges in order, so its pass moves each span at most twice. */
+/* A gap buffer. Each backup takes its ranges in order, so the gap moves in small steps. */
 struct spans {
     struct span *list;
     uint32_t before, first, count, room; /* the gap is from `before` to `first` */
