@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "io/registry/embedded.h"
 #include "io/registry/switch.h"
@@ -262,11 +263,34 @@ static void from_one_member_to_three_and_back(void **state)
     assert_int_equal(put(w, g->board, "k", "v", NULL), OK);
 }
 
+/* --- forgetting --- */
+
+static void never_answered(struct registry_read *read)
+{
+    (void)read;
+    fail();
+}
+
+/* The backend has not begun the read when its key becomes unreadable. */
+static void a_forgotten_read_needs_no_key(void **state)
+{
+    struct growing *g = *state;
+    char *key = mmap(NULL, 2, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    struct registry_read read = {.key = key, .done = never_answered, .ctx = key};
+    key[0] = 'k';
+    g->board->ops->read(g->board, &read);
+    g->board->ops->forget(g->board, key);
+    assert_int_equal(mprotect(key, 2, PROT_NONE), 0);
+    assert_int_equal(put(&g->c->w, g->board, "k", "v", NULL), OK);
+    munmap(key, 2);
+}
+
 #define GROW(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        GROW(a_forgotten_read_needs_no_key),
         GROW(it_grows_while_it_is_used),
         GROW(without_etcd_it_stays),
         GROW(from_one_member_to_three_and_back),

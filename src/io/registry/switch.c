@@ -23,9 +23,10 @@ static struct board *board_of(struct registry *registry)
 
 /* --- reads and changes --- */
 
-static struct routed *routed_new(struct board *board, void *user)
+/* `extra`: bytes that follow the struct. */
+static struct routed *routed_new(struct board *board, void *user, size_t extra)
 {
-    struct routed *r = zalloc(sizeof *r);
+    struct routed *r = zalloc(sizeof *r + extra);
     r->board = board;
     r->user = user;
     r->since = uv_hrtime();
@@ -68,13 +69,16 @@ static void read_done(struct registry_read *inner)
         user->done(user);
 }
 
+/* The key is copied, because the backend goes on with a read that its user has forgotten. */
 static void board_read(struct registry *registry, struct registry_read *user)
 {
     struct board *board = board_of(registry);
-    struct routed *r = routed_new(board, user);
+    const size_t size = strlen(user->key) + 1;
+    struct routed *r = routed_new(board, user, size);
+    const char *key = memcpy(r + 1, user->key, size);
     r->backend = board->backend;
-    r->read = (struct registry_read){
-        .key = user->key, .prefix = user->prefix, .done = read_done, .ctx = r};
+    r->read =
+        (struct registry_read){.key = key, .prefix = user->prefix, .done = read_done, .ctx = r};
     r->backend->ops->read(r->backend, &r->read);
 }
 
@@ -138,7 +142,7 @@ static void set_timer(struct board *board)
 static void board_change(struct registry *registry, struct registry_change *user)
 {
     struct board *board = board_of(registry);
-    struct routed *r = routed_new(board, user);
+    struct routed *r = routed_new(board, user, 0);
     if (!board->holding || registry_change_fits(user) != OK) {
         send_change(r, user);
         return;
