@@ -236,6 +236,28 @@ class Shell(jobs_test.Case):
         self.wait_for('it has ended its attempt', lambda: f'{job}: ended' in read(stopped.log))
         self.assertEqual(read(report), 'second\n')
 
+    def check_lost_attempt_with_session_semantics(self):
+        """Its open file is not published when it is killed, and its writes are kept."""
+        where = self.other_volume('fenced', 'least = 1\nshare = session\n')
+        stopped = self.serve('--lost-after', '3s')
+        job = self.submit(f'[ -e {self.queue}.again ] && exit; exec >{where}/report; echo first; : >{self.queue}.wrote; exec sleep 1000')
+        self.wait_for('it has written', lambda: os.path.exists(f'{self.queue}.wrote'))
+        self.serve('--lost-after', '3s')
+        outside = [pid for pid in family_of(stopped.pid) if shares_pid_namespace(pid)]
+        signal_all(outside, signal.SIGSTOP)
+        try:
+            self.release('again')
+            self.wait_for('the other has run it', lambda: self.job(job)['state'] == 'done')
+        finally:
+            signal_all(outside, signal.SIGCONT)
+        self.wait_for('it has ended its attempt', lambda: f'{job}: ended' in read(stopped.log))
+        node, out = self.nodes[0], pathlib.Path(f'{self.top}/recovered')
+        self.wait_for('its writes are kept', lambda: list(pathlib.Path(node.home).glob('unsent/*.kept')))
+        kept, = pathlib.Path(node.home).glob('unsent/*.kept')
+        self.assertEqual(read(f'{where}/report'), '')
+        self.pactfs('unsent', 'recover', kept.name.split('.')[1], str(out), '--home', node.home)
+        self.assertEqual([path.read_text() for path in (out / 'files').iterdir()], ['first\n'])
+
     # --- durability ---
 
     def check_writes_to_a_mount_that_dies(self):

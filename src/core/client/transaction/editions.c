@@ -481,6 +481,8 @@ static void rolled_back(void *ctx, enum err err)
     struct edition *e = ctx;
     (void)err;
     edition_end_transaction(e, e->writes);
+    if (!e->all->options.observer.ended) /* else the observer keeps them */
+        edition_log_keep(e, ERR_LOCK_LOST);
     edition_released(e);
     if (e->opens)
         edition_settle(e);
