@@ -17,6 +17,7 @@ from harness import cell
 from chunk_repair_test import SOAK, Repairing
 from chunks_test import write
 from harness.cell import PACTFS, Writer
+from queues_test import queue_bytes
 
 VARIABLE = 'PACTFS_VOLUME_LOOPS'
 LOAD = '''
@@ -30,7 +31,7 @@ for number in itertools.count():
 '''
 STREAM = '''
 import os, sys
-file = os.open(sys.argv[1] + '/stream', os.O_CREAT | os.O_RDWR)
+file = os.open(f'{sys.argv[1]}/stream{os.getpid()}', os.O_CREAT | os.O_RDWR)
 while True:
     data = os.urandom(8 << 20)
     os.pwrite(file, data, 0)
@@ -168,7 +169,8 @@ class Everything(Threads):
         write(f'{places[0]}/file', 0, 44)
         self.wait_for('chunks', lambda: all(self.copies(node) for node in self.nodes))
         write(f'{places[1]}/large', 0, 24)
-        streams = [self.stream(where) for where in places[:2]]
+        streams = [self.stream(where) for where in 2 * places[:2]]
+        self.wait_for('a second FUSE queue', lambda: queue_bytes(self.mounts[1].process.pid))
         for node in self.nodes:
             self.wait_for('an I/O thread', lambda node=node: threads(node, 'tls-io'))
         self.pactfs(first, 'disk', 'add', self.disk('second', 4000))

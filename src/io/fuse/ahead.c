@@ -53,6 +53,14 @@ struct known {
     struct stamp token;
 };
 
+/* Of a piece. A queue that still sends from it has a reference. */
+struct memory {
+    struct shared shared; /* first */
+    struct ahead *ahead;
+    size_t size;
+    _Alignas(16) uint8_t data[];
+};
+
 struct piece {
     uint64_t ino, index, term;
     int64_t version;
@@ -79,11 +87,35 @@ struct ahead {
     struct piece pieces[PIECES];
     struct fetch fetches[FETCHES];
     struct read_window window;
-    uint8_t *spare[SPARE_MOST]; /* PIECE bytes each */
+    struct memory *spare[SPARE_MOST]; /* PIECE bytes each */
     uint32_t spare_count, hand;
     uint64_t kept; /* bytes in pieces */
     uint64_t terms;
 };
+
+static void memory_released(struct shared *shared)
+{
+    struct memory *memory = (struct memory *)(void *)shared;
+    struct ahead *ahead = memory->ahead;
+    if (memory->size == PIECE && ahead->spare_count < SPARE_MOST)
+        ahead->spare[ahead->spare_count++] = memory;
+    else
+        free(memory);
+}
+
+static uint8_t *memory_new(struct ahead *ahead, size_t size)
+{
+    struct memory *memory = size == PIECE && ahead->spare_count
+                                ? ahead->spare[--ahead->spare_count]
+                                : allocated(malloc(sizeof *memory + size));
+    *memory = (struct memory){{.refs = 1, .release = memory_released}, ahead, size};
+    return memory->data;
+}
+
+static struct shared *owner_of(uint8_t *data)
+{
+    return data ? &OWNER(data, struct memory, data)->shared : NULL;
+}
 
 struct ahead *ahead_new(struct mount *mount)
 {
@@ -97,7 +129,7 @@ void ahead_free(struct ahead *ahead)
     if (!ahead)
         return;
     for (uint32_t i = 0; i < PIECES; i++)
-        free(ahead->pieces[i].data);
+        shared_unref(owner_of(ahead->pieces[i].data));
     for (uint32_t i = 0; i < FETCHES; i++) {
         INVARIANT(!ahead->fetches[i].busy);
         request_free(&ahead->fetches[i].request);
@@ -184,10 +216,7 @@ static void drop(struct ahead *ahead, struct piece *piece)
     if (!piece->data)
         return;
     ahead->kept -= piece->length;
-    if (piece->length == PIECE && ahead->spare_count < SPARE_MOST)
-        ahead->spare[ahead->spare_count++] = piece->data;
-    else
-        free(piece->data);
+    shared_unref(owner_of(piece->data));
     piece->data = NULL;
 }
 
@@ -210,7 +239,7 @@ static void keep_small(struct ahead *ahead, const struct call *call)
     if (op->offset != 0 || result->length != result->attr.size || result->length == 0 ||
         result->length > SMALL || !known_of(ahead, op->ino))
         return;
-    uint8_t *data = allocated(malloc(result->length));
+    uint8_t *data = memory_new(ahead, result->length);
     memcpy(data, call->request.into, result->length);
     keep(ahead, &(struct piece){.ino = op->ino,
                                 .term = term_of(ahead, op->ino, call->kernel.began),
@@ -269,18 +298,15 @@ static bool suits(const struct call *call, struct stamp token)
     return !shown.time || stamp_compare(shown, token) == 0;
 }
 
-static void finish(struct call *call, const struct iovec parts[2], struct stamp token)
+static void finish(struct call *call, const struct read_reply *reply, struct stamp token)
 {
-    const uint64_t length = parts[0].iov_len + parts[1].iov_len;
     if (token.time) {
         call->request.err = OK;
         call->request.result.version = (struct open_version){call->request.op.ino, token};
         own_version_answered(call);
     }
-    call->mount->status.bytes_read += length;
-    call->request.result.length = length;
-    order_filled(call, parts);
-    fuse_reply_iov(call->req, parts, (parts[0].iov_len > 0) + (parts[1].iov_len > 0));
+    call->request.result.length = reply->parts[0].iov_len + reply->parts[1].iov_len;
+    queues_reply(call, reply);
     call_end(call);
 }
 
@@ -304,7 +330,7 @@ static bool answer(struct ahead *ahead, struct call *call)
     if (op->offset >= known->size) {
         if (!suits(call, known->token))
             return false;
-        finish(call, (struct iovec[2]){{0}}, known->token);
+        finish(call, &(struct read_reply){0}, known->token);
         return true;
     }
     uint64_t end = op->offset + op->length < known->size ? op->offset + op->length : known->size;
@@ -316,7 +342,10 @@ static bool answer(struct ahead *ahead, struct call *call)
         beyond > last->length || stamp_compare(piece->token, last->token) != 0 ||
         !suits(call, piece->token))
         return false;
-    finish(call, (struct iovec[2]){{piece->data + at, within}, {last->data, beyond}}, piece->token);
+    finish(call,
+           &(struct read_reply){{{piece->data + at, within}, {last->data, beyond}},
+                                {owner_of(piece->data), owner_of(last->data)}},
+           piece->token);
     if (beyond && last->finished)
         drop(ahead, last);
     piece->finished |= end >= border;
@@ -364,7 +393,7 @@ static void fetched(struct fetch *fetch)
                                     .data = fetch->request.into,
                                     .length = (uint32_t)result->length});
     else
-        free(fetch->request.into);
+        shared_unref(owner_of(fetch->request.into));
     request_end(&fetch->request);
     fetch->waiting = NULL;
     fetch->busy = false;
@@ -404,9 +433,7 @@ static void start(struct ahead *ahead, struct fetch *fetch, struct piece piece)
                                  .offset = index * PIECE,
                                  .length = length,
                                  .cred = {.checked = true}};
-    request->into =
-        length == PIECE && ahead->spare_count ? ahead->spare[--ahead->spare_count] : malloc(length);
-    INVARIANT(request->into != NULL);
+    request->into = memory_new(ahead, length);
     request->done = fetch_done;
     request->ctx = fetch;
     if (agent_execute(ahead->mount->agent, request))

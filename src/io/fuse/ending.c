@@ -22,7 +22,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,6 +107,7 @@ static void handle_closed(uv_handle_t *handle)
     void (*closed)(void *ctx, const struct mount_closed *how) = mount->closed;
     void *ctx = mount->closed_ctx;
     struct mount_closed how = mount->how;
+    queues_free(mount->queues);
     fuse_session_unmount(mount->mounter); /* finds it unmounted; frees what it remembers */
     mount_destroy_sessions(mount);
     free_calls(mount);
@@ -306,8 +306,7 @@ static void left(struct env_wait *work)
 /* E1. */
 static bool has_arrived(const struct mount *mount)
 {
-    struct pollfd device = {.fd = mount->fd, .events = POLLIN};
-    return mount->calls < BACKGROUND && !mount->backlog.open && poll(&device, 1, 0) == 0;
+    return mount->calls < BACKGROUND && !mount->backlog.open && !mount_has_unread(mount);
 }
 
 void mount_settle(struct mount *mount)

@@ -24,6 +24,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -106,6 +107,41 @@ static void device_gone(struct mount *mount)
         mount->options.on_unmounted(mount->options.ctx);
 }
 
+bool mount_has_unread(const struct mount *mount)
+{
+    return mount->undispatched ||
+           poll(&(struct pollfd){.fd = mount->fd, .events = POLLIN}, 1, 0) != 0;
+}
+
+/* False: there was no request. */
+static bool dispatch(struct mount *mount, const struct received *request)
+{
+    resume_take(mount, request);
+    if (mount->severed || request->size == -EAGAIN)
+        return false;
+    if (request->size >= (ssize_t)sizeof(struct fuse_in_header)) {
+        mount->now_ns = uv_hrtime();
+        if (!backlog_takes(mount, (size_t)request->size))
+            wire_dispatch(mount, (size_t)request->size);
+    } else if (request->size != -EINTR && request->size != -ENOENT) { /* or it was interrupted */
+        device_gone(mount);
+    }
+    return true;
+}
+
+/* Reads once on some queues, and returns the number of requests. */
+static uint32_t take_round(struct mount *mount)
+{
+    struct received requests[QUEUES_MOST];
+    const uint32_t results = queues_receive(mount, requests);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < results; i++) {
+        mount->undispatched = results - i - 1;
+        count += dispatch(mount, &requests[i]);
+    }
+    return count;
+}
+
 /* How many requests there were. */
 static uint32_t drain(struct mount *mount)
 {
@@ -115,19 +151,10 @@ static uint32_t drain(struct mount *mount)
             pause_reading(mount);
             break;
         }
-        ssize_t got = resume_read(mount);
-        if (got >= (ssize_t)sizeof(struct fuse_in_header)) {
-            mount->now_ns = uv_hrtime();
-            if (!backlog_takes(mount, (size_t)got))
-                wire_dispatch(mount, (size_t)got);
-            count++;
-        } else if (got < 0 && errno == EAGAIN) {
+        const uint32_t taken = take_round(mount);
+        if (!taken)
             break;
-        } else if (got < 0 && (errno == EINTR || errno == ENOENT)) {
-            count++; /* a request that was interrupted before we took it */
-        } else {
-            device_gone(mount);
-        }
+        count += taken;
     }
     awake_note(&mount->awake, count, mount->status.bytes_read + mount->status.bytes_written);
     if (mount->ending.settling)
@@ -475,9 +502,12 @@ static void start_handles(struct mount *mount)
 /* The kernel sends FUSE_INIT at once; with it answered, read-ahead can be set. */
 static void greet(struct mount *mount)
 {
-    ssize_t got = resume_read(mount);
-    if (got >= (ssize_t)sizeof(struct fuse_in_header))
-        wire_dispatch(mount, (size_t)got);
+    struct received init[QUEUES_MOST];
+    const uint32_t count = queues_receive(mount, init);
+    INVARIANT(count == 1);
+    resume_take(mount, init);
+    if (init->size >= (ssize_t)sizeof(struct fuse_in_header))
+        wire_dispatch(mount, (size_t)init->size);
     if (mount->started && geteuid() == 0)
         raise_readahead(mount);
 }
@@ -515,6 +545,7 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
     }
     resume_begin(mount);
     mount->pool = pool_new(mount->resumable.ledger);
+    mount->queues = queues_new();
     caches_init(mount);
     mount->ahead = options->shared ? ahead_new(mount) : NULL;
     mount->renewals = options->shared && options->renews ? renewals_new(mount) : NULL;

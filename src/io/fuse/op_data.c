@@ -20,9 +20,7 @@ void reply_data(struct call *call)
         return;
     uint64_t length = call->request.result.length;
     INVARIANT(length <= call->request.op.length);
-    call->mount->status.bytes_read += length;
-    order_filled(call, (const struct iovec[2]){{call->request.into, length}});
-    fuse_reply_buf(call->req, (const char *)call->request.into, length);
+    queues_reply(call, &(struct read_reply){.parts = {{call->request.into, length}}});
     change_accessed(call);
 }
 

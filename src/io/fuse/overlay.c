@@ -11,7 +11,6 @@
  */
 #include "io/fuse/overlay.h"
 
-#include <poll.h>
 #include <stdlib.h>
 
 #include "core/base/assert.h"
@@ -156,11 +155,6 @@ static void pause_over(struct env_timer *timer)
 }
 
 /* The kernel queues a FORGET apart from other requests, which can overtake it. */
-static bool has_unread(const struct mount *mount)
-{
-    return poll(&(struct pollfd){.fd = mount->fd, .events = POLLIN}, 1, 0) > 0;
-}
-
 static void decide(struct call *call)
 {
     struct mount *mount = call->mount;
@@ -171,7 +165,7 @@ static void decide(struct call *call)
                          asker->name == asked_name(call) &&
                          uv_hrtime() < asker->told_ns + REPEAT_NS;
     const bool early =
-        place == CALLER_RUNNING || (repeats && !asker->rejected && has_unread(mount));
+        place == CALLER_RUNNING || (repeats && !asker->rejected && mount_has_unread(mount));
     if (early && call->tries-- > 0) {
         struct pause *pause = allocated(malloc(sizeof *pause));
         *pause = (struct pause){.timer.fire = pause_over, .call = call};

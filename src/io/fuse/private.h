@@ -31,6 +31,7 @@
 #include "io/fuse/overlay.h"
 #include "io/fuse/places.h"
 #include "io/fuse/point.h"
+#include "io/fuse/queues.h"
 #include "io/fuse/renew.h"
 #include "io/fuse/resume_records.h"
 #include "io/fuse/session.h"
@@ -119,8 +120,10 @@ struct mount {
     struct fuse_session *mounter; /* only mounts; owns a second descriptor */
     struct fuse_session *session; /* works */
     struct pool *pool;
+    struct queues *queues;
     struct resumable resumable;
     struct buffer *current; /* the request being dispatched, or ready for the next */
+    uint32_t undispatched;  /* requests that were read together with `current` */
     struct call *free_calls;
     uint32_t calls; /* under way */
     uv_poll_t poll;
@@ -233,6 +236,8 @@ uint32_t shared_write_flags(const struct fuse_file_info *fi);
 /* --- mount.c --- */
 
 void mount_stop_reading(struct mount *mount);
+/* Has the kernel a request that was not dispatched yet? */
+bool mount_has_unread(const struct mount *mount);
 /* Ends a pause for lack of room. `ctx` is the mount. */
 void mount_resume_reading(void *ctx);
 void mount_destroy_sessions(struct mount *mount);

@@ -66,21 +66,24 @@ static void copy_request(struct buffer *to, const struct buffer *from, size_t si
     copy->unique = header_of(from)->unique;
 }
 
-ssize_t resume_read(struct mount *mount)
+/* RS2 */
+struct buffer *resume_buffer(struct mount *mount)
 {
-    const bool kept = mount->resumable.ledger != NULL;
-    make_current(mount, NULL);
-    struct buffer *buffer = kept ? buffer_get_resident(mount->pool) : buffer_get(mount->pool);
-    mount->current = buffer;
-    const ssize_t got = read(mount->fd, buffer->data, BUFFER_SIZE); /* RS2 */
-    if (!kept || got < (ssize_t)sizeof(struct fuse_in_header) || is_forget(header_of(buffer)))
-        return got;
-    if (got <= (ssize_t)COPIED_MOST || !pool_spares_resident(mount->pool)) {
+    make_current(mount, NULL); /* its pages are warm */
+    return mount->resumable.ledger ? buffer_get_resident(mount->pool) : buffer_get(mount->pool);
+}
+
+void resume_take(struct mount *mount, const struct received *request)
+{
+    make_current(mount, request->buffer);
+    if (!mount->resumable.ledger || request->size < (ssize_t)sizeof(struct fuse_in_header) ||
+        is_forget(header_of(request->buffer)))
+        return;
+    if (request->size <= (ssize_t)COPIED_MOST || !pool_spares_resident(mount->pool)) {
         struct buffer *copy = buffer_get(mount->pool);
-        copy_request(copy, buffer, (size_t)got);
+        copy_request(copy, request->buffer, (size_t)request->size);
         make_current(mount, copy);
     }
-    return got;
 }
 
 /* RS3 */

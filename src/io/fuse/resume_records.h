@@ -81,8 +81,11 @@ struct resumable {
 
 /* --- resume.c --- */
 
-/* read(2) of the next request, which is in mount->current afterwards. */
-ssize_t resume_read(struct mount *mount);
+struct received;
+/* For read(2) of a request. There is no mount->current until resume_take. */
+struct buffer *resume_buffer(struct mount *mount);
+/* The result of that read becomes mount->current. */
+void resume_take(struct mount *mount, const struct received *request);
 /* After the request in mount->current was dispatched. */
 void resume_dispatched(struct mount *mount);
 /* writev(2) of a reply. */
