@@ -182,6 +182,7 @@ static void doom(struct store *store, struct segment *segment)
     segment->discard = false;
     segment->doomed_at = store->checkpoint.number + 1;
     store->cleaner->untidy = true;
+    store->cleaner->declined = 0;
     checkpoint_segment_gone(store, segment->number);
     if (MUTANT(cleaner_removes_early)) {
         segment->doomed_at = store->checkpoint.done_number;
@@ -393,7 +394,7 @@ bool cleaner_returns(const struct store *store)
     uint64_t now = store->env->ops->mono_ns(store->env);
     return !store->cleaner->stop &&
            (store->cleaner->removals > 0 || (store->freed_ns && now < store->freed_ns + FREED_NS) ||
-            cleaner_returned(store) >= store->log.segment_size / WORTH);
+            cleaner_returned(store) >= store->cleaner->declined + store->log.segment_size / WORTH);
 }
 
 /* Files that only wait for a checkpoint make room for others: before the cleaner has used up what
@@ -444,6 +445,9 @@ static struct segment *choose_victim(struct store *store, enum need how, bool *l
     space_look_again(store);
     ageing.patience = how == AT_ONCE ? 0 : heat_patience(store);
     struct segment *victim = choose(store, &ageing, later);
+    const bool gives_up = how == AT_ONCE && !victim && !*later && !store->segments.doomed_count &&
+                          !store->cleaner->removals;
+    store->cleaner->declined = gives_up ? cleaner_returned(store) : 0;
     store->cleaner->ageing.until_ns = !victim && !*later && ageing.dead ? ageing.until_ns : 0;
     store->cleaner->ageing.dead = dead_bytes(store) + store->limits.segment_bytes / WORTH;
     return victim;

@@ -55,7 +55,8 @@ struct cleaner {
     struct {
         uint64_t until_ns, dead; /* no look before then, unless the dead bytes grow beyond these */
     } ageing;                    /* G12 */
-    struct arena arena;          /* of the record being looked at */
+    uint64_t declined;  /* of cleaner_returned: what an urgent choice has left alone, by G6 */
+    struct arena arena; /* of the record being looked at */
     struct store_sync checkpoint;
     bool waits_for_checkpoint;
     uint64_t sweep_ns;         /* the next sweep for versions that have become too old */

@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "core/fs/snapshots.h"
+#include "core/store/replicate.h"
 #include "fixture.h"
 
 #define SEGMENT (256u << 10)
@@ -125,6 +126,28 @@ static void a_little_that_is_deleted_is_room_for_less(void **state)
     drop(&f, "little", little);
     uint64_t next = fixture_make(&f, FS_ROOT_INO, "next");
     assert_int_equal(fill(&f, next, SEGMENT / 8), SEGMENT / 8);
+    fixture_free(&f);
+}
+
+/* After a state transfer, these dead bytes could go only after all older segments. A primary
+ * hands over when there is no room, but not while room is promised. */
+static void room_that_will_not_be_cleaned_is_not_promised(void **state)
+{
+    (void)state;
+    struct fixture f;
+    small_disk(&f);
+    fill(&f, fixture_make(&f, FS_ROOT_INO, "older"), DISK / 2);
+    for (uint64_t i = 0; i < 4; i++) {
+        const char name[] = {(char)('a' + i), 0};
+        const struct object_key block = {OBJECT_BLOCK, fixture_make(&f, FS_ROOT_INO, name), 0};
+        fill(&f, block.ino, SEGMENT / 4);
+        assert_int_equal(store_adopt_absent(f.store, &block, 1), OK);
+        assert_int_equal(store_adopt_end(f.store, store_last_stamp(f.store)), OK);
+    }
+    const uint64_t began = sim_now(f.sim);
+    fill(&f, fixture_make(&f, FS_ROOT_INO, "rest"), DISK);
+    assert_in_range(sim_now(f.sim) - began, 0, 10 * SECOND);
+    assert_int_equal(store_space(f.store, SEGMENT, false), SPACE_NONE);
     fixture_free(&f);
 }
 
@@ -359,6 +382,7 @@ int main(void)
         cmocka_unit_test(what_is_written_anew_finds_room),
         cmocka_unit_test(what_does_not_fit_is_refused),
         cmocka_unit_test(a_little_that_is_deleted_is_room_for_less),
+        cmocka_unit_test(room_that_will_not_be_cleaned_is_not_promised),
         cmocka_unit_test(sessions_begin_and_end_on_a_full_disk),
         cmocka_unit_test(the_schedule_goes_on_without_room),
         cmocka_unit_test(the_end_is_not_kept_waiting),
