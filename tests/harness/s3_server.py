@@ -80,6 +80,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.refuse(404, 'NoSuchKey', headers)
         elif fault == 'no ranges':
             self.send(200, data)
+        elif fault == 'range with 200':
+            self.send(200, data[first:last + 1], [('Content-Range', f'bytes {first}-{last}/{len(data)}')])
         elif first >= len(data):
             self.refuse(416, 'InvalidRange')
         else:

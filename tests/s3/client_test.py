@@ -52,6 +52,7 @@ class Client(unittest.TestCase):
         self.good('put', 'b', body=DATA)
         self.assertEqual(self.server.objects['in/b'], DATA)
         self.assertEqual(self.good('get', 'b', 4100, 1 << 20), DATA[4100:][:1 << 20])
+        self.assertEqual(self.good('get', 'b', 7, 9, faults=['range with 200']), DATA[7:16])
         self.good('delete', 'b')
         self.good('delete', 'b', faults=[(404, 'NoSuchKey')])
         self.bad('^NOENT', 1, 'get', 'b', 0, 1)

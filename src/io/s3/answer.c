@@ -5,6 +5,7 @@
 #include "io/s3/answer.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -38,6 +39,8 @@ static void take_field(struct s3_answer *answer, const char *name, char *value)
         take_text(answer->version, sizeof answer->version, value);
     else if (strcasecmp(name, "x-amz-delete-marker") == 0)
         answer->delete_marker = strcasecmp(value, "true") == 0;
+    else if (strcasecmp(name, "content-range") == 0 && strncasecmp(value, "bytes ", 6) == 0)
+        answer->range_start = strtoull(value + 6, NULL, 10);
 }
 
 void s3_answer_take_header(struct s3_answer *answer, struct bytes line)

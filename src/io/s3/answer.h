@@ -16,7 +16,8 @@ struct s3_answer {
     char origin[S3_TEXT_MAX];   /* of Location: http[s]://HOST[:PORT] */
     char region[S3_REGION_MAX]; /* of the bucket */
     char version[S3_VERSION_MAX];
-    bool delete_marker; /* that version is one */
+    bool delete_marker;   /* that version is one */
+    uint64_t range_start; /* of Content-Range; 0 without it */
     struct s3_error error;
 };
 

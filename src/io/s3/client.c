@@ -75,9 +75,11 @@ static enum err decrypt_range(struct s3_request *r, struct bytes body)
     return OK;
 }
 
+/* rclone sends a range with status 200, and names it in Content-Range. */
 static enum err check_range(struct s3_request *r, struct bytes body)
 {
-    if (r->answer.status != 206 && (r->exchange.offset || body.len > r->exchange.length))
+    if (r->answer.status != 206 &&
+        (r->exchange.offset != r->answer.range_start || body.len > r->exchange.length))
         return err_say(&r->why, ERR_ACCES, "the server ignores the Range header");
     if (r->store.encrypted)
         return decrypt_range(r, body);
