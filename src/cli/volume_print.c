@@ -281,6 +281,17 @@ static void print_labels(const json_t *volume)
     text_free(&labels);
 }
 
+/* A node of release 0.4 does not say. */
+static void print_backup(const json_t *volume)
+{
+    char age[32];
+    if (answer_number(volume, "last_backup"))
+        printf("backup    %s ago\n",
+               time_roughly(1000 * answer_number(volume, "last_backup_age_s"), age));
+    else if (json_object_get(volume, "last_backup"))
+        printf("backup    none recorded\n");
+}
+
 static void print_move(const json_t *move)
 {
     char words[256];
@@ -332,6 +343,7 @@ void volume_print(const json_t *volume)
                print_bytes(answer_number(volume, "live_bytes"), a, sizeof a),
                print_bytes(answer_number(volume, "log_bytes"), b, sizeof b));
     chunks_print(volume);
+    print_backup(volume);
     if (json_get_true(volume, "limits"))
         say_hint("quotas    for users, groups or directories: pactfs quota %s\n",
                  answer_text(volume, "name"));

@@ -18,6 +18,9 @@ static void print_volume(const json_t *volume)
     EACH (place, volume, "newest")
         printf("            %s%s%s\n", path_of(place), text_is(place, "node", "") ? "" : " of ",
                answer_text(place, "node"));
+    if (json_object_get(volume, "last_backup_age_s"))
+        printf("backup    %s: %s ago\n", name_of(volume),
+               time_roughly(1000 * answer_number(volume, "last_backup_age_s"), time));
 }
 
 static void print_step(const char *label, const json_t *step)

@@ -330,9 +330,10 @@ static void add_volume(const json_t *facts, json_t *result, const json_t *volume
     if (!row_of_volume(result, "volumes", volume))
         json_array_append_new(
             json_object_get(result, "volumes"),
-            json_pack("{s:s, s:s, s:s, s:o, s:O*}", "name", name_of(volume), "uuid",
+            json_pack("{s:s, s:s, s:s, s:o, s:O*, s:O*}", "name", name_of(volume), "uuid",
                       answer_text(volume, "uuid"), "state", health ? health : "unknown", "newest",
-                      newest_of(facts, volume), "tolerance", json_object_get(volume, "tolerance")));
+                      newest_of(facts, volume), "tolerance", json_object_get(volume, "tolerance"),
+                      "last_backup_age_s", json_object_get(volume, "last_backup_age_s")));
 }
 
 static void add_volumes(const json_t *facts, json_t *result)

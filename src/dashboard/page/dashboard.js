@@ -206,6 +206,7 @@ function showVolume(element, volume) {
     const {failures} = volume.tolerance;
     facts.push(failures ? `survives ${failures} more node failure${failures === 1 ? '' : 's'}` : 'survives no further failure');
   }
+  if ('last_backup' in volume) facts.push(volume.last_backup ? `backed up ${lasting(1000 * volume.last_backup_age_s)} ago` : 'no backup recorded');
   write(element.querySelector('.facts'), facts.join(' · '));
   write(element.querySelector('.brief'), state.volumes.length <= FEW ? (volume.promise || []).join(' ') : '');
 }

@@ -24,6 +24,7 @@
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/host.h"
+#include "node/cell/volumes/last_backup.h"
 #include "node/metrics/machine.h"
 #include "node/metrics/volume.h"
 #include "node/volume_health.h"
@@ -283,12 +284,17 @@ static void add_group(struct cell *cell, struct figures *figures, const struct f
             add_peer(cell, figures, volume, &view->status.peers[i]);
 }
 
+static const struct figure volume_backed_up = {
+    "pactfs_volume_last_backup_time_seconds", FIGURE_GAUGE,
+    "Time of the last successful backup, in seconds since 1970; 0 if none is recorded"};
+
 static void add_volume(struct cell *cell, struct figures *figures, const struct cell_volume *volume)
 {
     const struct figure_label labels[] = {{"volume", volume->record.name}, {NULL, NULL}};
     struct places_view view;
     places_look(&cell->plane, volume, &view);
     figures_add(figures, &replica_running, labels, view.known);
+    figures_add(figures, &volume_backed_up, labels, (double)last_backup_s(cell, volume));
     if (!view.known)
         return;
     figures_add_members(figures, labels, of_replica, &view.status);

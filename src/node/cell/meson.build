@@ -16,7 +16,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'quarantined.c', 'registry/refill.c', 'registry/rescue.c', 'volumes/clone.c', 'volumes/guard.c',
   'chunks/contents.c', 'chunks/generation.c', 'chunks/look.c', 's3/complete.c', 's3/kept.c',
   's3/define.c', 's3/encryption.c', 's3/stores.c', 'volumes/loop.c', 'volumes/loop_net.c', 'volumes/relay.c',
-  'volumes/log_repair.c',
+  'volumes/log_repair.c', 'volumes/last_backup.c',
   c_args: '-DPACTFS_VERSION="@0@"'.format(meson.project_version()),
   include_directories: root_inc, dependencies: [core_dep, env_uv_dep, control_dep, tls_dep, dns_dep, registry_dep, etcd_dep, s3_dep, node_dep, jansson, libuv, libidn2, openssl])
 cell_dep = declare_dependency(link_with: cell_lib, include_directories: root_inc,

@@ -43,6 +43,7 @@
 #include "node/cell/requests.h"
 #include "node/cell/volumes/eviction.h"
 #include "node/cell/volumes/host.h"
+#include "node/cell/volumes/last_backup.h"
 #include "node/cell/volumes/relocate.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
@@ -329,6 +330,7 @@ static json_t *volume_line(struct cell *cell, const struct places_view *view)
     trusted_add(line, &volume->record);
     add_size(line, cell, view);
     add_full(line, cell, &view->status);
+    last_backup_report(cell, volume, line);
     chunks_report(cell, volume, line);
     return line;
 }

@@ -37,6 +37,7 @@
 #include "node/cell/volumes/blockers.h"
 #include "node/cell/volumes/eviction.h"
 #include "node/cell/volumes/guard.h"
+#include "node/cell/volumes/last_backup.h"
 #include "node/cell/volumes/log_repair.h"
 #include "node/cell/volumes/relocate.h"
 #include "node/logging.h"
@@ -265,6 +266,8 @@ static const struct row rows[] = {
      GATE_ADMINISTRATOR, COMMAND, request_volume_replace},
     {{"volume-epochs", SINCE_0_5, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_epochs},
+    {{"backup-done", SINCE_0_5, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_CLIENT, COMMAND, request_backup_done},
     {{"replica-key", SINCE_0_2, REQUEST_REPEATABLE, {MAY(TEXT, "volume")}},
      GATE_NODE, AT_ONCE, request_replica_key},
 

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * last_backup.h: when a volume was last backed up. The registry's key backup/UUID has that time,
+ * in seconds since 1970. It serves only monitoring.
+ *
+ * Invariants
+ *   LB1  The time is that of a node's clock, so a client's wrong clock cannot silence an alert.
+ *   LB2  The key is written only while the volume is not deleted, so a purge removes it.
+ *   LB3  Only a machine that may read the whole volume records a backup.
+ */
+#ifndef PACTFS_NODE_CELL_LAST_BACKUP_H
+#define PACTFS_NODE_CELL_LAST_BACKUP_H
+
+#include "node/cell/ask.h"
+
+/* 0: none is recorded. */
+uint64_t last_backup_s(const struct cell *cell, const struct cell_volume *volume);
+/* Adds "last_backup" and, unless that is 0, "last_backup_age_s". */
+void last_backup_report(const struct cell *cell, const struct cell_volume *volume, json_t *line);
+/* "backup-done" {volume} */
+void request_backup_done(struct ask *ask);
+
+#endif
