@@ -552,7 +552,7 @@ Create, verify and restore backups.
 See _docs/guides/backup.md_.
 
 *pactfs backup list* _TARGET_
-	List the backups in a directory.
+	List the backups in a directory or in S3.
 
 	Also spelled: backup show.
 
@@ -560,29 +560,45 @@ See _docs/guides/backup.md_.
 		the file with the encryption key
 	*--encrypt*
 		ask for a passphrase instead
+	*--endpoint* _URL_
+		for s3://: the S3 service
+	*--region* _REGION_
+		for s3://: the region (default: us-east-1)
+	*--keys* _FILE_|-
+		for s3://: the access keys, as in pactfs s3 create
 
-*pactfs backup create* _VOLUME_ _TARGET_|-
-	Back up a volume, in full or incrementally. TARGET is a directory for backups only: on another disk, or in a mount of another cell's volume. Several volumes can share one. With -, a full backup goes to standard output, whatever *--json* says. VOLUME can also be the home of a local volume.
+*pactfs backup create* [_VOLUME_] _TARGET_|-
+	Back up a volume, in full or incrementally. TARGET is a directory, a store s3:NAME of the cell, or s3://BUCKET/PREFIX.
 
-	*--seal* is the older name of *--encrypt*.
+	A directory is for backups only: on another disk, or in a mount of another cell's volume. Several volumes can share a target. With -, a full backup goes to standard output, whatever *--json* says. VOLUME can also be the home of a local volume. *--seal* is the older name of *--encrypt*.
 
+	*--where* _SELECTOR_
+		instead of VOLUME: all volumes whose labels match
 	*--keep* _N_
-		keep the N newest backups; delete older ones if that frees space
+		keep the N newest backups, and let older ones go
 	*--full*
-		make a full backup, although an incremental one is possible
+		make a full backup instead of an increment
 	*--at* _SNAPSHOT_|_TIME_
 		back up an earlier state
 	*--state* _FILE_
-		with -: record what was sent, so that the next one is incremental
+		with -: record what was sent, for later increments
 	*--key* _FILE_
 		the file with the encryption key
 	*--encrypt*
 		ask for a passphrase instead
+	*--no-encryption*
+		upload to S3 without a key
+	*--endpoint* _URL_
+		for s3://: the S3 service
+	*--region* _REGION_
+		for s3://: the region (default: us-east-1)
+	*--keys* _FILE_|-
+		for s3://: the access keys, as in pactfs s3 create
 	*--dry-run*
 		list the backups that *--keep* would let go
 
 *pactfs backup restore* _TARGET_|- _DIR_
-	Restore files from a backup into a directory. TARGET can also be one backup's file. If DIR is an empty volume, it also gets the saved contract, quotas and labels.
+	Restore files from a backup into a directory. TARGET is as for create, or one backup's file. If DIR is an empty volume, it also gets the saved contract, quotas and labels.
 
 	Exit code 4: an older backup was restored, because a newer one cannot be read.
 
@@ -602,11 +618,17 @@ See _docs/guides/backup.md_.
 		the file with the encryption key
 	*--encrypt*
 		ask for a passphrase instead
+	*--endpoint* _URL_
+		for s3://: the S3 service
+	*--region* _REGION_
+		for s3://: the region (default: us-east-1)
+	*--keys* _FILE_|-
+		for s3://: the access keys, as in pactfs s3 create
 	*--dry-run*
 		list the files that already exist in DIR
 
 *pactfs backup verify* _TARGET_
-	Read and verify all backups in a directory. Exit code 4: damage was found.
+	Read and verify all backups in a directory or in S3. Exit code 4: damage was found.
 
 	Also spelled: backup check.
 
@@ -614,6 +636,12 @@ See _docs/guides/backup.md_.
 		the file with the encryption key
 	*--encrypt*
 		ask for a passphrase instead
+	*--endpoint* _URL_
+		for s3://: the S3 service
+	*--region* _REGION_
+		for s3://: the region (default: us-east-1)
+	*--keys* _FILE_|-
+		for s3://: the access keys, as in pactfs s3 create
 
 ## disk
 

@@ -3,7 +3,7 @@
  * backup.h: what the files of `pactfs backup` share.
  *
  *   make.c      a backup is made: which volume (place.c), which has changed (save.c), into what
- *               (target.c), and which old ones go (keep.c)
+ *               (target.c, upload.c), and which old ones go (keep.c)
  *   look.c      are the backups intact?
  *   restore.c   files out of a backup (chain.c), which lie on a shelf (shelf.c)
  *   source.c    a volume as it is at one moment
@@ -41,6 +41,8 @@ void backup_place_sync(const struct place *place);
 /* What a local volume held until now is on its disk from now on; in a cell, the copies have seen to
  * that. False: it does not answer. */
 bool backup_place_settle(const struct place *place);
+/* Tells the cell that a backup has succeeded; warns if that fails. */
+void backup_place_record(const struct place *place);
 /* Does the path lie in the volume itself, or in its home? */
 bool backup_place_holds(const struct place *place, const char *path);
 
@@ -68,9 +70,10 @@ enum err backup_verify_chain(const struct shelf *shelf, uint32_t i, const struct
 /* Finds a truncated file without reading its data: the index is at its end. */
 enum err backup_read_index(const struct shelved *one, struct seal_secret *secret);
 
-/* Zero, but for `problem`. */
+/* Zero, but for `problem` and `offsite`. */
 struct checking {
     void (*problem)(const char *where, const char *what);
+    const struct offsite *offsite; /* the shelf's */
     uint64_t files, backups, bytes, problems;
     uint64_t told; /* bytes, when it was told how far it is */
 };
@@ -79,8 +82,16 @@ void backup_check_all(const struct shelf *shelf, struct seal_secret *secret, str
 
 /* --- make.c --- */
 
-/* An exit code, after saying what was done or is wrong. */
-int backup_make(const struct arguments *arguments, struct seal_secret *secret);
+/* How a command gets at its backups. */
+struct backup_access {
+    struct seal_secret *secret;      /* NULL: they are not encrypted */
+    struct offsite_address *offsite; /* NULL: the target is a path */
+};
+
+/* An exit code, after saying what was done or is wrong. If `result` is not NULL, it gets the
+ * members of the --json document, which is then not printed. */
+int backup_make(const struct arguments *arguments, const struct backup_access *access,
+                json_t *result);
 
 /* --- progress.c --- */
 

@@ -11,8 +11,6 @@
  */
 #include "backup/chain.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -46,13 +44,10 @@ static void note_torn(struct chain *chain, const struct archive *archive)
     }
 }
 
-static enum err add(struct chain *chain, const char *path, struct seal_secret *secret)
+static enum err add(struct chain *chain, const struct shelved *one, struct seal_secret *secret)
 {
     struct archive *archive;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return err_from_errno(errno);
-    enum err err = archive_open(fd, secret, &archive);
+    enum err err = shelf_open(one, secret, &archive);
     if (err != OK)
         return err;
     chain->archives[chain->count++] = archive;
@@ -69,15 +64,15 @@ enum err chain_open(const struct shelf *shelf, uint32_t i, struct seal_secret *s
                     struct chain *out, struct store_error *error)
 {
     uint32_t first;
-    *out = (struct chain){0};
+    *out = (struct chain){.offsite = shelf->offsite};
     bt_init(&out->tree);
     enum err err = shelf_chain(shelf, i, &first, error);
     for (uint32_t k = i; err == OK; k = shelf_before(shelf, k)) {
         const char *path = shelf->list[k].path;
         if (out->count > SHELF_CHAIN_MAX)
             err = err_say(error, ERR_LIMIT, "%.300s depends on too many earlier backups.", path);
-        else if ((err = add(out, path, secret)) != OK)
-            err_say(error, err, "%.300s is damaged or truncated: %s.", path, err_text(err));
+        else if ((err = add(out, &shelf->list[k], secret)) != OK)
+            shelf_say_unread(&shelf->list[k], err, error);
         if (k == first)
             break;
     }

@@ -13,6 +13,7 @@ struct chain {
     uint32_t count;
     struct tree tree;
     struct spans spans;
+    const struct offsite *offsite; /* the shelf's, or NULL */
 };
 
 /* The i-th of the shelf; with a sentence. What has a name is not looked for yet (bt_reach). */

@@ -2,8 +2,6 @@
  *
  * look.c: whether backups are intact; see backup.h.
  */
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,11 +30,8 @@ static enum err verify_file(const struct shelved *one, const struct verifying *h
 {
     struct archive *archive;
     struct stat st;
-    int fd = open(one->path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return err_from_errno(errno);
-    bool remembered = how->verified && fstat(fd, &st) == 0;
-    enum err err = archive_open(fd, how->secret, &archive);
+    bool remembered = how->verified && stat(one->path, &st) == 0;
+    enum err err = shelf_open(one, how->secret, &archive);
     if (err != OK)
         return err;
     if (!remembered || !verified_has(how->verified, &one->begin, &st))
@@ -57,8 +52,7 @@ enum err backup_verify_chain(const struct shelf *shelf, uint32_t i, const struct
     for (uint32_t k = i; err == OK; k = shelf_before(shelf, k)) {
         err = verify_file(&shelf->list[k], how);
         if (err != OK)
-            err_say(error, err, "%.300s is damaged or truncated: %s.", shelf->list[k].path,
-                    err_text(err));
+            shelf_say_unread(&shelf->list[k], err, error);
         if (k == first)
             break;
     }
@@ -68,8 +62,9 @@ enum err backup_verify_chain(const struct shelf *shelf, uint32_t i, const struct
 enum err backup_read_index(const struct shelved *one, struct seal_secret *secret)
 {
     struct archive *archive;
-    int fd = open(one->path, O_RDONLY | O_CLOEXEC);
-    enum err err = fd < 0 ? err_from_errno(errno) : archive_open(fd, secret, &archive);
+    if (one->offsite && !stored_is_complete(&one->stored))
+        return ERR_CORRUPT;
+    enum err err = shelf_open(one, secret, &archive);
     if (err != OK)
         return err;
     err = archive_index(archive);
@@ -88,6 +83,8 @@ static bool first_of_volume(const struct shelf *shelf, uint32_t i)
 static void find_problem(struct checking *c, const char *where, const char *what)
 {
     backup_progress(NULL);
+    if (offsite_failure(c->offsite)) /* OF1 */
+        return;
     c->problem(where, what);
     c->problems++;
 }

@@ -20,6 +20,7 @@
 #include "backup/paths.h"
 #include "backup/save.h"
 #include "backup/settings.h"
+#include "backup/upload.h"
 #include "core/base/assert.h"
 #include "core/base/same_bytes.h"
 #include "core/contract/traits.h"
@@ -38,12 +39,17 @@ struct making {
     struct place place;
     struct source source;
     struct target target;
+    const struct offsite_address *address; /* of a target in S3; or NULL */
+    struct upload upload;                  /* with `address`, in place of `target` */
+    json_t *result;                        /* see backup_make */
+    uint32_t keep;                         /* 0: all */
     const char *state; /* a file, where the target is standard output; or NULL */
     bool pipe;
     /* the backup before */
     struct backup_begin last;
     uint64_t newest_at; /* the state that it has, also if this one is full; 0: there is none */
     bool goes_on, sealed;
+    bool full_due;      /* in S3: the increment only finds out whether anything has changed */
     bool supersedes;    /* a later one is damaged, so a backup is due even without changes */
     bool same_settings; /* including the volume's name */
     uint8_t head[SEAL_HEAD];
@@ -136,6 +142,11 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
 {
     const char *where = m->pipe ? "standard output" : m->target.top;
     backup_progress(NULL);
+    if (offsite_failure(m->upload.offsite))
+        return complain("the backup has failed, and earlier ones are unchanged: %s",
+                        offsite_failure(m->upload.offsite));
+    if (m->address && (err == ERR_NOSPC || err == ERR_IO || err == ERR_FBIG))
+        return complain("the volume cannot be read: %s", err_text(err));
     switch (err) {
     case ERR_SNAPSHOT_GONE:
         if (m->source.state)
@@ -179,17 +190,26 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
     }
 }
 
+/* Consumes `document`. */
+static void print_result(const struct making *m, json_t *document)
+{
+    if (m->result)
+        json_object_update_new(m->result, document);
+    else
+        print_json(document);
+}
+
 static void print_made(const struct making *m, const char *note)
 {
     char bytes[32], size[32], number[32] = "";
     FILE *out = m->pipe ? stderr : stdout;
     backup_progress(NULL);
     if (option_given(m->arguments, "--json") && !m->pipe) {
-        print_json(json_pack("{s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:I}", "ok", 1, "volume",
-                             json_name(m->place.volume), "number", (json_int_t)m->begin.number,
-                             "whole", !m->goes_on, "items", (json_int_t)m->save.items, "bytes",
-                             (json_int_t)m->save.bytes, "size", (json_int_t)m->size, "unreadable",
-                             (json_int_t)m->save.troubles));
+        print_result(m, json_pack("{s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:I}", "ok", 1, "volume",
+                                  json_name(m->place.volume), "number", (json_int_t)m->begin.number,
+                                  "whole", !m->goes_on, "items", (json_int_t)m->save.items, "bytes",
+                                  (json_int_t)m->save.bytes, "size", (json_int_t)m->size,
+                                  "unreadable", (json_int_t)m->save.troubles));
         return;
     }
     if (note) {
@@ -212,17 +232,11 @@ static bool needs_full(const struct making *m)
     return option_given(m->arguments, "--full") || source_is_bound(&m->source);
 }
 
-static enum err take_last(struct making *m, const char *path)
+/* Frees the archive. */
+static enum err take_base(struct making *m, struct archive *archive)
 {
-    struct archive *archive;
     uint32_t count;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return err_from_errno(errno);
-    enum err err = archive_open(fd, m->secret, &archive);
-    if (err != OK)
-        return err;
-    err = archive_index(archive);
+    enum err err = archive_index(archive);
     const uint64_t *again = archive_again(archive, &count);
     m->last = *archive_begin(archive);
     m->same_settings = same_bytes(m->last.settings, m->begin.settings) &&
@@ -238,6 +252,14 @@ static enum err take_last(struct making *m, const char *path)
         memcpy(m->again, again, count * sizeof *again);
     archive_free(archive);
     return err;
+}
+
+static enum err take_last(struct making *m, const char *path)
+{
+    struct archive *archive = NULL;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    enum err err = fd < 0 ? err_from_errno(errno) : archive_open(fd, m->secret, &archive);
+    return err == OK ? take_base(m, archive) : err;
 }
 
 /* A new backup with another key, or with none, would hide a mistake in the command. */
@@ -294,6 +316,69 @@ static int look_at_shelf(struct making *m)
     m->last.number = shelf_last_number(&shelf);
     shelf_free(&shelf);
     return code;
+}
+
+/* The newest backup in S3 that opens shows whether the key is right. NOENT: none opens. */
+static enum err take_last_stored(struct making *m)
+{
+    const struct stored_list *list = &m->upload.list;
+    for (uint32_t i = list->count; i-- > 0;) {
+        struct archive *archive;
+        if (!list->items[i].size)
+            continue;
+        enum err err = offsite_read(m->upload.offsite, &list->items[i], m->secret, &archive);
+        if (err != ERR_CORRUPT && err != ERR_NOT_A_STORE)
+            return err == OK ? take_base(m, archive) : err;
+    }
+    return ERR_NOENT;
+}
+
+/* Merging would download the backups, so --keep needs a new chain from time to time. */
+static void choose_stored_base(struct making *m)
+{
+    const struct stored_list *list = &m->upload.list;
+    const struct stored last = stored_of(&m->last), *newest = NULL;
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (!list->items[i].size)
+            continue;
+        /* Of two that ran at once, a restore may prefer the other. */
+        m->supersedes = newest && newest->number == list->items[i].number;
+        newest = &list->items[i];
+    }
+    if (!newest)
+        return;
+    const bool opened = m->goes_on && stored_compare(newest, &last) == 0;
+    const uint32_t length = opened ? stored_chain_length(list, newest) : 0;
+    if (!length)
+        fprintf(stderr,
+                "pactfs: backup %u, or one that it needs, is damaged; the next one is full\n",
+                newest->number);
+    m->newest_at = m->last.at;
+    m->last.number = newest->number;
+    m->goes_on = length && !needs_full(m);
+    m->full_due = length >= SHELF_CHAIN_MAX || (m->keep && length > m->keep);
+}
+
+static int look_at_offsite(struct making *m)
+{
+    char url[OFFSITE_URL_MAX];
+    struct offsite_address address = *m->address;
+    address.of_one_volume = true;
+    memcpy(address.volume, m->begin.volume, sizeof address.volume);
+    m->upload.offsite = offsite_open(&address, source_poll, &m->source);
+    enum err err = offsite_list(m->upload.offsite, &m->upload.list);
+    if (err == OK)
+        err = take_last_stored(m);
+    if (err == ERR_ACCES || err == ERR_PERM)
+        return complain("the newest backup in %s is %s, or name another target",
+                        offsite_url(m->upload.offsite, NULL, url),
+                        err == ERR_PERM ? "not encrypted. Give --no-encryption"
+                        : m->secret     ? "encrypted with another key or passphrase. Give that one"
+                                        : "encrypted. Give --key or --encrypt");
+    if (err != OK && err != ERR_NOENT && err != ERR_CORRUPT)
+        return say_why(m, err, &(struct store_error){""});
+    choose_stored_base(m);
+    return EXIT_DONE;
 }
 
 /* Where they end up nobody here can see. So those that begin anew have higher numbers than those
@@ -393,8 +478,25 @@ static enum err check_order(const struct making *m, struct store_error *error)
     return err_say(error, ERR_USAGE,
                    "the state that --at names is older than the newest backup %s %.300s, and would "
                    "take its place. Name another %s for it",
-                   m->pipe ? "recorded in" : "in", m->pipe ? m->state : m->target.top,
+                   m->pipe ? "recorded in" : "in",
+                   m->pipe      ? m->state
+                   : m->address ? m->arguments->words[1]
+                                : m->target.top,
                    m->pipe ? "--state file" : "target");
+}
+
+static bool only_probes(const struct making *m)
+{
+    return m->full_due && m->goes_on;
+}
+
+/* AGAIN: the probe has found a change. */
+static enum err write_bytes(void *ctx, int fd, struct bytes bytes)
+{
+    struct making *m = ctx;
+    if (only_probes(m))
+        return m->save.items ? ERR_AGAIN : OK;
+    return m->address ? upload_write(&m->upload, bytes) : source_write(&m->source, fd, bytes);
 }
 
 static enum err write_once(struct making *m, struct store_error *error)
@@ -408,15 +510,17 @@ static enum err write_once(struct making *m, struct store_error *error)
     if (err == OK)
         look_at_history(m);
     fill_begin(m);
-    if (err == OK && !m->pipe)
+    if (err == OK && m->address)
+        upload_begin(&m->upload, &m->begin);
+    else if (err == OK && !m->pipe)
         err = target_begin(&m->target, error);
     if (err == OK)
         err = archive_create(
             &(struct archive_out_options){.fd = m->pipe ? STDOUT_FILENO : m->target.fd,
                                           .secret = m->secret,
                                           .like = m->sealed ? m->head : NULL,
-                                          .write = source_write,
-                                          .ctx = &m->source},
+                                          .write = write_bytes,
+                                          .ctx = m},
             &out);
     if (err == OK)
         err = archive_put(out, &(struct backup_record){.kind = BACKUP_BEGIN, .begin = m->begin});
@@ -441,16 +545,28 @@ static enum err write_once(struct making *m, struct store_error *error)
     return err;
 }
 
-/* Has its name, if it has one, when it is whole. *same: nothing had changed, so there is none. */
-static enum err write_whole(struct making *m, bool *same, struct store_error *error)
+static enum err write_patiently(struct making *m, struct store_error *error)
 {
     enum err err = ERR_SNAPSHOT_GONE;
     for (unsigned i = 0; i < ATTEMPTS && err == ERR_SNAPSHOT_GONE && (i == 0 || !m->pipe); i++)
         err = write_once(m, error);
+    return err;
+}
+
+/* Has its name, if it has one, when it is whole. *same: nothing had changed, so there is none. */
+static enum err write_whole(struct making *m, bool *same, struct store_error *error)
+{
+    enum err err = write_patiently(m, error);
     *same = err == OK && m->goes_on && !m->save.items && !m->save.troubles && !m->pipe &&
             !m->supersedes && m->same_settings;
+    if (only_probes(m) && !*same && (err == OK || err == ERR_AGAIN)) {
+        m->goes_on = false;
+        err = write_patiently(m, error);
+    }
     if (*same || err != OK)
         target_abort(&m->target);
+    else if (m->address)
+        err = upload_commit(&m->upload, error);
     else if (!m->pipe)
         err = target_finish(&m->target, &m->begin, NULL, error);
     return err;
@@ -459,13 +575,24 @@ static enum err write_whole(struct making *m, bool *same, struct store_error *er
 /* False: nothing is to go. */
 static bool remove_old(struct making *m, enum err *err, struct store_error *error)
 {
-    uint64_t keep = 0;
-    const struct option_range range = {"--keep", 1, 100000};
-    option_number(m->arguments, &range, &keep);
-    if (!keep || m->pipe)
+    if (!m->keep || m->pipe || m->address)
         return false;
-    *err = keep_newest(&m->target, (uint32_t)keep, m->secret, error);
+    *err = keep_newest(&m->target, m->keep, m->secret, error);
     return true;
+}
+
+/* Without --keep the keys need no right to delete, so leftovers are no failure. */
+static int expire_stored(struct making *m, const struct backup_begin *newest)
+{
+    struct store_error error = {""};
+    if (upload_expire(&m->upload, newest, m->keep, &error) == OK)
+        return EXIT_DONE;
+    if (m->keep)
+        return complain("the backup is complete, but older ones remain: %s With keys that may not "
+                        "delete, leave out --keep",
+                        error.text);
+    fprintf(stderr, "pactfs: warning: parts of an interrupted backup remain: %s\n", error.text);
+    return EXIT_DONE;
 }
 
 static int write_all(struct making *m)
@@ -488,6 +615,10 @@ static int write_all(struct making *m)
         return complain("%llu files or directories could not be read completely; the next backup "
                         "tries them again",
                         (unsigned long long)m->save.troubles);
+    if (!m->pipe && !source_is_bound(&m->source))
+        backup_place_record(&m->place);
+    if (m->address)
+        return expire_stored(m, same ? &m->last : &m->begin);
     return remove_old(m, &removed, &error) && removed != OK ? complain("%s", error.text)
                                                             : EXIT_DONE;
 }
@@ -498,6 +629,8 @@ static int open_target(struct making *m)
     const char *path = m->arguments->words[1];
     if (m->pipe)
         return look_at_state(m);
+    if (m->address)
+        return look_at_offsite(m);
     if (target_open(path, m->place.volume, m->begin.volume, &m->target, &error) != OK)
         return complain("%s", error.text);
     return look_at_shelf(m);
@@ -525,29 +658,51 @@ static int find_state(const struct making *m, uint64_t *state, bool *of_snapshot
     return code;
 }
 
-/* Counts on a new backup; if nothing has changed, one more of the old ones stays. */
-static int preview(const struct making *m)
+static int preview_shelf(const struct making *m, json_t *expired)
 {
-    const char *target = m->arguments->words[1];
     struct store_error error = {""};
     struct shelf shelf = {0};
-    uint64_t keep = 0, newer = 1;
-    option_number(m->arguments, &(struct option_range){"--keep", 1, 100000}, &keep);
-    enum err err = m->pipe ? ERR_NOENT : shelf_read(target, m->secret, &shelf, &error);
+    uint32_t newer = 1;
+    enum err err =
+        m->pipe ? ERR_NOENT : shelf_read(m->arguments->words[1], m->secret, &shelf, &error);
     if (err != OK && err != ERR_NOENT && err != ERR_NOT_A_STORE)
         return complain("%s", error.text);
-    json_t *expired = json_array();
-    for (uint32_t i = err == OK && keep ? shelf.count : 0; i-- > 0;) {
-        if (memcmp(shelf.list[i].begin.volume, m->begin.volume, 16) != 0 || newer++ < keep)
+    for (uint32_t i = m->keep ? shelf.count : 0; i-- > 0;) {
+        if (memcmp(shelf.list[i].begin.volume, m->begin.volume, 16) != 0 || newer++ < m->keep)
             continue;
         json_array_append_new(expired, json_name(shelf.list[i].path));
         printf("expires: %s\n", shelf.list[i].path);
     }
-    if (err == OK)
-        shelf_free(&shelf);
-    return dry_run_report(m->arguments, json_pack("{s:o}", "expired", expired),
-                          "back up '%s' to %s, and delete or merge up to %zu older backups",
-                          m->place.volume, target, json_array_size(expired));
+    shelf_free(&shelf);
+    return EXIT_DONE;
+}
+
+static int preview_offsite(struct making *m, json_t *expired)
+{
+    int code = look_at_offsite(m);
+    if (code != EXIT_DONE)
+        return code;
+    m->goes_on &= !m->full_due;
+    fill_begin(m);
+    upload_preview(&m->upload, &m->begin, m->keep, expired);
+    for (size_t i = 0; i < json_array_size(expired); i++)
+        printf("expires: %s\n", json_string_value(json_array_get(expired, i)));
+    return EXIT_DONE;
+}
+
+/* Counts on a new backup; if nothing has changed, one more of the old ones stays. */
+static int preview(struct making *m)
+{
+    json_t *expired = json_array();
+    int code = m->address ? preview_offsite(m, expired) : preview_shelf(m, expired);
+    if (code == EXIT_DONE && m->result)
+        print_result(m, json_pack("{s:b, s:O}", "dry_run", 1, "expired", expired));
+    else if (code == EXIT_DONE)
+        code = dry_run_report(m->arguments, json_pack("{s:O}", "expired", expired),
+                              "back up '%s' to %s, and delete or merge up to %zu older backups",
+                              m->place.volume, m->arguments->words[1], json_array_size(expired));
+    json_decref(expired);
+    return code;
 }
 
 static int back_up(struct making *m)
@@ -621,6 +776,7 @@ static int make(struct making *m)
                : dry_run(m->arguments) ? preview(m)
                                        : back_up(m);
     target_close(&m->target);
+    upload_close(&m->upload);
     source_free(&m->source);
     save_free(&m->save);
     free(m->again);
@@ -651,13 +807,14 @@ static void expect_signals(struct making *m)
             signal(numbers[i], SIG_IGN); /* nohup */
 }
 
-static int check_words(const struct making *m)
+static int check_words(struct making *m)
 {
     uint64_t keep = 0;
     const struct option_range range = {"--keep", 1, 100000};
     const char *target = m->arguments->words[1];
     if (!option_number(m->arguments, &range, &keep))
         return EXIT_USAGE;
+    m->keep = (uint32_t)keep;
     if (m->state && !m->pipe) {
         complain("--state is for backups to standard output; a directory needs none");
         return EXIT_USAGE;
@@ -667,11 +824,14 @@ static int check_words(const struct making *m)
     return target[0] ? EXIT_DONE : complain("the target has no name; name a directory, or -");
 }
 
-int backup_make(const struct arguments *arguments, struct seal_secret *secret)
+int backup_make(const struct arguments *arguments, const struct backup_access *access,
+                json_t *result)
 {
     struct making *m = zalloc(sizeof *m);
     m->arguments = arguments;
-    m->secret = secret;
+    m->secret = access->secret;
+    m->address = access->offsite;
+    m->result = result;
     m->state = option_value(arguments, "--state");
     m->pipe = strcmp(arguments->words[1], "-") == 0;
     m->target.fd = m->target.lock_fd = m->target.dir_fd = -1;
@@ -679,7 +839,8 @@ int backup_make(const struct arguments *arguments, struct seal_secret *secret)
     int code = check_words(m);
     if (code == EXIT_DONE)
         code = backup_place_find(arguments, &m->place);
-    if (code == EXIT_DONE && !m->pipe && backup_place_holds(&m->place, arguments->words[1]))
+    if (code == EXIT_DONE && !m->pipe && !m->address &&
+        backup_place_holds(&m->place, arguments->words[1]))
         code = complain("%s lies in the volume itself, and would be lost with it; name a directory "
                         "on another disk",
                         arguments->words[1]);

@@ -3,6 +3,7 @@ cli_sources += files(
   'keep.c',
   'look.c',
   'make.c',
+  'offsite.c',
   'paths.c',
   'place.c',
   'progress.c',
@@ -15,6 +16,7 @@ cli_sources += files(
   'source.c',
   'source_local.c',
   'target.c',
+  'upload.c',
   'verified.c',
 )
 # What a target has for those without PactFS, as a text in C.

@@ -212,6 +212,23 @@ bool backup_place_settle(const struct place *place)
     return good;
 }
 
+void backup_place_record(const struct place *place)
+{
+    struct cell_home *home =
+        place->of_cell && !is_restricted_home(place->home) ? cell_home_at(place->home) : NULL;
+    if (!home)
+        return;
+    json_t *answer =
+        cell_ask(home, cell_request("backup-done", "volume", volume_key(&place->id)), CELL_ASK_MS);
+    if (!answer_ok(answer))
+        fprintf(
+            stderr,
+            "pactfs: warning: the backup is complete, but the cell has not recorded its time: %s\n",
+            answer_text(answer, "error"));
+    json_decref(answer);
+    free(home);
+}
+
 static bool same_cell(const char *one, const char *other)
 {
     struct cell_home *a = cell_home_at(one), *b = cell_home_at(other);

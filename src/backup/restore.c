@@ -303,7 +303,7 @@ static enum err write_part(void *ctx, uint64_t offset, struct bytes bytes)
     return OK;
 }
 
-/* CORRUPT: the backup lacks some of it. Other errors are those of the disk. */
+/* CORRUPT: the backup lacks some of it. FAILED: see OF1. Other errors are those of the disk. */
 static enum err fill_file(struct restore *r, struct tree_node *node, int fd)
 {
     struct writing w = {.r = r, .fd = fd};
@@ -315,6 +315,8 @@ static enum err fill_file(struct restore *r, struct tree_node *node, int fd)
         finish(r, node, fd);
     if (close(fd) != 0 && !w.number)
         w.number = errno;
+    if (offsite_failure(r->chain->offsite))
+        return ERR_FAILED;
     if (w.number)
         tell(r, node, strerror(w.number));
     else if (!whole)
@@ -399,7 +401,7 @@ static void salvage(const struct restore *r, const struct tree_node *node, int d
     take_place(r, dir, name, false);
 }
 
-/* NOSPC ends the restore; other troubles are told. */
+/* NOSPC and FAILED end the restore; other troubles are told. */
 static enum err restore_file(struct restore *r, struct tree_node *node)
 {
     int dir = open_parent(r, node);
@@ -438,7 +440,7 @@ static enum err restore_file(struct restore *r, struct tree_node *node)
         if (node->torn && !S_ISREG(node->item.attr.mode))
             tell_torn(r, node);
     }
-    return err == ERR_NOSPC ? err : OK;
+    return err == ERR_NOSPC || err == ERR_FAILED ? err : OK;
 }
 
 static void restore_link(struct restore *r, const struct tree_link *link)

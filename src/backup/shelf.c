@@ -28,6 +28,7 @@
 
 void shelf_free(struct shelf *shelf)
 {
+    offsite_close(shelf->offsite);
     free(shelf->list);
     free(shelf->unreadable);
     *shelf = (struct shelf){0};
@@ -41,7 +42,8 @@ static bool is_zero(const uint8_t id[BACKUP_ID])
     return memcmp(id, zero, BACKUP_ID) == 0;
 }
 
-static void add(struct shelf *shelf, const char *path, const struct archive *archive, uint64_t size)
+static struct shelved *add(struct shelf *shelf, const char *path, const struct archive *archive,
+                           uint64_t size)
 {
     const struct backup_begin *begin = archive_begin(archive);
     const uint8_t *head = archive_head(archive);
@@ -54,6 +56,7 @@ static void add(struct shelf *shelf, const char *path, const struct archive *arc
     one->begin.name = one->begin.settings = (struct bytes){NULL, 0};
     if (head)
         memcpy(one->head, head, SEAL_HEAD);
+    return one;
 }
 
 static enum err complain_of(const char *path, enum err err, bool secret, struct store_error *error)
@@ -130,15 +133,24 @@ static void read_name(const char *name, struct unreadable *out)
     }
 }
 
-static void add_unreadable(struct shelf *shelf, const char *path, enum err err,
-                           const struct store_error *why)
+static struct unreadable *add_unreadable(struct shelf *shelf, const char *path, enum err err,
+                                         const struct store_error *why)
 {
     shelf->unreadable = grow(shelf->unreadable, shelf->unreadable_count, &shelf->unreadable_room,
                              sizeof *shelf->unreadable);
     struct unreadable *one = &shelf->unreadable[shelf->unreadable_count++];
     *one = (struct unreadable){.why = *why, .sealed = err == ERR_ACCES};
     snprintf(one->path, sizeof one->path, "%s", path);
-    read_name(strrchr(path, '/') + 1, one);
+    return one;
+}
+
+/* The secret fits nothing in the folder whose unreadable files begin at `first`. */
+static void mark_locked(struct shelf *shelf, uint32_t first)
+{
+    for (uint32_t i = first; i < shelf->unreadable_count; i++) {
+        shelf->unreadable[i].locked = shelf->unreadable[i].sealed;
+        shelf->locked += shelf->unreadable[i].locked;
+    }
 }
 
 /* Has the secret sealed a backup of this folder? */
@@ -169,14 +181,12 @@ static void read_folder(struct shelf *shelf, const char *path, struct seal_secre
         if (err == ERR_PERM)
             shelf->open++;
         else if (err != OK)
-            add_unreadable(shelf, file, err, &why);
+            read_name(entry->d_name, add_unreadable(shelf, file, err, &why));
     }
     bool secret_fits = first < shelf->unreadable_count && secret &&
                        (shelf->count > readable || was_used(dirfd(folder), secret));
-    for (uint32_t i = first; i < shelf->unreadable_count; i++) {
-        shelf->unreadable[i].locked = shelf->unreadable[i].sealed && !secret_fits;
-        shelf->locked += shelf->unreadable[i].locked;
-    }
+    if (!secret_fits)
+        mark_locked(shelf, first);
     closedir(folder);
 }
 
@@ -225,6 +235,18 @@ static enum err explain_none(const struct shelf *shelf, const char *path, struct
                : err_say(error, ERR_NOT_A_STORE, "there is no backup in %.300s.", path);
 }
 
+static enum err finish_reading(struct shelf *out, enum err err, const char *path,
+                               struct store_error *error)
+{
+    if (err == OK && out->count == 0)
+        err = explain_none(out, path, error);
+    if (err != OK)
+        shelf_free(out);
+    else if (out->count)
+        qsort(out->list, out->count, sizeof *out->list, compare);
+    return err;
+}
+
 enum err shelf_read(const char *path, struct seal_secret *secret, struct shelf *out,
                     struct store_error *error)
 {
@@ -235,13 +257,68 @@ enum err shelf_read(const char *path, struct seal_secret *secret, struct shelf *
                        strerror(errno));
     enum err err = S_ISDIR(st.st_mode) ? read_folders(out, path, secret, error)
                                        : read_one(out, path, secret, error);
-    if (err == OK && out->count == 0)
-        err = explain_none(out, path, error);
-    if (err != OK)
-        shelf_free(out);
-    else if (out->count)
-        qsort(out->list, out->count, sizeof *out->list, compare);
-    return err;
+    return finish_reading(out, err, path, error);
+}
+
+static void read_stored(struct shelf *shelf, const struct stored *stored,
+                        struct seal_secret *secret)
+{
+    char url[OFFSITE_URL_MAX];
+    struct store_error why;
+    struct archive *archive;
+    enum err err = offsite_read(shelf->offsite, stored, secret, &archive);
+    offsite_url(shelf->offsite, stored, url);
+    if (err == OK) {
+        struct shelved *one = add(shelf, url, archive, stored->size);
+        one->offsite = shelf->offsite;
+        one->stored = *stored;
+        archive_free(archive);
+    } else if (err == ERR_PERM) {
+        shelf->open++;
+    } else {
+        errno = 0;
+        complain_of(url, err, secret != NULL, &why);
+        struct unreadable *one = add_unreadable(shelf, url, err, &why);
+        one->number = stored->number;
+        one->made = (int64_t)stored->began_s * SECOND_NS;
+    }
+}
+
+enum err shelf_read_offsite(const struct offsite_address *address, struct seal_secret *secret,
+                            struct shelf *out, struct store_error *error)
+{
+    char url[OFFSITE_URL_MAX];
+    struct stored_list list = {0};
+    *out = (struct shelf){.offsite = offsite_open(address, NULL, NULL)};
+    enum err err = offsite_list(out->offsite, &list);
+    for (uint32_t i = 0; i < list.count;) {
+        const uint8_t *volume = list.items[i].volume;
+        const uint32_t readable = out->count, first = out->unreadable_count;
+        for (; i < list.count && memcmp(list.items[i].volume, volume, 16) == 0; i++)
+            if (list.items[i].size)
+                read_stored(out, &list.items[i], secret);
+        if (!secret || out->count == readable)
+            mark_locked(out, first);
+    }
+    stored_list_free(&list);
+    if (offsite_failure(out->offsite))
+        err = err_say(error, ERR_FAILED, "%s", offsite_failure(out->offsite));
+    return finish_reading(out, err, offsite_url(out->offsite, NULL, url), error);
+}
+
+enum err shelf_open(const struct shelved *one, struct seal_secret *secret, struct archive **out)
+{
+    if (one->offsite)
+        return offsite_read(one->offsite, &one->stored, secret, out);
+    int fd = open(one->path, O_RDONLY | O_CLOEXEC);
+    return fd < 0 ? err_from_errno(errno) : archive_open(fd, secret, out);
+}
+
+enum err shelf_say_unread(const struct shelved *one, enum err err, struct store_error *error)
+{
+    if (offsite_failure(one->offsite))
+        return err_say(error, err, "%s", offsite_failure(one->offsite));
+    return err_say(error, err, "%.300s is damaged or truncated: %s.", one->path, err_text(err));
 }
 
 enum err shelf_read_file(const char *path, struct seal_secret *secret, struct shelf *out,

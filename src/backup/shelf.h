@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * shelf.h: the backups in a target: TARGET/VOLUME-UUID/NUMBER-TIME.pactfs, one file for each.
+ * In S3, each file is a set of objects (offsite.h), which upload.h writes and deletes.
  *
  * Law
  *   SH1  A backup has its name when all of it is on the disk, and not before. What a run leaves
@@ -12,6 +13,7 @@
 #ifndef PACTFS_CLI_BACKUP_SHELF_H
 #define PACTFS_CLI_BACKUP_SHELF_H
 
+#include "backup/offsite.h"
 #include "backup/verified.h"
 #include "io/backup/archive.h"
 #include "node/home.h"
@@ -26,6 +28,8 @@ struct shelved {
     uint64_t size;                  /* of the file */
     bool sealed, whole;
     uint8_t head[SEAL_HEAD]; /* if sealed */
+    struct offsite *offsite; /* NULL: it is a file; else `path` is its URL */
+    struct stored stored;    /* with `offsite` */
 };
 
 /* A file that is named like a backup and does not open. */
@@ -43,8 +47,9 @@ struct shelf {
     uint32_t count, room;
     struct unreadable *unreadable;
     uint32_t unreadable_count, unreadable_room;
-    uint32_t locked; /* of those; the others count as damaged */
-    uint32_t open;   /* that are not sealed, where only sealed ones count */
+    uint32_t locked;         /* of those; the others count as damaged */
+    uint32_t open;           /* that are not sealed, where only sealed ones count */
+    struct offsite *offsite; /* its own; NULL: it is a directory */
 };
 
 /* All backups at `path`: a target, one of its folders, or one backup. out->count is 0 when all are
@@ -52,6 +57,13 @@ struct shelf {
  * given), PERM: there is a secret, and none is sealed; NOT_A_STORE: there are none; IO. */
 enum err shelf_read(const char *path, struct seal_secret *secret, struct shelf *out,
                     struct store_error *error);
+/* The same of the committed backups in S3. FAILED: see OF1. */
+enum err shelf_read_offsite(const struct offsite_address *address, struct seal_secret *secret,
+                            struct shelf *out, struct store_error *error);
+/* As archive_open. */
+enum err shelf_open(const struct shelved *one, struct seal_secret *secret, struct archive **out);
+/* The sentence for an error in reading it. Returns `err`. */
+enum err shelf_say_unread(const struct shelved *one, enum err err, struct store_error *error);
 /* The backup in the file `path`, which is number *chosen, and the backups beside it if it needs
  * them. Errors as above. */
 enum err shelf_read_file(const char *path, struct seal_secret *secret, struct shelf *out,
@@ -78,6 +90,10 @@ enum err shelf_chain(const struct shelf *shelf, uint32_t i, uint32_t *first,
                      struct store_error *error);
 
 /* --- target.c: the folder of one volume, to write into --- */
+
+#define TARGET_SCRIPT "unpack.py"
+/* Its text: it restores without PactFS. */
+struct bytes target_script(void);
 
 struct target {
     char top[HOME_PATH_MAX], dir[HOME_PATH_MAX];

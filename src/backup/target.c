@@ -22,9 +22,8 @@
 #include "io/fuse/mount.h"
 #include "io/nofollow.h"
 
-#define ABOUT  "READ-ME.txt"
-#define SCRIPT "unpack.py"
-#define DRAFT  ".pactfs-new" /* begins the name of one of these two while it is written */
+#define ABOUT "READ-ME.txt"
+#define DRAFT ".pactfs-new" /* begins the name of one of these two while it is written */
 
 #define ABOUT_SAME 25u /* letters of it that later versions begin with, too */
 
@@ -44,6 +43,11 @@ static const char about[] =
 static const char script[] =
 #include "backup/unpack.h"
     ;
+
+struct bytes target_script(void)
+{
+    return bytes_from(script);
+}
 
 static enum err fail(struct store_error *error, const char *path, const char *what)
 {
@@ -72,7 +76,7 @@ static bool comes_with_disk(const char *name)
 {
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lost+found") == 0 ||
            strncmp(name, ".Trash", 6) == 0 || strcmp(name, "System Volume Information") == 0 ||
-           strcmp(name, SCRIPT) == 0 || is_draft(name); /* ABOUT was to follow */
+           strcmp(name, TARGET_SCRIPT) == 0 || is_draft(name); /* ABOUT was to follow */
 }
 
 /* Others call files so, too. Ours may have been cut short when it was written. */
@@ -147,9 +151,9 @@ static bool write_text(int top, const char *name, struct bytes text)
 static void update_script(int top)
 {
     char *there = zalloc(sizeof script);
-    int fd = openat(top, SCRIPT, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
+    int fd = openat(top, TARGET_SCRIPT, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0 || read(fd, there, sizeof script) < 0 || memcmp(there, script, sizeof script) != 0)
-        write_text(top, SCRIPT, bytes_from(script));
+        write_text(top, TARGET_SCRIPT, bytes_from(script));
     if (fd >= 0)
         close(fd);
     free(there);
@@ -200,8 +204,8 @@ static enum err check_top(int top, const char *path, struct target *target,
                        "%.300s lies in a directory for backups; name that one itself.",
                        target->top);
     err = look_for_disk(target->top, error);
-    if (err == OK &&
-        !(write_text(top, SCRIPT, bytes_from(script)) && write_text(top, ABOUT, bytes_from(about))))
+    if (err == OK && !(write_text(top, TARGET_SCRIPT, bytes_from(script)) &&
+                       write_text(top, ABOUT, bytes_from(about))))
         err = fail(error, target->top, "written");
     return err;
 }

@@ -6,6 +6,7 @@ Needs the program zstd. Encrypted backups also need the Python module cryptograp
 holds the passphrase and nothing else. FOLDER is that of one volume, and its newest backup is restored; to restore an
 earlier one, name its file. Existing files are left alone. Exit code 0 means that the whole backup was restored.
 To finish an interrupted restore into a new folder, repeat the command. The manual of PactFS describes the format.
+Copy backups in S3 to a local folder first, for example with rclone copy.
 """
 import bisect
 import contextlib
@@ -31,6 +32,7 @@ SEALED, SEALED_HEAD, ZSTD, TRAILER = b'pactfs sealed backup 1\n\n', 64, b'\x28\x
 FORMAT, UNIT, ROOT, FRAME_MAX = 1, 4096, 1, 17 << 20
 BEGIN, ITEM, NAMES, MAP, DATA, AGAIN, FRAMES, END = range(1, 9)  # the fields of a Record
 ACLS = ('system.posix_acl_access', 'system.posix_acl_default')
+PARTED = re.compile(r'([0-9]+)-[0-9]+-[0-9a-f]{8}-[0-9a-f]{8}\.pactfs')
 DIRECTORY = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
 
 
@@ -133,13 +135,42 @@ def decrypt(secret: bytes, head: bytes, number: int, box: bytes) -> bytes:
         raise Unreadable('it is damaged, or encrypted with another key') from None
 
 
+def committed_size(path: str) -> int:
+    """A backup from S3 is a folder of parts, and its entry size-BYTES says that all were uploaded. 0: it has none."""
+    return max((int(name[5:]) for name in os.listdir(path) if re.fullmatch(r'size-[0-9]+', name)), default=0)
+
+
+def is_parted(path: str) -> bool:
+    return bool(PARTED.fullmatch(os.path.basename(path))) and os.path.isdir(path)
+
+
+def read_file(path: str, offset: int, length: int) -> bytes:
+    with open(path, 'rb') as file:
+        file.seek(offset)
+        return file.read(length)
+
+
+def read_parts(path: str, offset: int, stop: int) -> bytes:
+    """The parts begin at 0, 1, 2, 4, ... 64 MiB, and then every 64 MiB."""
+    data = b''
+    while offset < stop:
+        mib = offset >> 20
+        part, start = (mib // 64 + 6, mib - mib % 64) if mib >= 64 else (mib.bit_length(), 1 << mib.bit_length() >> 1)
+        piece = read_file(os.path.join(path, f'{part:08}'), offset - (start << 20), stop - offset)
+        if not piece:
+            break
+        data, offset = data + piece, offset + len(piece)
+    return data
+
+
 class Backup:
     """One file. Its constructor reads the record Begin, and `read_index` the records from Again on."""
 
     def __init__(self, path: str, secret: Optional[bytes]) -> None:
-        self.path, self.secret = path, secret
-        if not os.path.isfile(path):
+        self.path, self.secret, self.parted = path, secret, is_parted(path)
+        if not self.parted and not os.path.isfile(path):
             raise Unreadable('it is no file')
+        self.size = committed_size(path) if self.parted else os.path.getsize(path)
         self.head = self.read(0, SEALED_HEAD, exactly=False)
         self.sealed = self.head.startswith(SEALED)
         if not self.sealed and not self.head.startswith(ZSTD):
@@ -161,9 +192,8 @@ class Backup:
 
     def read(self, offset: int, length: int, exactly: bool = True) -> bytes:
         try:
-            with open(self.path, 'rb') as file:
-                file.seek(offset)
-                data = file.read(min(length, FRAME_MAX))
+            most = min(length, FRAME_MAX)
+            data = read_parts(self.path, offset, min(offset + most, self.size)) if self.parted else read_file(self.path, offset, most)
         except (OSError, ValueError, OverflowError) as error:
             raise Unreadable(f'it cannot be read: {shown(str(error))}') from None
         if exactly and len(data) != length:
@@ -199,7 +229,7 @@ class Backup:
             yield from ((kind, fields(raw(record, kind))) for kind in record if kind <= END)
 
     def read_index(self) -> None:
-        trailer = self.read(max(os.path.getsize(self.path) - 24, 0), 24)
+        trailer = self.read(max(self.size - 24, 0), 24)
         if not trailer.startswith(TRAILER):
             raise Unreadable('it is truncated, or its end is damaged')
         offset, number = struct.unpack('<QQ', trailer[8:])
@@ -251,7 +281,8 @@ class Backup:
 # --- choosing backups ---
 
 def backups_in(folder: str) -> List[str]:
-    return sorted(os.path.join(folder, name) for name in os.listdir(folder) if name.endswith('.pactfs'))
+    paths = (os.path.join(folder, name) for name in os.listdir(folder) if name.endswith('.pactfs'))
+    return sorted(path for path in paths if not is_parted(path) or committed_size(path))
 
 
 def volume_folder(path: str) -> str:
@@ -266,6 +297,9 @@ def volume_folder(path: str) -> str:
 
 def may_be_newer(path: str, backup: Backup) -> bool:
     """Judges an unreadable file by its name, NUMBER-TIME.pactfs, or else by the time of its last change."""
+    parted = PARTED.fullmatch(os.path.basename(path))
+    if parted:
+        return int(parted[1]) >= backup.number
     named = re.fullmatch(r'(\d+)-(\d{4}-\d\d-\d\dT\d{6}Z)\.pactfs', os.path.basename(path))
     if not named:
         return os.lstat(path).st_mtime_ns >= backup.made
@@ -284,7 +318,8 @@ def chain_of(backup: Backup, known: Dict[bytes, Backup]) -> List[Backup]:
 
 def choose(path: str, secret: Optional[bytes]) -> Tuple[List[Backup], Dict[bytes, Backup], List[str]]:
     """The backups to try, the newest first; all readable ones by their IDs; and the unreadable files that may be newer."""
-    named = None if os.path.isdir(path) else Backup(path, secret)
+    path = path.rstrip('/') or path
+    named = None if os.path.isdir(path) and not is_parted(path) else Backup(path, secret)
     if named and not named.after:
         return [named], {}, []
     folder = os.path.dirname(path) or '.' if named else volume_folder(path)

@@ -14,7 +14,9 @@
 #include "admin/hint.h"
 #include "backup/backup.h"
 #include "backup/restore.h"
+#include "cli/backup_target.h"
 #include "cli/cli.h"
+#include "cli/labels.h"
 #include "cli/restore_volume.h"
 #include "core/base/assert.h"
 #include "core/base/hex.h"
@@ -94,6 +96,13 @@ static int find_secret(const struct arguments *arguments, struct seal_secret **o
 
 /* --- listing and checking --- */
 
+static enum err read_shelf(const char *path, const struct backup_access *access, struct shelf *out,
+                           struct store_error *error)
+{
+    return access->offsite ? shelf_read_offsite(access->offsite, access->secret, out, error)
+                           : shelf_read(path, access->secret, out, error);
+}
+
 /* Marks and reports the backups that are truncated, or need one that is truncated or missing.
  * Returns their number. */
 static uint32_t find_unusable(const struct shelf *shelf, struct seal_secret *secret, bool one_file,
@@ -108,7 +117,7 @@ static uint32_t find_unusable(const struct shelf *shelf, struct seal_secret *sec
             why = "is truncated, or its end is damaged";
         else if (!one_file && (base == shelf->count || unusable[base]))
             why = "needs an earlier backup, which is missing or damaged";
-        if (why)
+        if (why && !offsite_failure(shelf->offsite))
             fprintf(stderr, "pactfs: %s %s.\n", shell_word(one->path), why);
         unusable[i] = why != NULL;
         count += unusable[i];
@@ -178,24 +187,26 @@ static void print_shelf(const struct shelf *shelf, const bool *unusable)
                "parentheses.\n");
 }
 
-static int backup_list(const struct arguments *arguments, struct seal_secret *secret)
+static int backup_list(const struct arguments *arguments, const struct backup_access *access)
 {
     struct shelf shelf;
     struct store_error error = {""};
-    enum err err = shelf_read(arguments->words[0], secret, &shelf, &error);
+    enum err err = read_shelf(arguments->words[0], access, &shelf, &error);
     if (err != OK)
         return complain_error(&error, err);
     shelf_warn(&shelf);
     struct stat st;
-    bool one_file = stat(arguments->words[0], &st) == 0 && !S_ISDIR(st.st_mode);
+    bool one_file = !access->offsite && stat(arguments->words[0], &st) == 0 && !S_ISDIR(st.st_mode);
     bool *unusable = zarray(shelf.count + 1, sizeof *unusable);
-    uint32_t damaged =
-        find_unusable(&shelf, secret, one_file, unusable) + shelf.unreadable_count - shelf.locked;
-    if (option_given(arguments, "--json"))
+    uint32_t damaged = find_unusable(&shelf, access->secret, one_file, unusable) +
+                       shelf.unreadable_count - shelf.locked;
+    int code = damaged ? EXIT_DAMAGE : EXIT_DONE;
+    if (offsite_failure(shelf.offsite))
+        code = complain("%s", offsite_failure(shelf.offsite));
+    else if (option_given(arguments, "--json"))
         print_json(shelf_json(&shelf, unusable));
     else
         print_shelf(&shelf, unusable);
-    int code = damaged ? EXIT_DAMAGE : EXIT_DONE;
     free(unusable);
     shelf_free(&shelf);
     return code;
@@ -224,18 +235,25 @@ static void print_problem(const char *where, const char *what)
     printf("damaged: %s: %s\n", where, what);
 }
 
-static int backup_check(const struct arguments *arguments, struct seal_secret *secret)
+static int backup_check(const struct arguments *arguments, const struct backup_access *access)
 {
     struct shelf shelf;
     struct store_error error = {""};
-    enum err err = shelf_read(arguments->words[0], secret, &shelf, &error);
+    enum err err = read_shelf(arguments->words[0], access, &shelf, &error);
     if (err != OK)
         return complain_error(&error, err);
     uint32_t locked = shelf.locked, damaged = shelf.unreadable_count - locked;
-    struct checking c = {.problem = print_problem, .problems = damaged, .backups = damaged};
+    struct checking c = {.problem = print_problem,
+                         .offsite = shelf.offsite,
+                         .problems = damaged,
+                         .backups = damaged};
     shelf_warn(&shelf);
-    backup_check_all(&shelf, secret, &c);
+    backup_check_all(&shelf, access->secret, &c);
+    const char *failure = offsite_failure(shelf.offsite);
+    int code = failure ? complain("not all backups were checked: %s", failure) : EXIT_DONE;
     shelf_free(&shelf);
+    if (code != EXIT_DONE)
+        return code;
     if (locked && !c.problems)
         return complain("%llu backups are sound, but %u others need another key and were not "
                         "checked; name the folder of one volume",
@@ -255,11 +273,15 @@ struct choice {
 static int check_replace(const struct arguments *arguments, const struct shelf *shelf,
                          const struct choice *choice)
 {
+    const struct shelved *before = &shelf->list[choice->backup];
+    char when[TIME_TEXT_MAX];
     if (!choice->newer || !option_given(arguments, "--replace"))
         return EXIT_DONE;
-    return complain("%s cannot be read and may be the backup that you asked for, so no file was "
-                    "replaced. To restore the one before it, name its file: %s",
-                    choice->newer, shell_word(shelf->list[choice->backup].path));
+    return complain(
+        "%s cannot be read and may be the backup that you asked for, so no file was "
+        "replaced. To restore the one before it, %s %s",
+        choice->newer, shelf->offsite ? "give --at" : "name its file:",
+        shell_word(shelf->offsite ? time_print((uint64_t)before->begin.made, when) : before->path));
 }
 
 /* An unreadable file of another folder may belong to the volume that was meant. */
@@ -390,6 +412,10 @@ static int restore_from(const struct arguments *arguments, struct chain *chain, 
         return EXIT_FAILED;
     bool applies, settings_lost = restore_volume_begin(arguments, &r, &applies) != EXIT_DONE;
     err = restore_run(&r, &error);
+    if (offsite_failure(chain->offsite))
+        return complain("the restore is incomplete: %s To finish it, repeat the command%s",
+                        offsite_failure(chain->offsite),
+                        option_given(arguments, "--create") ? " without --create" : "");
     if (err != OK)
         return complain_error(&error, err);
     settings_lost |= applies && restore_volume_finish(&r) != EXIT_DONE;
@@ -409,7 +435,7 @@ static int restore_from(const struct arguments *arguments, struct chain *chain, 
     return EXIT_DAMAGE;
 }
 
-static int restore_from_shelf(const struct arguments *arguments, struct seal_secret *secret)
+static int restore_from_shelf(const struct arguments *arguments, const struct backup_access *access)
 {
     struct shelf shelf;
     struct chain chain;
@@ -417,19 +443,20 @@ static int restore_from_shelf(const struct arguments *arguments, struct seal_sec
     struct store_error error = {""};
     struct stat st;
     const char *path = arguments->words[0];
-    bool one_file = stat(path, &st) == 0 && !S_ISDIR(st.st_mode) &&
+    bool one_file = !access->offsite && stat(path, &st) == 0 && !S_ISDIR(st.st_mode) &&
                     !option_given(arguments, "--at") && !option_given(arguments, "--volume");
-    if ((one_file ? shelf_read_file(path, secret, &shelf, &choice.backup, &error)
-                  : shelf_read(path, secret, &shelf, &error)) != OK)
+    if ((one_file ? shelf_read_file(path, access->secret, &shelf, &choice.backup, &error)
+                  : read_shelf(path, access, &shelf, &error)) != OK)
         return complain("%s", error.text);
     shelf_warn(&shelf);
     int code = one_file ? EXIT_DONE : choose(arguments, &shelf, &choice);
     if (code == EXIT_DONE &&
-        (one_file ? chain_open(&shelf, choice.backup, secret, &chain, &error)
-                  : open_or_earlier(&shelf, secret, &choice, &chain, &error)) != OK) {
+        (one_file ? chain_open(&shelf, choice.backup, access->secret, &chain, &error)
+                  : open_or_earlier(&shelf, access->secret, &choice, &chain, &error)) != OK) {
         code = complain("%s %s", error.text,
-                        one_file ? "To restore another backup, name its file or give --at"
-                                 : "No earlier backup there can be restored");
+                        offsite_failure(shelf.offsite) ? "Nothing was restored"
+                        : one_file ? "To restore another backup, name its file or give --at"
+                                   : "No earlier backup there can be restored");
     } else if (code == EXIT_DONE) {
         code = check_replace(arguments, &shelf, &choice);
         if (code == EXIT_DONE)
@@ -440,21 +467,94 @@ static int restore_from_shelf(const struct arguments *arguments, struct seal_sec
     return code;
 }
 
-static int backup_restore(const struct arguments *arguments, struct seal_secret *secret)
+static int backup_restore(const struct arguments *arguments, const struct backup_access *access)
 {
     struct chain chain;
     struct store_error error = {""};
+    if (backup_check_local(arguments->words[1]) != EXIT_DONE)
+        return EXIT_USAGE;
     if (strcmp(arguments->words[0], "-") != 0)
-        return restore_from_shelf(arguments, secret);
+        return restore_from_shelf(arguments, access);
     if (option_given(arguments, "--at") || option_given(arguments, "--volume")) {
         complain("--at and --volume choose among the backups of a directory; standard input has "
                  "only one");
         return EXIT_USAGE;
     }
-    if (chain_open_pipe(dup(STDIN_FILENO), secret, &chain, &error) != OK)
+    if (chain_open_pipe(dup(STDIN_FILENO), access->secret, &chain, &error) != OK)
         return complain("%s", error.text);
     int code = restore_from(arguments, &chain, NULL);
     chain_free(&chain);
+    return code;
+}
+
+/* --- creating --- */
+
+/* By its UUID, because the name may also be that of a directory here. */
+static json_t *create_one(const struct arguments *arguments, const struct backup_access *access,
+                          const json_t *volume)
+{
+    struct arguments one = *arguments;
+    json_t *result = json_pack("{s:s}", "volume", answer_text(volume, "name"));
+    one.words[0] = answer_text(volume, "uuid");
+    one.words[1] = arguments->words[0];
+    one.word_count = 2;
+    int code = backup_make(&one, access, option_given(arguments, "--json") ? result : NULL);
+    json_object_set_new(result, "ok", json_boolean(code == EXIT_DONE));
+    fflush(stdout);
+    return result;
+}
+
+/* One volume's failure does not keep the others from their backups. */
+static int create_each(const struct arguments *arguments, const struct backup_access *access,
+                       const json_t *volumes)
+{
+    json_t *results = json_array();
+    struct text failed = {0};
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const json_t *volume = json_array_get(volumes, i);
+        if (answer_number(volume, "deleted") || json_get_true(volume, "elsewhere"))
+            continue;
+        json_t *result = create_one(arguments, access, volume);
+        if (!answer_ok(result))
+            text_add(&failed, "%s%s", failed.len ? ", " : "", answer_text(volume, "name"));
+        json_array_append_new(results, result);
+    }
+    int code = failed.len ? complain("these volumes had errors: %s", failed.data) : EXIT_DONE;
+    if (!json_array_size(results))
+        code =
+            complain("no volume matches --where, so no backup was made; see: pactfs volume list");
+    else if (option_given(arguments, "--json"))
+        print_json(json_pack("{s:b, s:O}", "ok", code == EXIT_DONE, "volumes", results));
+    json_decref(results);
+    text_free(&failed);
+    return code;
+}
+
+static int backup_create(const struct arguments *arguments, const struct backup_access *access)
+{
+    struct text selector = {0};
+    if (option_given(arguments, "--no-encryption") ? access->secret != NULL
+                                                   : access->offsite && !access->secret) {
+        complain("give either --key FILE to encrypt the backup, or --no-encryption. To make a key: "
+                 "openssl rand -out FILE 32");
+        return EXIT_USAGE;
+    }
+    if (!option_given(arguments, "--where"))
+        return backup_make(arguments, access, NULL);
+    if (!labels_where(arguments, &selector))
+        return EXIT_USAGE;
+    struct cell_home *home = cell_home_find(arguments, NULL);
+    int code = EXIT_FAILED;
+    if (home) {
+        json_t *answer = labels_selected(home, cell_volumes_where(home, selector.data, CELL_ASK_MS),
+                                         text_string(&selector));
+        code = answer_ok(answer)
+                   ? create_each(arguments, access, json_object_get(answer, "volumes"))
+                   : complain_answer(answer);
+        json_decref(answer);
+    }
+    free(home);
+    text_free(&selector);
     return code;
 }
 
@@ -464,13 +564,13 @@ static const struct way {
     const char *option; /* NULL: a backup is made */
     unsigned words;
     const char *needs;
-    int (*run)(const struct arguments *arguments, struct seal_secret *secret);
+    int (*run)(const struct arguments *arguments, const struct backup_access *access);
 } ways[] = {
     {"--restore", 2, "--restore needs a target, or -, and a directory for the files",
      backup_restore},
     {"--list", 1, "--list needs a target", backup_list},
     {"--check", 1, "--check needs a target", backup_check},
-    {NULL, 2, "name a volume and a target: pactfs backup work /media/usb/backups", backup_make},
+    {NULL, 2, "name a volume and a target: pactfs backup create VOLUME TARGET", backup_create},
 };
 
 /* Each option belongs to one way, or to all. */
@@ -481,7 +581,8 @@ static int check_options(const struct arguments *arguments, const char *way)
     } belongs[] = {{"--keep", NULL},           {"--full", NULL},
                    {"--state", NULL},          {"--only", "--restore"},
                    {"--replace", "--restore"}, {"--volume", "--restore"},
-                   {"--create", "--restore"},  {"--files-only", "--restore"}};
+                   {"--create", "--restore"},  {"--files-only", "--restore"},
+                   {"--where", NULL},          {"--no-encryption", NULL}};
     if (dry_run(arguments) && way && strcmp(way, "--restore") != 0)
         return dry_run_unsupported(strcmp(way, "--list") == 0 ? "backup --list" : "backup --check");
     if (option_given(arguments, "--at") && way && strcmp(way, "--restore") != 0) {
@@ -502,7 +603,7 @@ static int check_options(const struct arguments *arguments, const char *way)
 int command_backup(const struct arguments *arguments)
 {
     const struct way *way = ways;
-    struct seal_secret *secret;
+    struct backup_access access = {0};
     while (way->option && !option_given(arguments, way->option))
         way++;
     for (const struct way *other = way; other->option; other++)
@@ -510,16 +611,24 @@ int command_backup(const struct arguments *arguments)
             complain("%s and %s do not go together; give only one", way->option, other->option);
             return EXIT_USAGE;
         }
-    if (arguments->word_count != way->words) {
+    const bool creates = !way->option, selects = creates && option_given(arguments, "--where");
+    if (selects && (arguments->word_count != 1 || strcmp(arguments->words[0], "-") == 0)) {
+        complain("--where chooses the volumes, so name only a target: a directory or S3");
+        return EXIT_USAGE;
+    }
+    if (!selects && arguments->word_count != way->words) {
         complain("%s", way->needs);
         return EXIT_USAGE;
     }
     int code = check_options(arguments, way->option);
     if (code == EXIT_DONE)
-        code = find_secret(arguments, &secret);
-    if (code != EXIT_DONE)
-        return code;
-    code = way->run(arguments, secret);
-    seal_secret_free(secret);
+        code = backup_target_find(arguments, arguments->words[creates && !selects ? 1 : 0], creates,
+                                  &access.offsite);
+    if (code == EXIT_DONE)
+        code = find_secret(arguments, &access.secret);
+    if (code == EXIT_DONE)
+        code = way->run(arguments, &access);
+    seal_secret_free(access.secret);
+    free(access.offsite);
     return code;
 }

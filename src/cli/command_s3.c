@@ -14,6 +14,7 @@
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
+#include "cli/s3_options.h"
 #include "core/base/assert.h"
 #include "core/base/hex.h"
 #include "io/json.h"
@@ -120,6 +121,15 @@ static int add_keys(const struct arguments *arguments, json_t *request)
     return EXIT_DONE;
 }
 
+int s3_options_add(const struct arguments *arguments, json_t *object)
+{
+    int code = EXIT_DONE;
+    for (size_t i = 0; parts[i] && code == EXIT_DONE; i++)
+        code = add_text(object, parts[i] + 2, option_value(arguments, parts[i]));
+    return code == EXIT_DONE && option_given(arguments, "--keys") ? add_keys(arguments, object)
+                                                                  : code;
+}
+
 static int add_encryption_key(const struct arguments *arguments, json_t *request)
 {
     struct key_file file;
@@ -153,12 +163,10 @@ static int fill_request(const struct arguments *arguments, json_t *request)
         *at = (char)tolower((unsigned char)*at);
     int code = add_text(request, "name", name);
     free(name);
-    for (size_t i = 0; parts[i] && code == EXIT_DONE; i++)
-        code = add_text(request, parts[i] + 2, option_value(arguments, parts[i]));
     if (option_given(arguments, "--force"))
         json_object_set_new(request, "force", json_true());
-    if (code == EXIT_DONE && option_given(arguments, "--keys"))
-        code = add_keys(arguments, request);
+    if (code == EXIT_DONE)
+        code = s3_options_add(arguments, request);
     if (code == EXIT_DONE && option_given(arguments, "--encryption-key"))
         code = add_encryption_key(arguments, request);
     return code;

@@ -5,6 +5,7 @@ cli_sources += files(
   'command_agree.c',
   'command_apply.c',
   'command_automount.c',
+  'backup_target.c',
   'command_backup.c',
   'command_cache.c',
   'command_cell.c',

@@ -115,6 +115,10 @@ class Dashboard(cell.Case):
             self.assertIn(words, text)
         self.assertIn('b primary', page.run('document.querySelector(".volume").innerText.replace(/\\s+/g, " ")'))
         self.assertEqual(page.run('document.cookie'), '')
+        facts = 'document.querySelector(".volume .facts").textContent'
+        self.assertIn('no backup recorded', page.run(facts))
+        subprocess.run([os.environ['PACTFS'], 'backup', 'create', 'ledger', f'{self.top}/backups', '--home', self.a.home], check=True)
+        page.wait(f'/backed up [0-9]+ s ago/.test({facts})')
 
     def widths(self, page):
         for width in (320, 360, 768, 1200):

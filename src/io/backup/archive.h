@@ -49,6 +49,16 @@ struct archive;
  * backup; ACCES: it is sealed, and not with this secret; PERM: it is not sealed although there is a
  * secret, so that anybody may have written it; NEWER_FORMAT; CORRUPT; IO. */
 enum err archive_open(int fd, struct seal_secret *secret, struct archive **out);
+/* A backup that is not in a file. */
+struct archive_input {
+    uint64_t size;
+    /* Reads 1 to *len bytes at an offset below `size`, and sets *len. Errors are passed on. */
+    enum err (*read)(struct archive_input *input, uint64_t offset, uint8_t *into, size_t *len);
+    void (*close)(struct archive_input *input);
+};
+/* As archive_open; takes over `input`. */
+enum err archive_open_input(struct archive_input *input, struct seal_secret *secret,
+                            struct archive **out);
 void archive_free(struct archive *archive); /* NULL: nothing */
 /* Its BEGIN, which archive_next does not give. */
 const struct backup_begin *archive_begin(const struct archive *archive);

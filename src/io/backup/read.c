@@ -25,6 +25,8 @@ struct buffer {
 
 struct archive {
     int fd;
+    struct archive_input *input; /* in place of `fd`; or NULL */
+    uint64_t input_at;
     bool sealed, ended, again;
     uint8_t head[SEAL_HEAD];
     struct seal seal;
@@ -54,6 +56,22 @@ static void make_room(struct buffer *buffer, size_t room)
     buffer->room = room;
 }
 
+/* Up to *len bytes; at the end *len is 0. */
+static enum err read_some(struct archive *a, uint8_t *into, size_t *len)
+{
+    ssize_t n = 0;
+    if (a->input && a->input_at < a->input->size) {
+        enum err err = a->input->read(a->input, a->input_at, into, len);
+        a->input_at += err == OK ? *len : 0;
+        return err;
+    }
+    while (!a->input && (n = read(a->fd, into, *len)) < 0)
+        if (errno != EINTR)
+            return err_from_errno(errno);
+    *len = (size_t)n;
+    return OK;
+}
+
 /* As many as are there, `least` if there are so many. */
 static enum err fill(struct archive *a, size_t least)
 {
@@ -65,14 +83,11 @@ static enum err fill(struct archive *a, size_t least)
     in->len -= in->at;
     in->at = 0;
     while (in->len < least) {
-        ssize_t n = read(a->fd, in->data + in->len, in->room - in->len);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return err_from_errno(errno);
-        if (n == 0)
-            return OK;
-        in->len += (size_t)n;
+        size_t len = in->room - in->len;
+        enum err err = read_some(a, in->data + in->len, &len);
+        if (err != OK || len == 0)
+            return err;
+        in->len += len;
     }
     return OK;
 }
@@ -233,10 +248,12 @@ static enum err look(struct archive *a, struct seal_secret *secret)
     return err == OK ? read_begin(a) : err;
 }
 
-enum err archive_open(int fd, struct seal_secret *secret, struct archive **out)
+static enum err open_either(int fd, struct archive_input *input, struct seal_secret *secret,
+                            struct archive **out)
 {
     struct archive *a = zalloc(sizeof *a);
     a->fd = fd;
+    a->input = input;
     a->zstd = allocated(ZSTD_createDCtx());
     arena_init(&a->arena);
     enum err err = look(a, secret);
@@ -247,11 +264,25 @@ enum err archive_open(int fd, struct seal_secret *secret, struct archive **out)
     return err;
 }
 
+enum err archive_open(int fd, struct seal_secret *secret, struct archive **out)
+{
+    return open_either(fd, NULL, secret, out);
+}
+
+enum err archive_open_input(struct archive_input *input, struct seal_secret *secret,
+                            struct archive **out)
+{
+    return open_either(-1, input, secret, out);
+}
+
 void archive_free(struct archive *a)
 {
     if (!a)
         return;
-    close(a->fd);
+    if (a->input)
+        a->input->close(a->input);
+    else
+        close(a->fd);
     ZSTD_freeDCtx(a->zstd);
     arena_free(&a->arena);
     OPENSSL_cleanse(&a->seal, sizeof a->seal);
@@ -283,7 +314,8 @@ static enum err go_to(struct archive *a, uint64_t offset, uint64_t number)
 {
     if (offset > INT64_MAX)
         return ERR_CORRUPT;
-    if (lseek(a->fd, (off_t)offset, SEEK_SET) < 0)
+    a->input_at = offset;
+    if (!a->input && lseek(a->fd, (off_t)offset, SEEK_SET) < 0)
         return err_from_errno(errno);
     a->in.at = a->in.len = 0;
     a->left.len = 0;
@@ -295,7 +327,7 @@ static enum err go_to(struct archive *a, uint64_t offset, uint64_t number)
 enum err archive_seek_end(struct archive *a)
 {
     uint8_t trailer[ARCHIVE_TRAILER];
-    off_t size = lseek(a->fd, 0, SEEK_END);
+    off_t size = a->input ? (off_t)a->input->size : lseek(a->fd, 0, SEEK_END);
     if (size < 0)
         return ERR_NOTSUP;
     if (size < (off_t)sizeof trailer)
