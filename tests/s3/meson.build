@@ -5,3 +5,5 @@ test('s3_client', python, suite: 'cell', args: files('client_test.py'), depends:
 test('s3_format', executable('format_test', 'format_test.c', dependencies: [s3_dep, cmocka]), suite: 'unit')
 test('s3_stores', python, suite: 'cell', args: files('stores_test.py'), depends: pactfs, timeout: 600,
   env: {'PACTFS': pactfs.full_path()})
+test('s3_backup', python, suite: 'cell', args: files('backup_test.py'), depends: pactfs, timeout: 600,
+  env: {'PACTFS': pactfs.full_path()})
