@@ -239,10 +239,11 @@ class Shell(jobs_test.Case):
     def check_lost_attempt_with_session_semantics(self):
         """Its open file is not published when it is killed, and its writes are kept."""
         where = self.other_volume('fenced', 'least = 1\nshare = session\n')
-        stopped = self.serve('--lost-after', '3s')
-        job = self.submit(f'[ -e {self.queue}.again ] && exit; exec >{where}/report; echo first; : >{self.queue}.wrote; exec sleep 1000')
-        self.wait_for('it has written', lambda: os.path.exists(f'{self.queue}.wrote'))
-        self.serve('--lost-after', '3s')
+        os.chmod(where, 0o777)
+        stopped = self.serve('--lost-after', '3s', '--allow', f'root,{ANNA}')
+        job = self.submit(f'[ -e {self.queue}.again ] && exit; exec >{where}/report; echo first; : >{where}/wrote; exec sleep 1000', user=ANNA)
+        self.wait_for('it has written', lambda: os.path.exists(f'{where}/wrote'))
+        self.serve('--lost-after', '3s', '--allow', f'root,{ANNA}')
         outside = [pid for pid in family_of(stopped.pid) if shares_pid_namespace(pid)]
         signal_all(outside, signal.SIGSTOP)
         try:

@@ -14,6 +14,7 @@
 #include "core/replica/open_version.h"
 #include "core/replica/request.h"
 #include "io/fuse/own_version.h"
+#include "io/os/job_lease.h"
 
 struct call;
 struct mount;
@@ -37,6 +38,7 @@ struct opened {
     struct open_version version; /* that it has used last */
     uint32_t pid;                /* the thread that opened it */
     uint32_t writer;             /* session.c: the thread that last wrote; 0 after its close */
+    struct job_lease_name lease; /* session.c: of the job that opened it, if any */
     bool writes;                 /* it is open for writing */
     bool written;                /* since the last version was made: closing.c */
     /* own_version.c */

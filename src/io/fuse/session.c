@@ -111,6 +111,8 @@ static struct opened *note_opened(struct call *call, uint64_t file, uint64_t ino
     opened->edition =
         edition_open(call->mount->options.editions, &request->result.attr, request->keep_ns > 0);
     opened->pid = call->who;
+    job_fence_identify(call);
+    opened->lease = call->job_fence.lease;
     return opened;
 }
 
@@ -374,6 +376,7 @@ bool session_publishes(struct call *call, const struct fuse_file_info *fi, bool 
     call->published = next;
     call->publishing = (struct publishing){.goes_on = !closes, .done = published};
     call->file = fi->fh;
+    call->job_fence.lease = opened->lease; /* /proc no longer shows the user of a dying process */
     if (stays_open)
         probe_quota(call, opened);
     else if (!job_fence_delays(call, publish_unless_fenced))
