@@ -7,6 +7,7 @@
 #include "core/store/chunked.h"
 
 #define ALLOWANCE_MOST (INT64_C(4) << 20) /* an idle writer saves up no more */
+#define HELD_LOG_LEAST (UINT64_C(64) << 20)
 
 static struct primary *exporter(struct replica_manager *rm)
 {
@@ -97,6 +98,36 @@ enum export_stage export_step(struct replica_manager *rm, struct export_point *o
     if (blocked)
         return EXPORT_BLOCKED;
     return p->export.stage != EXPORT_SERVING || lease_serves(p) ? p->export.stage : EXPORT_UNABLE;
+}
+
+void export_halt(struct replica_manager *rm)
+{
+    struct primary *p = exporter(rm);
+    if (p->part != PART_PRIMARY)
+        return;
+    if (!p->group.yields ||
+        p->export.stage != EXPORT_SERVING) /* a hand-over has to end by itself */
+        p->export.stage = EXPORT_FROZEN;
+    p->group.yields = p->group.yielded = true;
+    INVARIANT(!lease_serves(p));
+}
+
+/* EX3 */
+void export_limit_log(struct primary *p, struct peer *peer)
+{
+    const struct stream *stream = peer->stream;
+    struct env_space space;
+    if (!p->group.exports || !follows_along(p, peer->node) || stream->mode == STREAM_WINDOW ||
+        !peer->joining)
+        return;
+    store_left(p->store, &space);
+    const uint64_t worthwhile = store_live_bytes(p->store) + HELD_LOG_LEAST;
+    const uint64_t most = worthwhile < space.available / 2 ? worthwhile : space.available / 2;
+    repair_limit_log(p->repair, peer->node, most);
+    if (stream->tail && !stream->reading && store_tail_behind(stream->tail) > most) {
+        peer->outrun = true;
+        stream_stop(peer);
+    }
 }
 
 void export_thaw(struct replica_manager *rm)

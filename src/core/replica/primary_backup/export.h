@@ -9,12 +9,15 @@
  *   EX1  A frozen primary answers no client, no lease that it has given lasts, and it has no
  *        prepared transaction. Everything that any client was answered is at or before its stamp.
  *   EX2  A freeze belongs to one view. It ends with that view, or by export_thaw.
+ *   EX3  The log that a slow follower in another cell keeps from the cleaner is bounded by the free
+ *        space, and by the volume's size. Beyond that, the follower gets a state transfer.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_EXPORT_H
 #define PACTFS_REPLICA_PRIMARY_EXPORT_H
 
 #include "core/replica/manager.h"
 
+struct peer;
 struct primary;
 
 enum export_stage {
@@ -52,6 +55,9 @@ void export_unthrottle(struct replica_manager *rm);
 bool export_freeze(struct replica_manager *rm, const uint8_t cell[16]);
 /* Freezes if it has become quiet, and says where it stands. */
 enum export_stage export_step(struct replica_manager *rm, struct export_point *out);
+/* Another cell serves already: a primary answers no client from now on, as if it were frozen.
+ * export_step must not be called until export_thaw or export_abandon. */
+void export_halt(struct replica_manager *rm);
 /* The caller guarantees that the frozen view will not be replaced by an away view. */
 void export_thaw(struct replica_manager *rm);
 /* The caller cannot guarantee that: a frozen primary resigns, and the registry decides. */
@@ -68,5 +74,7 @@ bool export_has_old_mount(struct replica_manager *rm);
 
 /* For the primary's other files: its view or its part has changed (EX2). */
 void export_reset(struct primary *p);
+/* Each tick, for each peer: EX3. */
+void export_limit_log(struct primary *p, struct peer *peer);
 
 #endif

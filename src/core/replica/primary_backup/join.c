@@ -73,6 +73,7 @@ void join_asked(struct primary *p, uint32_t from, const struct message *m)
     if (!peer->joining && !p->agreement->stays)
         p->next_heartbeat = 0; /* it becomes a member only when it has answered one */
     begin_joining(p, peer);
+    peer->outrun &= m->position.whole;
     if (peer->witness) {
         stream_pump(p, peer);
         return;
@@ -84,6 +85,8 @@ void join_asked(struct primary *p, uint32_t from, const struct message *m)
         peer->durable = m->position.durable;
         repair_withdraw(p->repair, from);
     } else {
+        if (m->position.whole && p->group.exports)
+            repair_withdraw_stale(p->repair, from, m->position.last);
         offer_snapshot(p, peer);
     }
 }
@@ -101,6 +104,7 @@ void join_tick(struct primary *p, struct peer *peer)
             peer->stream->mode = STREAM_NONE;
         peer->joining = false;
     }
+    export_limit_log(p, peer);
     if (peer->joining && !peer->member && (peer->full || now - peer->heard > patience)) {
         stream_stop(peer);
         peer->joining = false;

@@ -92,7 +92,8 @@ bool stream_start(struct primary *p, struct peer *peer, struct stamp last)
         stream_pump(p, peer);
         return true;
     }
-    if (stamp_equal(peer->no_log, last) || store_tail_open(p->store, last, &stream->tail) != OK) {
+    if (peer->outrun || stamp_equal(peer->no_log, last) ||
+        store_tail_open(p->store, last, &stream->tail) != OK) {
         stream->mode = STREAM_NONE;
         return false;
     }

@@ -79,7 +79,8 @@ struct peer {
     bool full;                  /* likewise: E4 */
     struct stamp joined_at;     /* what was committed when it asked to join */
     struct stamp no_log;        /* the log turned out not to reach back to this */
-    struct stream *stream;      /* never NULL */
+    bool outrun; /* export.h, EX3: it is not served from the log until it has begun to copy */
+    struct stream *stream; /* never NULL */
     struct link_watch link;
     uint64_t repair_began, repaired_bytes, repaired_objects;
 };

@@ -18,7 +18,7 @@ struct repair;
 
 struct donor {
     struct store_pin pin;
-    struct store_tail *tail; /* holds the log behind it */
+    struct store_tail *tail; /* holds the log behind it; or NULL */
     uint64_t used;           /* when it was last asked */
     uint64_t seen_bytes;     /* of contents that were compared, */
     uint64_t total_bytes;    /* of about so many */

@@ -104,7 +104,8 @@ void donor_end(struct repair *r, struct donor *donor)
         link = &(*link)->next;
     *link = donor->next;
     store_unpin(r->store, &donor->pin);
-    store_tail_close(donor->tail);
+    if (donor->tail)
+        store_tail_close(donor->tail);
     free(donor);
 }
 
@@ -112,6 +113,22 @@ void repair_withdraw(struct repair *r, uint32_t node)
 {
     struct donor *donor = donor_of(r, node);
     if (donor)
+        donor_end(r, donor);
+}
+
+void repair_limit_log(struct repair *r, uint32_t node, uint64_t bytes)
+{
+    struct donor *donor = donor_of(r, node);
+    if (!donor || !donor->tail || store_tail_behind(donor->tail) <= bytes)
+        return;
+    store_tail_close(donor->tail);
+    donor->tail = NULL;
+}
+
+void repair_withdraw_stale(struct repair *r, uint32_t node, struct stamp last)
+{
+    struct donor *donor = donor_of(r, node);
+    if (donor && (!donor->tail || stamp_equal(donor->pin.at, last)))
         donor_end(r, donor);
 }
 

@@ -67,6 +67,10 @@ bool repair_busy(const struct repair *r); /* the store works for it */
 /* Offers it the volume as it is now; false: not now. */
 bool repair_offer(struct repair *r, uint32_t node);
 void repair_withdraw(struct repair *r, uint32_t node);
+/* Its offer stops holding the log if more than `bytes` have followed the snapshot. */
+void repair_limit_log(struct repair *r, uint32_t node, uint64_t bytes);
+/* The node is whole at `last`. Withdraws an offer that it has copied, or that holds no log. */
+void repair_withdraw_stale(struct repair *r, uint32_t node, struct stamp last);
 bool repair_offers(const struct repair *r, uint32_t node);
 /* Of one that is offered it: for how long it has asked for nothing. */
 uint64_t repair_unused_ns(const struct repair *r, uint32_t node);
