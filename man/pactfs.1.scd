@@ -643,6 +643,53 @@ See _docs/guides/backup.md_.
 	*--keys* _FILE_|-
 		for s3://: the access keys, as in pactfs s3 create
 
+## standby
+
+Replicate a volume to another site, and fail over. A standby is an asynchronous replica in another cell. It always holds one complete state of the volume, and writers never wait for it.
+See _docs/guides/standby.md_.
+
+*pactfs standby create* _VOLUME_ *--to* _CODE_
+	Keep a replica of a volume in another cell. Run it in the cell that serves the volume. The copy continues if the command is interrupted.
+
+	*--to* _CODE_
+		from pactfs invite *--volume* in the other cell
+	*--no-wait*
+		do not wait until the standby is complete
+
+*pactfs standby list*
+	List the volumes that have a standby, or are one.
+
+*pactfs standby show* _VOLUME_
+	Show how old a standby is. It works in both cells.
+
+*pactfs standby promote* _VOLUME_
+	Let the standby's cell serve the volume. Run it in the standby's cell. Without *--force* nothing is lost, and the source becomes the standby.
+
+	With *--force* the volume may lack the source's last changes. The source stops when the cells meet, and keeps those changes in quarantine.
+
+	*--force*
+		also if the source is lost
+	*--yes*
+		do not ask for confirmation
+	*--dry-run*
+		show what would happen, and change nothing
+
+*pactfs standby rejoin* _VOLUME_
+	After a promotion, make the old cell the standby. Run it in the promoted cell. Only the differences are sent.
+
+	*--no-wait*
+		do not wait until the standby is complete
+
+*pactfs standby delete* _VOLUME_
+	Delete a volume's standby. Run it in the cell that serves the volume, which keeps it.
+
+	*--force*
+		the other cell is lost: end only this cell's part
+	*--yes*
+		do not ask for confirmation
+	*--dry-run*
+		show what would happen, and change nothing
+
 ## disk
 
 List, add and remove the disks that hold chunks. Volumes with data = chunks store file contents on them.

@@ -17,6 +17,7 @@ cli_sources += files(
   'command_mount.c',
   'command_node.c',
   'command_quarantine.c',
+  'command_standby.c',
   'command_quota.c',
   'command_record.c',
   'command_handover.c',

@@ -23,6 +23,7 @@
 #include "io/control/refusal.h"
 #include "io/json.h"
 #include "node/cell/migration/migration.h"
+#include "node/discovery/pointer.h"
 #include "node/discovery/ring_peer.h"
 
 #define REQUEST_MS 20000
@@ -38,6 +39,8 @@ struct moving {
     json_t *offer, *place; /* what the old cell and the new cell have answered */
     const char *name, *uuid, *cell;
     uint64_t ticket;
+    enum migration_purpose purpose;
+    bool returns; /* to the cell before a promotion, which gives no code */
     bool json;
 };
 
@@ -92,6 +95,14 @@ static json_t *known(json_t *answer)
                                     "cells need this version to move a volume.");
 }
 
+/* Returns `request`. Nodes before 0.5 ignore the member: see confirms_purpose. */
+static json_t *with_purpose(const struct moving *moving, json_t *request)
+{
+    if (moving->purpose == MIGRATION_STANDBY)
+        json_object_set_new(request, "standby", json_true());
+    return request;
+}
+
 static json_t *ask_source(const struct moving *moving, const char *name, json_t *request)
 {
     json_object_set_new(request, "request", json_string(name));
@@ -107,29 +118,67 @@ static json_t *ask_target(const struct moving *moving, json_t *request)
     json_object_set_new(request, "request", json_string("volume-admit"));
     json_object_set_new(request, "secret",
                         ring_hex((struct bytes){invitation->secret, sizeof invitation->secret}));
-    json_object_set(request, "offer", moving->offer);
+    json_object_set(with_purpose(moving, request), "offer", moving->offer);
+    if (moving->returns)
+        json_object_set_new(request, "returns", json_true());
     call.to.address_count = invitation->address_count;
     memcpy(call.to.addresses, invitation->addresses, sizeof call.to.addresses);
     memcpy(call.to.fingerprint, invitation->fingerprint, sizeof call.to.fingerprint);
     json_t *answer = ring_peer_ask(&call, &error);
     if (answer)
         return known(answer);
-    err_say(&why, ERR_UNREACHABLE, "The new cell does not answer: %.400s", error.text);
+    err_say(&why, ERR_UNREACHABLE, "The %s cell does not answer: %.400s",
+            moving->returns ? "old" : "new", error.text);
     return json_refusal(ERR_UNREACHABLE, why.text);
 }
 
 /* --- the beginning: each step returns NULL, or a refusal --- */
 
+/* An older node would move the volume instead of giving it a standby. */
+static json_t *confirms_purpose(const struct moving *moving, json_t *answer)
+{
+    if (!answer_ok(answer))
+        return json_incref(answer);
+    if (moving->purpose == MIGRATION_MOVE || json_get_true(answer, "standby"))
+        return NULL;
+    return json_refusal(ERR_NOTSUP, "A node runs an older version of PactFS. All nodes of both "
+                                    "cells need release 0.5 for a standby.");
+}
+
+/* It stands in for the code. No third cell may see its secret. */
+static json_t *take_way_back(struct moving *moving)
+{
+    const json_t *way = json_object_get(moving->offer, "way_back");
+    struct invitation *invitation = &moving->invitation;
+    struct ring_location cell;
+    const bool takes = moving->returns && pointer_read(json_object_get(way, "cell"), &cell) &&
+                       record_uuid(answer_text(way, "secret"), invitation->secret);
+    if (takes) {
+        invitation->address_count = cell.address_count;
+        memcpy(invitation->addresses, cell.addresses, sizeof cell.addresses);
+        memcpy(invitation->fingerprint, cell.fingerprint, sizeof cell.fingerprint);
+    }
+    json_object_del(moving->offer, "way_back");
+    if (takes || !moving->returns)
+        return NULL;
+    return refusal_new(ERR_NOENT,
+                       "The volume '%s' was not promoted. To give it a standby: pactfs standby "
+                       "create %s --to CODE",
+                       moving->name, moving->name);
+}
+
 static json_t *check_cells(struct moving *moving)
 {
-    moving->offer = ask_source(moving, "migration-offer", json_object());
-    if (!answer_ok(moving->offer))
-        return json_incref(moving->offer);
+    moving->offer = ask_source(moving, "migration-offer", with_purpose(moving, json_object()));
+    json_t *refusal = confirms_purpose(moving, moving->offer);
+    refusal = refusal ? refusal : take_way_back(moving);
+    if (refusal)
+        return refusal;
     moving->name = answer_text(moving->offer, "name");
     moving->uuid = answer_text(json_object_get(moving->offer, "source"), "volume");
     moving->place = ask_target(moving, json_pack("{s:b}", "check", 1));
     moving->cell = answer_text(json_object_get(moving->place, "target"), "name");
-    return answer_ok(moving->place) ? NULL : json_incref(moving->place);
+    return confirms_purpose(moving, moving->place);
 }
 
 /* A primary of release 0.3 asks only the clients that have a session. */
@@ -187,7 +236,9 @@ static json_t *check_clients(const struct moving *moving)
 /* Cancels the move, and adds the outcome to `refusal`. */
 static json_t *take_back(const struct moving *moving, json_t *refusal)
 {
-    json_t *answer = ask_source(moving, "migration-cancel", json_object());
+    json_t *answer = ask_source(
+        moving, moving->purpose == MIGRATION_MOVE ? "migration-cancel" : "standby-delete",
+        json_object());
     json_object_set_new(refusal, "error",
                         answer_ok(answer)
                             ? json_sprintf("%s The volume stays in the cell '%s'.",
@@ -204,8 +255,9 @@ static json_t *begin(struct moving *moving)
     json_t *request = json_copy(moving->place);
     json_object_set(request, "revision", json_object_get(moving->offer, "revision"));
     json_object_set_new(request, "prove",
-                        json_boolean(!option_given(moving->arguments, "--force")));
-    json_t *begun = ask_source(moving, "migration-begin", request);
+                        json_boolean(moving->purpose == MIGRATION_MOVE &&
+                                     !option_given(moving->arguments, "--force")));
+    json_t *begun = ask_source(moving, "migration-begin", with_purpose(moving, request));
     if (!answer_ok(begun))
         return begun;
     moving->ticket = answer_number(begun, "ticket");
@@ -215,6 +267,22 @@ static json_t *begin(struct moving *moving)
         return take_back(moving, answer);
     json_decref(answer);
     return NULL;
+}
+
+json_t *volume_begin_standby(const struct arguments *arguments, const struct cell_home *home,
+                             const char *name)
+{
+    struct moving moving = {.arguments = arguments,
+                            .home = home,
+                            .name = name,
+                            .purpose = MIGRATION_STANDBY,
+                            .returns = !option_given(arguments, "--to")};
+    json_t *refusal = moving.returns ? NULL : read_code(&moving);
+    refusal = refusal ? refusal : check_cells(&moving);
+    refusal = refusal ? refusal : begin(&moving);
+    json_decref(moving.offer);
+    json_decref(moving.place);
+    return refusal;
 }
 
 /* --- watching --- */

@@ -11,7 +11,10 @@
  * volume_move. */
 int volume_migrate(const struct arguments *arguments, const struct cell_home *home);
 
-struct cell_home;
+/* Begins a standby in the cell of --to; without that option, in the cell that served the volume
+ * before a promotion. NULL, or a refusal. */
+json_t *volume_begin_standby(const struct arguments *arguments, const struct cell_home *home,
+                             const char *name);
 
 /* Consumes the answer to pactfs invite --volume, and returns it, or a refusal if it has another
  * kind of code. */

@@ -310,6 +310,13 @@ static void print_tolerance(const struct volume_health *health)
            health->tolerance.text);
 }
 
+static void print_standby(const json_t *standby)
+{
+    if (standby)
+        printf("standby   cell '%s': %s\n", answer_text(standby, "cell"),
+               answer_text(standby, "text"));
+}
+
 void volume_print(const json_t *volume)
 {
     struct volume_health health = volume_health(volume);
@@ -335,6 +342,7 @@ void volume_print(const json_t *volume)
         printf("move      %s\n", answer_text(json_object_get(volume, "migration"), "text"));
     if (json_object_get(json_object_get(volume, "migration"), "remedy"))
         printf("          %s\n", answer_text(json_object_get(volume, "migration"), "remedy"));
+    print_standby(json_object_get(volume, "standby"));
     if (!json_object_get(volume, "away"))
         printf("view      %llu\n", answer_number(json_object_get(volume, "view"), "number"));
     print_alone(volume);

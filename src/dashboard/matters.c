@@ -611,6 +611,17 @@ static void judge_chunks(struct judge *judge, const json_t *volume)
         step_on(json, "To find the files:", "scrub --files", name);
 }
 
+static void judge_standby(struct judge *judge, const json_t *volume)
+{
+    const json_t *standby = json_object_get(volume, "standby");
+    const char *name = answer_text(volume, "name");
+    if (!json_get_true(standby, "stalled"))
+        return;
+    json_t *json = matter(judge, LEVEL_LESS, "%s has no current standby", name);
+    say(json, 0, "State: %s", answer_text(standby, "text"));
+    step_on(json, "For the next step:", "standby show", name);
+}
+
 /* Moves between cells, of the volumes in this list of the overview. */
 static void judge_migrations(struct judge *judge, const char *list)
 {
@@ -620,6 +631,7 @@ static void judge_migrations(struct judge *judge, const char *list)
     {
         const json_t *migration = json_object_get(volume, "migration");
         const char *name = answer_text(volume, "name"), *phase = answer_text(migration, "phase");
+        judge_standby(judge, volume);
         if (!migration || strcmp(phase, "done") == 0 || strcmp(phase, "cancelled") == 0)
             continue;
         bool arrives = strcmp(answer_text(migration, "direction"), "in") == 0;

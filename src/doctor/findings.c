@@ -353,6 +353,9 @@ static void check_departed(struct findings *f, const json_t *volume)
     f->subject = name_of(volume);
     if (json_get_true(volume, "elsewhere") && text_is(move, "phase", "importing"))
         find(f, WARNING, "import-unfinished", "%s", answer_text(move, "text"));
+    const json_t *standby = json_object_get(volume, "standby");
+    if (json_get_true(standby, "stalled"))
+        find(f, WARNING, "standby-stalled", "standby: %s", answer_text(standby, "text"));
 }
 
 json_t *doctor_diagnose(const json_t *facts)

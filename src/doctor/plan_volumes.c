@@ -376,6 +376,16 @@ json_t *plan_remove_nodes(const json_t *facts)
 
 /* --- what remains --- */
 
+json_t *plan_standbys(const json_t *facts)
+{
+    EACH (volume, facts, "volumes") {
+        const json_t *standby = json_object_get(volume, "standby");
+        if (json_get_true(standby, "stalled") && json_object_get(standby, "remedy"))
+            return step_new("restore-standby", "%s", answer_text(standby, "remedy"));
+    }
+    return NULL;
+}
+
 json_t *plan_imports(const json_t *facts)
 {
     EACH (volume, facts, "volumes") {

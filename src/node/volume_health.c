@@ -244,6 +244,8 @@ static void read_changes(const json_t *report, struct health_facts *f)
     f->move_from = move ? text(move, "from") : NULL;
     f->move_to = move ? text(move, "to") : NULL;
     f->migration = json_get_string(migration, "text");
+    if (json_get_true(report, "elsewhere") && json_object_get(report, "standby"))
+        f->migration = "served by another cell; see: pactfs standby list";
     f->migrates = migration && strcmp(phase, "done") != 0 && strcmp(phase, "cancelled") != 0;
     f->silent_client = client ? text(client, "machine") : NULL;
 }

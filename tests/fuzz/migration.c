@@ -57,6 +57,7 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
 {
     const struct migration record = {
         .state = number ? MIGRATION_DECIDED : MIGRATION_COPYING,
+        .purpose = number ? MIGRATION_STANDBY : MIGRATION_MOVE,
         .name = "work",
         .other = {.number = number, .name = "lab", .address_count = 2, .addresses = {"a:1", "b:2"}},
         .count = 2,

@@ -11,19 +11,20 @@
 extern const struct noun cell_noun, node_noun, invitation_noun, certificate_noun, ring_noun;
 extern const struct noun machine_noun, grant_noun, key_noun;
 extern const struct noun volume_noun, contract_noun, quota_noun, mount_noun;
-extern const struct noun snapshot_noun, version_noun, trash_noun, backup_noun;
+extern const struct noun snapshot_noun, version_noun, trash_noun, backup_noun, standby_noun;
 extern const struct noun disk_noun, s3_noun, quarantine_noun;
 extern const struct noun hoard_noun, conflict_noun, cache_noun, unsent_noun;
 extern const struct noun job_noun, records_noun, demo_noun, kubernetes_noun;
 
 const struct noun *const nouns[] = {
-    &cell_noun,     &node_noun,       &invitation_noun, &certificate_noun,
-    &machine_noun,  &grant_noun,      &key_noun,        &volume_noun,
-    &contract_noun, &mount_noun,      &quota_noun,      &snapshot_noun,
-    &version_noun,  &trash_noun,      &backup_noun,     &disk_noun,
-    &s3_noun,       &quarantine_noun, &hoard_noun,      &conflict_noun,
-    &cache_noun,    &unsent_noun,     &job_noun,        &records_noun,
-    &ring_noun,     &demo_noun,       &kubernetes_noun, NULL, /* the end */
+    &cell_noun,     &node_noun,  &invitation_noun, &certificate_noun,
+    &machine_noun,  &grant_noun, &key_noun,        &volume_noun,
+    &contract_noun, &mount_noun, &quota_noun,      &snapshot_noun,
+    &version_noun,  &trash_noun, &backup_noun,     &standby_noun,
+    &disk_noun,     &s3_noun,    &quarantine_noun, &hoard_noun,
+    &conflict_noun, &cache_noun, &unsent_noun,     &job_noun,
+    &records_noun,  &ring_noun,  &demo_noun,       &kubernetes_noun,
+    NULL, /* the end */
 };
 
 extern const struct verb process_commands[], mount_commands[], monitoring_commands[];

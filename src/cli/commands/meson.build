@@ -7,6 +7,7 @@ cli_sources += files(
   'contract_option.c',
   'demo.c',
   'disk.c',
+  'standby.c',
   'grant.c',
   'help.c',
   'hoard.c',

@@ -10,6 +10,9 @@
     X(command_reaches_away, "a command changes a volume that is in another cell")               \
     X(admitted_during_purge, "a volume returns while its S3 objects are being purged")          \
     X(admitted_as_planned, "a volume arrives on nodes that are full or leaving by now")         \
+    X(standby_tears_anchor, "all replicas of a standby begin a state transfer at once")         \
+    X(standby_claims_unsynced, "a standby reports a time that its disk has not reached")        \
+    X(promotion_unheeded, "the old cell serves on after it has heard of a forced promotion")    \
     X(move_ignores_view, "a move is decided though the view has changed since the freeze")      \
     X(move_ignores_cancel, "a move is decided though it was cancelled")                         \
     X(move_thaws_in_doubt, "the old cell serves again while the decision's outcome is unknown") \

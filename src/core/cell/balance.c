@@ -178,7 +178,8 @@ bool balance_step(struct plane *plane, struct cell_volume *volume, const struct 
     if (!is_ready(plane, volume, there, p) || !may_begin ||
         contract_traits(&volume->contract)->lacks[FEATURE_MOVE] ||
         volume->contract.versions != VERSIONS_NONE || is_upgrading(catalog) || /* BL4 */
-        export_state(&plane->catalog, uuid) != EXPORT_NONE)
+        (export_state(&plane->catalog, uuid) != EXPORT_NONE &&
+         export_state(&plane->catalog, uuid) != EXPORT_STANDBY))
         return false;
     const struct key_entry *choice = catalog_key(catalog, record_key_uuid(key, "chosen", uuid));
     if (choice->revision && !MUTANT(choice_ignored)) { /* BL2 */

@@ -15,6 +15,21 @@ static enum transfer_intent intent_of(enum command_kind kind)
                                       : INTENT_OTHER;
 }
 
+/* Can the volume's standby follow the record that the command has made? */
+static enum err check_standby(struct cell_command *command, const struct transfer *t)
+{
+    struct contract after;
+    struct contract_fault fault;
+    if (strcmp(command->record.name, t->out.name) != 0)
+        return transfer_has_standby(t, &command->why);
+    if (contract_parse(command->record.contract, &after, &fault) != OK || !standby_refuses(&after))
+        return OK;
+    return err_say(&command->why, ERR_NOTSUP,
+                   "With this contract, '%s' could not keep its standby: %s. Delete that first: "
+                   "pactfs standby delete %s",
+                   t->out.name, standby_refuses(&after), t->out.name);
+}
+
 static enum err with_volume(struct cell_command *command, volume_apply *apply)
 {
     const struct cell_volume *volume = edit_read_volume(&command->edit, command->identity.uuid);
@@ -32,8 +47,11 @@ static enum err with_volume(struct cell_command *command, volume_apply *apply)
             "The volume '%s' is moving to another cell. Wait for that, or: pactfs volume "
             "move %s --cancel",
             volume->record.name, volume->record.name);
+    if (verdict == TRANSFER_HAS_STANDBY)
+        return transfer_has_standby(&t, &command->why);
     command->record = volume->record;
-    return apply(command, volume);
+    const enum err err = apply(command, volume);
+    return err == OK && migration_stands_by(&t.out) ? check_standby(command, &t) : err;
 }
 
 static enum err apply(struct cell_command *command)

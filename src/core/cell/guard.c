@@ -9,6 +9,9 @@
 #include "core/cell/guard_private.h"
 #include "core/membership/away.h"
 #include "core/replica/group.h"
+#include "core/store/own.h"
+
+#define PLACE_PRESERVED 515u /* behind that of migration/standby.c */
 
 #define AHEAD_TICKS    2u  /* the watch of the registry may lag */
 #define RESTART_TICKS  10u /* another replica may yet correct the registry */
@@ -45,6 +48,8 @@ static void end_trouble(const struct guard *guard)
 /* GU1. A gossip replica asks when it is frozen: its records change no file any more. */
 static bool is_unchanged(const struct guard *guard, const struct guard_facts *facts)
 {
+    if (guard->concern == CONCERN_DIVERGED) /* it may have no replica manager */
+        return !guard->outdated && stamp_equal(guard->last, store_last_stamp(guard->store));
     return !guard->outdated && facts->state == REPLICA_OPEN &&
            (contract_is_lazy(facts->contract) ||
             stamp_equal(guard->last, store_last_stamp(facts->store)));
@@ -56,7 +61,7 @@ static void preserve(struct guard *guard, const struct guard_facts *facts)
 {
     struct store_status status;
     INVARIANT(guard->state == GUARD_IDLE && is_unchanged(guard, facts));
-    store_status(facts->store, &status);
+    store_status(guard->store, &status);
     guard->permits = MUTANT(overwritten_unpreserved);
     if (status.checkpointing || status.pending_bytes || guard->permits)
         return; /* the replica manager asks again */
@@ -72,7 +77,7 @@ bool guard_copy_is_current(struct guard *guard)
     struct store_status status = {.checkpointing = true};
     INVARIANT(guard->state == GUARD_PRESERVING);
     if (is_unchanged(guard, &facts))
-        store_status(facts.store, &status);
+        store_status(guard->store, &status);
     return !status.checkpointing && status.checkpoints == guard->checkpoints;
 }
 
@@ -223,6 +228,7 @@ static void begin(struct guard *guard, const struct guard_facts *facts, enum con
     guard->concern = concern;
     INVARIANT(concern != CONCERN_REMOVAL || !view_has(facts->view, facts->self)); /* GU2 */
     guard->outdated = guard->permits = false;
+    guard->store = facts->store;
     if (concern == CONCERN_OVERWRITE)
         guard->last = store_last_stamp(facts->store);
     if (concern == CONCERN_OVERWRITE && contract_is_lazy(facts->contract)) {
@@ -240,6 +246,35 @@ bool guard_may_overwrite(struct guard *guard)
         return true;
     if (facts.state == REPLICA_OPEN)
         begin(guard, &facts, CONCERN_OVERWRITE);
+    return false;
+}
+
+/* The store notes which state was preserved, so that a restart makes no second copy. */
+bool guard_preserves(struct guard *guard, struct store *store, struct stamp copied)
+{
+    const struct guard_facts facts = guard_recall(guard);
+    const struct stamp last = store_last_stamp(store);
+    uint8_t mark[sizeof last.time] = {0};
+    struct cursor cursor = cursor_over(mark, sizeof mark);
+    struct bytes noted;
+    put_u64(&cursor, last.time);
+    if (store_get_own(store, PLACE_PRESERVED, &noted) == OK && noted.len == sizeof mark &&
+        memcmp(noted.data, mark, sizeof mark) == 0)
+        return true;
+    const bool redundant =
+        copied.time && !stamp_less(copied, lineage_contents(guard->options.lineage));
+    if (redundant ||
+        (guard->concern == CONCERN_DIVERGED && guard->permits && is_unchanged(guard, &facts))) {
+        (void)store_set_own(store, PLACE_PRESERVED, (struct bytes){mark, sizeof mark});
+        return true;
+    }
+    if (may_begin(guard)) {
+        guard->concern = CONCERN_DIVERGED;
+        guard->outdated = false;
+        guard->store = store;
+        guard->last = last;
+        preserve(guard, &facts);
+    }
     return false;
 }
 

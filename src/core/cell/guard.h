@@ -92,6 +92,10 @@ struct bytes guard_answer(struct guard *guard, uint8_t out[LINEAGE_BYTES]);
 /* data NULL: no whole replica has answered. Empty: one whose version keeps no lineage. */
 void guard_answered(struct guard_question *question, struct bytes lineage);
 
+/* For the whole, open store of a volume that another cell serves, which has its changes up to
+ * `copied`. True: it has no later ones, or its present state is in quarantine. False: ask again. */
+bool guard_preserves(struct guard *guard, struct store *store, struct stamp copied);
+
 bool guard_copy_is_current(struct guard *guard);
 /* AGAIN: the copy was not current. Any other error comes with a sentence. */
 void guard_preserved(struct guard *guard, enum err err, const char *why);

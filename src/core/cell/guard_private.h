@@ -17,7 +17,13 @@
 
 #define GUARD_AGAIN_NS UINT64_C(200000000)
 
-enum concern { CONCERN_OVERWRITE, CONCERN_REMOVAL, CONCERN_AHEAD, CONCERN_OUTVOTED };
+enum concern {
+    CONCERN_OVERWRITE,
+    CONCERN_REMOVAL,
+    CONCERN_AHEAD,
+    CONCERN_OUTVOTED,
+    CONCERN_DIVERGED
+};
 
 struct guard {
     struct guard_options options;
@@ -41,6 +47,7 @@ struct guard {
     char purged[REGISTRY_KEY_MAX + 1];
     struct view next;
     /* PRESERVING */
+    struct store *store; /* unless `outdated` */
     uint64_t checkpoints;
     /* guard_home.c */
     struct rm_guard face;

@@ -7,6 +7,7 @@
 #include "core/base/assert.h"
 #include "core/base/text.h"
 #include "core/cell/presence.h"
+#include "core/cell/transfer.h"
 #include "core/replica/group.h"
 
 const struct copy_row *survey_row(const struct survey *survey, uint32_t node)
@@ -33,6 +34,7 @@ void survey_init(struct survey *survey, struct plane *plane, const struct cell_v
     *survey = (struct survey){
         .plane = plane, .view = volume->view, .view_revision = volume->view_revision};
     memcpy(survey->uuid, volume->record.identity.uuid, sizeof survey->uuid);
+    survey->arrival_revision = transfer_of(&plane->catalog, survey->uuid).in_revision;
     for (uint32_t i = 0; i < volume->record.replica_count; i++)
         add_row(survey, &places, volume->record.replicas[i]);
     for (uint32_t i = 0; i < volume->view.count && !view_is_away(&volume->view); i++)

@@ -47,6 +47,7 @@ struct survey {
     uint8_t uuid[16];
     struct view view; /* of the registry, before the replicas were asked */
     uint64_t view_revision;
+    uint64_t arrival_revision; /* likewise; a standby's replica changes it before it is torn */
     uint32_t count;
     struct copy_row rows[SURVEY_ROWS];
 };

@@ -70,9 +70,25 @@ bool transfer_imports(const struct transfer *t, const struct cell_volume *volume
 enum export_state export_state(const struct catalog *catalog, const uint8_t uuid[16])
 {
     const struct transfer t = transfer_of(catalog, uuid);
-    return transfer_departs(&t)    ? EXPORT_COPYING
-           : transfer_forwards(&t) ? EXPORT_FORWARDS
-                                   : EXPORT_NONE;
+    return migration_stands_by(&t.out) ? EXPORT_STANDBY
+           : transfer_departs(&t)      ? EXPORT_COPYING
+           : transfer_forwards(&t)     ? EXPORT_FORWARDS
+                                       : EXPORT_NONE;
+}
+
+enum standby_role standby_role(const struct transfer *t)
+{
+    if (transfer_departs(t) || transfer_arrives(t))
+        return migration_stands_by(&t->out)  ? STANDBY_SOURCE
+               : migration_stands_by(&t->in) ? STANDBY_TARGET
+                                             : STANDBY_NONE;
+    const bool in_is_last = t->in_revision > t->out_revision;
+    if (!transfer_forwards(t))
+        return migration_promoted(&t->in) && (in_is_last || t->out.state != MIGRATION_CANCELLED)
+                   ? STANDBY_PROMOTED
+                   : STANDBY_NONE;
+    const bool deleted = in_is_last && t->in.state == MIGRATION_CANCELLED;
+    return migration_promoted(&t->out) && !deleted ? STANDBY_FORMER : STANDBY_NONE;
 }
 
 /* --- commands --- */
@@ -82,9 +98,10 @@ static enum err make(struct edit *edit)
     struct transfer_command *command = (struct transfer_command *)edit;
     INVARIANT(edit->caller[0] && edit->plane->catalog.known); /* ED3 */
     command->why.text[0] = '\0';
-    enum err err = command->kind == TRANSFER_BEGIN    ? transfer_apply_begin(command)
-                   : command->kind == TRANSFER_CANCEL ? transfer_apply_cancel(command)
-                                                      : transfer_apply_admit(command);
+    enum err err = command->kind == TRANSFER_BEGIN   ? transfer_apply_begin(command)
+                   : command->kind == TRANSFER_ADMIT ? transfer_apply_admit(command)
+                   : command->kind == TRANSFER_ADOPT ? transfer_apply_adopt(command)
+                                                     : transfer_apply_cancel(command);
     INVARIANT((err == OK) == (command->why.text[0] == '\0'));
     return err;
 }
@@ -98,13 +115,18 @@ void *transfer_command_new(size_t size, struct plane *plane, enum transfer_kind 
     return command;
 }
 
-void transfer_rescue(struct edit *edit, const struct cell_volume *volume, struct view *next)
+void transfer_rescue(struct edit *edit, const struct cell_volume *volume, struct view *next,
+                     struct stamp last)
 {
     struct transfer t = transfer_read(edit, volume->record.identity.uuid);
     INVARIANT(!view_is_away(next) && next->lapse == next->number);
     if (transfer_arrives(&t)) {
+        if (next->number < t.in.anchor.view)
+            next->number = t.in.anchor.view;
         next->lapse = next->number += VIEWS_UNSEEN;
-        t.in.state = MIGRATION_DONE;
+        t.in.forced = t.in.purpose == MIGRATION_STANDBY; /* SB5 */
+        t.in.state = t.in.forced ? MIGRATION_DECIDED : MIGRATION_DONE;
+        t.in.stamp = last;
         t.in.other.number = next->number - 1;
         transfer_put(edit, MIGRATION_IN, &t.in);
     } else if (transfer_forwards(&t)) {
@@ -129,8 +151,8 @@ static bool is_away(const struct cell_volume *volume)
 /* MN3: has it left for good, or will it not arrive? */
 static bool is_over(const struct transfer *t, const struct cell_volume *volume)
 {
-    bool left =
-        transfer_forwards(t) && (t->out.state == MIGRATION_DONE || MUTANT(retired_before_done));
+    bool left = transfer_forwards(t) && t->out.purpose == MIGRATION_MOVE &&
+                (t->out.state == MIGRATION_DONE || MUTANT(retired_before_done));
     bool stays_away = t->in.state == MIGRATION_CANCELLED && t->in_revision > t->out_revision;
     return is_away(volume) && !transfer_arrives(t) && (left || stays_away);
 }
@@ -144,7 +166,7 @@ static bool has_spent_credentials(const struct catalog *catalog, const struct tr
 }
 
 /* The volume counts as deleted, so its name is free and its replicas go in their time; those of a
- * cancelled arrival at once. */
+ * cancelled move at once. A clock that was never set shows the first day. */
 static enum err retire_make(struct edit *edit)
 {
     const uint8_t *uuid = ((const struct retiring *)edit)->uuid;
@@ -157,7 +179,7 @@ static enum err retire_make(struct edit *edit)
         return OK;
     struct record_volume record = volume->record;
     record.deleted = edit->plane->ops->latest(edit->plane);
-    if (t.in_revision > t.out_revision) /* a clock that was never set shows the first day */
+    if (t.in_revision > t.out_revision && t.in.purpose == MIGRATION_MOVE)
         record.deleted = record.deleted > DELETED_NS ? record.deleted - DELETED_NS : 1;
     edit_expect(edit, record_key_uuid(key, "view", uuid), volume->view_revision);
     edit_put_volume(edit, &record);

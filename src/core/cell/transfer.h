@@ -6,6 +6,7 @@
  * Invariants
  *   MN3  The source keeps its replicas until the target has reported that it serves, and for as
  *        long as a deleted volume's after that, or until a purge. It keeps the pointer for good.
+ *        After the promotion of a standby, it keeps them until it rejoins or is told not to.
  *   MN4  Until then the volume has no primary in the source, and is not deleted there. So no chunk
  *        is collected or moved, and no node or disk counts as drained.
  *   MN6  A volume is admitted with all its replicas, on nodes that can take them at that moment, by
@@ -60,18 +61,32 @@ static inline bool transfer_forwards(const struct transfer *t)
 bool transfer_lends(const struct transfer *t, const struct cell_volume *volume);
 bool transfer_imports(const struct transfer *t, const struct cell_volume *volume);
 
-enum export_state { EXPORT_NONE, EXPORT_COPYING, EXPORT_FORWARDS };
+enum export_state { EXPORT_NONE, EXPORT_COPYING, EXPORT_STANDBY, EXPORT_FORWARDS };
 enum export_state export_state(const struct catalog *catalog, const uint8_t uuid[16]);
 
 /* Part of a rescue with the view `next`, by which a person says that the other cell is lost for
- * good. A source withdraws its pointer; a target takes what has arrived, and renumbers `next`. */
-void transfer_rescue(struct edit *edit, const struct cell_volume *volume, struct view *next);
+ * good. A source withdraws its pointer; a target takes what has arrived, and renumbers `next`.
+ * `last` is the last record of the replica that goes on. */
+void transfer_rescue(struct edit *edit, const struct cell_volume *volume, struct view *next,
+                     struct stamp last);
+
+/* What this cell is to a volume that has a standby, or had one until a promotion. */
+enum standby_role {
+    STANDBY_NONE,
+    STANDBY_SOURCE,
+    STANDBY_TARGET,
+    STANDBY_PROMOTED, /* it serves, and the other cell has not rejoined */
+    STANDBY_FORMER,   /* that other cell */
+};
+enum standby_role standby_role(const struct transfer *t);
 
 /* In brackets: the fields of struct transfer_command that it takes. */
 enum transfer_kind {
-    TRANSFER_BEGIN,  /* [record without its ticket, revision, forced] */
-    TRANSFER_CANCEL, /* [record.other.subject, forced]; at the target it discards */
-    TRANSFER_ADMIT,  /* [record, offer, invitation, credentials] */
+    TRANSFER_BEGIN,          /* [record without its ticket, revision, forced] */
+    TRANSFER_CANCEL,         /* [record.other.subject, forced]; at the target it discards */
+    TRANSFER_DELETE_STANDBY, /* likewise */
+    TRANSFER_ADMIT,          /* [record, offer, invitation or return_secret, credentials] */
+    TRANSFER_ADOPT,          /* [record, offer, labels, credentials], at a standby */
 };
 
 struct transfer_offer {
@@ -90,6 +105,8 @@ struct transfer_command {
     struct transfer_offer offer;
     char invitation[REGISTRY_KEY_MAX + 1]; /* its key */
     const char *credentials;               /* MIGRATION_LINK */
+    const uint8_t *return_secret;          /* or NULL */
+    const char *labels;
     /* out */
     bool discarded;
     struct store_error why; /* as in struct cell_command */
@@ -101,7 +118,8 @@ void *transfer_command_new(size_t size, struct plane *plane, enum transfer_kind 
 
 /* --- transfer_source.c; refusals have a sentence --- */
 
-enum err transfer_check_volume(const struct cell_volume *volume, struct store_error *why);
+enum err transfer_check_volume(const struct cell_volume *volume, enum migration_purpose purpose,
+                               struct store_error *why);
 /* NULL: its chunks can move now. Otherwise the reason; static. */
 const char *transfer_chunks_obstacle(const struct cell_volume *volume,
                                      const struct chunk_overview *chunks, bool has_old_mount);
@@ -113,6 +131,10 @@ enum err transfer_apply_cancel(struct transfer_command *command);
 /* Chooses the replicas for the offer, and sets them in `record`. Nothing is written. */
 enum err transfer_plan(struct transfer_command *command);
 enum err transfer_apply_admit(struct transfer_command *command);
+/* Does the secret admit the volume again? PERM; AGAIN: not until this cell knows the promotion. */
+enum err transfer_check_return(const struct transfer *t, const uint8_t secret[16],
+                               struct store_error *why);
+enum err transfer_apply_adopt(struct transfer_command *command);
 
 /* Bytes of chunks that the target has to store. */
 struct import_space {
@@ -135,7 +157,8 @@ enum transfer_intent {
     INTENT_PURGE,
     INTENT_DELETE,
     INTENT_SET,
-    INTENT_MOVE
+    INTENT_MOVE,  /* of a replica */
+    INTENT_EXPORT /* a move to another cell, or a standby there */
 };
 
 /* A request that names the volume, and what this node knows of the other cell. */
@@ -152,13 +175,16 @@ enum transfer_verdict {
     TRANSFER_PASSES,
     TRANSFER_ELSEWHERE, /* it has left, or has yet to arrive */
     TRANSFER_DEPARTING,
+    TRANSFER_HAS_STANDBY,
     TRANSFER_IMPORTING,
     TRANSFER_NEEDS_FORCE, /* it imports from a cell that does not answer */
     TRANSFER_ASK_REPLICA, /* only a node with a link can tell */
     TRANSFER_ASK_PRIMARY,
 };
 
-/* The part of the gate that rests on the catalog alone: PASSES, ELSEWHERE or DEPARTING. */
+/* The refusal for HAS_STANDBY. */
+enum err transfer_has_standby(const struct transfer *t, struct store_error *why);
+/* The part of the gate that rests on the catalog alone: one of the first four verdicts. */
 enum transfer_verdict transfer_bars(const struct transfer *t, const struct cell_volume *volume,
                                     enum transfer_intent intent);
 /* `volume` may be NULL. */

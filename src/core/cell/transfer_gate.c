@@ -12,10 +12,12 @@ static bool is_overdue(const struct plane *plane, const struct migration *record
 }
 
 /* Not while the other cell is known to be there: both would serve. A target that imports has
- * acknowledged writes, so its silence alone is not enough. */
+ * acknowledged writes, so its silence alone is not enough. A standby stops its source (SB5). */
 static bool may_rescue(const struct plane *plane, const struct transfer *t,
                        const struct cell_volume *volume, const struct transfer_request *request)
 {
+    if (standby_role(t) == STANDBY_TARGET || standby_role(t) == STANDBY_FORMER)
+        return request->forced;
     if (transfer_lends(t, volume))
         return request->target_silent && request->forced;
     if (transfer_arrives(t))
@@ -26,8 +28,18 @@ static bool may_rescue(const struct plane *plane, const struct transfer *t,
 /* MN3 */
 static bool is_retired(const struct transfer *t, const struct cell_volume *volume)
 {
-    return volume && volume->record.deleted && transfer_forwards(t) &&
-           t->out.state == MIGRATION_DONE && !transfer_arrives(t);
+    const bool left = transfer_forwards(t) && t->out.state == MIGRATION_DONE;
+    const bool dropped = t->in.purpose == MIGRATION_STANDBY && t->in.state == MIGRATION_CANCELLED;
+    return volume && volume->record.deleted && (left || dropped) && !transfer_arrives(t);
+}
+
+enum err transfer_has_standby(const struct transfer *t, struct store_error *why)
+{
+    INVARIANT(migration_stands_by(&t->out));
+    return err_say(why, ERR_BUSY,
+                   "The volume '%s' has a standby in the cell '%s'. Delete that first: pactfs "
+                   "standby delete %s",
+                   t->out.name, t->out.other.name, t->out.name);
 }
 
 enum transfer_verdict transfer_bars(const struct transfer *t, const struct cell_volume *volume,
@@ -39,7 +51,10 @@ enum transfer_verdict transfer_bars(const struct transfer *t, const struct cell_
         return TRANSFER_PASSES;
     if (transfer_forwards(t) || transfer_arrives(t) || (volume && view_is_away(&volume->view)))
         return TRANSFER_ELSEWHERE;
-    bool changes = intent == INTENT_SET || intent == INTENT_DELETE || intent == INTENT_MOVE;
+    const bool removes = intent == INTENT_DELETE || intent == INTENT_EXPORT;
+    if (migration_stands_by(&t->out))
+        return volume && removes ? TRANSFER_HAS_STANDBY : TRANSFER_PASSES;
+    bool changes = removes || intent == INTENT_SET || intent == INTENT_MOVE;
     return volume && changes && transfer_departs(t) ? TRANSFER_DEPARTING : TRANSFER_PASSES;
 }
 

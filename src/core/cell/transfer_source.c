@@ -7,7 +7,8 @@
 #include "core/base/assert.h"
 #include "core/cell/transfer.h"
 
-enum err transfer_check_volume(const struct cell_volume *volume, struct store_error *why)
+enum err transfer_check_volume(const struct cell_volume *volume, enum migration_purpose purpose,
+                               struct store_error *why)
 {
     const char *name = volume->record.name;
     const char *reason = volume->sound ? migration_refuses(&volume->contract)
@@ -16,6 +17,14 @@ enum err transfer_check_volume(const struct cell_volume *volume, struct store_er
         return err_say(why, ERR_NO_VOLUME,
                        "The volume '%s' was deleted. To restore it: pactfs volume restore %s", name,
                        name);
+    if (purpose == MIGRATION_STANDBY && volume->sound && standby_refuses(&volume->contract))
+        return err_say(why, ERR_NOTSUP,
+                       "The volume '%s' cannot have a standby: %s. Back it up to another site "
+                       "instead: pactfs backup create %s s3:STORE --key FILE",
+                       name, standby_refuses(&volume->contract), name);
+    if (purpose == MIGRATION_STANDBY && cell_has_chunks(volume))
+        return err_say(why, ERR_BUSY,
+                       "The volume '%s' still has chunks; see: pactfs volume show %s", name, name);
     if (reason)
         return err_say(why, ERR_NOTSUP,
                        "The volume '%s' cannot move to another cell: %s. Create a "
@@ -70,12 +79,14 @@ enum err transfer_apply_begin(struct transfer_command *command)
     (void)snprintf(ticket, sizeof ticket, "%llu", (unsigned long long)record->ticket);
     if (!command->forced)
         edit_put_text(edit, record_key_uuid(key, MIGRATION_PROOF, uuid), ticket);
-    return transfer_check_volume(volume, &command->why);
+    return transfer_check_volume(volume, record->purpose, &command->why);
 }
 
 static enum err check_cancel(const struct transfer *t, const struct cell_volume *volume,
                              bool forced, struct store_error *why)
 {
+    if (standby_role(t) == STANDBY_SOURCE || standby_role(t) == STANDBY_TARGET)
+        return err_say(why, ERR_NOENT, "The volume is not moving. See: pactfs standby list");
     if (transfer_arrives(t) && forced)
         return OK;
     if (transfer_arrives(t))
@@ -102,14 +113,56 @@ static enum err check_cancel(const struct transfer *t, const struct cell_volume 
                    t->out_revision ? t->out.name : t->in.name);
 }
 
+static enum err check_delete(const struct transfer *t, bool forced, struct store_error *why)
+{
+    const enum standby_role role = standby_role(t);
+    if (role == STANDBY_NONE)
+        return err_say(why, ERR_NOENT, "The volume has no standby. See: pactfs standby list");
+    if (role == STANDBY_TARGET && !forced)
+        return err_say(
+            why, ERR_USAGE,
+            "This is the standby of '%s'. Run the command in the cell '%s', which serves "
+            "the volume. If that cell is lost, this may be the last copy: --force "
+            "deletes it all the same.",
+            t->in.name, t->in.other.name);
+    if (role == STANDBY_PROMOTED && t->in.state != MIGRATION_DONE && !forced)
+        return err_say(
+            why, ERR_USAGE,
+            "The cell '%s' has not heard of the promotion, and would serve '%s' again if "
+            "it returned. If it is permanently lost, add --force.",
+            t->in.other.name, t->in.name);
+    return OK;
+}
+
+/* The promotion becomes an ordinary move, whose source is retired. */
+static void forget_promotion(struct transfer_command *command, const struct transfer *t)
+{
+    const bool left = standby_role(t) == STANDBY_FORMER;
+    command->discarded = left;
+    command->record = left ? t->out : t->in;
+    INVARIANT(migration_promoted(&command->record));
+    command->record.purpose = MIGRATION_MOVE;
+    command->record.taken_back = false;
+    if (!left)
+        command->record.state = MIGRATION_DONE;
+    transfer_put(&command->edit, left ? MIGRATION_OUT : MIGRATION_IN, &command->record);
+}
+
 enum err transfer_apply_cancel(struct transfer_command *command)
 {
     struct edit *edit = &command->edit;
     const uint8_t *uuid = command->record.other.subject;
     const struct transfer t = transfer_read(edit, uuid);
-    enum err err = check_cancel(&t, edit_read_volume(edit, uuid), command->forced, &command->why);
+    enum err err =
+        command->kind == TRANSFER_DELETE_STANDBY
+            ? check_delete(&t, command->forced, &command->why)
+            : check_cancel(&t, edit_read_volume(edit, uuid), command->forced, &command->why);
     if (err != OK)
         return err;
+    if (!transfer_arrives(&t) && !transfer_departs(&t)) {
+        forget_promotion(command, &t);
+        return OK;
+    }
     command->discarded = transfer_arrives(&t);
     command->record = command->discarded ? t.in : t.out;
     INVARIANT(command->record.state == MIGRATION_COPYING); /* MG3 */

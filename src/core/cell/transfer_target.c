@@ -34,21 +34,41 @@ static enum err check_history(const struct catalog *catalog, const struct record
     return OK;
 }
 
+/* The nodes of its last stay, which need only the differences; none unless all of them run. */
+static struct placement_on former_nodes(const struct catalog *catalog,
+                                        const struct transfer_offer *offer)
+{
+    const struct cell_volume *same = catalog_volume(catalog, offer->volume.identity.uuid);
+    struct placement_on on = {.count = 0};
+    for (uint32_t i = 0; same && same->revision && i < same->record.replica_count; i++) {
+        const struct cell_node *node = catalog_node(catalog, same->record.replicas[i]);
+        if (node && !node->record.leaving && catalog_alive(catalog, node->record.number) &&
+            on.count < offer->contract.replicas)
+            on.nodes[on.count++] = node->record.number;
+    }
+    return on.count == offer->contract.replicas ? on : (struct placement_on){.count = 0};
+}
+
 /* A move never lowers the number of replicas. */
 static enum err check_offer(struct transfer_command *command, struct placement_on *replicas)
 {
     struct plane *plane = command->edit.plane;
     const struct transfer_offer *offer = &command->offer;
+    const bool standby = command->record.purpose == MIGRATION_STANDBY;
+    const struct placement_on on =
+        standby ? former_nodes(&plane->catalog, offer) : (struct placement_on){.count = 0};
     const struct applicant applicant = {.name = offer->volume.name,
                                         .uuid = offer->volume.identity.uuid,
                                         .contract = &offer->contract,
-                                        .on = &(struct placement_on){.count = 0},
+                                        .on = &on,
                                         .bytes = offer->bytes,
                                         .needs_all_replicas = true};
     INVARIANT(command->kind == TRANSFER_ADMIT && !migration_refuses(&offer->contract));
     enum err err = check_history(&plane->catalog, &offer->volume, &command->why);
     if (err == OK && offer->contract.data == DATA_CHUNKS)
         err = places_all_have(&plane->catalog, WIRE_FEATURE_CHUNK_IMPORT, &command->why);
+    if (err == OK && standby)
+        err = places_all_have(&plane->catalog, WIRE_FEATURE_STANDBY, &command->why);
     return err == OK ? admit_volume(plane, &applicant, replicas, &command->why) : err;
 }
 
@@ -82,9 +102,29 @@ static enum err check_planned(struct transfer_command *command, const struct rec
     return places_have_slots(plane, volume, &command->why);
 }
 
+enum err transfer_check_return(const struct transfer *t, const uint8_t secret[16],
+                               struct store_error *why)
+{
+    unsigned differs = 0; /* in constant time */
+    for (size_t i = 0; i < sizeof t->out.return_secret; i++)
+        differs |= (unsigned)(secret[i] ^ t->out.return_secret[i]);
+    if (differs || t->out.purpose != MIGRATION_STANDBY || t->out.state == MIGRATION_CANCELLED)
+        return err_say(why, ERR_PERM,
+                       "The old cell no longer expects the volume. Run pactfs invite --volume "
+                       "there, and pactfs standby create with that code.");
+    if (t->out.state != MIGRATION_DONE)
+        return err_say(why, ERR_AGAIN,
+                       "The old cell has not heard of the promotion yet. Try again shortly.");
+    return OK;
+}
+
 static enum err use_invitation(struct transfer_command *command)
 {
     struct edit *edit = &command->edit;
+    if (command->return_secret) {
+        const struct transfer t = transfer_of(&edit->plane->catalog, command->record.other.subject);
+        return transfer_check_return(&t, command->return_secret, &command->why);
+    }
     const struct key_entry *entry = edit_read(edit, command->invitation);
     struct record_invite invite;
     if (!entry->revision || record_decode_invite(entry->value, &invite) != OK || invite.used)
@@ -147,6 +187,30 @@ enum err transfer_apply_admit(struct transfer_command *command)
     take_name(edit, &volume);
     edit_put_text(edit, record_key_uuid(key, MIGRATION_LINK, uuid), command->credentials);
     transfer_put(edit, MIGRATION_IN, &command->record);
+    return OK;
+}
+
+/* --- the settings of a standby's source --- */
+
+enum err transfer_apply_adopt(struct transfer_command *command)
+{
+    struct edit *edit = &command->edit;
+    const uint8_t *uuid = command->record.other.subject;
+    const struct cell_volume *volume = edit_read_volume(edit, uuid);
+    const struct transfer t = transfer_read(edit, uuid);
+    char key[REGISTRY_KEY_MAX + 1];
+    INVARIANT(!standby_refuses(&command->offer.contract));
+    if (!volume || !migration_stands_by(&t.in) || t.in.serial != command->record.serial)
+        return err_say(&command->why, ERR_CONFLICT, "The volume is no standby any more.");
+    struct record_volume record = volume->record;
+    record.contract = command->offer.volume.contract;
+    edit_put_volume(edit, &record);
+    edit_put_text(edit, record_key_uuid(key, MIGRATION_LINK, uuid), command->credentials);
+    record_key_uuid(key, "label/volume", uuid);
+    if (command->labels[0])
+        edit_put_text(edit, key, command->labels);
+    else
+        edit_delete(edit, key);
     return OK;
 }
 

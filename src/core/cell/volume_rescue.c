@@ -107,7 +107,9 @@ static enum err judge_need(struct volume_rescue *rescue, const struct cell_volum
     if (places_vote(volume) && survey_stranded(survey, volume, &cause))
         return OK;
     for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++) {
-        enum err err = view_has(&survey->view, row->node) ? judge_member(rescue, row, volume) : OK;
+        const bool may_be_newest = view_has(&survey->view, row->node) ||
+                                   (view_is_away(&survey->view) && row->state == COPY_OPENS);
+        enum err err = may_be_newest ? judge_member(rescue, row, volume) : OK;
         if (err != OK)
             return err;
     }
@@ -156,12 +158,13 @@ enum err volume_rescue_make(struct edit *edit)
     INVARIANT(!rescue->wished || rescue->wished == node);
     rescue->why.text[0] = '\0';
     if (!volume || volume->record.deleted || !volume_names(volume, node) ||
+        transfer_of(&edit->plane->catalog, survey->uuid).in_revision != survey->arrival_revision ||
         (volume->view_revision != survey->view_revision && !MUTANT(rescue_ignores_view)))
         return err_say(&rescue->why, ERR_CONFLICT,
                        "The state of '%s' has changed meanwhile; try again.", rescue->name);
     rescue->next = (struct view){
         .number = number, .lapse = number, .primary = node, .count = 1, .members = {node}};
-    transfer_rescue(edit, volume, &rescue->next);
+    transfer_rescue(edit, volume, &rescue->next, rescue->chosen->last);
     INVARIANT(rescue->next.lapse == rescue->next.number); /* clients learn of the loss by it */
     if (cell_has_chunks(volume)) { /* the lost members may refer to chunks that this one does not */
         struct record_volume record = volume->record;

@@ -9,46 +9,11 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
-#include "core/migration/packet.h"
+#include "core/migration/arrival_private.h"
 #include "core/replica/group.h"
 #include "core/replica/offline/follower.h"
 
-#define SOURCES_MOST 256u
 #define LONG_SILENCE 10u /* times `failover`: then reports are as rare as heartbeats */
-
-struct arrival {
-    struct arrival_options options;
-    uint32_t sources[SOURCES_MOST];
-    struct migration record;
-    uint64_t revision;
-    struct env_timer timer;
-    uint64_t heard;   /* from any node of the source; or when this began */
-    uint32_t primary; /* of the source, as far as is known; 0: all nodes are asked */
-    uint64_t primary_heard, next_round;
-    uint64_t serial; /* of the last report */
-    /* the store */
-    struct store *store; /* NULL: none is lent */
-    struct follower *follower;
-    struct store_sync sync;
-    struct stamp syncing_to, durable;
-    bool syncing, copied, releasing;
-    uint64_t tears, syncing_tears; /* how often it was seen torn; when the sync began */
-    uint64_t received;
-    /* AR1 */
-    bool held;
-    uint64_t held_at; /* the last report before */
-    uint64_t vote;
-    struct migration_packet freeze; /* the last such order, while it is not known to be over */
-    /* the registry */
-    struct migration_swap swap;
-    bool swapping;
-    uint64_t next_swap, founded;
-};
-
-static uint64_t now_of(const struct arrival *a)
-{
-    return a->options.env->ops->mono_ns(a->options.env);
-}
 
 /* --- the store --- */
 
@@ -97,6 +62,7 @@ static void synced(struct store_sync *sync, enum err err)
     if (a->tears == a->syncing_tears)
         a->durable = a->syncing_to;
     vote(a);
+    standby_step(a);
     if (a->freeze.attempt)
         sync_store(a);
 }
@@ -113,9 +79,17 @@ static void sync_store(struct arrival *a)
     store_sync(a->store, &a->sync);
 }
 
+void arrival_forget_durable(struct arrival *a)
+{
+    a->tears++;
+    a->durable = STAMP_ZERO;
+}
+
 static void follow(struct arrival *a, uint32_t from, const struct message *message)
 {
-    if (!a->follower)
+    const bool offers = message->kind == MESSAGE_SNAPSHOT;
+    if (!a->follower ||
+        (offers && a->record.purpose == MIGRATION_STANDBY && !standby_may_tear(a, message->number)))
         return;
     struct stamp before = store_last_stamp(a->store);
     follower_deliver(a->follower, from, message);
@@ -125,17 +99,38 @@ static void follow(struct arrival *a, uint32_t from, const struct message *messa
         a->received += message->objects.head.len + message->payload.len;
     else if (moved && message->kind == MESSAGE_RECORD)
         a->received += message->record.head.len + message->payload.len;
-    if (arrival_is_whole(a)) {
+    if (arrival_is_whole(a))
         a->copied = a->copied || moved;
-    } else {
-        a->tears++;
-        a->durable = STAMP_ZERO;
-    }
+    else
+        arrival_forget_durable(a);
+    if (offers ? !arrival_is_whole(a) : moved && message->kind == MESSAGE_RECORD)
+        standby_took(a, message->number);
     if (a->freeze.attempt)
         sync_store(a);
 }
 
 /* --- reports --- */
+
+static uint64_t report_interval(const struct arrival *a)
+{
+    const uint64_t heartbeat = a->options.timing.heartbeat;
+    if (a->vote)
+        return heartbeat / 16;
+    return migration_stands_by(&a->record) && !a->standby.source_switches ? heartbeat
+                                                                          : heartbeat / 4;
+}
+
+static void report_standby(const struct arrival *a, struct migration_packet *packet)
+{
+    packet->standby = true;
+    packet->as_of = standby_as_of(a);
+    packet->promotes = now_of(a) < a->standby.promotes_until;
+    packet->forced = a->record.forced; /* SB5 */
+    if (packet->forced) {
+        packet->view = a->record.other.number;
+        packet->stamp = a->record.stamp;
+    }
+}
 
 static void report(struct arrival *a)
 {
@@ -147,7 +142,7 @@ static void report(struct arrival *a)
                                       .serial = ++a->serial,
                                       .attempt = a->vote,
                                       .node = a->options.self};
-    if (migration_decided(&a->record) && a->options.import)
+    if (migration_decided(&a->record) && a->options.import && a->record.purpose == MIGRATION_MOVE)
         packet.import = a->options.import(a->options.ctx);
     bool imports = packet.import.stage != IMPORT_NONE; /* every node of the source is told that */
     packet.serving = migration_decided(&a->record) && !imports; /* MG6 */
@@ -161,10 +156,14 @@ static void report(struct arrival *a)
         packet.copied = a->copied || arrival_is_whole(a);
         packet.full = status.full;
     }
-    bool direct = !imports && a->primary && now - a->primary_heard < timing->suspect;
+    if (a->record.purpose == MIGRATION_STANDBY)
+        report_standby(a, &packet);
+    bool direct =
+        !imports && !packet.forced && a->primary && now - a->primary_heard < timing->suspect;
     if (direct)
         migration_packet_send(a->options.net, a->primary, &message, &packet);
-    if ((direct && now - a->primary_heard < timing->heartbeat) || now < a->next_round)
+    if ((direct && now - a->primary_heard < timing->heartbeat + report_interval(a)) ||
+        now < a->next_round)
         return;
     bool lost = now - a->heard > LONG_SILENCE * timing->failover;
     a->next_round = now + (lost ? timing->failover : timing->heartbeat);
@@ -179,9 +178,9 @@ static void tick(struct env_timer *timer)
     if (a->record.state > MIGRATION_DECIDED)
         return;
     sync_store(a);
+    standby_step(a);
     report(a);
-    a->options.env->ops->timer_start(a->options.env, timer,
-                                     a->options.timing.heartbeat / (a->vote ? 16 : 4));
+    a->options.env->ops->timer_start(a->options.env, timer, report_interval(a));
 }
 
 /* --- orders --- */
@@ -190,6 +189,7 @@ static void swapped(struct registry_change *change)
 {
     struct arrival *a = change->ctx;
     a->swapping = false;
+    standby_swapped(a, change->err);
     a->next_swap = change->err == OK ? 0 : now_of(a) + a->options.timing.retry;
     if (change->err != OK)
         return;
@@ -198,19 +198,19 @@ static void swapped(struct registry_change *change)
     arrival_update(a, &a->swap.next, change->revision);
 }
 
-/* False: not now. Otherwise the caller may complete a->swap, and sends it. */
-static bool prepare_swap(struct arrival *a, enum migration_state state)
+bool arrival_prepare_swap(struct arrival *a, enum migration_state state)
 {
     if (a->swapping || now_of(a) < a->next_swap)
         return false;
-    INVARIANT(state > a->record.state);
+    INVARIANT(state > a->record.state || migration_stands_by(&a->record));
     a->swapping = true;
     a->swap = (struct migration_swap){.change = {.done = swapped, .ctx = a},
                                       .direction = MIGRATION_IN,
                                       .revision = a->revision,
                                       .next = a->record};
     a->swap.next.state = state;
-    a->swap.next.changed = (int64_t)a->options.env->ops->wall_ns(a->options.env);
+    if (state != a->record.state)
+        a->swap.next.changed = (int64_t)a->options.env->ops->wall_ns(a->options.env);
     return true;
 }
 
@@ -220,7 +220,7 @@ static void serve(struct arrival *a, const struct migration_packet *order)
     INVARIANT(order->word == MIGRATION_ORDER_SERVE || MUTANT(move_serves_on_vote)); /* MG2 */
     bool has = has_exactly(a, order->stamp) || (a->store && MUTANT(move_without_votes));
     if (a->record.state != MIGRATION_COPYING || a->releasing || !has ||
-        !prepare_swap(a, MIGRATION_DECIDED))
+        !arrival_prepare_swap(a, MIGRATION_DECIDED))
         return;
     hold(a);
     a->swap.next.other.number = order->view;
@@ -257,8 +257,11 @@ static void obey(struct arrival *a, uint32_t from, const struct message *message
         a->primary = from;
         a->primary_heard = now_of(a);
     }
+    if (order->standby)
+        standby_hear(a, &message->migration.view, order);
     if (order->word == MIGRATION_ORDER_COPY) {
         resume(a, order);
+        standby_step(a);
     } else if (order->word == MIGRATION_ORDER_FREEZE && copying) {
         a->freeze = *order;
         a->freeze.view = message->migration.view.number + 1;
@@ -269,7 +272,7 @@ static void obey(struct arrival *a, uint32_t from, const struct message *message
     } else if (order->word == MIGRATION_ORDER_SERVE) {
         serve(a, order);
     } else if (order->word == MIGRATION_ORDER_OVER && a->record.state <= MIGRATION_DECIDED &&
-               prepare_swap(a, copying ? MIGRATION_CANCELLED : MIGRATION_DONE)) {
+               arrival_prepare_swap(a, copying ? MIGRATION_CANCELLED : MIGRATION_DONE)) {
         a->swap.next.taken_back = !copying && order->taken_back;
         migration_swap(a->options.registry, &a->swap);
     }
@@ -306,6 +309,8 @@ void arrival_lend(struct arrival *a, struct store *store)
                                                           .failed = a->options.failed,
                                                           .ctx = a->options.ctx});
     hold(a); /* AR1 */
+    if (a->record.purpose == MIGRATION_STANDBY)
+        standby_load(a);
 }
 
 bool arrival_release(struct arrival *a, uint64_t *founded)
@@ -328,25 +333,35 @@ void arrival_update(struct arrival *a, const struct migration *record, uint64_t 
 {
     if (revision <= a->revision)
         return;
-    INVARIANT(record->ticket == a->record.ticket && record->state > a->record.state);
+    INVARIANT(record->ticket == a->record.ticket && record->state >= a->record.state);
+    const bool advances = record->state > a->record.state;
+    standby_note_record(a, record);
     a->record = *record;
     a->revision = revision;
+    if (!advances)
+        return;
     hold(a);
     a->options.env->ops->timer_start(a->options.env, &a->timer, 0);
+}
+
+void arrival_reconfigure(struct arrival *a, const struct arrival_options *options)
+{
+    INVARIANT(options->source_count <= SOURCES_MOST);
+    a->options = *options;
+    a->options.sources = a->sources;
+    memcpy(a->sources, options->sources, sizeof *a->sources * options->source_count);
 }
 
 struct arrival *arrival_new(const struct arrival_options *options, const struct migration *record,
                             uint64_t revision)
 {
     struct arrival *a = zalloc(sizeof *a);
-    INVARIANT(revision != 0 && options->source_count <= SOURCES_MOST);
-    a->options = *options;
-    a->options.sources = a->sources;
-    memcpy(a->sources, options->sources, sizeof *a->sources * options->source_count);
+    INVARIANT(revision != 0);
+    arrival_reconfigure(a, options);
     a->record = *record;
     a->revision = revision;
-    a->heard = now_of(a);
-    a->serial = options->env->ops->random(options->env) >> 1;
+    a->heard = a->standby.served = a->standby.beat_seen = now_of(a);
+    a->serial = a->standby.answered = options->env->ops->random(options->env) >> 1;
     a->timer.fire = tick;
     hold(a);
     options->env->ops->timer_start(options->env, &a->timer, 0);

@@ -29,12 +29,16 @@ struct arrival_options {
     void (*failed)(void *ctx, enum err err); /* the store has */
     /* Asked for each report after the decision. NULL: the volume has no chunks. */
     struct migration_import (*import)(void *ctx);
+    /* Of a standby: guard_preserves (core/cell/guard.h), for the lent store. */
+    bool (*preserve)(void *ctx);
     void *ctx;
 };
 
 /* Never NULL. `record` is the registry's at `revision`. */
 struct arrival *arrival_new(const struct arrival_options *options, const struct migration *record,
                             uint64_t revision);
+/* The same options, but for the sources and the timing. */
+void arrival_reconfigure(struct arrival *arrival, const struct arrival_options *options);
 /* It must have no store. */
 void arrival_free(struct arrival *arrival);
 void arrival_abandon(struct arrival *arrival); /* as if the process had died */

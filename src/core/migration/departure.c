@@ -13,8 +13,9 @@
 #include "core/replica/group.h"
 #include "core/replica/primary_backup/export.h"
 
-#define IDLE_NS      UINT64_C(50000000) /* between two ticks while no replica manager runs */
-#define BACKOFF_MOST 4u                 /* the pause between two freezes doubles so often */
+#define IDLE_NS      UINT64_C(50000000)  /* between two ticks while no replica manager runs */
+#define STANDBY_NS   UINT64_C(250000000) /* likewise while a standby only copies */
+#define BACKOFF_MOST 4u                  /* the pause between two freezes doubles so often */
 
 /* A target replica, as its reports show it. */
 struct target {
@@ -47,6 +48,8 @@ struct departure {
     bool unsure;           /* a decision of this attempt may have been written, or may be yet */
     struct migration_import import;
     uint64_t import_heard, import_progressed;
+    uint64_t reported;                 /* when a report came, or this node was not the primary */
+    struct migration_packet promotion; /* SB5: the report of a forced one, or zeros */
 };
 
 static uint64_t now_of(const struct departure *d)
@@ -104,6 +107,17 @@ static bool all(const struct departure *d,
     return true;
 }
 
+static bool is_content(const struct departure *d, const struct target *target)
+{
+    return !is_heard(d, target) || !target->report.promotes;
+}
+
+/* SB4 */
+static bool wants_switch(const struct departure *d)
+{
+    return d->record.purpose == MIGRATION_MOVE || !all(d, is_content);
+}
+
 static void note_report(struct departure *d, const struct migration_packet *report)
 {
     uint64_t now = now_of(d);
@@ -121,7 +135,7 @@ static void note_report(struct departure *d, const struct migration_packet *repo
     if (report->received < target->credited)
         target->credited = report->received; /* it has restarted */
     target->report = *report;
-    target->heard = now;
+    target->heard = d->reported = now;
 }
 
 /* --- the registry --- */
@@ -196,6 +210,47 @@ static void finish(struct departure *d)
     swap(d, MIGRATION_DONE);
 }
 
+/* --- after a forced promotion: SB5 --- */
+
+/* This node's record may be late, and the volume back already. */
+static void halt_before(struct replica_manager *rm, uint64_t view)
+{
+    struct rm_status status;
+    rm_status(rm, &status);
+    if (status.view.number < view && !MUTANT(promotion_unheeded))
+        export_halt(rm);
+}
+
+/* The promoted view is far beyond any of this cell, so the away view replaces whichever is here. */
+static void concede(struct departure *d)
+{
+    struct replica_manager *rm = manager_of(d);
+    INVARIANT(migration_stands_by(&d->record) && d->promotion.forced);
+    enter(d, DEPARTURE_WAITING);
+    if (rm)
+        halt_before(rm, d->promotion.view);
+    if (d->swapping || now_of(d) < d->next_swap)
+        return;
+    d->swap = (struct migration_swap){
+        .revision = d->revision, .next = d->record, .view = view_away(d->promotion.view, 0)};
+    d->swap.next.forced = true;
+    d->swap.next.other.number = d->promotion.view;
+    d->swap.next.stamp = d->promotion.stamp;
+    swap(d, MIGRATION_DECIDED);
+}
+
+/* False: not yet. If the volume returns first, SB3 takes over. */
+static bool preserve_diverged(struct departure *d)
+{
+    const struct replica_manager *rm = manager_of(d);
+    struct rm_status status = {.whole = false};
+    if (rm)
+        rm_status(rm, &status);
+    if (status.view.number != d->record.other.number)
+        return status.view.number > d->record.other.number;
+    return !status.whole || d->options.preserve(d->options.ctx, d->record.stamp);
+}
+
 /* --- the phases, at the primary --- */
 
 /* Writers get half of what the slowest replica receives, so its backlog shrinks. A replica that
@@ -222,7 +277,11 @@ static void drain(struct departure *d, struct replica_manager *rm)
 
 static void copy(struct departure *d, struct replica_manager *rm)
 {
-    bool copied = all(d, has_copied), close = copied && all(d, is_close);
+    if (!wants_switch(d)) {
+        d->failures = 0;
+        d->obstacle = NULL;
+    }
+    bool copied = wants_switch(d) && all(d, has_copied), close = copied && all(d, is_close);
     if (close && now_of(d) >= d->next_freeze && !d->swapping &&
         (!d->options.may_switch || d->options.may_switch(d->options.ctx)) &&
         export_freeze(rm, d->record.other.cell)) {
@@ -263,6 +322,10 @@ static enum export_stage advance(struct departure *d)
 {
     struct replica_manager *rm = manager_of(d);
     INVARIANT(d->record.state == MIGRATION_COPYING);
+    if (d->promotion.forced) {
+        concede(d);
+        return EXPORT_UNABLE;
+    }
     if (rm)
         export_open(rm, true);
     else /* the target would take this node for the primary that it once was */
@@ -270,6 +333,8 @@ static enum export_stage advance(struct departure *d)
     enum export_stage stage = rm ? export_step(rm, &d->point) : EXPORT_UNABLE;
     if (stage == EXPORT_UNABLE || (stage == EXPORT_SERVING && d->phase >= DEPARTURE_FREEZING))
         enter(d, DEPARTURE_WAITING); /* MG1: the view has changed */
+    if (stage == EXPORT_UNABLE)
+        d->reported = now_of(d);
     if (stage == EXPORT_SERVING)
         copy(d, rm);
     else if (d->phase == DEPARTURE_FREEZING)
@@ -289,10 +354,14 @@ static void tick(struct env_timer *timer)
 static void step(struct departure *d)
 {
     struct env *env = d->options.env;
+    if (migration_decided(&d->record) && d->record.forced && !preserve_diverged(d))
+        env->ops->timer_start(env, &d->timer, STANDBY_NS);
     if (d->record.state != MIGRATION_COPYING)
         return;
     advance(d);
-    env->ops->timer_start(env, &d->timer, d->timing.heartbeat ? d->timing.heartbeat / 8 : IDLE_NS);
+    const uint64_t busy = d->timing.heartbeat ? d->timing.heartbeat / 8 : IDLE_NS;
+    const bool rests = !wants_switch(d) && d->phase < DEPARTURE_DRAINING && !d->promotion.forced;
+    env->ops->timer_start(env, &d->timer, rests ? STANDBY_NS : busy);
 }
 
 /* --- reports --- */
@@ -300,6 +369,9 @@ static void step(struct departure *d)
 static void order_copying(struct departure *d, const struct migration_packet *report,
                           struct migration_packet *order, struct message *message)
 {
+    order->standby = d->record.purpose == MIGRATION_STANDBY;
+    if (order->standby && report->forced)
+        d->promotion = *report;
     note_report(d, report);
     enum export_stage stage = advance(d);
     if (d->point.view.number)
@@ -309,6 +381,8 @@ static void order_copying(struct departure *d, const struct migration_packet *re
                                             : MIGRATION_ORDER_WAIT;
     order->attempt = d->attempt;
     order->stamp = d->point.stamp;
+    order->promotes = order->standby && stage != EXPORT_UNABLE && wants_switch(d);
+    order->as_of = (int64_t)d->options.env->ops->wall_ns(d->options.env);
 }
 
 static void note_import(struct departure *d, const struct migration_import *import)
@@ -348,6 +422,8 @@ void departure_deliver(struct departure *d, uint32_t from, const struct message 
     memcpy(answer.volume, record->other.subject, sizeof answer.volume);
     if (current && record->state == MIGRATION_COPYING) {
         order_copying(d, &report, &order, &answer);
+    } else if (current && migration_decided(record) && record->forced && !report.serving) {
+        order.word = MIGRATION_ORDER_WAIT; /* its own registry will tell it */
     } else if (current && migration_decided(record) &&
                !(report.serving && record->state == MIGRATION_DONE)) {
         order.word = MIGRATION_ORDER_SERVE;
@@ -358,7 +434,7 @@ void departure_deliver(struct departure *d, uint32_t from, const struct message 
         if (report.serving)
             finish(d);
     } else if (current && record->state == MIGRATION_CANCELLED) {
-        order.taken_back = report.import.stage != IMPORT_NONE;
+        order.taken_back = report.import.stage != IMPORT_NONE || report.forced;
     }
     migration_packet_send(d->options.net, from, &answer, &order);
 }
@@ -371,9 +447,12 @@ void departure_update(struct departure *d, const struct migration *record, uint6
         return;
     struct replica_manager *rm = manager_of(d);
     bool same = record->ticket == d->record.ticket;
-    INVARIANT(!same || record->state > d->record.state || MUTANT(move_ignores_cancel)); /* MG3 */
+    INVARIANT(!same || record->state > d->record.state || record->purpose != d->record.purpose ||
+              MUTANT(move_ignores_cancel)); /* MG3 */
     if (rm && same && record->state == MIGRATION_CANCELLED)
         export_thaw(rm);
+    else if (rm && same && record->forced && d->record.state == MIGRATION_COPYING)
+        halt_before(rm, record->other.number);
     else if (rm && !same)
         export_abandon(rm); /* MG2: this node has missed how the move before ended */
     if (rm)
@@ -386,6 +465,8 @@ void departure_update(struct departure *d, const struct migration *record, uint6
     }
     d->record = *record;
     d->revision = revision;
+    d->promotion.forced = false;
+    d->reported = now_of(d);
     forget_import(d);
     enter(d, DEPARTURE_WAITING);
     d->options.env->ops->timer_start(d->options.env, &d->timer, 0);
@@ -400,6 +481,7 @@ struct departure *departure_new(const struct departure_options *options,
     d->record = *record;
     d->revision = revision;
     d->timer.fire = tick;
+    d->reported = now_of(d);
     forget_import(d);
     options->env->ops->timer_start(options->env, &d->timer, 0);
     return d;
@@ -421,15 +503,22 @@ const struct migration *departure_record(const struct departure *d)
 
 void departure_progress(const struct departure *d, struct departure_progress *out)
 {
-    *out = (struct departure_progress){.phase = d->phase,
-                                       .frozen = d->attempt != 0,
-                                       .bytes = d->point.live_bytes,
-                                       .live_bytes = d->point.live_bytes,
-                                       .failures = d->failures,
-                                       .obstacle = d->obstacle};
+    *out =
+        (struct departure_progress){.phase = d->phase,
+                                    .frozen = d->attempt != 0,
+                                    .bytes = d->point.live_bytes,
+                                    .live_bytes = d->point.live_bytes,
+                                    .failures = d->failures,
+                                    .obstacle = d->obstacle,
+                                    .switches = wants_switch(d) || d->phase >= DEPARTURE_FREEZING,
+                                    .silent_ns = now_of(d) - d->reported};
     for (uint32_t i = 0; i < d->record.count; i++) {
         const struct target *target = &d->targets[i];
         out->heard += is_heard(d, target);
+        out->whole += is_heard(d, target) && target->report.as_of;
+        out->received += target->report.received;
+        if (target->report.as_of > out->as_of)
+            out->as_of = target->report.as_of;
         if (target->report.live_bytes < out->bytes)
             out->bytes = target->report.live_bytes;
         if (is_heard(d, target) && target->report.full)

@@ -21,6 +21,8 @@ struct departure_options {
     struct replica_manager *(*manager)(void *ctx, struct timing *timing);
     /* Could the volume's clients follow? Asked again and again before a freeze. May be NULL. */
     bool (*may_switch)(void *ctx);
+    /* Of a standby's source: guard_preserves (core/cell/guard.h), for that manager's store. */
+    bool (*preserve)(void *ctx, struct stamp copied);
     void (*say)(void *ctx, const char *line);
     void *ctx;
 };
@@ -53,6 +55,12 @@ struct departure_progress {
     uint64_t bytes, live_bytes; /* at the target replica with the least; here */
     uint32_t failures;          /* freezes that were given up */
     const char *obstacle;       /* why the last one was, or what else hinders; static; or NULL */
+    /* of a standby */
+    bool switches;      /* a promotion is requested */
+    uint32_t whole;     /* replicas that are heard, and have a recovery point */
+    int64_t as_of;      /* of the newest one that was reported; 0: none was */
+    uint64_t silent_ns; /* since the last report, or since this node could have had one */
+    uint64_t received;  /* bytes, by all replicas since they started */
 };
 void departure_progress(const struct departure *departure, struct departure_progress *out);
 

@@ -1,1 +1,1 @@
-core_sources += files('arrival.c', 'departure.c', 'migration.c', 'packet.c')
+core_sources += files('arrival.c', 'departure.c', 'migration.c', 'packet.c', 'standby.c')

@@ -10,7 +10,7 @@
 #include "core/contract/traits.h"
 #include "core/registry/invitation.h"
 
-#define FORMAT 1u
+enum { FORMAT_MOVE = 1, FORMAT_STANDBY = 2 };
 
 static void put_text(struct cursor *cursor, const char *text)
 {
@@ -34,11 +34,44 @@ static void get_text(struct cursor *cursor, char *out, size_t size)
     cursor->bad = cursor->bad || strlen(out) != len;
 }
 
+static void put_standby(struct cursor *cursor, const struct migration *migration)
+{
+    const struct standby_anchor *anchor = &migration->anchor;
+    put_u8(cursor, migration->forced);
+    put_u8(cursor, anchor->stuck);
+    put_bytes(cursor, migration->return_secret, sizeof migration->return_secret);
+    put_u32(cursor, anchor->node);
+    put_u64(cursor, anchor->beat);
+    put_u64(cursor, anchor->view);
+    put_u64(cursor, anchor->point.history);
+    put_u64(cursor, anchor->point.stamp.time);
+    put_u32(cursor, anchor->point.stamp.node);
+    put_u64(cursor, (uint64_t)anchor->point.as_of);
+}
+
+static bool get_standby(struct cursor *cursor, struct migration *out)
+{
+    struct standby_anchor *anchor = &out->anchor;
+    const uint8_t forced = get_u8(cursor), stuck = get_u8(cursor);
+    out->purpose = MIGRATION_STANDBY;
+    out->forced = forced;
+    anchor->stuck = stuck;
+    get_into(cursor, out->return_secret, sizeof out->return_secret);
+    anchor->node = get_u32(cursor);
+    anchor->beat = get_u64(cursor);
+    anchor->view = get_u64(cursor);
+    anchor->point.history = get_u64(cursor);
+    anchor->point.stamp.time = get_u64(cursor);
+    anchor->point.stamp.node = get_u32(cursor);
+    anchor->point.as_of = (int64_t)get_u64(cursor);
+    return forced <= 1 && stuck <= 1 && anchor->point.as_of >= 0;
+}
+
 struct bytes migration_encode(const struct migration *migration, uint8_t out[MIGRATION_MAX])
 {
     const struct ring_location *other = &migration->other;
     struct cursor cursor = cursor_over(out, MIGRATION_MAX);
-    put_u8(&cursor, FORMAT);
+    put_u8(&cursor, migration->purpose == MIGRATION_STANDBY ? FORMAT_STANDBY : FORMAT_MOVE);
     put_u8(&cursor, (uint8_t)migration->state);
     put_u8(&cursor, migration->mount);
     put_u64(&cursor, migration->ticket);
@@ -59,7 +92,9 @@ struct bytes migration_encode(const struct migration *migration, uint8_t out[MIG
     put_u8(&cursor, (uint8_t)other->address_count);
     for (uint32_t i = 0; i < other->address_count; i++)
         put_text(&cursor, other->addresses[i]);
-    if (migration->taken_back) /* only with chunks, so release 0.3 never reads it */
+    if (migration->purpose == MIGRATION_STANDBY)
+        put_standby(&cursor, migration);
+    if (migration->taken_back) /* only with features that release 0.3 lacks */
         put_u8(&cursor, 1);
     INVARIANT(!cursor.bad);
     return (struct bytes){out, MIGRATION_MAX - cursor_left(&cursor)};
@@ -101,7 +136,8 @@ enum err migration_decode(struct bytes value, struct migration *out)
     struct cursor cursor = cursor_over(value.data, value.len);
     memset(out, 0, sizeof *out);
     uint8_t format = get_u8(&cursor), state = get_u8(&cursor);
-    if (format != FORMAT || state < MIGRATION_COPYING || state > MIGRATION_CANCELLED)
+    if ((format != FORMAT_MOVE && format != FORMAT_STANDBY) || state < MIGRATION_COPYING ||
+        state > MIGRATION_CANCELLED)
         return ERR_DECODE;
     out->state = (enum migration_state)state;
     out->mount = get_u8(&cursor);
@@ -114,6 +150,8 @@ enum err migration_decode(struct bytes value, struct migration *out)
     get_text(&cursor, out->name, sizeof out->name);
     bool sound = get_replicas(&cursor, out) && get_other(&cursor, &out->other) &&
                  record_name_sound(out->name) && migration_decided(out) == (out->other.number != 0);
+    if (sound && format == FORMAT_STANDBY)
+        sound = get_standby(&cursor, out);
     if (sound && out->state == MIGRATION_DONE && cursor_left(&cursor)) {
         out->taken_back = get_u8(&cursor) == 1;
         sound = out->taken_back;
@@ -147,6 +185,17 @@ const char *migration_refuses(const struct contract *contract)
         return "offline clients keep changes that only this cell could reintegrate (offline = yes)";
     if (contract_reads_alone(contract))
         return "a partitioned replica would keep answering reads (replicate = active, read = one)";
+    return NULL;
+}
+
+const char *standby_refuses(const struct contract *contract)
+{
+    if (migration_refuses(contract))
+        return migration_refuses(contract);
+    if (contract->data != DATA_LOG)
+        return "its file contents are not in the log that a standby follows (data = chunks)";
+    if (contract->replicas < 2) /* SB2 */
+        return "one replica has to stay whole while another catches up (replicas = 1)";
     return NULL;
 }
 

@@ -10,7 +10,7 @@
  *   import    with data = chunks, the target's primary copies the chunks (core/chunk/origin.h)
  *
  * departure.h is the source's side, and arrival.h the target's. Each cell has one record for the
- * volume's last move in each direction.
+ * volume's last move in each direction. A standby (standby.h) is a move that stays in pre-copy.
  *
  * Invariants
  *   MG1  The away view succeeds the view in which the stamp was taken. So a failover during the
@@ -38,7 +38,7 @@
 
 #define MIGRATION_OUT "migration/out" /* and the volume's UUID: keys of the registry */
 #define MIGRATION_IN  "migration/in"
-#define MIGRATION_MAX 1536u /* bytes of an encoded record */
+#define MIGRATION_MAX 1664u /* bytes of an encoded record */
 
 enum migration_state {
     MIGRATION_COPYING = 1,
@@ -47,8 +47,26 @@ enum migration_state {
     MIGRATION_CANCELLED,
 };
 
+enum migration_purpose { MIGRATION_MOVE, MIGRATION_STANDBY };
+
+/* standby.h defines the terms of these two. */
+struct recovery_point {
+    uint64_t history; /* 1 + the source's lapse; 0: the state is not known to be the source's */
+    struct stamp stamp;
+    int64_t as_of; /* nanoseconds since 1970; 0: not known */
+};
+
+struct standby_anchor {
+    uint32_t node; /* 0: there is none */
+    bool stuck;    /* it needs a state transfer, so another replica should take its place */
+    uint64_t beat; /* counts the writes of anchors */
+    uint64_t view; /* the last one of the source that an anchor has seen */
+    struct recovery_point point;
+};
+
 struct migration {
     enum migration_state state;
+    enum migration_purpose purpose;
     uint64_t ticket; /* the source counts the moves that it has begun for the volume */
     char name[RECORD_NAME_MAX];
     /* The other cell. `subject` is the volume; `number` is 0, or that of the away view. At the
@@ -61,6 +79,10 @@ struct migration {
     int64_t changed; /* when the state was entered, in nanoseconds since 1970 */
     uint8_t mount;   /* the contract's key, which outlives the volume's record */
     bool taken_back; /* target, DONE: the source was rescued during the import, and serves too */
+    /* of a standby */
+    bool forced;                  /* decided by the target alone; `stamp` is what it had */
+    uint8_t return_secret[16];    /* admits the volume to the source again, after a promotion */
+    struct standby_anchor anchor; /* target */
 };
 
 struct bytes migration_encode(const struct migration *migration, uint8_t out[MIGRATION_MAX]);
@@ -70,6 +92,16 @@ enum err migration_decode(struct bytes value, struct migration *out);
 static inline bool migration_decided(const struct migration *migration)
 {
     return migration->state == MIGRATION_DECIDED || migration->state == MIGRATION_DONE;
+}
+
+static inline bool migration_stands_by(const struct migration *migration)
+{
+    return migration->purpose == MIGRATION_STANDBY && migration->state == MIGRATION_COPYING;
+}
+
+static inline bool migration_promoted(const struct migration *migration)
+{
+    return migration->purpose == MIGRATION_STANDBY && migration_decided(migration);
 }
 
 /* Whether a cell with these records, each of which may be NULL, has only a pointer: the volume has
@@ -82,6 +114,8 @@ bool migration_follows(uint64_t last, const struct ring_location *pointer);
 struct view migration_awaiting(const struct migration *out);
 /* NULL: a volume with this contract can move. Otherwise the reason; static. */
 const char *migration_refuses(const struct contract *contract);
+/* Likewise for having a standby. */
+const char *standby_refuses(const struct contract *contract);
 
 /* One compare-and-swap on a record, and perhaps on the volume's view. */
 struct migration_swap {

@@ -6,7 +6,15 @@
 
 #include "core/base/assert.h"
 
-enum { COPIED = 1, FULL = 2, SERVING = 4, TAKEN_BACK = 8 };
+enum {
+    COPIED = 1,
+    FULL = 2,
+    SERVING = 4,
+    TAKEN_BACK = 8,
+    STANDBY = 16,
+    PROMOTES = 32,
+    FORCED = 64
+};
 
 struct bytes migration_packet_encode(const struct migration_packet *packet,
                                      uint8_t out[MIGRATION_PACKET_MAX])
@@ -15,7 +23,9 @@ struct bytes migration_packet_encode(const struct migration_packet *packet,
     put_u8(&cursor, (uint8_t)packet->word);
     put_u8(&cursor,
            (uint8_t)((packet->copied ? COPIED : 0) | (packet->full ? FULL : 0) |
-                     (packet->serving ? SERVING : 0) | (packet->taken_back ? TAKEN_BACK : 0)));
+                     (packet->serving ? SERVING : 0) | (packet->taken_back ? TAKEN_BACK : 0) |
+                     (packet->standby ? STANDBY : 0) | (packet->promotes ? PROMOTES : 0) |
+                     (packet->forced ? FORCED : 0)));
     put_u64(&cursor, packet->ticket);
     put_u64(&cursor, packet->serial);
     put_u64(&cursor, packet->attempt);
@@ -26,7 +36,9 @@ struct bytes migration_packet_encode(const struct migration_packet *packet,
     put_u32(&cursor, packet->node);
     put_u64(&cursor, packet->received);
     put_u64(&cursor, packet->live_bytes);
-    if (packet->import.stage != IMPORT_NONE) {
+    if (packet->standby) {
+        put_u64(&cursor, (uint64_t)packet->as_of);
+    } else if (packet->import.stage != IMPORT_NONE) {
         put_u8(&cursor, (uint8_t)packet->import.stage);
         put_u64(&cursor, packet->import.left_bytes);
         put_u64(&cursor, packet->import.all_bytes);
@@ -62,7 +74,10 @@ enum err migration_packet_decode(struct bytes bytes, struct migration_packet *ou
                                      .copied = (flags & COPIED) != 0,
                                      .full = (flags & FULL) != 0,
                                      .serving = (flags & SERVING) != 0,
-                                     .taken_back = (flags & TAKEN_BACK) != 0};
+                                     .taken_back = (flags & TAKEN_BACK) != 0,
+                                     .standby = (flags & STANDBY) != 0,
+                                     .promotes = (flags & PROMOTES) != 0,
+                                     .forced = (flags & FORCED) != 0};
     out->ticket = get_u64(&cursor);
     out->serial = get_u64(&cursor);
     out->attempt = get_u64(&cursor);
@@ -73,9 +88,13 @@ enum err migration_packet_decode(struct bytes bytes, struct migration_packet *ou
     out->node = get_u32(&cursor);
     out->received = get_u64(&cursor);
     out->live_bytes = get_u64(&cursor);
-    get_import(&cursor, &out->import);
-    bool numbered = out->word != MIGRATION_ORDER_SERVE || (out->view && out->view < INT64_MAX);
-    return cursor.bad || !numbered ? ERR_DECODE : OK;
+    if (out->standby)
+        out->as_of = (int64_t)get_u64(&cursor);
+    else
+        get_import(&cursor, &out->import);
+    bool numbered = (out->word != MIGRATION_ORDER_SERVE && !out->forced) ||
+                    (out->view && out->view < INT64_MAX);
+    return cursor.bad || !numbered || out->as_of < 0 ? ERR_DECODE : OK;
 }
 
 void migration_packet_send(struct net *net, uint32_t to, struct message *message,

@@ -47,6 +47,11 @@ struct migration_packet {
     bool full;           /* its disk is */
     bool serving;        /* its cell has a view, and needs no chunk of the source (MG6) */
     struct migration_import import;
+    /* standby.h */
+    bool standby;
+    bool promotes; /* a planned promotion is requested: by the sender, or of the source */
+    bool forced;   /* the sender's cell was promoted at `stamp`; `view` is for the source */
+    int64_t as_of; /* COPY: when `stamp` was the last commit. In a report: of its recovery point */
 };
 
 struct bytes migration_packet_encode(const struct migration_packet *packet,

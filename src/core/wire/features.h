@@ -67,6 +67,7 @@ enum wire_scope {
     X(BFT_BACKUP, 5, REPLICAS, "cannot back up a Byzantine volume")                    \
     X(MANY_LOCKS, 5, REPLICAS, "cannot keep more than 8,192 locks of a client")        \
     X(OMISSION, 5, REPLICAS, "keeps every update for an absent replica")               \
+    X(STANDBY, 5, CELL, "cannot keep a standby")                                       \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

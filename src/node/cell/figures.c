@@ -21,6 +21,7 @@
 #include "node/cell/health/evidence.h"
 #include "node/cell/health/vitals.h"
 #include "node/cell/machines/lost.h"
+#include "node/cell/migration/migration.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/host.h"
@@ -288,13 +289,25 @@ static const struct figure volume_backed_up = {
     "pactfs_volume_last_backup_time_seconds", FIGURE_GAUGE,
     "Time of the last successful backup, in seconds since 1970; 0 if none is recorded"};
 
+static void add_standby(const struct cell *cell, struct figures *figures,
+                        const struct cell_volume *volume, const struct figure_label *labels)
+{
+    static const struct figure age = {"pactfs_volume_standby_age_seconds", FIGURE_GAUGE,
+                                      "Age of the newest complete state of the volume's standby"};
+    double seconds;
+    if (migration_standby_age(cell, volume, &seconds))
+        figures_add(figures, &age, labels, seconds);
+}
+
 static void add_volume(struct cell *cell, struct figures *figures, const struct cell_volume *volume)
 {
     const struct figure_label labels[] = {{"volume", volume->record.name}, {NULL, NULL}};
     struct places_view view;
     places_look(&cell->plane, volume, &view);
-    figures_add(figures, &replica_running, labels, view.known);
-    figures_add(figures, &volume_backed_up, labels, (double)last_backup_s(cell, volume));
+    if (!view_is_away(&volume->view))
+        figures_add(figures, &volume_backed_up, labels, (double)last_backup_s(cell, volume));
+    add_standby(cell, figures, volume, labels);
+    figures_add(figures, &replica_running, labels, view.known || volume->host->arrival);
     if (!view.known)
         return;
     figures_add_members(figures, labels, of_replica, &view.status);

@@ -359,7 +359,8 @@ static const struct row rows[] = {
      GATE_STRANGER, AT_ONCE, request_ring_call},
 
     /* A volume moves to another cell: see migration/migration.h. */
-    {{"migration-offer", SINCE_0_3, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+    {{"migration-offer", SINCE_0_3, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "volume"), MAY(FLAG, "standby")}},
      GATE_ADMINISTRATOR, COMMAND, request_migration_offer},
     {{"migration-poll", SINCE_0_3, REQUEST_REPEATABLE,
       {NEEDS(TEXT, "volume"), MAY(OBJECT, "target"), MAY(FLAG, "force"), MAY(UNUSED, "replicas"),
@@ -375,7 +376,7 @@ static const struct row rows[] = {
      GATE_RESTRICTED, AT_ONCE, request_migration_follows},
     {{"migration-begin", SINCE_0_3, REQUEST_ONCE,
       {NEEDS(TEXT, "volume"), MAY(OBJECT, "target"), MAY(LIST, "replicas"),
-       MAY(NUMBER, "revision"), MAY(FLAG, "prove"), MAY(UNUSED, "ok")}},
+       MAY(NUMBER, "revision"), MAY(FLAG, "prove"), MAY(FLAG, "standby"), MAY(UNUSED, "ok")}},
      GATE_ADMINISTRATOR, COMMAND, request_migration_begin},
     {{"migration-state", SINCE_0_3, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
      GATE_CLIENT, AFTER_REGISTRY, request_migration_state},
@@ -383,8 +384,17 @@ static const struct row rows[] = {
      GATE_ADMINISTRATOR, COMMAND, request_migration_cancel},
     {{"volume-admit", SINCE_0_3, REQUEST_ONCE,
       {MAY(TEXT, "secret"), MAY(OBJECT, "offer"), MAY(FLAG, "check"), MAY(NUMBER, "ticket"),
-       MAY(OBJECT, "credentials"), MAY(LIST, "replicas"), MAY(UNUSED, "ok")}},
+       MAY(OBJECT, "credentials"), MAY(LIST, "replicas"), MAY(FLAG, "standby"),
+       MAY(FLAG, "returns"), MAY(TEXT, "return_secret"), MAY(UNUSED, "ok")}},
      GATE_STRANGER, AFTER_REGISTRY, request_volume_admit},
+    {{"standby-list", SINCE_0_5, REQUEST_REPEATABLE, {{0}}},
+     GATE_CLIENT, AFTER_REGISTRY, request_standby_list},
+    {{"standby-state", SINCE_0_5, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
+     GATE_CLIENT, AFTER_REGISTRY, request_standby_state},
+    {{"standby-promote", SINCE_0_5, REQUEST_REPEATABLE | REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_standby_promote},
+    {{"standby-delete", SINCE_0_5, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), MAY(FLAG, "force")}},
+     GATE_ADMINISTRATOR, COMMAND, request_standby_delete},
 
     /* This process: see groups.h, partition.h, corrupt.h and node/logging.h. */
     {{"group", SINCE_0_3, REQUEST_LOCAL,

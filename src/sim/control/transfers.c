@@ -162,7 +162,7 @@ static void begin_move(struct storage *s, const struct stored *v, struct plane *
                        const struct cell_volume *volume)
 {
     const struct chunk_overview chunks = stored_overview(s, v);
-    if (transfer_check_volume(volume, NULL) != OK ||
+    if (transfer_check_volume(volume, MIGRATION_MOVE, NULL) != OK ||
         (cell_has_chunks(volume) &&
          transfer_chunks_obstacle(volume, &chunks, !storage_draw(s, 16))))
         return;
@@ -197,7 +197,7 @@ static enum err rescue_make(struct edit *edit)
                         .primary = record.replicas[0],
                         .count = 1,
                         .members = {record.replicas[0]}};
-    transfer_rescue(edit, volume, &next);
+    transfer_rescue(edit, volume, &next, STAMP_ZERO);
     record.chunks_held = cell_has_chunks(volume);
     edit_put_volume(edit, &record);
     edit_put(edit, key, record_encode_view(&next, &edit->arena));
@@ -252,9 +252,9 @@ static void give(const struct stored *v, struct plane *plane, enum command_kind 
 static void request(struct storage *s, struct stored *v, struct plane *plane,
                     const struct cell_volume *volume)
 {
-    static const uint8_t intents[] = {INTENT_MOVE,   INTENT_MOVE,  INTENT_SET,   INTENT_SET,
-                                      INTENT_RESCUE, INTENT_PURGE, INTENT_PURGE, INTENT_DELETE,
-                                      INTENT_OTHER,  INTENT_OTHER, INTENT_OTHER};
+    static const uint8_t intents[] = {INTENT_EXPORT, INTENT_EXPORT, INTENT_SET,   INTENT_SET,
+                                      INTENT_RESCUE, INTENT_PURGE,  INTENT_PURGE, INTENT_DELETE,
+                                      INTENT_OTHER,  INTENT_OTHER,  INTENT_OTHER};
     const struct transfer t = transfer_of(&plane->catalog, v->uuid);
     struct transfer_request r = {.intent =
                                      (enum transfer_intent)intents[storage_draw(s, sizeof intents)],
@@ -268,7 +268,7 @@ static void request(struct storage *s, struct stored *v, struct plane *plane,
         r.intent = INTENT_RESCUE;
     if (transfer_gate(plane, &t, volume, &r) != TRANSFER_PASSES)
         return;
-    if (r.intent == INTENT_MOVE)
+    if (r.intent == INTENT_EXPORT)
         begin_move(s, v, plane, volume);
     else if (r.intent == INTENT_RESCUE)
         rescue(s, v, plane, volume);

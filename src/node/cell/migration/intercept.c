@@ -23,10 +23,10 @@ static enum transfer_intent intent_of(const struct ask *ask)
     static const struct {
         const char *request;
         enum transfer_intent intent;
-    } intents[] = {{"grant-create", INTENT_GRANT},   {"volume-rescue", INTENT_RESCUE},
-                   {"volume-purge", INTENT_PURGE},   {"volume-delete", INTENT_DELETE},
-                   {"volume-set", INTENT_SET},       {"volume-relocate", INTENT_MOVE},
-                   {"migration-offer", INTENT_MOVE}, {"migration-begin", INTENT_MOVE}};
+    } intents[] = {{"grant-create", INTENT_GRANT},     {"volume-rescue", INTENT_RESCUE},
+                   {"volume-purge", INTENT_PURGE},     {"volume-delete", INTENT_DELETE},
+                   {"volume-set", INTENT_SET},         {"volume-relocate", INTENT_MOVE},
+                   {"migration-offer", INTENT_EXPORT}, {"migration-begin", INTENT_EXPORT}};
     for (size_t i = 0; i < sizeof intents / sizeof *intents; i++)
         if (is_request(ask, intents[i].request))
             return intents[i].intent;
@@ -50,19 +50,17 @@ static enum transfer_verdict judge(const struct ask *ask, const struct move *mov
     return transfer_gate(&ask->cell->plane, &t, volume, &request);
 }
 
-static uint32_t running_replica(const struct move *move)
-{
-    uint32_t at = 0;
-    while (at + 1 < move->in.count && !node_alive(move->cell, move->in.replicas[at]))
-        at++;
-    return move->in.replicas[at];
-}
-
 static void refuse_elsewhere(struct ask *ask, const char *name, const struct move *move)
 {
     json_t *state = move_in(move) || move_out(move) ? move_json(move) : NULL;
     char text[1024];
-    if (move_arrives(move))
+    if (move_role(move) == STANDBY_TARGET || move_role(move) == STANDBY_FORMER)
+        snprintf(text, sizeof text,
+                 "The volume '%s' is served by the cell '%s', and this cell %s. See: pactfs "
+                 "standby show %s",
+                 name, json_get_string(state, "cell"),
+                 move_arrives(move) ? "has its standby" : "has stopped", name);
+    else if (move_arrives(move))
         snprintf(text, sizeof text, "The volume '%s' is not here yet: it is %s", move->in.name,
                  json_get_string(state, "text"));
     else if (move_forwards(move) && json_object_get(state, "remedy"))
@@ -86,8 +84,12 @@ static void carry_out(struct ask *ask, enum transfer_verdict verdict, const stru
 {
     INVARIANT(move && volume);
     const char *name = volume->record.name, *source = move->in.other.name;
-    if (verdict == TRANSFER_ASK_REPLICA)
-        ask_forward(ask, running_replica(move), RESCUE_MS);
+    const struct transfer t = move_records(move);
+    struct store_error why;
+    if (verdict == TRANSFER_HAS_STANDBY)
+        ask_fail(ask, transfer_has_standby(&t, &why), "%s", why.text);
+    else if (verdict == TRANSFER_ASK_REPLICA)
+        ask_forward(ask, move_running_replica(move), RESCUE_MS);
     else if (verdict == TRANSFER_ASK_PRIMARY)
         ask_forward(ask, volume->view.primary, RESCUE_MS);
     else if (verdict == TRANSFER_IMPORTING)

@@ -27,7 +27,8 @@ struct link {
     struct net net; /* around it: a partition on request (node/cell/partition.h) holds here too */
     struct arrival *arrival;
     struct arena arena;
-    uint32_t first; /* a node of the source */
+    json_t *credentials;                        /* that are in use */
+    uint32_t nodes[CELL_NODES_MAX], node_count; /* of the source */
     uint32_t gateway;
     uint64_t gateway_heard;
 };
@@ -46,15 +47,28 @@ static struct net_flow link_flow(struct net *net, uint32_t peer)
 
 static const struct net_ops link_ops = {.send = link_send, .flow = link_flow};
 
-static void take_nodes(struct link *link, struct bytes text)
+/* False: the list is not valid. */
+static bool take_nodes(struct link *link, const json_t *nodes)
 {
     struct cell_file *source = zalloc(sizeof *source);
-    json_t *nodes = json_loadb((const char *)text.data, text.len, 0, NULL);
-    bool sound = cell_nodes_read(nodes, source);
-    for (uint32_t i = 0; sound && i < source->node_count; i++)
+    const bool sound = cell_nodes_read(nodes, source) && source->node_count > 0;
+    for (uint32_t i = 0; sound && link->transport && i < source->node_count; i++) {
         transport_place(link->transport, source->nodes[i].number, source->nodes[i].address);
-    json_decref(nodes);
+        link->nodes[i] = source->nodes[i].number;
+        link->node_count = i + 1;
+    }
     free(source);
+    return sound;
+}
+
+static void take_answer(struct link *link, struct bytes text)
+{
+    json_t *answer = json_loadb((const char *)text.data, text.len, 0, NULL);
+    const json_t *credentials = json_object_get(answer, "credentials");
+    if (take_nodes(link, credentials ? json_object_get(credentials, "nodes") : answer) &&
+        credentials)
+        settings_take(link->move, answer);
+    json_decref(answer);
 }
 
 static void note_heard(struct link *link, uint32_t from)
@@ -85,7 +99,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     bool ours = memcmp(message.volume, link->move->uuid, sizeof message.volume) == 0;
     note_heard(link, from);
     if (message.kind == MESSAGE_ANSWER)
-        take_nodes(link, message.call.text);
+        take_answer(link, message.call.text);
     else if (ours && message.kind == MESSAGE_CHUNK_ANSWER)
         take_chunk(link, from, &message);
     else if (ours)
@@ -127,33 +141,73 @@ static enum err write_files(const struct link *link, struct store_error *error)
     return err;
 }
 
-static void begin_arrival(struct link *link, const struct cell_file *source)
+static bool preserve(void *ctx)
 {
-    struct move *move = link->move;
-    struct cell *cell = move->cell;
-    struct net *net = transport_net(link->transport);
-    uint32_t nodes[CELL_NODES_MAX];
-    INVARIANT(!link->arrival && source->node_count > 0 && source->node_count <= CELL_NODES_MAX);
-    for (uint32_t i = 0; i < source->node_count; i++) {
-        nodes[i] = source->nodes[i].number;
-        transport_place(link->transport, nodes[i], source->nodes[i].address);
-    }
-    link->first = source->nodes[0].number;
-    net->ops->listen(net, deliver, link);
-    link->net.ops = &link_ops;
-    const struct arrival_options options = {
+    const struct link *link = ctx;
+    const struct host *host = volume_of(link->move->cell, link->move->uuid)->host;
+    INVARIANT(host->arrival == link->arrival);
+    return guard_preserves(host->guard, host->store, STAMP_ZERO);
+}
+
+static struct arrival_options options_of(struct link *link)
+{
+    const struct cell *cell = link->move->cell;
+    INVARIANT(link->node_count > 0);
+    return (struct arrival_options){
         .env = cell->env,
         .net = &link->net,
         .registry = cell->registry,
         .self = cell->file.node,
-        .sources = nodes,
-        .source_count = source->node_count,
-        .timing = contract_timing(&volume_of(cell, move->uuid)->contract),
+        .sources = link->nodes,
+        .source_count = link->node_count,
+        .timing = contract_timing(&volume_of(cell, link->move->uuid)->contract),
         .say = says,
         .failed = failed,
         .import = import_of,
+        .preserve = preserve,
         .ctx = link};
-    link->arrival = arrival_new(&options, &move->in, move->in_revision);
+}
+
+static void use_credentials(struct link *link)
+{
+    json_decref(link->credentials);
+    link->credentials = json_incref(link->move->credentials);
+    take_nodes(link, json_object_get(link->credentials, "nodes"));
+}
+
+static void begin_arrival(struct link *link)
+{
+    struct net *net = transport_net(link->transport);
+    INVARIANT(!link->arrival);
+    use_credentials(link);
+    net->ops->listen(net, deliver, link);
+    link->net.ops = &link_ops;
+    const struct arrival_options options = options_of(link);
+    link->arrival = arrival_new(&options, &link->move->in, link->move->in_revision);
+}
+
+void link_refresh(struct link *link)
+{
+    const struct cell_volume *volume = volume_of(link->move->cell, link->move->uuid);
+    struct store_error error;
+    if (!volume || !volume->sound)
+        return;
+    if (!json_equal(link->credentials, link->move->credentials) &&
+        write_files(link, &error) == OK &&
+        transport_renew(link->transport, &error) == OK) /* else the next tick tries again */
+        use_credentials(link);
+    const struct arrival_options options = options_of(link);
+    arrival_reconfigure(link->arrival, &options);
+}
+
+bool link_expires_soon(const struct link *link)
+{
+    char path[PLACE_MAX + 16];
+    struct identity own;
+    struct store_error error;
+    (void)snprintf(path, sizeof path, "%s/client.crt", link->dir);
+    return identity_load(path, &own, &error) == OK &&
+           own.not_after - cell_wall(link->move->cell) / 1000000000 < identity_lasts(own.role) / 2;
 }
 
 struct link *link_open(struct move *move)
@@ -161,7 +215,6 @@ struct link *link_open(struct move *move)
     struct cell *cell = move->cell;
     struct store_error error = {"the list of its nodes is not understood"};
     struct link *link = zalloc(sizeof *link);
-    struct cell_file *source = zalloc(sizeof *source);
     char uuid[33];
     INVARIANT(!move->link && move_in(move) && move->in.state <= MIGRATION_DECIDED);
     record_uuid_print(move->uuid, uuid);
@@ -169,24 +222,24 @@ struct link *link_open(struct move *move)
     link->move = move;
     const struct transport_options options = {
         .loop = &cell->loop, .dir = link->dir, .name = "client", .ctx = link};
-    bool opened = cell_nodes_read(json_object_get(move->credentials, "nodes"), source) &&
-                  source->node_count > 0 && write_files(link, &error) == OK &&
+    bool opened = take_nodes(link, json_object_get(move->credentials, "nodes")) &&
+                  write_files(link, &error) == OK &&
                   transport_open(&options, &link->transport, &error) == OK;
     if (opened) {
         arena_init(&link->arena);
-        begin_arrival(link, source);
+        begin_arrival(link);
     } else {
         journal_error("volume %s: cannot connect to the cell '%s': %s", move->in.name,
                       move->in.other.name, error.text);
         free(link);
     }
-    free(source);
     return opened ? link : NULL;
 }
 
 static void closed(void *ctx)
 {
     struct link *link = ctx;
+    json_decref(link->credentials);
     arena_free(&link->arena);
     free(link);
 }
@@ -215,16 +268,26 @@ uint32_t link_gateway(const struct link *link)
     return link->gateway;
 }
 
-void link_ask_for_nodes(struct link *link)
+static void call(struct link *link, uint32_t node, const char *text)
 {
-    struct message call = {.kind = MESSAGE_CALL};
-    call.call.text = bytes_from(ORIGIN_NODES);
+    const struct message message = {.kind = MESSAGE_CALL, .call.text = bytes_from(text)};
     arena_reset(&link->arena);
-    if (link->gateway) /* the next tick asks again */
-        (void)wire_send(&link->net, link->gateway, &call, NULL, 0, &link->arena);
+    (void)wire_send(&link->net, node, &message, NULL, 0, &link->arena);
+}
+
+void link_call(struct link *link, const char *text)
+{
+    if (link->gateway)
+        call(link, link->gateway, text);
+}
+
+void link_call_all(struct link *link, const char *text)
+{
+    for (uint32_t i = 0; i < link->node_count; i++)
+        call(link, link->nodes[i], text);
 }
 
 const char *link_trouble(const struct link *link)
 {
-    return transport_trouble(link->transport, link->first);
+    return transport_trouble(link->transport, link->nodes[0]);
 }

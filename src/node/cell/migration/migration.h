@@ -8,6 +8,7 @@
  *     origin.c   chunks in the old cell         import.c     chunks in the new cell
  *     poll.c     can a node's clients follow?   clearance.c  can those of all nodes?
  *     report.c   the state of a move            intercept.c  other requests for such a volume
+ *     standby.c  the state of a standby         settings.c   what it copies beside the log
  *     publish.c  the leader publishes pointers in the ring
  *
  * The command carries the first words between the cells: migration-offer and migration-poll in the
@@ -17,7 +18,8 @@
  *   MN1  Nothing changes in either cell before both have found that the move can succeed.
  *   MN2  The certificate that the source gives the target reads the log of this one volume during
  *        this one move, and asks how the move has ended. From the decision until the move is done,
- *        it reads the volume's chunks and the nodes' addresses. It permits nothing else.
+ *        it reads the volume's chunks and the nodes' addresses. That of a standby reads the
+ *        settings of settings.c, and can promote it. It permits nothing else.
  *   MN5  The primary freezes only after each connected client has just proved that it can follow
  *        as the same user. A forced move waits only for clients that might become another user.
  */
@@ -48,6 +50,11 @@ struct arrival *migration_arrival(const struct cell_volume *volume, const struct
 const char *migration_left_for(const struct cell *cell, const uint8_t uuid[16]);
 /* Is the volume being copied to another cell? */
 bool migration_departs(const struct cell *cell, const struct cell_volume *volume);
+/* Likewise, but a standby counts only while it is being promoted. */
+bool migration_switches(const struct cell *cell, const struct cell_volume *volume);
+/* False: the volume has no standby and is none, or only other nodes know its age. */
+bool migration_standby_age(const struct cell *cell, const struct cell_volume *volume,
+                           double *seconds);
 
 /* As chunk_servers.gateway */
 uint32_t migration_gateway(const struct cell *cell, const struct cell_volume *volume);
@@ -57,7 +64,7 @@ struct net *migration_origin_net(const struct cell *cell, const struct cell_volu
 /* True: the request names a volume that has left, is arriving, or must not change while it moves;
  * and it has been failed. `volume` is the row that `name` finds, or NULL. */
 bool migration_intercepts(struct ask *ask, const char *name, const struct cell_volume *volume);
-/* Adds "migration" to what is said of a volume that is moving, or not here. */
+/* Adds "migration" to what is said of a volume that is moving, or not here; or "standby". */
 void migration_report(const struct cell *cell, const struct cell_volume *volume, json_t *line);
 /* Adds the names of volumes that have left, which go on being mounted under them. */
 void migration_names(const struct cell *cell, json_t *names);
@@ -78,5 +85,9 @@ void request_migration_begin(struct ask *ask);
 void request_migration_state(struct ask *ask);
 void request_migration_cancel(struct ask *ask);
 void request_volume_admit(struct ask *ask);
+void request_standby_list(struct ask *ask);
+void request_standby_state(struct ask *ask);
+void request_standby_promote(struct ask *ask);
+void request_standby_delete(struct ask *ask);
 
 #endif

@@ -93,7 +93,33 @@ bool migration_departs(const struct cell *cell, const struct cell_volume *volume
     return out && out->state == MIGRATION_COPYING;
 }
 
+bool migration_switches(const struct cell *cell, const struct cell_volume *volume)
+{
+    struct departure_progress progress = {.switches = false};
+    if (migration_departs(cell, volume))
+        departure_progress(move_of(cell, volume->record.identity.uuid)->departure, &progress);
+    return progress.switches;
+}
+
 /* --- for requests --- */
+
+uint32_t move_running_replica(const struct move *move)
+{
+    uint32_t at = 0;
+    while (at + 1 < move->in.count && !node_alive(move->cell, move->in.replicas[at]))
+        at++;
+    return move->in.replicas[at];
+}
+
+void move_answer(const struct move *move, uint32_t to, json_t *json)
+{
+    char *text = json_dumps(json, JSON_COMPACT);
+    if (text && strlen(text) <= WIRE_TEXT_MAX)
+        cell_send(move->cell, to,
+                  &(struct message){.kind = MESSAGE_ANSWER, .call.text = bytes_from(text)});
+    free(text);
+    json_decref(json);
+}
 
 struct transfer move_records(const struct move *move)
 {
@@ -165,6 +191,13 @@ static bool may_switch(void *ctx)
     return clearance_given(ctx);
 }
 
+static bool preserve(void *ctx, struct stamp copied)
+{
+    const struct move *move = ctx;
+    const struct cell_volume *volume = volume_of(move->cell, move->uuid);
+    return guard_preserves(volume->host->guard, host_store(volume), copied);
+}
+
 static void departure_says(void *ctx, const char *line)
 {
     const struct move *move = ctx;
@@ -179,7 +212,8 @@ static void take_out(struct move *move, const struct migration *record, uint64_t
     if (revision <= move->out_revision)
         return;
     if (move->out_revision && move->out.state == MIGRATION_COPYING && migration_decided(record))
-        journal("volume %s: it has moved to the cell '%s'", record->name, record->other.name);
+        journal("volume %s: it has moved to the cell '%s'%s", record->name, record->other.name,
+                record->forced ? ", whose standby was promoted by force" : "");
     move->out = *record;
     move->out_revision = revision;
     if (move->departure)
@@ -190,6 +224,7 @@ static void take_out(struct move *move, const struct migration *record, uint64_t
                                                                     .registry = cell->registry,
                                                                     .manager = manager_of,
                                                                     .may_switch = may_switch,
+                                                                    .preserve = preserve,
                                                                     .say = departure_says,
                                                                     .ctx = move},
                                         record, revision);
@@ -211,6 +246,9 @@ bool migration_inbox(struct cell *cell, uint32_t from, const struct identity *id
     struct move *move = move_of(cell, uuid);
     if (move_lends_chunks(move) && identity->serial == move->out.serial &&
         origin_deliver(move, from, message))
+        return true;
+    if (move_out(move) && migration_stands_by(&move->out) && identity->serial == move->out.serial &&
+        settings_answer(move, from, message))
         return true;
     if (memcmp(uuid, message->volume, sizeof uuid) != 0 || !migration_target_sends(message)) {
         cell->refused.rights++;
@@ -262,7 +300,8 @@ static void settle_link(struct move *move)
     if (!move_in(move) || cell->stopping)
         return;
     bool wanted = move->in.state <= MIGRATION_DECIDED && has_replica(move);
-    if (move_imports(move)) /* that takes long enough for replicas to be replaced */
+    const bool announces = move->in.forced && move->in.state == MIGRATION_DECIDED; /* SB5 */
+    if (move_imports(move) || announces) /* long enough for replicas to be replaced */
         wanted = volume && !volume->record.deleted && (wanted || volume->host);
     if (link_is_current(move))
         arrival_update(link_arrival(move->link), &move->in, move->in_revision);
@@ -339,7 +378,11 @@ void migration_tick(struct cell *cell)
     for (struct move *move = cell->migration->moves; move; move = move->next) {
         settle_link(move);
         if (move->link && move_imports(move))
-            link_ask_for_nodes(move->link);
+            link_call(move->link, ORIGIN_NODES);
+        if (link_is_current(move) && migration_stands_by(&move->in) && !cell->stopping) {
+            link_refresh(move->link);
+            settings_tick(move);
+        }
     }
     if (leads_cell(cell) && cell->migration->known)
         moves_publish(cell);

@@ -97,19 +97,6 @@ static void read_object(struct move *move, uint32_t from, uint64_t serial,
     buckets->begin(buckets, &read->call);
 }
 
-/* Chunks may be on nodes that have joined, or changed their addresses, since the move began. */
-static void tell_nodes(const struct move *move, uint32_t to)
-{
-    json_t *nodes = cell_nodes_json(&move->cell->file);
-    char *text = allocated(json_dumps(nodes, JSON_COMPACT));
-    struct message answer = {.kind = MESSAGE_ANSWER};
-    answer.call.text = bytes_from(text);
-    if (answer.call.text.len <= WIRE_TEXT_MAX)
-        cell_send(move->cell, to, &answer);
-    free(text);
-    json_decref(nodes);
-}
-
 bool origin_deliver(struct move *move, uint32_t from, const struct message *message)
 {
     struct cell *cell = move->cell;
@@ -117,7 +104,7 @@ bool origin_deliver(struct move *move, uint32_t from, const struct message *mess
     INVARIANT(move_lends_chunks(move)); /* MN2 */
     if (message->kind == MESSAGE_CALL && message->call.text.len == strlen(ORIGIN_NODES) &&
         memcmp(message->call.text.data, ORIGIN_NODES, strlen(ORIGIN_NODES)) == 0) {
-        tell_nodes(move, from);
+        move_answer(move, from, cell_nodes_json(&cell->file)); /* some may be new, or have moved */
         return true;
     }
     if (message->kind != MESSAGE_CHUNK_REQUEST ||

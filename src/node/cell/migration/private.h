@@ -14,7 +14,7 @@
 
 #define MIGRATION_SUBJECT "migration." /* and the volume's UUID: the name in MIGRATION_LINK */
 #define MIGRATION_ASK_MS  5000u
-#define ORIGIN_NODES      "{\"request\":\"migration-nodes\"}" /* the target's only call */
+#define ORIGIN_NODES      "{\"request\":\"migration-nodes\"}" /* a call over the link */
 
 struct link;
 struct poll;
@@ -44,6 +44,13 @@ struct move {
     uint32_t object_read_count;
     uint64_t proof_ticket; /* MIGRATION_PROOF, or 0 */
     struct clearance clearance;
+    struct {
+        uint64_t asked_ns, agreed_ns; /* when; when an answer last brought no change */
+        bool adopting, refused;       /* refused: the source's contract is not this cell's */
+    } settings;
+    struct {
+        uint64_t began_ns, renewed_ns;
+    } promotion; /* that a command requests of this node */
 };
 
 struct cell_migration {
@@ -62,7 +69,10 @@ bool move_forwards(const struct move *move);
 /* The move that a volume's name or UUID means: that of `volume`, or else the last to leave. */
 struct move *move_named(const struct cell *cell, const char *name,
                         const struct cell_volume *volume);
-struct transfer move_records(const struct move *move); /* it may be NULL */
+struct transfer move_records(const struct move *move);  /* it may be NULL */
+uint32_t move_running_replica(const struct move *move); /* of `in`; any, if none runs */
+/* Answers a call over a link with `json`, which is consumed. */
+void move_answer(const struct move *move, uint32_t to, json_t *json);
 /* This cell, for the volume. False: the request has been failed. */
 bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *out);
 /* False: a node is too old, or the records are not known yet; the request has been failed. */
@@ -76,7 +86,25 @@ struct arrival *link_arrival(const struct link *link);
 const char *link_trouble(const struct link *link); /* why the source is not reached, or "" */
 struct net *link_net(struct link *link);
 uint32_t link_gateway(const struct link *link); /* a node that has lately answered; or 0 */
-void link_ask_for_nodes(struct link *link);
+/* Of the gateway; of all nodes. Calls and answers may be lost. */
+void link_call(struct link *link, const char *text);
+void link_call_all(struct link *link, const char *text);
+/* Applies changes of the credentials and of the contract. */
+void link_refresh(struct link *link);
+bool link_expires_soon(const struct link *link); /* its certificate */
+
+/* standby.c; `move` may be NULL. */
+enum standby_role move_role(const struct move *move);
+json_t *standby_json(const struct move *move); /* NULL with STANDBY_NONE */
+/* The move with a role that the request names. NULL: the request has been failed. */
+struct move *standby_asked(struct ask *ask);
+
+/* settings.c. A message with a standby's certificate. False: it does not ask for settings. */
+bool settings_answer(const struct move *move, uint32_t from, const struct message *message);
+/* At a standby's node with a link. */
+void settings_tick(struct move *move);
+void settings_ask(struct move *move);
+void settings_take(struct move *move, json_t *answer);
 
 /* origin.c. At the primary. False: the chunks cannot move now, and the request has been failed. */
 bool origin_offer(struct ask *ask, const struct cell_volume *volume, struct chunk_counts *out);
@@ -110,6 +138,12 @@ json_t *clearance_blockers(const struct move *move, const struct cell_volume *vo
 /* source.c: the volume of a request that only its primary can answer. NULL: the request has been
  * forwarded, or failed. */
 struct cell_volume *move_at_primary(struct ask *ask);
+
+/* source.c: a new MIGRATION_LINK with the record's serial. NULL, with a sentence. */
+json_t *move_credentials(const struct cell *cell, const struct migration *record,
+                         struct store_error *why);
+/* source.c: that of a request or an offer. */
+enum migration_purpose move_purpose(const json_t *json);
 
 /* source.c: as ask_command and ask_fail_command. */
 void *move_command(size_t size, struct ask *ask, enum transfer_kind kind,

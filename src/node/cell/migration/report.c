@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/migration/standby.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/migration/private.h"
@@ -81,8 +82,10 @@ static json_t *arriving_json(const struct move *move)
     bool silent = move->link && move_is_overdue(move, &move->in) &&
                   arrival_silence(link_arrival(move->link)) > MIGRATION_STALLED_NS;
     char text[600];
-    snprintf(text, sizeof text, "arriving from the cell '%s'%s%.300s", move->in.other.name,
-             silent ? ", which does not answer. " : "", silent ? link_trouble(move->link) : "");
+    snprintf(text, sizeof text, "%s the cell '%s'%s%.300s",
+             migration_stands_by(&move->in) ? "a standby for" : "arriving from",
+             move->in.other.name, silent ? ", which does not answer. " : "",
+             silent ? link_trouble(move->link) : "");
     json_object_set_new(line, "text", json_name(text));
     json_object_set_new(line, "stalled", json_boolean(silent));
     return line;
@@ -249,21 +252,35 @@ json_t *move_json(const struct move *move)
     return line;
 }
 
+/* For a rescue. A standby's replica that is not following yet counts as opening. */
+static void report_arrival(const struct move *move, const struct host *host, json_t *line)
+{
+    if (move_role(move) == STANDBY_TARGET)
+        json_object_del(line, "whole");
+    if (!host || !host->arrival)
+        return;
+    struct stamp last = store_last_stamp(host->store);
+    const bool whole = migration_stands_by(arrival_record(host->arrival))
+                           ? standby_is_eligible(host->arrival, &last)
+                           : arrival_is_whole(host->arrival);
+    json_object_set_new(line, "whole", json_boolean(whole));
+    json_object_set_new(line, "last", report_stamp(last));
+}
+
 void migration_report(const struct cell *cell, const struct cell_volume *volume, json_t *line)
 {
     const struct move *move = move_of(cell, volume->record.identity.uuid);
-    if ((move_in(move) || move_out(move)) &&
-        (view_is_away(&volume->view) || migration_departs(cell, volume) ||
-         move_is_importing(move) || is_taken_back(move)))
+    if (move_role(move) != STANDBY_NONE && !volume->record.deleted)
+        json_object_set_new(line, "standby", standby_json(move));
+    else if ((move_in(move) || move_out(move)) &&
+             (view_is_away(&volume->view) || migration_departs(cell, volume) ||
+              move_is_importing(move) || is_taken_back(move)))
         json_object_set_new(line, "migration", move_json(move));
     if (!view_is_away(&volume->view))
         return;
     json_object_set_new(line, "elsewhere", json_true());
     json_object_set_new(line, "view", json_null()); /* its member is no node */
-    if (volume->host && volume->host->arrival) {    /* for a rescue */
-        json_object_set_new(line, "whole", json_boolean(arrival_is_whole(volume->host->arrival)));
-        json_object_set_new(line, "last", report_stamp(store_last_stamp(volume->host->store)));
-    }
+    report_arrival(move, volume->host, line);
 }
 
 void migration_each_forwarded(const struct cell *cell,

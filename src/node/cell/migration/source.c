@@ -3,6 +3,7 @@
  * source.c: the requests in the cell that a volume leaves; see migration.h.
  */
 #include <openssl/crypto.h>
+#include <openssl/rand.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,14 +21,20 @@
 
 /* --- the offer --- */
 
+enum migration_purpose move_purpose(const json_t *json)
+{
+    return json_get_true(json, "standby") ? MIGRATION_STANDBY : MIGRATION_MOVE;
+}
+
 /* NULL: the request has been failed. */
 static struct cell_volume *movable(struct ask *ask)
 {
     struct cell_volume *volume = move_possible(ask) ? ask_volume(ask) : NULL;
-    if (!volume)
+    const enum migration_purpose purpose = move_purpose(ask->json);
+    if (!volume || (purpose == MIGRATION_STANDBY && !move_nodes_have(ask, WIRE_FEATURE_STANDBY)))
         return NULL;
     struct store_error why;
-    enum err err = transfer_check_volume(volume, &why);
+    enum err err = transfer_check_volume(volume, purpose, &why);
     if (err != OK)
         ask_fail(ask, err, "%s", why.text);
     return err == OK ? volume : NULL;
@@ -48,6 +55,22 @@ struct cell_volume *move_at_primary(struct ask *ask)
     return NULL;
 }
 
+static json_t *secret_json(const struct migration *record)
+{
+    return record->purpose == MIGRATION_STANDBY
+               ? ring_hex((struct bytes){record->return_secret, sizeof record->return_secret})
+               : NULL;
+}
+
+/* What the command needs to make the cell before a promotion the standby; or NULL. */
+static json_t *way_back(const struct ask *ask, const struct cell_volume *volume)
+{
+    const struct migration *in = move_in(move_of(ask->cell, volume->record.identity.uuid));
+    if (!in || !migration_promoted(in) || move_purpose(ask->json) != MIGRATION_STANDBY)
+        return NULL;
+    return json_pack("{s:o, s:o}", "cell", pointer_json(&in->other), "secret", secret_json(in));
+}
+
 void request_migration_offer(struct ask *ask)
 {
     struct ring_location here;
@@ -59,14 +82,15 @@ void request_migration_offer(struct ask *ask)
         return;
     arena_init(&arena);
     ask_finish(ask,
-               json_pack("{s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:b, s:o, s:o}", "ok", 1, "name",
-                         volume->record.name, "source", pointer_json(&here), "record",
+               json_pack("{s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:o*, s:O*}", "ok", 1,
+                         "name", volume->record.name, "source", pointer_json(&here), "record",
                          ring_hex(record_encode_volume(&volume->record, &arena)), "revision",
                          json_number(volume->revision), "view", json_number(volume->view.number),
                          "bytes", json_number(store_live_bytes(host_store(volume))), "versions",
                          volume->contract.versions != VERSIONS_NONE, "chunk_bytes",
                          json_number(chunks.bytes), "cold_bytes",
-                         json_number(chunks.coded_bytes + chunks.s3_bytes)));
+                         json_number(chunks.coded_bytes + chunks.s3_bytes), "way_back",
+                         way_back(ask, volume), "standby", json_object_get(ask->json, "standby")));
     arena_free(&arena);
 }
 
@@ -102,10 +126,13 @@ static void begun(struct edit *edit, enum err err)
     struct beginning *beginning = (struct beginning *)edit;
     const struct migration *record = &beginning->command.record;
     if (err == OK) {
-        journal("volume %s: it begins to move to the cell '%s'", record->name, record->other.name);
+        journal("volume %s: it %s the cell '%s'", record->name,
+                record->purpose == MIGRATION_MOVE ? "begins to move to" : "gets a standby in",
+                record->other.name);
         ask_finish(beginning->ask,
-                   json_pack("{s:b, s:o, s:O}", "ok", 1, "ticket", json_number(record->ticket),
-                             "credentials", beginning->credentials));
+                   json_pack("{s:b, s:o, s:O, s:o*}", "ok", 1, "ticket",
+                             json_number(record->ticket), "credentials", beginning->credentials,
+                             "return_secret", secret_json(record)));
     } else {
         move_fail(beginning->ask, &beginning->command, err);
     }
@@ -125,22 +152,34 @@ static void take_file(const struct cell *cell, const char *file, json_t *json, c
 }
 
 /* MN2. To a node that is downgraded meanwhile, it is a client that is bound to nobody. */
-static enum err make_credentials(struct beginning *beginning)
+json_t *move_credentials(const struct cell *cell, const struct migration *record,
+                         struct store_error *why)
 {
-    struct cell *cell = beginning->command.edit.cell;
-    struct identity identity = {.role = ROLE_CLIENT, .uid = NOBODY, .serial = certificate_serial()};
+    struct identity identity = {.role = ROLE_CLIENT, .uid = NOBODY, .serial = record->serial};
     char uuid[33], *authority = certificate_text(cell, "ca.crt");
-    record_uuid_print(beginning->command.record.other.subject, uuid);
+    record_uuid_print(record->other.subject, uuid);
     snprintf(identity.name, sizeof identity.name, MIGRATION_SUBJECT "%s", uuid);
     memcpy(identity.cell, cell->file.uuid, sizeof identity.cell);
-    enum err err = authority_sign_own(cell->tls, KEY_NAME, &identity, &beginning->command.why);
-    beginning->command.record.serial = identity.serial;
-    beginning->credentials = json_pack("{s:o, s:s, s:o}", "serial", json_number(identity.serial),
-                                       "ca", authority, "nodes", cell_nodes_json(&cell->file));
-    take_file(cell, KEY_NAME ".crt", beginning->credentials, "certificate");
-    take_file(cell, KEY_NAME ".key", beginning->credentials, "key");
+    enum err err = authority_sign_own(cell->tls, KEY_NAME, &identity, why);
+    json_t *credentials = json_pack("{s:o, s:s, s:o}", "serial", json_number(identity.serial), "ca",
+                                    authority, "nodes", cell_nodes_json(&cell->file));
+    take_file(cell, KEY_NAME ".crt", credentials, "certificate");
+    take_file(cell, KEY_NAME ".key", credentials, "key");
     free(authority);
-    return err;
+    if (err != OK)
+        json_decref(credentials);
+    return err == OK ? credentials : NULL;
+}
+
+static enum err make_credentials(struct beginning *beginning)
+{
+    struct transfer_command *command = &beginning->command;
+    const int drawn =
+        RAND_bytes(command->record.return_secret, sizeof command->record.return_secret);
+    INVARIANT(drawn == 1);
+    command->record.serial = certificate_serial();
+    beginning->credentials = move_credentials(command->edit.cell, &command->record, &command->why);
+    return beginning->credentials ? OK : ERR_IO;
 }
 
 bool move_read(const json_t *json, const char *other, struct migration *record)
@@ -149,6 +188,7 @@ bool move_read(const json_t *json, const char *other, struct migration *record)
     struct migration copy;
     uint8_t buffer[MIGRATION_MAX] = {0};
     record->state = MIGRATION_COPYING;
+    record->purpose = move_purpose(json);
     if (!pointer_read(json_object_get(json, other), &record->other) ||
         json_array_size(replicas) > GROUP_MAX)
         return false;
@@ -244,21 +284,30 @@ static void cancelled(struct edit *edit, enum err err)
     } else if (edit->dry_run) {
         ask_done(ask);
     } else {
-        journal("volume %s: its move to the cell '%s' is cancelled", command->record.name, cell);
+        journal("volume %s: its %s the cell '%s' is cancelled", command->record.name,
+                command->kind == TRANSFER_CANCEL ? "move to" : "standby in", cell);
         ask_finish(ask, json_pack("{s:b, s:b, s:s}", "ok", 1, "cancelled", 1, "cell", cell));
     }
     free(edit);
 }
 
-void request_migration_cancel(struct ask *ask)
+static void cancel(struct ask *ask, const struct move *move, enum transfer_kind kind)
 {
-    const struct move *move = move_asked(ask);
     if (!move)
         return;
-    struct cancelling *cancelling =
-        move_command(sizeof *cancelling, ask, TRANSFER_CANCEL, cancelled);
+    struct cancelling *cancelling = move_command(sizeof *cancelling, ask, kind, cancelled);
     cancelling->ask = ask;
     cancelling->command.forced = json_get_true(ask->json, "force");
     memcpy(cancelling->command.record.other.subject, move->uuid, sizeof move->uuid);
     edit_begin(&cancelling->command.edit);
+}
+
+void request_migration_cancel(struct ask *ask)
+{
+    cancel(ask, move_asked(ask), TRANSFER_CANCEL);
+}
+
+void request_standby_delete(struct ask *ask)
+{
+    cancel(ask, standby_asked(ask), TRANSFER_DELETE_STANDBY);
 }

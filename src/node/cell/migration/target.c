@@ -29,6 +29,7 @@ struct admission {
     const json_t *offer;
     struct registry_read read;
     struct arena arena;
+    uint8_t secret[INVITATION_SECRET];
 };
 
 static void answer(struct admission *admission, enum err err)
@@ -80,7 +81,9 @@ static enum err read_offer(struct admission *admission)
                        "The request does not describe a volume.");
     if (contract_parse(admission->command.offer.volume.contract, &admission->command.offer.contract,
                        &fault) != OK ||
-        migration_refuses(&admission->command.offer.contract))
+        (admission->command.record.purpose == MIGRATION_STANDBY
+             ? standby_refuses
+             : migration_refuses)(&admission->command.offer.contract))
         return err_say(&admission->command.why, ERR_NOTSUP,
                        "The cell '%s' cannot take a volume with this contract; upgrade it.",
                        admission->ask->cell->file.name);
@@ -109,8 +112,9 @@ static void answer_check(struct admission *admission)
         for (uint32_t i = 0; i < plan->count; i++)
             json_array_append_new(replicas, json_number(plan->replicas[i]));
         import_answer_if_fits(admission->ask, &admission->command.offer.contract,
-                              json_pack("{s:b, s:o, s:o}", "ok", 1, "target", pointer_json(&here),
-                                        "replicas", replicas));
+                              json_pack("{s:b, s:o, s:o, s:O*}", "ok", 1, "target",
+                                        pointer_json(&here), "replicas", replicas, "standby",
+                                        json_object_get(admission->ask->json, "standby")));
     }
     drop(admission);
 }
@@ -122,7 +126,10 @@ static enum err read_move(struct admission *admission)
     json_object_set(json, "source", json_object_get(admission->offer, "source"));
     record->ticket = (uint64_t)json_get_integer(json, "ticket");
     record->serial = (uint64_t)json_get_integer(json_object_get(json, "credentials"), "serial");
-    if (!record->ticket || !record->serial || !move_read(json, "source", record))
+    const char *secret = json_get_string(json, "return_secret");
+    if (!record->ticket || !record->serial ||
+        (secret && !record_uuid(secret, record->return_secret)) ||
+        !move_read(json, "source", record))
         return err_say(&admission->command.why, ERR_USAGE, "The request describes no move.");
     char *text = allocated(json_dumps(json_object_get(json, "credentials"), JSON_COMPACT));
     admission->command.credentials = arena_copy(&admission->arena, text, strlen(text));
@@ -149,11 +156,23 @@ static enum err check_code(struct admission *admission, const struct registry_re
     return OK;
 }
 
-static void code_read(struct registry_read *read)
+static enum err check_return(struct admission *admission)
 {
-    struct admission *admission = read->ctx;
+    const struct cell *cell = admission->ask->cell;
+    struct ring_location source;
+    struct transfer t = {.out_revision = 0};
+    if (!cell->catalog->known)
+        return ERR_REGISTRY;
+    if (pointer_read(json_object_get(admission->offer, "source"), &source))
+        t = transfer_of(cell->catalog, source.subject);
+    admission->command.return_secret = admission->secret;
+    return transfer_check_return(&t, admission->secret, &admission->command.why);
+}
+
+/* `err`: of the check of the secret. */
+static void admit(struct admission *admission, enum err err)
+{
     bool checks = json_get_true(admission->ask->json, "check"); /* MN1 */
-    enum err err = check_code(admission, read);
     if (err == OK && !move_possible(admission->ask)) {
         drop(admission);
         return;
@@ -170,6 +189,11 @@ static void code_read(struct registry_read *read)
         edit_begin(&admission->command.edit);
 }
 
+static void code_read(struct registry_read *read)
+{
+    admit(read->ctx, check_code(read->ctx, read));
+}
+
 void request_volume_admit(struct ask *ask)
 {
     struct cell *cell = ask->cell;
@@ -184,6 +208,12 @@ void request_volume_admit(struct ask *ask)
     admission->ask = ask;
     admission->offer = json_object_get(ask->json, "offer");
     arena_init(&admission->arena);
+    admission->command.record.purpose = move_purpose(ask->json);
+    memcpy(admission->secret, secret, sizeof secret);
+    if (json_get_true(ask->json, "returns")) {
+        admit(admission, check_return(admission));
+        return;
+    }
     migration_code_digest(secret, digest);
     admission->read = (struct registry_read){
         .key = record_key_text(admission->command.invitation, "invite", digest),

@@ -79,7 +79,7 @@ static bool must_stay(const struct host *host)
 {
     return host->state != HOST_OPEN || host->cell->stopping || host->founding || host->hand_overs ||
            host_scrubs(host) || host->cleans || host->agreement ||
-           migration_departs(host->cell, host->volume);
+           migration_switches(host->cell, host->volume);
 }
 
 static void leave(struct env_timer *timer)

@@ -1,0 +1,442 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * command_standby.c: see command_standby.h; node/cell/migration/standby.c describes a "state".
+ */
+#include "cli/command_standby.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "admin/dry_run.h"
+#include "admin/hint.h"
+#include "admin/wait.h"
+#include "backup/backup.h"
+#include "cli/cli.h"
+#include "cli/volume.h"
+#include "cli/volume_migrate.h"
+#include "io/control/refusal.h"
+#include "io/json.h"
+
+#define REQUEST_MS 20000
+#define POLL_MS    200u
+#define SETTLE_MS  15000u /* for what a running cell does by itself */
+#define SILENT_MS  60000u
+#define ABSENT_MS  5000u /* a source that answers again after a failover does so sooner */
+
+struct standby_call {
+    const struct arguments *arguments;
+    const struct cell_home *home;
+    const char *name;
+    bool json, force;
+};
+
+static int run_in_cell(const struct arguments *arguments,
+                       int (*run)(const struct standby_call *call))
+{
+    struct cell_home *home = cell_home_find(arguments, NULL);
+    const struct standby_call call = {arguments, home, arguments->words[0],
+                                      option_given(arguments, "--json"),
+                                      option_given(arguments, "--force")};
+    const int code = home ? run(&call) : EXIT_FAILED;
+    free(home);
+    return code;
+}
+
+static json_t *request_of(const struct standby_call *call, const char *request)
+{
+    return json_pack("{s:s, s:s}", "request", request, "volume", call->name);
+}
+
+static json_t *state_of(const struct standby_call *call)
+{
+    return cell_ask_patiently(call->home, request_of(call, "standby-state"), REQUEST_MS);
+}
+
+static bool has_role(const json_t *state, const char *role)
+{
+    return strcmp(answer_text(state, "role"), role) == 0;
+}
+
+/* Consumes `old`. */
+static json_t *replace(json_t *old, json_t *new)
+{
+    json_decref(old);
+    return new;
+}
+
+/* --- show, list --- */
+
+static const char *role_text(const json_t *state)
+{
+    return has_role(state, "source")     ? "source; the standby is in the cell"
+           : has_role(state, "standby")  ? "standby; the source is in the cell"
+           : has_role(state, "promoted") ? "promoted; the source was in the cell"
+                                         : "former source; the volume is in the cell";
+}
+
+static void print_as_of(const char *before, const json_t *state)
+{
+    const time_t as_of = (time_t)json_real_value(json_object_get(state, "as_of"));
+    char text[64];
+    struct tm parts;
+    if (as_of && strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S %Z", localtime_r(&as_of, &parts)))
+        printf("%s%s\n", before, text);
+}
+
+/* Consumes it. */
+static int print_state(const struct standby_call *call, json_t *state)
+{
+    if (call->json || !answer_ok(state))
+        return print_answer(state);
+    printf("volume    %s\nrole      %s '%s'\nstate     %s\n", answer_text(state, "volume"),
+           role_text(state), answer_text(state, "cell"), answer_text(state, "text"));
+    print_as_of("as of     ", state);
+    if (json_object_get(state, "remedy"))
+        printf("next      %s\n", answer_text(state, "remedy"));
+    json_decref(state);
+    return EXIT_DONE;
+}
+
+static int show(const struct standby_call *call)
+{
+    return print_state(call, state_of(call));
+}
+
+static json_t *all_states(const struct standby_call *call)
+{
+    json_t *listed =
+        cell_ask(call->home, json_pack("{s:s}", "request", "standby-list"), REQUEST_MS);
+    if (!answer_ok(listed))
+        return listed;
+    const json_t *names = json_object_get(listed, "volumes");
+    json_t *answer = json_pack("{s:b, s:[]}", "ok", 1, "standbys");
+    for (size_t i = 0; i < json_array_size(names) && answer_ok(answer); i++) {
+        struct standby_call one = *call;
+        one.name = json_string_value(json_array_get(names, i));
+        json_t *state = state_of(&one);
+        if (answer_ok(state) && json_object_del(state, "ok") == 0)
+            json_array_append_new(json_object_get(answer, "standbys"), state);
+        else
+            answer = replace(answer, state);
+    }
+    return replace(listed, answer);
+}
+
+static int list(const struct standby_call *call)
+{
+    json_t *answer = all_states(call);
+    const json_t *rows = json_object_get(answer, "standbys");
+    if (call->json || !answer_ok(answer))
+        return print_answer(answer);
+    if (json_array_size(rows))
+        printf("%-16s %-9s %-16s STATE\n", "VOLUME", "ROLE", "OTHER CELL");
+    else
+        printf("no volume of this cell has a standby, or is one\n");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        printf("%-16s %-9s %-16s %s\n", answer_text(row, "volume"), answer_text(row, "role"),
+               answer_text(row, "cell"), answer_text(row, "text"));
+    }
+    json_decref(answer);
+    return EXIT_DONE;
+}
+
+/* --- create, rejoin --- */
+
+static bool is_complete(const json_t *state)
+{
+    return answer_number(state, "whole_replicas") == answer_number(state, "replicas");
+}
+
+/* Comparing equal replicas sends nothing, so a standby that answers counts as progressing. */
+static json_t *await_copy(const struct standby_call *call)
+{
+    const bool waits = !option_given(call->arguments, "--no-wait");
+    json_t *state = NULL;
+    bool done = false;
+    for (struct wait wait = {.interval_ms = POLL_MS, .silence_ms = SILENT_MS};
+         !done && wait_next(&wait);) {
+        state = replace(state, state_of(call));
+        done = has_role(state, "source") && (!waits || is_complete(state));
+        if (answer_number(state, "heard_replicas") == answer_number(state, "replicas") &&
+            answer_ok(state) && !json_get_true(state, "held_up"))
+            wait_heard(&wait);
+        if (!call->json)
+            backup_progress(answer_text(state, "text"));
+    }
+    backup_progress(NULL);
+    if (done || !answer_ok(state))
+        return state;
+    return replace(state, refusal_new(ERR_TIMEOUT,
+                                      "The standby makes no progress (%s). It continues without "
+                                      "this command; see: pactfs standby show %s",
+                                      answer_text(state, "text"), call->name));
+}
+
+static int create(const struct standby_call *call)
+{
+    if (!option_given(call->arguments, "--to")) {
+        complain(
+            "--to is missing. It takes the code that `invite --volume` prints in the other cell");
+        return EXIT_USAGE;
+    }
+    json_t *refusal = volume_begin_standby(call->arguments, call->home, call->name);
+    return print_state(call, refusal ? refusal : await_copy(call));
+}
+
+/* A cell that has just started takes a moment to hear of the promotion. */
+static json_t *reverse(const struct standby_call *call)
+{
+    json_t *refusal = NULL;
+    for (struct wait wait = {.interval_ms = 2 * POLL_MS, .deadline_ms = SETTLE_MS};
+         wait_next(&wait);) {
+        refusal = replace(refusal, volume_begin_standby(call->arguments, call->home, call->name));
+        if (!refusal)
+            return await_copy(call);
+        const enum err code = refusal_code(refusal);
+        if (code != ERR_AGAIN && code != ERR_NO_VIEW && code != ERR_REGISTRY &&
+            code != ERR_CONFLICT)
+            break;
+    }
+    return refusal;
+}
+
+static json_t *wrong_cell(json_t *state, const char *which)
+{
+    return replace(state,
+                   refusal_new(ERR_INVAL, "Run this command in the cell '%s', which %s '%s'.",
+                               answer_text(state, "cell"), which, answer_text(state, "volume")));
+}
+
+static int rejoin(const struct standby_call *call)
+{
+    json_t *state = state_of(call);
+    if (has_role(state, "former"))
+        state = wrong_cell(state, "serves");
+    else if (has_role(state, "source"))
+        state = replace(state, await_copy(call));
+    else if (has_role(state, "promoted") || refusal_code(state) == ERR_NOENT)
+        state = replace(state, reverse(call));
+    return print_state(call, state);
+}
+
+/* --- promote --- */
+
+/* Renews the request for as long as the standby comes closer. Returns the last state. */
+static json_t *request_switch(const struct standby_call *call)
+{
+    struct wait wait = {.interval_ms = POLL_MS, .silence_ms = call->force ? SETTLE_MS : SILENT_MS};
+    struct wait absent = {.interval_ms = 1, .silence_ms = ABSENT_MS};
+    json_t *state = NULL;
+    double least_age = 1e18;
+    while ((!state || has_role(state, "standby")) && wait_next(&wait) && wait_next(&absent)) {
+        state =
+            replace(state, cell_ask(call->home, request_of(call, "standby-promote"), REQUEST_MS));
+        const double age = json_real_value(json_object_get(state, "age_s"));
+        if (json_get_true(state, "connected"))
+            wait_heard(&absent);
+        if (age < least_age - 1 && !call->force) {
+            least_age = age;
+            wait_heard(&wait);
+        }
+    }
+    return state;
+}
+
+static json_t *not_switched(const struct standby_call *call, json_t *state)
+{
+    if (json_get_true(state, "connected"))
+        return replace(state,
+                       refusal_new(ERR_TIMEOUT,
+                                   "The source has not handed '%s' over (%s). The log of its "
+                                   "primary says why; try again.",
+                                   call->name, answer_text(state, "text")));
+    return replace(state,
+                   refusal_new(ERR_UNREACHABLE,
+                               "A planned promotion needs the cell '%s' (%s). If that is "
+                               "lost: pactfs standby promote %s --force",
+                               answer_text(state, "cell"), answer_text(state, "text"), call->name));
+}
+
+/* The name of a replica in that state, in the plan of a rescue; or NULL. */
+static const char *replica_in(const json_t *plan, const char *state)
+{
+    const json_t *rows = json_object_get(plan, "replicas");
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (strcmp(answer_text(json_array_get(rows, i), "state"), state) == 0)
+            return answer_text(json_array_get(rows, i), "name");
+    return NULL;
+}
+
+static json_t *try_rescue(const struct standby_call *call)
+{
+    json_t *request = request_of(call, "volume-rescue");
+    json_object_set_new(request, "force", json_true());
+    json_t *plan = cell_ask(call->home, json_copy(request), REQUEST_MS);
+    if (!answer_ok(plan) || dry_run(call->arguments))
+        return replace(request, plan);
+    json_object_set(request, "view", json_object_get(json_object_get(plan, "view"), "number"));
+    return replace(plan, cell_ask(call->home, request, REQUEST_MS));
+}
+
+/* The anchor's writes conflict with it now and then. */
+static json_t *rescue(const struct standby_call *call)
+{
+    json_t *answer = NULL;
+    for (struct wait wait = {.interval_ms = POLL_MS, .deadline_ms = SETTLE_MS}; wait_next(&wait);) {
+        answer = replace(answer, try_rescue(call));
+        const enum err code = refusal_code(answer);
+        if (code != ERR_CONFLICT && code != ERR_BUSY && code != ERR_NO_VIEW)
+            break;
+    }
+    return answer;
+}
+
+/* NULL, or a refusal. */
+static json_t *await_service(const struct standby_call *call)
+{
+    for (struct wait wait = {.interval_ms = POLL_MS, .silence_ms = SILENT_MS}; wait_next(&wait);) {
+        json_t *volume = cell_ask(call->home, request_of(call, "volume-show"), REQUEST_MS);
+        const bool writes = json_get_true(volume, "writes");
+        json_decref(volume);
+        if (writes)
+            return NULL;
+    }
+    return refusal_new(ERR_TIMEOUT,
+                       "'%s' is promoted, but too few of its replicas are ready for writes; see: "
+                       "pactfs volume show %s",
+                       call->name, call->name);
+}
+
+/* Consumes `last`, the state before. */
+static int force_promotion(const struct standby_call *call, json_t *last)
+{
+    json_t *rescued = rescue(call);
+    json_t *state = answer_ok(rescued) ? await_service(call) : json_incref(rescued);
+    const char *absent =
+        replica_in(rescued, "away") ? replica_in(rescued, "away") : replica_in(rescued, "failed");
+    if (absent)
+        complain("node %s did not take part, so the volume may be older than was shown", absent);
+    state = state ? state : state_of(call);
+    if (answer_ok(state) && !absent)
+        json_object_set(state, "as_of", json_object_get(last, "as_of"));
+    json_decref(rescued);
+    json_decref(last);
+    return print_state(call, state);
+}
+
+static int finish_switch(const struct standby_call *call)
+{
+    json_t *refusal = await_service(call);
+    json_t *state = refusal ? refusal : reverse(call);
+    if (!call->json)
+        printf("'%s' is promoted, and nothing was lost\n", call->name);
+    if (!refusal && !answer_ok(state))
+        json_object_set_new(state, "error",
+                            json_sprintf("The volume is promoted, but has no standby. %s Then: "
+                                         "pactfs standby rejoin %s",
+                                         answer_text(state, "error"), call->name));
+    return print_state(call, state);
+}
+
+/* Consumes `state`. */
+static int rehearse(const struct standby_call *call, json_t *state)
+{
+    json_t *answer =
+        call->force ? rescue(call)
+        : !json_get_true(state, "connected")
+            ? not_switched(call, json_incref(state))
+            : cell_ask(call->home,
+                       dry_run_request(call->arguments, request_of(call, "standby-promote")),
+                       REQUEST_MS);
+    const int code = dry_run_report(call->arguments, answer, "promote the standby of '%s' (%s)",
+                                    call->name, answer_text(state, "text"));
+    json_decref(state);
+    return code;
+}
+
+/* Even with --force, a source that answers gets the chance to hand over. */
+static int promote(const struct standby_call *call)
+{
+    json_t *state = state_of(call);
+    if (has_role(state, "source"))
+        return print_answer(wrong_cell(state, "has the standby of"));
+    if (has_role(state, "former"))
+        state = replace(state, refusal_new(ERR_INVAL, "This cell is no standby yet. %s",
+                                           answer_text(state, "remedy")));
+    if (!has_role(state, "standby"))
+        return print_state(call, state);
+    if (dry_run(call->arguments))
+        return rehearse(call, state);
+    if (call->force &&
+        !volume_confirmed(call->arguments, "the source's last changes may be missing, so promoting",
+                          "The source's last changes may be missing. Promote?")) {
+        json_decref(state);
+        return EXIT_FAILED;
+    }
+    json_t *after = call->force && !json_get_true(state, "connected") ? json_incref(state)
+                                                                      : request_switch(call);
+    if (call->force && !has_role(after, "promoted"))
+        return force_promotion(call,
+                               answer_ok(after) ? replace(state, after) : replace(after, state));
+    json_decref(state);
+    if (!has_role(after, "promoted"))
+        return print_answer(answer_ok(after) ? not_switched(call, after) : after);
+    json_decref(after);
+    return finish_switch(call);
+}
+
+/* --- delete --- */
+
+static int delete_standby(const struct standby_call *call)
+{
+    if (!dry_run(call->arguments) &&
+        !volume_confirmed(call->arguments, "deleting a standby", "Delete the standby?"))
+        return EXIT_FAILED;
+    json_t *request = request_of(call, "standby-delete");
+    json_object_set_new(request, "force", json_boolean(call->force));
+    json_t *answer = cell_ask(call->home, dry_run_request(call->arguments, request), REQUEST_MS);
+    if (dry_run(call->arguments))
+        return dry_run_report(call->arguments, answer, "delete the standby of '%s'", call->name);
+    if (call->json || !answer_ok(answer))
+        return print_answer(answer);
+    if (json_get_true(answer, "discarded"))
+        printf("this cell's replicas of '%s' are deleted\n", call->name);
+    else
+        printf("'%s' has no standby in the cell '%s' any more\n", call->name,
+               answer_text(answer, "cell"));
+    json_decref(answer);
+    return EXIT_DONE;
+}
+
+int command_standby_create(const struct arguments *arguments)
+{
+    return run_in_cell(arguments, create);
+}
+
+int command_standby_list(const struct arguments *arguments)
+{
+    return run_in_cell(arguments, list);
+}
+
+int command_standby_show(const struct arguments *arguments)
+{
+    return run_in_cell(arguments, show);
+}
+
+int command_standby_promote(const struct arguments *arguments)
+{
+    return run_in_cell(arguments, promote);
+}
+
+int command_standby_rejoin(const struct arguments *arguments)
+{
+    return run_in_cell(arguments, rejoin);
+}
+
+int command_standby_delete(const struct arguments *arguments)
+{
+    return run_in_cell(arguments, delete_standby);
+}

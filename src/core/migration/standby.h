@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * standby.h: an asynchronous replica of a volume in another cell. It is a move (migration.h) that
+ * stays in pre-copy. A planned promotion finishes the move, and a forced one is a rescue.
+ *
+ * Definitions
+ *   recovery point  a whole, durable state of the volume, and a time on the source's clock before
+ *                   which it lacks no commit
+ *   history         the source's log between two lapses; a lapse may lose the last records
+ *   torn            a store during a state transfer, which is no state of the volume
+ *   anchor          the replica that the target's record names, with its recovery point
+ *
+ * Invariants
+ *   SB1  A recovery point is reported only when it is durable, and known to be of the source's log.
+ *   SB2  A whole replica is torn only after its own compare-and-swap on a record whose anchor is
+ *        another replica, is alive, and is at least as new. So the newest recovery point that was
+ *        ever reported stays whole.
+ *   SB3  A replica of another history goes into quarantine before it is torn.
+ *   SB4  The source drains or freezes only while a promotion is requested. A request expires, so a
+ *        promotion never happens long after its command.
+ *   SB5  After a forced promotion the target announces its view until the source has recorded it.
+ *        A node of the source serves no more once it has heard that, and quarantines its replica
+ *        if that has later changes.
+ */
+#ifndef PACTFS_CORE_MIGRATION_STANDBY_H
+#define PACTFS_CORE_MIGRATION_STANDBY_H
+
+#include "core/migration/arrival.h"
+
+#define STANDBY_REQUEST_NS UINT64_C(3000000000) /* SB4 */
+
+/* All of these take the arrival of a standby that has not been promoted. */
+
+/* Requests a planned promotion for STANDBY_REQUEST_NS. */
+void standby_promote(struct arrival *arrival);
+/* May a forced promotion choose this replica, if the record stays as it is? Among those, it should
+ * choose the one with the greatest *rank. */
+bool standby_is_eligible(const struct arrival *arrival, struct stamp *rank);
+
+struct standby_state {
+    int64_t as_of;      /* of the newest recovery point, here or at the anchor; 0: none is known */
+    int64_t source_now; /* the source's clock, at least; 0: it was never heard */
+    uint64_t unserved_ns; /* since a serving primary has answered, or since arrival_new */
+    bool catches_up;      /* by a state transfer, or waits for one */
+    bool full;            /* its disk is */
+};
+struct standby_state standby_state(const struct arrival *arrival);
+
+#endif

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * settings.c: what a standby copies beside the log. Its anchor asks a node of the source over the
+ * link, and records the answer in its own registry:
+ *
+ *     {"contract", "labels", "credentials": {"nodes", and with a renewal all of MIGRATION_LINK}}
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/cell/places.h"
+#include "io/json.h"
+#include "node/cell/machines/certificates.h"
+#include "node/cell/migration/private.h"
+
+#define ASKS_SETTINGS "{\"request\":\"standby-settings\"}"
+#define ASKS_RENEWAL  "{\"request\":\"standby-renewal\"}"
+#define ASK_NS        (5000 * CELL_MS)
+
+static const char *labels_of(const struct move *move)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    return catalog_labels(move->cell->catalog, record_key_uuid(key, "label/volume", move->uuid));
+}
+
+static bool is_text(struct bytes bytes, const char *text)
+{
+    return bytes.len == strlen(text) && memcmp(bytes.data, text, bytes.len) == 0;
+}
+
+/* --- the source --- */
+
+/* NULL: this node cannot give them. */
+static json_t *credentials_for(const struct move *move, bool renews)
+{
+    struct store_error why;
+    if (!renews)
+        return json_pack("{s:o}", "nodes", cell_nodes_json(&move->cell->file));
+    return certificate_authority(move->cell) ? move_credentials(move->cell, &move->out, &why)
+                                             : NULL;
+}
+
+bool settings_answer(const struct move *move, uint32_t from, const struct message *message)
+{
+    INVARIANT(migration_stands_by(&move->out)); /* MN2 */
+    if (message->kind != MESSAGE_CALL)
+        return false;
+    const bool renews = is_text(message->call.text, ASKS_RENEWAL);
+    const struct cell_volume *volume = volume_of(move->cell, move->uuid);
+    if (!renews && !is_text(message->call.text, ASKS_SETTINGS))
+        return false;
+    json_t *credentials =
+        volume && move->cell->catalog->known ? credentials_for(move, renews) : NULL;
+    if (credentials)
+        move_answer(move, from,
+                    json_pack("{s:s%, s:s, s:o}", "contract", volume->record.contract.data,
+                              volume->record.contract.len, "labels", labels_of(move), "credentials",
+                              credentials));
+    return true;
+}
+
+/* --- the standby --- */
+
+void settings_ask(struct move *move)
+{
+    move->settings.asked_ns = cell_now(move->cell);
+    link_call(move->link, ASKS_SETTINGS);
+}
+
+void settings_tick(struct move *move)
+{
+    INVARIANT(move->link && migration_stands_by(&move->in));
+    if ((move->in.anchor.node && move->in.anchor.node != move->cell->file.node) ||
+        cell_now(move->cell) - move->settings.asked_ns < ASK_NS)
+        return;
+    if (link_expires_soon(move->link)) /* only some nodes can sign */
+        link_call_all(move->link, ASKS_RENEWAL);
+    settings_ask(move);
+}
+
+struct adoption {
+    struct transfer_command command; /* first */
+    struct move *move;
+    json_t *answer;
+    char *credentials;
+};
+
+static void adopted(struct edit *edit, enum err err)
+{
+    struct adoption *adoption = (struct adoption *)edit;
+    (void)err; /* the next answer shows what is left to do */
+    adoption->move->settings.adopting = false;
+    json_decref(adoption->answer);
+    free(adoption->credentials);
+    free(adoption);
+}
+
+static void adopt(struct move *move, json_t *answer, const struct contract *contract)
+{
+    struct adoption *adoption =
+        transfer_command_new(sizeof *adoption, &move->cell->plane, TRANSFER_ADOPT, adopted);
+    struct transfer_command *command = &adoption->command;
+    adoption->move = move;
+    adoption->answer = json_incref(answer);
+    adoption->credentials =
+        allocated(json_dumps(json_object_get(answer, "credentials"), JSON_COMPACT));
+    command->record = move->in;
+    command->offer.contract = *contract;
+    command->offer.volume.contract = bytes_from(json_get_string(answer, "contract"));
+    command->labels = json_get_string(answer, "labels");
+    command->credentials = adoption->credentials;
+    move->settings.adopting = true;
+    edit_as_command(&command->edit, "the source of a standby", NULL);
+    edit_begin(&command->edit);
+}
+
+/* A contract can name nodes, or keys, that this cell does not know. */
+static bool can_serve(const struct move *move, const char *text, struct contract *out)
+{
+    struct contract_fault fault;
+    return contract_parse(bytes_from(text), out, &fault) == OK && !standby_refuses(out) &&
+           places_sound(move->cell->catalog, out, &(struct placement_on){.count = 0}, NULL) == OK;
+}
+
+void settings_take(struct move *move, json_t *answer)
+{
+    const struct cell_volume *volume = volume_of(move->cell, move->uuid);
+    const char *labels = json_get_string(answer, "labels");
+    json_t *credentials = json_object_get(answer, "credentials");
+    struct contract contract;
+    if (!volume || !volume->sound || !labels || !json_get_string(answer, "contract") ||
+        !migration_stands_by(&move->in) || move->settings.adopting || move->cell->stopping ||
+        json_object_update_missing(credentials, move->credentials) != 0)
+        return;
+    move->settings.refused = !can_serve(move, json_get_string(answer, "contract"), &contract);
+    if (move->settings.refused) {
+        const struct bytes own = volume->record.contract;
+        json_object_set_new(answer, "contract", json_stringn((const char *)own.data, own.len));
+        contract = volume->contract;
+    }
+    if (is_text(volume->record.contract, json_get_string(answer, "contract")) &&
+        strcmp(labels, labels_of(move)) == 0 && json_equal(credentials, move->credentials))
+        move->settings.agreed_ns = cell_now(move->cell);
+    else
+        adopt(move, answer, &contract);
+}

@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""pactfs standby, between real cells: the guide's drill, a diverged source, and refusals. tests/chaos/standby.py adds a slow link."""
+import glob
+import os
+import pathlib
+import re
+import time
+import unittest
+
+import harness
+from harness import site
+from harness.manual import steps
+from harness.processes import text_of, until
+
+GUIDE = pathlib.Path(__file__).parents[2] / 'docs/guides/standby.md'
+
+
+class Sites(site.Case):
+    def new_site(self, name, host='127.0.0.1', program=None, disk=None):
+        """The two nodes of a new cell."""
+        nodes = [self.machine(f'{name}{number}', host, disk) for number in (1, 2)]
+        os.mkdir(self.path(name))
+        for node in nodes:
+            node.program = program or node.program
+            node.env = {'HOME': self.path(name), 'PACTFS_CELLS': self.path(name, 'cells'), 'TZ': 'UTC'}
+        nodes[1].join(nodes[0].init('--cell', name))
+        nodes[0].wait_for_nodes(2)
+        return nodes
+
+    def code(self, nodes):
+        return nodes[0].run('invite', '--volume').stdout.strip()
+
+    def state(self, nodes):
+        return nodes[0].json('standby', 'show', 'work', code=None)
+
+    def await_current(self, nodes):
+        now = time.time()
+        until('the standby is current', lambda: self.state(nodes).get('as_of', 0) > now)
+
+
+class Standby(Sites):
+    def setUp(self):
+        super().setUp()
+        self.lab, self.cloud = site.together(self.new_site, ['lab', 'cloud'])
+        self.lab[0].create('work', 'replicas=2', 'failover=1s')
+
+    def refused(self, nodes, line, says):
+        done = nodes[0].run(*line.split(), code=None)
+        self.assertTrue(done.returncode and says in done.stderr, f'{line}: {done}')
+
+    def test_drill(self):
+        code = ''
+        for name, line, expected in steps(GUIDE.read_text()):
+            nodes = getattr(self, name)
+            if 'standby show' in line:
+                self.await_current(nodes)
+            for node in nodes if re.match('pactfs (up|down)', line) else nodes[:1]:
+                said = node.shell(line.replace('VOLUME-PF...', code)).stdout
+            if 'invite' in line:
+                code = said.strip()
+            elif expected:
+                self.assertEqual(*(re.sub(r'\d+', '0', text) for text in (said, '\n'.join(expected) + '\n')), line)
+        self.assertEqual(said, 'before\nduring\n')
+
+    def check_refusals(self):
+        lab, cloud = self.lab, self.cloud
+        lab[0].create('big', 'replicas=2', 'data=chunks')
+        self.refused(lab, f'standby create big --to {self.code(cloud)}', 'backup create')
+        self.refused(lab, 'standby show big', 'has no standby')
+        for line in 'volume delete work --yes', 'volume rename work other', f'volume move work --to {self.code(cloud)}':
+            self.refused(lab, line, 'has a standby')
+        self.refused(lab, 'volume set work data=chunks', 'could not keep its standby')
+        self.refused(lab, 'standby promote work', "in the cell 'cloud'")
+        self.refused(cloud, 'standby delete work --yes', "in the cell 'lab'")
+        self.refused(cloud, f'mount work {self.path("never")}', 'has its standby')
+        lab[0].run('volume', 'move', 'work', '--cancel', code=None)
+        lab[0].wait_healthy('work')
+
+    def test_diverged_source(self):
+        lab, cloud = self.lab, self.cloud
+        here, bulk = lab[0].mount('work'), os.urandom(8 << 20)
+        site.write(f'{here}/bulk', bulk)
+        lab[0].run('standby', 'create', 'work', '--to', self.code(cloud))
+        self.check_refusals()
+        self.assertIn('pactfs_volume_standby_age_seconds{', cloud[0].run('metrics').stdout)
+        self.kill(*cloud)
+        site.write(f'{here}/diverged', b'only in lab')
+        lab[0].umount(here)
+        self.kill(*lab)
+        self.up(*cloud)
+        cloud[0].run('standby', 'promote', 'work', '--force', '--yes')
+        there = cloud[0].mount('work')
+        site.write(f'{there}/new', b'only in cloud')
+        cloud[0].umount(there)
+
+        self.up(*lab)
+        until('the old cell has stopped', lambda: self.state(lab).get('role') == 'former')
+        self.refused(lab, 'standby rejoin work', "in the cell 'cloud'")
+        kept, = until('its replica is in quarantine', lambda: glob.glob(f'{lab[0].home}/quarantine/*/data/store'))
+        self.assertLess(cloud[0].json('standby', 'rejoin', 'work')['received_bytes'], len(bulk) // 20)
+        cloud[0].run('volume', 'set', 'work', 'replace=20m')
+        cloud[0].run('volume', 'label', 'work', 'tier=gold')
+        lab[0].run('standby', 'promote', 'work')
+        self.assertRegex(lab[0].run('volume', 'show', 'work').stdout, '(?s)replace 20m.*tier=gold.*standby ')
+        here = lab[0].mount('work')
+        self.assertEqual((sorted(os.listdir(here)), site.read(f'{here}/bulk')), (['bulk', 'new'], bulk))
+        self.assertEqual(glob.glob(f'{lab[0].home}/quarantine/*/data/store'), [kept])
+        lab[0].run('quarantine', 'mount', kept.split('/')[-3], self.path('old'))
+        self.assertEqual(site.read(self.path('old', 'diverged')), b'only in lab')
+        lab[0].run('umount', self.path('old'))
+        lab[0].run('standby', 'delete', 'work', '--yes')
+        until('the standby is gone', lambda: cloud[0].json('standby', 'list', code=None).get('standbys') == [])
+
+    @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
+    def test_certificate_is_renewed(self):
+        def certificates():
+            return {text_of(path) for node in self.cloud for path in glob.glob(f'{node.home}/tls/migration-*/client.crt')}
+        self.lab[0].run('standby', 'create', 'work', '--to', self.code(self.cloud))
+        old, nodes = certificates(), self.lab + self.cloud
+        for _ in range(2):  # the second start connects with the new one
+            self.kill(*nodes)
+            for node in nodes:
+                node.env.update(site.shifted_clock('+200d'))
+            self.up(*nodes)
+            until('both replicas have a new one', lambda: self.state(self.lab).get('heard_replicas') == 2 and not certificates() & old)
+
+
+if __name__ == '__main__':
+    harness.main()
