@@ -7,9 +7,11 @@
  *     system_cells.c   the system, its clients' pointers, and the invariants between cells
  *     cells_node.c     a node: departure and arrival around the production replica manager
  *     cells_moves.c    the operator, who begins and cancels moves, and the faults at each step
+ *     cells_standby.c  moves that are standbys, and their invariants
  *
  * Invariants
- *   CL1  At most one cell has a view that is not away, and only its nodes serve.
+ *   CL1  At most one cell has a view that is not away, and only its nodes serve. After a forced
+ *        promotion, CL4 applies to the old cell instead.
  *   CL2  A node hears of its cell's records only by a watch, and a client of a pointer only while
  *        it reaches a node of that cell.
  */
@@ -17,6 +19,7 @@
 #define PACTFS_SIM_CELLS_H
 
 #include "core/cell/transfer.h"
+#include "core/cell/volume_rescue.h"
 #include "sim/cluster/cluster.h"
 
 #define CELLS_MAX 3u
@@ -57,8 +60,24 @@ struct cells_operator {
     /* the fault of this move */
     enum cells_step step;        /* CELLS_STEPS: it has struck, or there is none */
     struct cluster_node *struck; /* it is due there */
+    enum cells_step struck_at;   /* CELLS_STEPS: by moves_strike */
     struct cluster *deaf; /* some of its nodes are cut off from the registry until `repair` */
     uint64_t parted;      /* these nodes are partitioned until then */
+};
+
+struct cells_standby {
+    uint64_t serial; /* of its move; 0: there was none yet */
+    uint32_t source;
+    uint64_t promotion_ns, excused_ns;
+    bool forces, has_shown;
+    uint64_t outrun; /* these nodes get no records until they have begun a state transfer */
+    /* The source's commits since its last lapse. The standby has shown to have the first ones. */
+    struct timed_commit {
+        int64_t time;
+        struct stamp stamp;
+    } * commits;
+    uint32_t commit_count, commit_room, shown_count;
+    uint64_t lapse;
 };
 
 struct cells {
@@ -68,12 +87,16 @@ struct cells {
     struct cluster *clusters[CELLS_MAX];
     struct cells_client clients[SCENARIO_CLIENTS_MAX];
     struct cells_operator operator;
+    struct cells_standby standby;
     uint32_t holder; /* as of `revisions` */
+    bool is_split;   /* likewise: a cell has yet to hear of a forced promotion */
     uint64_t revisions;
     const char *unrest; /* why it was not at rest, when that was asked last */
 };
 
 extern const struct rm_ops cells_node;
+/* Of a node that is up. NULL: its store is not lent to one. */
+struct arrival *cells_arrival(const struct cluster_node *node);
 
 static inline uint32_t cell_of_node(const struct cells *cells, uint32_t number)
 {
@@ -85,6 +108,7 @@ const struct migration *cells_record(const struct cells *cells, uint32_t cell,
                                      const char *direction, struct migration *out);
 /* The cell whose view is not away; `count`: none is. */
 uint32_t cells_holder(const struct cells *cells);
+bool cells_are_split(const struct cells *cells);
 /* Grows with each view of any cell. */
 uint64_t cells_view_revisions(const struct cells *cells);
 
@@ -92,9 +116,17 @@ void moves_begin(struct cells *cells);
 void moves_end(struct cells *cells);
 /* The node has taken this step. */
 void moves_step(struct cells *cells, struct cluster_node *node, enum cells_step step);
+/* A fault strikes there now, unless the scenario has no `step-faults`. */
+void moves_strike(struct cells *cells, struct cluster_node *node);
 /* Between two events: a fault that is due strikes. */
 void moves_stepped(struct cells *cells);
 /* NULL: no move is under way, and the volume is in the first cell. */
 const char *moves_unrest(const struct cells *cells);
+
+/* Each tick of the operator, while the next cell is the standby of that move. */
+void standby_operate(struct cells *cells, uint32_t source, uint64_t serial);
+/* The node has got the report of a forced promotion. */
+void standby_heard(struct cells *cells, const struct cluster_node *node);
+void standby_stepped(struct cells *cells);
 
 #endif

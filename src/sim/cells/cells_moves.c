@@ -11,6 +11,7 @@
 #include "core/registry/records.h"
 #include "core/wire/features.h"
 #include "sim/cells/cells.h"
+#include "sim/cluster/cluster_rescue.h"
 
 #define MS       UINT64_C(1000000)
 #define TICK_NS  (40 * MS)
@@ -69,12 +70,27 @@ static bool is_in(const struct migration *record, enum migration_state state)
     return record && record->state == state;
 }
 
+/* Was its standby promoted by force, which it has not recorded? */
+static bool is_superseded(const struct cells *cells, uint32_t cell)
+{
+    struct migration out, in;
+    return cells_record(cells, cell, MIGRATION_OUT, &out) && migration_stands_by(&out) &&
+           cells_record(cells, out.other.cell[0], MIGRATION_IN, &in) && in.forced &&
+           in.serial == out.serial;
+}
+
+bool cells_are_split(const struct cells *cells)
+{
+    return is_superseded(cells, cells->standby.source);
+}
+
 uint32_t cells_holder(const struct cells *cells)
 {
     uint32_t holder = cells->count;
     for (uint32_t i = 0; i < cells->count; i++) {
         struct view view;
-        if (!cluster_view(cells->clusters[i], &view) || view_is_away(&view))
+        if (!cluster_view(cells->clusters[i], &view) || view_is_away(&view) ||
+            is_superseded(cells, i))
             continue;
         if (holder < cells->count)
             run_broken(run_of(cells), "one cell", "cells %u and %u both have a view", holder, i);
@@ -123,6 +139,7 @@ static void begin_move(struct cells *cells, uint32_t from)
     uint32_t to = (from + 1) % cells->count;
     struct migration record = {
         .state = MIGRATION_COPYING,
+        .purpose = option(cells, "standby-ms", 0) ? MIGRATION_STANDBY : MIGRATION_MOVE,
         .name = "volume",
         .other = {.cell = {(uint8_t)to}, .name = "cell", .address_count = 1, .addresses = {"a:1"}},
         .count = cells->nodes,
@@ -160,7 +177,10 @@ static void admit(struct cells *cells, uint32_t from, const struct migration *ou
 static void cancel(struct cells *cells, uint32_t from, const struct migration *out)
 {
     cells->operator.cancels = false;
-    edit_begin(&command_in(cells, from, TRANSFER_CANCEL, out)->edit);
+    edit_begin(&command_in(cells, from,
+                           migration_stands_by(out) ? TRANSFER_DELETE_STANDBY : TRANSFER_CANCEL,
+                           out)
+                    ->edit);
 }
 
 static void operate(struct cells *cells)
@@ -169,7 +189,7 @@ static void operate(struct cells *cells)
     struct run *run = run_of(cells);
     struct migration records[2];
     uint32_t from = cells_holder(cells);
-    if (op->busy || from == cells->count)
+    if (op->busy || from == cells->count || cells_are_split(cells))
         return;
     const struct migration *out = cells_record(cells, from, MIGRATION_OUT, &records[0]);
     const struct migration *in =
@@ -182,6 +202,8 @@ static void operate(struct cells *cells)
         cancel(cells, from, out);
     else if (copying && vacant && (!in || in->serial != out->serial))
         admit(cells, from, out);
+    else if (copying && !vacant && migration_stands_by(out) && in->serial == out->serial)
+        standby_operate(cells, from, out->serial);
     else if (!copying && vacant && (run->healed ? from != 0 : sim_now(run->sim) >= op->next_move))
         begin_move(cells, from);
 }
@@ -282,7 +304,7 @@ static const char *strike(struct cells *cells, struct cluster_node *node, uint64
         return "silence of its registry";
     default:
         cut_registry(cells, cluster, node, 2 * draw_below(cells, 2));
-        op->cancels = true;
+        op->cancels = !option(cells, "forced", 0); /* a deleted standby cannot stop its source */
         operate(cells);
         return "cancellation";
     }
@@ -290,26 +312,36 @@ static const char *strike(struct cells *cells, struct cluster_node *node, uint64
 
 void moves_step(struct cells *cells, struct cluster_node *node, enum cells_step step)
 {
-    if (step == cells->operator.step && !cells->operator.struck)
+    if (step == cells->operator.step && !cells->operator.struck) {
+        cells->operator.struck = node;
+        cells->operator.struck_at = step;
+    }
+}
+
+void moves_strike(struct cells *cells, struct cluster_node *node)
+{
+    if (option(cells, "step-faults", 0))
         cells->operator.struck = node;
 }
 
 void moves_stepped(struct cells *cells)
 {
-    static const char *const steps[CELLS_STEPS] = {"copying", "draining", "quiescing", "frozen",
-                                                   "voting",  "deciding", "decided",   "told",
-                                                   "arrived", "done"};
+    static const char *const steps[CELLS_STEPS + 1] = {
+        "copying", "draining", "quiescing", "frozen", "voting",     "deciding",
+        "decided", "told",     "arrived",   "done",   "standing by"};
     struct cells_operator *op = &cells->operator;
     struct run *run = run_of(cells);
     struct env *env = cluster_env(cells->clusters[0]);
     struct cluster_node *node = op->struck;
-    enum cells_step step = op->step;
+    enum cells_step step = op->struck_at;
     if (run->healed)
         repair(&op->repair);
     if (!node)
         return;
     op->struck = NULL;
-    op->step = CELLS_STEPS;
+    if (step != CELLS_STEPS)
+        op->step = CELLS_STEPS;
+    op->struck_at = CELLS_STEPS;
     if (run->healed)
         return;
     uint64_t lasts = (20 + draw_below(cells, 3000)) * MS;
@@ -351,13 +383,13 @@ static void register_cell(struct cells *cells, uint32_t cell)
 
 static void open_plane(struct cells *cells, uint32_t cell)
 {
-    static const struct plane_ops for_controllers_only;
+    static const struct plane_ops ops = {.status = operator_has_no_replica};
     struct cells_operator *op = &cells->operator;
     const struct cluster *cluster = cells->clusters[cell];
     const struct plane_options options = {
         .env = op->env,
         .registry = sim_registry_open(cluster->registry, op->env, OPERATOR),
-        .ops = &for_controllers_only,
+        .ops = &ops,
         .cell = (struct cell *)(void *)cells,
         .self = cluster->assigned[0]};
     register_cell(cells, cell);

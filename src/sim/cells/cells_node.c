@@ -45,6 +45,12 @@ static struct cell_host *host_of(const struct replica_manager *rm)
     return (struct cell_host *)(uintptr_t)rm;
 }
 
+struct arrival *cells_arrival(const struct cluster_node *node)
+{
+    const struct cell_host *host = host_of(node->manager);
+    return host && host->lent ? host->arrival : NULL;
+}
+
 static void step(struct cell_host *host, enum cells_step taken)
 {
     moves_step(host->cells, host->node, taken);
@@ -105,6 +111,17 @@ static void failed(void *ctx, enum err err)
     host->options.failed(host->options.ctx, err);
 }
 
+static bool preserve_beyond(void *ctx, struct stamp copied)
+{
+    const struct cell_host *host = ctx;
+    return guard_preserves(host->node->home.guard, host->store, copied);
+}
+
+static bool preserve(void *ctx)
+{
+    return preserve_beyond(ctx, STAMP_ZERO);
+}
+
 static void new_arrival(struct cell_host *host)
 {
     const struct cluster *source = host->cells->clusters[host->in.other.cell[0]];
@@ -117,6 +134,7 @@ static void new_arrival(struct cell_host *host)
                                             .timing = contract_timing(host->options.contract),
                                             .say = say,
                                             .failed = failed,
+                                            .preserve = preserve,
                                             .ctx = host};
     host->arrival = arrival_new(&options, &host->in, host->in_revision);
 }
@@ -187,6 +205,7 @@ static void take_out(struct cell_host *host, const struct migration *record, uin
                                               .net = &host->net,
                                               .registry = host->options.registry,
                                               .manager = running_inner,
+                                              .preserve = preserve_beyond,
                                               .say = say,
                                               .ctx = host};
     if (!host->departure) {
@@ -219,6 +238,28 @@ static void changed(struct registry_watch *watch, const struct registry_item *it
 
 /* --- messages --- */
 
+/* A run writes too little for the log to outrun a follower. So the primary is told that the
+ * follower cannot use the log. */
+static void from_follower(struct cell_host *host, uint32_t from, struct message message)
+{
+    uint64_t *outrun = &host->cells->standby.outrun;
+    if (message.kind == MESSAGE_DIGEST)
+        *outrun &= ~(UINT64_C(1) << from);
+    if ((*outrun >> from & 1) && message.kind == MESSAGE_JOIN)
+        message.position.whole = false;
+    rm_deliver(host->inner, from + FOREIGN, &message);
+}
+
+static void take_report(struct cell_host *host, uint32_t from, const struct message *message)
+{
+    const struct migration *out = departure_record(host->departure);
+    struct migration_packet report;
+    departure_deliver(host->departure, from + FOREIGN, message);
+    if (migration_packet_decode(message->payload, &report) == OK && report.forced &&
+        report.ticket == out->ticket && migration_stands_by(out) && !host->stopping_inner)
+        standby_heard(host->cells, host->node);
+}
+
 static void from_target(struct cell_host *host, uint32_t from, const struct message *message)
 {
     static const enum cells_step steps[] = {[DEPARTURE_COPYING] = STEP_COPYING,
@@ -229,9 +270,9 @@ static void from_target(struct cell_host *host, uint32_t from, const struct mess
     if (!host->departure)
         return;
     if (message->kind == MESSAGE_MIGRATION)
-        departure_deliver(host->departure, from + FOREIGN, message);
+        take_report(host, from, message);
     else if (host->inner && departure_record(host->departure)->state == MIGRATION_COPYING)
-        rm_deliver(host->inner, from + FOREIGN, message);
+        from_follower(host, from, *message);
     departure_progress(host->departure, &progress);
     if (progress.phase != host->phase && progress.phase != DEPARTURE_WAITING)
         step(host, steps[progress.phase]);

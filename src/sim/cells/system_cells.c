@@ -5,6 +5,8 @@
  * Options  cells        2 or 3; the nodes are shared out among them
  *          moves-ms     the pause between two moves, on the average
  *          step-faults  of a hundred moves, so many in which a fault strikes at one of the steps
+ *          standby-ms   each move is a standby for so long, on the average; 0: none is
+ *          forced       of a hundred promotions, so many are forced
  *          and those of the system primary, for each cell
  */
 #include <stdlib.h>
@@ -37,6 +39,8 @@ static const char *refuses(const struct scenario *s)
     struct contract contract = cluster_contract(s, s->nodes / count);
     if (migration_refuses(&contract))
         return "a volume with this contract cannot move to another cell";
+    if (scenario_option_number(s, "standby-ms", 0) && (count != 2 || standby_refuses(&contract)))
+        return "standby-ms needs two cells, and a contract that can have a standby";
     if (contract.least > s->nodes / count)
         return "least is at most the number of nodes of one cell";
     for (size_t i = 0; i < sizeof foreign / sizeof *foreign; i++)
@@ -125,6 +129,7 @@ static void free_all(struct system *system)
     for (uint32_t i = 0; i < cells->count; i++)
         if (cells->clusters[i])
             system_primary.free(&cells->clusters[i]->system);
+    free(cells->standby.commits);
     free(cells);
 }
 
@@ -135,7 +140,7 @@ static struct system *make(struct run *run)
     cells->system = (struct system){&system_cells, run};
     cells->count = cell_count(s);
     cells->nodes = s->nodes / cells->count;
-    cells->operator.step = CELLS_STEPS;
+    cells->operator.step = cells->operator.struck_at = CELLS_STEPS;
     for (uint32_t i = 0; i < cells->count; i++) {
         const struct cluster_place place = {.first = CLUSTER_FIRST + i * cells->nodes,
                                             .nodes = cells->nodes,
@@ -208,15 +213,25 @@ static struct sim_disk *node_disk(struct system *system, uint32_t node)
 
 /* --- all of them --- */
 
+/* Another node has recorded a forced promotion, and the primary may not have heard yet. */
+static bool has_conceded(const struct cells *cells, uint32_t cell)
+{
+    struct migration out;
+    return cells_record(cells, cell, MIGRATION_OUT, &out) && out.forced;
+}
+
 /* CL1. The registries are decoded only when one of them has a new view. */
 static void check_one_serves(struct cells *cells)
 {
     uint64_t revisions = cells_view_revisions(cells);
-    if (revisions != cells->revisions)
+    if (revisions != cells->revisions) {
         cells->holder = cells_holder(cells);
+        cells->is_split = cells_are_split(cells);
+    }
     cells->revisions = revisions;
     for (uint32_t i = 0; i < cells->count; i++)
-        if (i != cells->holder && cluster_primary(cells->clusters[i]))
+        if (i != cells->holder && cluster_primary(cells->clusters[i]) && !cells->is_split &&
+            !has_conceded(cells, i))
             run_broken(cells->system.run, "one cell", "cell %u serves, and its view is away", i);
 }
 
@@ -226,6 +241,7 @@ static void stepped(struct system *system)
     for (uint32_t i = 0; i < cells->count; i++)
         system_primary.stepped(&cells->clusters[i]->system);
     check_one_serves(cells);
+    standby_stepped(cells);
     moves_stepped(cells);
 }
 

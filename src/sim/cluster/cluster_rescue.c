@@ -274,8 +274,8 @@ static void await_recovery(struct cluster_rescues *r)
 
 /* --- its node, which runs no controller --- */
 
-static bool has_no_replica(struct plane *plane, const struct cell_volume *volume,
-                           struct rm_status *out)
+bool operator_has_no_replica(struct plane *plane, const struct cell_volume *volume,
+                             struct rm_status *out)
 {
     (void)plane, (void)volume, (void)out;
     return false;
@@ -296,7 +296,7 @@ static void register_node(struct cluster *cluster, uint32_t number)
 
 void rescues_begin(struct cluster *cluster)
 {
-    static const struct plane_ops ops = {.status = has_no_replica};
+    static const struct plane_ops ops = {.status = operator_has_no_replica};
     struct run *run = cluster_run(cluster);
     if (!scenario_option_number(run->scenario, "rescues", 0))
         return;

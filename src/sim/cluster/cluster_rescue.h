@@ -13,6 +13,8 @@
 #ifndef PACTFS_SIM_CLUSTER_CLUSTER_RESCUE_H
 #define PACTFS_SIM_CLUSTER_CLUSTER_RESCUE_H
 
+#include <stdbool.h>
+
 struct cluster;
 struct scenario;
 
@@ -21,5 +23,12 @@ const char *rescues_refuse(const struct scenario *scenario);
 const char *rescues_unrest(const struct cluster *cluster);
 void rescues_begin(struct cluster *cluster);
 void rescues_end(struct cluster *cluster);
+
+struct cell_volume;
+struct plane;
+struct rm_status;
+/* plane_ops.status of a plane that only gives commands. */
+bool operator_has_no_replica(struct plane *plane, const struct cell_volume *volume,
+                             struct rm_status *out);
 
 #endif

@@ -99,21 +99,21 @@ static uint64_t option(const struct scenario *s, const char *key, uint64_t other
 }
 
 static const char *const option_keys[] = {
-    "least",          "failover-ms",     "agents",       "slots",           "patience-ms",
-    "turns-ms",       "away-ms",         "hoards",       "repair-kib",      "registry-loss",
-    "segment-bytes",  "overlay-bytes",   "replay-bytes", "pending-bytes",   "clean-percent",
-    "spare-segments", "unsynced-ms",     "pad",          "messages",        "registry-inside",
-    "again",          "atime",           "lockers",      "lock-bursts",     "near",
-    "stateless",      "answers",         "write-back",   "synced",          "record-bytes",
-    "volumes",        "three-phase",     "mixed",        "lost-clients",    "die-in",
-    "first-away-ms",  "look-back-ms",    "sole",         "votes",           "witnesses",
-    "places-ms",      "remote",          "limits-ms",    "snapshots",       "forced",
-    "leases",         "rules",           "detour",       "latency-ms",      "mean-latency-ms",
-    "cells",          "moves-ms",        "step-faults",  "appenders",       "sharing",
-    "chunks",         "chunks-after-ms", "chunks-least", "chunk-faults-ms", "cold-data",
-    "cold-s3",        "data-nodes",      "racks",        "distance-ms",     "restricted",
-    "grace-ms",       "no-journal",      "tolerance",    "guarded",         "rescues",
-    "guests",         "savers-ms",       "size-bytes",
+    "least",           "failover-ms",   "agents",       "slots",           "patience-ms",
+    "turns-ms",        "away-ms",       "hoards",       "repair-kib",      "registry-loss",
+    "segment-bytes",   "overlay-bytes", "replay-bytes", "pending-bytes",   "clean-percent",
+    "spare-segments",  "unsynced-ms",   "pad",          "messages",        "registry-inside",
+    "again",           "atime",         "lockers",      "lock-bursts",     "near",
+    "stateless",       "answers",       "write-back",   "synced",          "record-bytes",
+    "volumes",         "three-phase",   "mixed",        "lost-clients",    "die-in",
+    "first-away-ms",   "look-back-ms",  "sole",         "votes",           "witnesses",
+    "places-ms",       "remote",        "limits-ms",    "snapshots",       "forced",
+    "leases",          "rules",         "detour",       "latency-ms",      "mean-latency-ms",
+    "cells",           "moves-ms",      "step-faults",  "standby-ms",      "forced",
+    "appenders",       "sharing",       "chunks",       "chunks-after-ms", "chunks-least",
+    "chunk-faults-ms", "cold-data",     "cold-s3",      "data-nodes",      "racks",
+    "distance-ms",     "restricted",    "grace-ms",     "no-journal",      "tolerance",
+    "guarded",         "rescues",       "guests",       "savers-ms",       "size-bytes",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
