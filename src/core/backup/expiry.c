@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * expiry.c: which backups in S3 can be restored, and which may be deleted; SB1 to SB4 of stored.h.
+ * expiry.c: which backups in S3 can be restored, and which may be deleted; OB1 to OB4 of stored.h.
  */
 #include "core/backup/stored.h"
 #include "core/base/assert.h"
@@ -11,7 +11,7 @@ bool stored_is_complete(const struct stored *backup)
            backup->parts == stored_part_at(backup->size - 1) + 1;
 }
 
-/* SB1. NULL: it has none, or that is missing. */
+/* OB1. NULL: it has none, or that is missing. */
 static struct stored *base_of(const struct stored_list *list, const struct stored *backup)
 {
     for (size_t i = (size_t)(backup - list->items); backup->base && i-- > 0;)
@@ -56,8 +56,8 @@ uint32_t stored_expire(struct stored_list *list, const struct retention *retenti
     uint32_t count = 0;
     for (uint32_t i = 0; i < list->count; i++) {
         struct stored *one = &list->items[i];
-        bool old = one->number + 1 < wanted;                                   /* SB3 */
-        bool abandoned = retention->now_s > one->began_s + STORED_ABANDONED_S; /* SB4 */
+        bool old = one->number + 1 < wanted;                                   /* OB3 */
+        bool abandoned = retention->now_s > one->began_s + STORED_ABANDONED_S; /* OB4 */
         one->expired = i < end && (one->size ? old : abandoned);
     }
     for (uint32_t i = list->count; i-- > 0;) {
@@ -66,6 +66,6 @@ uint32_t stored_expire(struct stored_list *list, const struct retention *retenti
             base->expired = false;
         count += list->items[i].expired;
     }
-    INVARIANT(count == 0 || (newest && !newest->expired)); /* SB2 */
+    INVARIANT(count == 0 || (newest && !newest->expired)); /* OB2 */
     return count;
 }

@@ -9,11 +9,11 @@
  * no lock: a killed one could not release it, nor could keys that may not delete.
  *
  * Invariants
- *   SB1  An increment's number is one more than that of its base.
- *   SB2  Only backups before a restorable one expire, and none on which a remaining one is based.
- *   SB3  The backups just before the `keep` newest stay too. So if a writer that no listing shows
+ *   OB1  An increment's number is one more than that of its base.
+ *   OB2  Only backups before a restorable one expire, and none on which a remaining one is based.
+ *   OB3  The backups just before the `keep` newest stay too. So if a writer that no listing shows
  *        yet loses its base, its own backup is not among the `keep` newest either.
- *   SB4  An uncommitted backup expires a week after it began. A writer that a later backup has
+ *   OB4  An uncommitted backup expires a week after it began. A writer that a later backup has
  *        overtaken reports no success after six days. S3 limits the clocks' skew to 15 minutes.
  */
 #ifndef PACTFS_CORE_BACKUP_STORED_H
@@ -71,7 +71,7 @@ void stored_list_free(struct stored_list *list);
 bool stored_is_complete(const struct stored *backup);
 /* How many backups a restore of this one reads. 0: one of them is missing or incomplete. */
 uint32_t stored_chain_length(const struct stored_list *list, const struct stored *backup);
-/* SB4: may another writer have taken it for abandoned? */
+/* OB4: may another writer have taken it for abandoned? */
 bool stored_is_overdue(const struct stored_list *list, const struct stored *backup, uint64_t now_s);
 
 /* Pages of a listing show different moments, so both facts must be from before it began. */

@@ -47,10 +47,10 @@ static void test_retention(void **state)
         uint64_t now_s;
     } rows[] = {
         {"FFFF", "....", 3, 0, 9 * WEEK},   {"FFFF", "xx..", 3, 1, 0},
-        {"FFFF", "....", 3, 5, 0},          {"FIIF", "....", 3, 1, 0}, /* SB3 */
+        {"FFFF", "....", 3, 5, 0},          {"FIIF", "....", 3, 1, 0}, /* OB3 */
         {"FIIFI", "xxx..", 4, 1, 0},        {"FIIFI", ".....", 4, 2, 0},
         {"FFFFF", "x....", 2, 1, 0}, /* later ones do not count */
-        {"FFFDI", ".....", 4, 1, 0}, /* SB2 */
+        {"FFFDI", ".....", 4, 1, 0}, /* OB2 */
         {"FFFi", "....", 3, 1, 9 * WEEK},   {"FFFDIF", "x.....", 5, 2, 0}, /* nor do damaged ones */
         {"FiFFF", "..x..", 4, 1, WEEK + 1},                                /* it may still run */
         {"FiFFF", "xxx..", 4, 1, WEEK + 2}, {"fFiIi", "x.x..", 3, 0, 9 * WEEK},
