@@ -5,15 +5,17 @@ import glob
 import os
 import pathlib
 import re
+import subprocess
 import time
 import unittest
 
 import harness
 from harness import site
 from harness.manual import steps
-from harness.processes import text_of, until
+from harness.processes import family_of, kill_all, text_of, until
 
 GUIDE = pathlib.Path(__file__).parents[2] / 'docs/guides/standby.md'
+SOAK = unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
 
 
 class Sites(site.Case):
@@ -112,7 +114,26 @@ class Standby(Sites):
         lab[0].run('standby', 'delete', 'work', '--yes')
         until('the standby is gone', lambda: cloud[0].json('standby', 'list', code=None).get('standbys') == [])
 
-    @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
+    @SOAK
+    def test_transaction_in_doubt(self):
+        """The volume that decides it has too few replicas to commit, and no standby."""
+        lab, cloud = self.lab, self.cloud
+        lab[0].create('other', 'replicas=2', 'least=2', '--on', 'lab1,lab2')
+        lab[0].run('standby', 'create', 'work', '--to', self.code(cloud))
+        other, here = lab[0].mount('other'), lab[0].mount('work')
+        site.write(f'{here}/file', b'old')
+        script = f'echo new >{other}/file; echo new >{here}/file; sync {other}/file {here}/file; kill -STOP {lab[1].pid}'
+        with subprocess.Popen([self.program, 'txn', other, here, '--', 'sh', '-c', script], stdin=subprocess.DEVNULL) as txn:
+            try:
+                until('it is prepared', lambda: re.search(r'transactions_prepared\{.*"work".*\} 1', lab[0].run('metrics').stdout))
+                self.await_current(cloud)
+            finally:
+                self.kill(*lab)
+                kill_all(family_of(txn.pid))
+        cloud[0].run('standby', 'promote', 'work', '--force', '--yes')
+        self.assertEqual(site.read(cloud[0].mount('work') + '/file', timeout=30), b'old')
+
+    @SOAK
     def test_certificate_is_renewed(self):
         def certificates():
             return {text_of(path) for node in self.cloud for path in glob.glob(f'{node.home}/tls/migration-*/client.crt')}

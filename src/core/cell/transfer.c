@@ -9,6 +9,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/cell/controllers.h"
+#include "core/membership/promoted.h"
 
 #define DELETED_NS   (INT64_C(1000000000) * CELL_DELETED_S)
 #define VIEWS_UNSEEN (UINT64_C(1) << 20) /* more than other cells have made */
@@ -119,6 +120,7 @@ void transfer_rescue(struct edit *edit, const struct cell_volume *volume, struct
                      struct stamp last)
 {
     struct transfer t = transfer_read(edit, volume->record.identity.uuid);
+    char key[REGISTRY_KEY_MAX + 1];
     INVARIANT(!view_is_away(next) && next->lapse == next->number);
     if (transfer_arrives(&t)) {
         if (next->number < t.in.anchor.view)
@@ -129,6 +131,9 @@ void transfer_rescue(struct edit *edit, const struct cell_volume *volume, struct
         t.in.stamp = last;
         t.in.other.number = next->number - 1;
         transfer_put(edit, MIGRATION_IN, &t.in);
+        if (t.in.forced)
+            edit_put_text(edit, record_key_uuid(key, PROMOTED_KEY, t.in.other.subject),
+                          t.in.other.name);
     } else if (transfer_forwards(&t)) {
         t.out.state = MIGRATION_CANCELLED;
         t.out.other.number = 0;

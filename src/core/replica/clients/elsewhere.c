@@ -8,13 +8,14 @@
 #include <string.h>
 
 #include "core/membership/away.h"
+#include "core/membership/promoted.h"
 #include "core/replica/clients/private.h"
 
 struct letter {
     struct letter *next, **link;
     struct clients *clients;
     struct registry_read read;
-    char view_key[REGISTRY_KEY_MAX + 1];
+    char key[REGISTRY_KEY_MAX + 1];
     struct message message;
 };
 
@@ -47,12 +48,31 @@ static void answer_for_departed(struct clients *c, const struct message *questio
     prepared_told(c, 0, &answer);
 }
 
+/* A standby that was promoted by force can have prepared transactions with volumes that are in the
+ * lost cell. Nobody will answer for those. */
+static void promotion_found(struct registry_read *read)
+{
+    struct letter *letter = read->ctx;
+    struct clients *c = letter->clients;
+    const struct message message = letter->message;
+    const bool forced = read->err == OK && read->count == 1;
+    letter_free(letter);
+    if (forced)
+        answer_for_departed(c, &message);
+}
+
 static void found(struct registry_read *read)
 {
     struct letter *letter = read->ctx;
     struct clients *c = letter->clients;
     const struct message message = letter->message;
     struct view view;
+    if (read->err == OK && read->count == 0) {
+        record_key_uuid(letter->key, PROMOTED_KEY, c->group->identity.uuid);
+        *read = (struct registry_read){.key = letter->key, .done = promotion_found, .ctx = letter};
+        c->registry->ops->read(c->registry, read);
+        return;
+    }
     bool known = read->err == OK && read->count == 1 &&
                  record_decode_view(read->items[0].value, &view) == OK;
     letter_free(letter);
@@ -74,7 +94,7 @@ void elsewhere_tell(struct clients *c, const uint8_t volume[16], const struct me
     if (letter->next)
         letter->next->link = &letter->next;
     c->letters = letter;
-    record_key_uuid(letter->view_key, "view", volume);
-    letter->read = (struct registry_read){.key = letter->view_key, .done = found, .ctx = letter};
+    record_key_uuid(letter->key, "view", volume);
+    letter->read = (struct registry_read){.key = letter->key, .done = found, .ctx = letter};
     c->registry->ops->read(c->registry, &letter->read);
 }
