@@ -84,8 +84,8 @@ void become_primary(struct primary *p)
     if (p->replica)
         replica_succeed(p->replica);
     /* Mounts may still have files open that were made in what is lost: nobody else's file may get
-     * their numbers, so counting ends. The first session that opens now records this. */
-    if (p->group.view.lapse == p->group.view.number)
+     * their numbers, so counting ends. The first reign after a lapse may have a later view. */
+    if (p->group.view.lapse)
         numbering_keep_off(replica_numbering(p->replica), DRAWN_INO);
     clients_reign(p->clients);
     view_members(p);
