@@ -21,6 +21,7 @@
 #include "core/base/assert.h"
 #include "core/client/direct/direct.h"
 #include "core/client/journal/restart.h"
+#include "core/client/routing/relocate.h"
 #include "core/contract/lock_gap.h"
 #include "core/contract/traits.h"
 #include "io/os/heap.h"
@@ -135,9 +136,11 @@ static void let_go(uv_timer_t *timer)
 static bool was_refused_clean(const struct mounting *mounting)
 {
     const struct connection *connection = &mounting->connection;
-    return (connection->refused || connection->deletion.deleted) && !copy_host_alone(mounting) &&
-           !mounting->journal.region.restarts && !mounting->attributes.failures &&
-           !mounting->pages_lost && !remote_owes(connection->stack.remote);
+    const bool has_left = connection->stack.remote && remote_is_away(connection->stack.remote);
+    return (connection->refused || connection->deletion.deleted || has_left) &&
+           !copy_host_alone(mounting) && !mounting->journal.region.restarts &&
+           !mounting->attributes.failures && !mounting->pages_lost &&
+           !remote_owes(connection->stack.remote);
 }
 
 static void written_back(struct request *request)
@@ -799,6 +802,7 @@ static void prepare_connection(struct mounting *mounting, const struct mounting_
     mounting->connection.resumes = options->inherited != NULL;
     mounting->connection.ready = reached;
     mounting->connection.patience_ns = options->patience_ns;
+    mounting->connection.outage_ns = options->transaction ? TRANSACTION_OUTAGE_NS : 0;
     mounting->connection.waits = waits;
     client_events_attach(mounting);
     connection_aim(&mounting->connection, &options->volume);

@@ -26,6 +26,8 @@
 #define MOUNTING_STOP_MS 20000u /* a stop that takes longer, once unmounted, ends the process */
 
 #define MOUNTING_OTHERS 15u /* volumes of one transaction, beside the first */
+/* A new transaction waits so long for a primary; a busy link can outlast one attempt. */
+#define TRANSACTION_OUTAGE_NS UINT64_C(60000000000)
 
 #define TRANSACTION_VARIABLE "PACTFS_TRANSACTION"         /* set for its command: the mount point */
 #define TRANSACTION_VOLUMES  "PACTFS_TRANSACTION_VOLUMES" /* likewise: their UUIDs */

@@ -59,6 +59,7 @@ static void prepare(struct other_volumes *all, const struct mounting_place *plac
                                             .env = mounting->connection.env,
                                             .isolated = true,
                                             .ready = reached,
+                                            .outage_ns = TRANSACTION_OUTAGE_NS,
                                             .events = {.ctx = other}};
     connection_aim(&other->connection, &place->volume);
 }
