@@ -23,6 +23,7 @@
 #define POLL_MS    200u
 #define SETTLE_MS  15000u /* for what a running cell does by itself */
 #define SILENT_MS  60000u
+#define EXPIRY_MS  5000u /* until a request has expired at the source, or has had its effect */
 #define ABSENT_MS  5000u /* a source that answers again after a failover does so sooner */
 
 struct standby_call {
@@ -57,6 +58,14 @@ static json_t *state_of(const struct standby_call *call)
 static bool has_role(const json_t *state, const char *role)
 {
     return strcmp(answer_text(state, "role"), role) == 0;
+}
+
+/* volume_confirmed expects the name behind a verb. */
+static bool is_confirmed(const struct standby_call *call, const char *doing, const char *question)
+{
+    struct arguments with_verb = *call->arguments;
+    with_verb.words[1] = call->name;
+    return volume_confirmed(&with_verb, doing, question);
 }
 
 /* Consumes `old`. */
@@ -237,12 +246,27 @@ static json_t *request_switch(const struct standby_call *call)
         const double age = json_real_value(json_object_get(state, "age_s"));
         if (json_get_true(state, "connected"))
             wait_heard(&absent);
+        if (!call->json && has_role(state, "standby") && wait_announce(&wait, ABSENT_MS + 1000))
+            complain("waiting for the source to hand over; `standby show %s` in the cell '%s' says "
+                     "what holds it up",
+                     call->name, answer_text(state, "cell"));
         if (age < least_age - 1 && !call->force) {
             least_age = age;
             wait_heard(&wait);
         }
     }
     return state;
+}
+
+/* The last request may still succeed. Returns `last`, or the state after the promotion. */
+static json_t *await_expiry(const struct standby_call *call, json_t *last)
+{
+    for (struct wait wait = {.interval_ms = POLL_MS, .deadline_ms = EXPIRY_MS};
+         !has_role(last, "promoted") && wait_next(&wait);) {
+        json_t *state = state_of(call);
+        last = has_role(state, "promoted") ? replace(last, state) : replace(state, last);
+    }
+    return last;
 }
 
 static json_t *not_switched(const struct standby_call *call, json_t *state)
@@ -332,7 +356,9 @@ static int finish_switch(const struct standby_call *call)
     json_t *refusal = await_service(call);
     json_t *state = refusal ? refusal : reverse(call);
     if (!call->json)
-        printf("'%s' is promoted, and nothing was lost\n", call->name);
+        printf("'%s' is promoted, and nothing was lost\n"
+               "mounts of the old cell wait, unless their machine has joined this one\n",
+               call->name);
     if (!refusal && !answer_ok(state))
         json_object_set_new(state, "error",
                             json_sprintf("The volume is promoted, but has no standby. %s Then: "
@@ -366,13 +392,16 @@ static int promote(const struct standby_call *call)
     if (has_role(state, "former"))
         state = replace(state, refusal_new(ERR_INVAL, "This cell is no standby yet. %s",
                                            answer_text(state, "remedy")));
+    if (json_is_false(json_object_get(state, "forced")) && !dry_run(call->arguments)) {
+        json_decref(state); /* an earlier command was interrupted */
+        return finish_switch(call);
+    }
     if (!has_role(state, "standby"))
         return print_state(call, state);
     if (dry_run(call->arguments))
         return rehearse(call, state);
-    if (call->force &&
-        !volume_confirmed(call->arguments, "the source's last changes may be missing, so promoting",
-                          "The source's last changes may be missing. Promote?")) {
+    if (call->force && !is_confirmed(call, "the source's last changes may be missing, so promoting",
+                                     "The source's last changes may be missing. Promote?")) {
         json_decref(state);
         return EXIT_FAILED;
     }
@@ -382,6 +411,7 @@ static int promote(const struct standby_call *call)
         return force_promotion(call,
                                answer_ok(after) ? replace(state, after) : replace(after, state));
     json_decref(state);
+    after = await_expiry(call, after);
     if (!has_role(after, "promoted"))
         return print_answer(answer_ok(after) ? not_switched(call, after) : after);
     json_decref(after);
@@ -393,7 +423,7 @@ static int promote(const struct standby_call *call)
 static int delete_standby(const struct standby_call *call)
 {
     if (!dry_run(call->arguments) &&
-        !volume_confirmed(call->arguments, "deleting a standby", "Delete the standby?"))
+        !is_confirmed(call, "deleting the standby of", "Delete the standby?"))
         return EXIT_FAILED;
     json_t *request = request_of(call, "standby-delete");
     json_object_set_new(request, "force", json_boolean(call->force));

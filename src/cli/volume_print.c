@@ -484,7 +484,9 @@ void volume_print_list(const json_t *volumes)
         const char *primary = answer_text(view, "primary_name");
         bool known = volume_contract(one, &c);
         table_cell(&table, "%s", answer_text(one, "name"));
-        if (c.witnesses)
+        if (json_get_true(one, "elsewhere") && json_object_get(one, "standby"))
+            table_cell(&table, "%s", answer_text(json_object_get(one, "standby"), "role"));
+        else if (c.witnesses)
             table_cell(&table, "%u of %u, %u witness%s", volume_members(one), c.replicas,
                        c.witnesses, c.witnesses == 1 ? "" : "es");
         else

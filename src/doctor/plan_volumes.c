@@ -380,8 +380,12 @@ json_t *plan_standbys(const json_t *facts)
 {
     EACH (volume, facts, "volumes") {
         const json_t *standby = json_object_get(volume, "standby");
-        if (json_get_true(standby, "stalled") && json_object_get(standby, "remedy"))
-            return step_new("restore-standby", "%s", answer_text(standby, "remedy"));
+        if (!json_get_true(standby, "stalled") || !json_object_get(standby, "remedy"))
+            continue;
+        json_t *step = step_new("restore-standby", "%s", answer_text(standby, "remedy"));
+        return text_is(standby, "role", "standby") && !json_get_true(standby, "connected")
+                   ? step_loses(step, "with a forced promotion, the source's later changes")
+                   : step;
     }
     return NULL;
 }

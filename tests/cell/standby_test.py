@@ -75,6 +75,8 @@ class Standby(Sites):
         self.refused(lab, 'volume set work data=chunks', 'could not keep its standby')
         self.refused(lab, 'standby promote work', "in the cell 'cloud'")
         self.refused(cloud, 'standby delete work --yes', "in the cell 'lab'")
+        self.refused(cloud, 'standby promote work --force', "'work' needs confirmation")
+        self.refused(cloud, 'node delete cloud2 --dry-run', 'standby delete work')
         self.refused(cloud, f'mount work {self.path("never")}', 'has its standby')
         lab[0].run('volume', 'move', 'work', '--cancel', code=None)
         lab[0].wait_healthy('work')
@@ -94,7 +96,7 @@ class Standby(Sites):
         cloud[0].run('standby', 'promote', 'work', '--force', '--yes')
         there = cloud[0].mount('work')
         site.write(f'{there}/new', b'only in cloud')
-        cloud[0].umount(there)
+        self.assertGreater(os.stat(f'{there}/new').st_ino, 1 << 40, 'the old cell may have given this number to another file')
 
         self.up(*lab)
         until('the old cell has stopped', lambda: self.state(lab).get('role') == 'former')
@@ -104,6 +106,7 @@ class Standby(Sites):
         cloud[0].run('volume', 'set', 'work', 'replace=20m')
         cloud[0].run('volume', 'label', 'work', 'tier=gold')
         lab[0].run('standby', 'promote', 'work')
+        cloud[0].umount(there)  # it cannot follow, and has lost nothing
         self.assertRegex(lab[0].run('volume', 'show', 'work').stdout, '(?s)replace 20m.*tier=gold.*standby ')
         here = lab[0].mount('work')
         self.assertEqual((sorted(os.listdir(here)), site.read(f'{here}/bulk')), (['bulk', 'new'], bulk))

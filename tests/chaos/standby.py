@@ -3,7 +3,8 @@
 """A standby behind a link of 50 ms and 10 Mbit/s. Needs root, PostgreSQL and PACTFS.
 
 Losses kills the source under pgbench and git, ROUNDS times (default 20), in every third round during a state transfer. The cells then swap
-their roles. Costs prints the lag, the source's speed and the bytes of a failback, and checks that the source's disk does not fill.
+their roles. Costs prints the lag, the source's speed and the bytes of a failback, and checks that the source's disk does not fill
+and that a planned promotion outlasts a backlog.
 """
 import glob
 import os
@@ -105,7 +106,7 @@ class Losses(Distant):
         earlier = self.state(self.standby)
         if number % 3 == 0:
             self.fall_behind()
-        time.sleep(chance.uniform(0, 3))
+        time.sleep(chance.uniform(0, 3))  # lint: sleep-ok: the random moment
         states = [self.state([node]) for node in self.standby + self.source]
         self.assertEqual([load.poll() for load in loads], [None, None])
         self.kill(*self.source)
@@ -153,7 +154,7 @@ class Costs(Distant):
             ages = []
             while load.poll() is None:
                 ages.append(self.state(self.standby)['age_s'])
-                time.sleep(0.1)
+                time.sleep(0.1)  # lint: sleep-ok: between two samples
         return f'median {statistics.median(ages):.2f} s, at most {max(ages):.2f} s'
 
     def link_bytes(self):
@@ -192,7 +193,10 @@ class Costs(Distant):
         self.pg('pg_ctl', 'stop', '-D', f'{self.where}/db')
         self.churn(1500)  # more than its disks hold
         self.slow_link(False)
-        print(f'failback of two replicas: {self.failback(100 * MIB):.1%} of the volume')
+        print(f'failback of two replicas: {self.failback(100 * MIB):.1%} of the volume', flush=True)
+        self.slow_link(True)
+        site.write(f'{self.where}/backlog', os.urandom(10 * MIB))
+        self.standby[0].run('standby', 'promote', 'work')
 
 
 if __name__ == '__main__':

@@ -223,6 +223,12 @@ enum err survey_for_departure(const struct survey *survey, uint32_t node,
                            "The volume '%s' is moving between cells, and its chunks may need this "
                            "node. Wait for that; see: pactfs volume list",
                            v->record.name);
+        const struct transfer t = transfer_of(catalog, uuid);
+        if (migration_stands_by(&t.in) && volume_names(v, node))
+            return err_say(why, ERR_BUSY,
+                           "Node %s has a replica of the standby of '%s', which cannot move. Run "
+                           "`standby delete %s` in the cell '%s', and create it again afterwards.",
+                           survey_name(survey, node), t.in.name, t.in.name, t.in.other.name);
         if (survey_may_strand(v) && volume_names(v, node) && memcmp(uuid, survey->uuid, 16) > 0 &&
             (!*next || memcmp(uuid, (*next)->record.identity.uuid, 16) < 0))
             *next = v;

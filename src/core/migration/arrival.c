@@ -103,6 +103,8 @@ static void follow(struct arrival *a, uint32_t from, const struct message *messa
         a->copied = a->copied || moved;
     else
         arrival_forget_durable(a);
+    if (moved || message->kind == MESSAGE_OBJECTS) /* on a slow link, orders wait behind data */
+        a->standby.served = now_of(a);
     if (offers ? !arrival_is_whole(a) : moved && message->kind == MESSAGE_RECORD)
         standby_took(a, message->number);
     if (a->freeze.attempt)

@@ -305,7 +305,9 @@ static void freeze(struct departure *d, struct replica_manager *rm, enum export_
         d->since = now_of(d);
     }
     uint64_t waited = now_of(d) - d->since;
-    if (stage == EXPORT_BLOCKED)
+    if (!wants_switch(d)) /* SB4 */
+        give_up(d, rm, "the promotion is no longer requested");
+    else if (stage == EXPORT_BLOCKED)
         give_up(d, rm, "a transaction did not end in time");
     else if (export_has_old_mount(rm))
         give_up(d, rm, "a mount of release 0.3 cannot follow chunks; upgrade or unmount it");

@@ -27,7 +27,7 @@
 
 #include "core/migration/arrival.h"
 
-#define STANDBY_REQUEST_NS UINT64_C(3000000000) /* SB4 */
+#define STANDBY_REQUEST_NS UINT64_C(2000000000) /* SB4 */
 
 /* All of these take the arrival of a standby that has not been promoted. */
 

@@ -187,7 +187,7 @@ static const struct wire_kind kinds[] = {
     KIND(ANSWER, "answer", call, BASE, NODE, CONTROL),
     KIND(GREETING, "greeting", greeting, NEXT, NODE, QUEUED),
     KIND(MULTICAST, "multicast", raw, GROUPS, NODE, QUEUED),
-    KIND(MIGRATION, "migration", migration, MIGRATION, NODE, QUEUED),
+    KIND(MIGRATION, "migration", migration, MIGRATION, NODE, CONTROL),
     KIND(CHUNK_REQUEST, "chunk-request", chunk, CHUNKS, MACHINE, QUEUED),
     KIND(CHUNK_ANSWER, "chunk-answer", chunk, CHUNKS, NODE, CONTROL),
     KIND(CHUNK_LOAN, "chunk-loan", loan, CHUNKS, MACHINE, QUEUED),

@@ -244,7 +244,10 @@ json_t *move_json(const struct move *move)
                                          : "done");
     json_object_set_new(
         line, "text",
-        json_sprintf("%s %s the cell '%s'%s", cancelled ? "cancelled move" : "moved",
+        json_sprintf("%s %s the cell '%s'%s",
+                     !cancelled                          ? "moved"
+                     : record->purpose == MIGRATION_MOVE ? "cancelled move"
+                                                         : "deleted standby",
                      left ? "to" : "from", record->other.name,
                      unconfirmed ? ", which has not confirmed that it serves" : ""));
     json_object_set_new(line, "stalled",

@@ -6,7 +6,7 @@
  *     {"volume", "role": "source" | "standby" | "promoted" | "former", "cell": the other one,
  *      "text", "stalled", "replicas", "as_of"?: Unix time, "age_s"?, "remedy"?,
  *      "connected"?, "catching_up"?; at the source "heard_replicas"?, "whole_replicas"?,
- *      "received_bytes"?, "held_up"?}
+ *      "received_bytes"?, "held_up"?; after a promotion "forced"}
  */
 #include "core/migration/standby.h"
 
@@ -19,7 +19,7 @@
 
 #define SECOND_NS  INT64_C(1000000000)
 #define STALE_NS   (300 * SECOND_NS)
-#define PRESENT_NS (2000 * CELL_MS) /* since a primary has answered */
+#define PRESENT_NS (3000 * CELL_MS) /* since a primary has answered */
 
 enum standby_role move_role(const struct move *move)
 {
@@ -173,14 +173,17 @@ json_t *standby_json(const struct move *move)
                  [STANDBY_PROMOTED] = {"promoted", describe_promoted},
                  [STANDBY_FORMER] = {"former", describe_former}};
     const enum standby_role role = move_role(move);
-    if (!move || role == STANDBY_NONE)
+    void (*const describe)(const struct move *move, struct summary *summary) = roles[role].describe;
+    if (!move || !describe)
         return NULL;
     const struct migration *record =
         role == STANDBY_SOURCE || role == STANDBY_FORMER ? &move->out : &move->in;
     struct summary summary = {
         .json = json_pack("{s:s, s:s, s:s, s:o}", "volume", record->name, "role", roles[role].name,
                           "cell", record->other.name, "replicas", json_number(record->count))};
-    roles[role].describe(move, &summary);
+    if (migration_decided(record))
+        json_object_set_new(summary.json, "forced", json_boolean(record->forced));
+    describe(move, &summary);
     json_object_set_new(summary.json, "text", json_name(text_string(&summary.text)));
     json_object_set_new(summary.json, "stalled", json_boolean(summary.stalled));
     text_free(&summary.text);
@@ -193,12 +196,14 @@ bool migration_standby_age(const struct cell *cell, const struct cell_volume *vo
 {
     const struct move *move = move_of(cell, volume->record.identity.uuid);
     json_t *state = standby_json(move);
-    const bool knows = move && json_object_get(state, "connected");
+    const bool knows =
+        move && (json_object_get(state, "connected") || move_role(move) == STANDBY_PROMOTED);
     if (knows && json_object_get(state, "age_s"))
         *seconds = json_real_value(json_object_get(state, "age_s"));
     else if (knows)
-        *seconds =
-            (double)(cell_wall(cell) - (move_arrives(move) ? move->in : move->out).changed) / 1e9;
+        *seconds = (double)(cell_wall(cell) -
+                            (move_role(move) == STANDBY_SOURCE ? move->out : move->in).changed) /
+                   1e9;
     json_decref(state);
     return knows;
 }
