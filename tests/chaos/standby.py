@@ -170,6 +170,8 @@ class Costs(Distant):
                 os.fsync(file.fileno())
         run('rm', '-r', f'{self.where}/db', f'{self.where}/churn')
         site.write(f'{self.where}/bulk', os.urandom(size))
+        for node in self.source:
+            self.assertNotRegex(node.log(), 'removing node|disk is full')
         self.await_current(self.standby)
         self.kill(*self.standby)
         overwrite(0.0005)

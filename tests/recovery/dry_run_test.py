@@ -12,7 +12,7 @@ HARMLESS = """status top metrics log explain scrub mount sync clean checkpoint s
 run group token check sim record help doctor salvage demo""".split() + [
     'volume restore', 'node set', 'quota set', 'quota delete', 'snapshot set', 'records put', 'job move', 'demo kill', 'demo stop', 'demo cont',
     'demo cut', 'demo slow', 'demo corrupt', 'demo heal', 'csi', 'machine set', 'grant set', 'kubernetes ready',
-    'kubernetes alive']
+    'kubernetes alive', 'standby rejoin']
 HARMLESS_VERBS = 'list show status get scan log wait key verify create add invite join label mount serve'.split()
 
 
