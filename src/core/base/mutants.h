@@ -240,6 +240,12 @@
     X(timestamp_early_read, "a transaction reads what an earlier one is about to write")           \
     X(timestamp_late_write, "a transaction writes what a later one has read")                      \
     X(timestamp_early_commit, "a transaction commits before an earlier one that has read it")      \
+    /* the change feed */                                                                          \
+    X(feed_releases_uncommitted, "watchers hear of a change that may still be lost")               \
+    X(feed_hides_gap, "a watcher that has missed events gets no rescan")                           \
+    X(feed_keeps_old_paths, "events below a moved directory keep its old path")                    \
+    X(feed_ignores_scopes, "a restricted watcher hears of names outside its grant")                \
+    X(feed_closes_early, "a close is reported before the writes that precede it")                  \
     /* health */                                                                                   \
     X(tolerance_ignores_lag, "a replica that lags counts as able to take over")                    \
     X(tolerance_ignores_registry, "a failover is taken to need no majority of the registry")       \

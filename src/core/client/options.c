@@ -55,6 +55,7 @@ static void set_caching(struct remote_options *client, const struct contract *co
     client->total = client->tokens && contract_has_total_tokens(contract);
     client->sync = client->tokens ? contract->sync : SYNC_ALWAYS;
     client->direct = files;
+    client->reports_closes = contract_offers(contract, FEATURE_WATCH, "", NULL) == OK;
     client->slots = client->behind ? BEHIND_SLOTS : 0;
 }
 

@@ -7,6 +7,7 @@
  *   session.c    the session, and the inodes that it holds
  *   locks.c      locks of the programs here
  *   unstable.c   unsynced changes of locked files, which are sent again after a lapse
+ *   watcher.c    the change feed; closes.c: closed files, for that feed
  *   routing/     views (locate.h), and whom to ask (route.h)
  *   journal/     what outlives the process, or a suspension of the session
  *   direct/      data that bypasses the primary
@@ -29,6 +30,7 @@
 #include "core/client/routing/hosts.h"
 #include "core/client/routing/route.h"
 #include "core/client/routing/seen.h"
+#include "core/client/session/closes.h"
 #include "core/client/session/drain.h"
 #include "core/client/session/locks.h"
 #include "core/client/session/remote.h"
@@ -155,7 +157,10 @@ struct remote {
     uint64_t on_way;   /* bytes of payload, sent and not answered */
     uint64_t asked_ns; /* since when something is under way, or data last moved for it */
     struct drain drain;
-    struct direct *direct; /* or NULL */
+    struct closes closes;
+    struct watcher *watchers; /* a list */
+    uint32_t primary_version; /* of the wire, as last heard; 0: unknown */
+    struct direct *direct;    /* or NULL */
     void (*room)(void *ctx);
     void *room_ctx;
     struct remote_status status;
@@ -189,6 +194,8 @@ void remote_wake(struct remote *remote, uint64_t at_ns); /* the timer fires then
 /* Fills in what all messages have. */
 struct message remote_message(const struct remote *remote, enum message_kind kind);
 void remote_say(struct remote *remote, uint32_t to, const struct message *message);
+/* A message that only the primary answers. It also goes through a replica that relays. */
+void remote_tell_primary(struct remote *remote, const struct message *message);
 /* The greatest number of a change that this replica has told us of. */
 uint64_t *remote_noted(struct remote *remote, uint32_t node);
 

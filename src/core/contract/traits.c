@@ -21,7 +21,8 @@
 #define ORDERED_LACKS \
     [FEATURE_RULES] = ORDERED, [FEATURE_COMMITTED_READS] = FINAL
 #define LAZY_LACKS \
-    [FEATURE_VERSIONS] = REORDERED, [FEATURE_OFFLINE] = "each replica works offline by itself"
+    [FEATURE_VERSIONS] = REORDERED, [FEATURE_OFFLINE] = "each replica works offline by itself", \
+    [FEATURE_WATCH] = "its changes have no final order when they are made"
 #define ALONE_LACKS \
     LAZY_LACKS, [FEATURE_QUOTAS] = UNCOUNTED, [FEATURE_MOVE] = ALONE, \
     [FEATURE_TRANSACTIONS] = ALONE, [FEATURE_JOINT_TRANSACTIONS] = ALONE
@@ -37,6 +38,7 @@ static const struct traits table[] = {
                   [FEATURE_TRANSACTIONS] = "there is no cell",
                   [FEATURE_JOINT_TRANSACTIONS] = "there is no cell",
                   [FEATURE_OFFLINE] = "there is no cell",
+                  [FEATURE_WATCH] = "its one mount already reports all changes to inotify",
                   [FEATURE_MOVE] = "there is one replica",
                   [FEATURE_AGREE] = "there is one replica"}},
     [REPLICATE_PRIMARY] = {
@@ -79,6 +81,7 @@ static const struct traits table[] = {
                   [FEATURE_TRANSACTIONS] = "the replicas agree on single operations only",
                   [FEATURE_JOINT_TRANSACTIONS] = "the replicas agree on single operations only",
                   [FEATURE_OFFLINE] = NOT_HOARDED,
+                  [FEATURE_WATCH] = "no single replica is trusted to report changes",
                   [FEATURE_MOVE] = "the replicas take turns as the primary"}},
 };
 /* clang-format on */
@@ -106,6 +109,7 @@ static const struct {
     [FEATURE_AGREE] = {"cannot be compared by digests", "pactfs scrub verifies each replica"},
     [FEATURE_RESCUE] = {"cannot be rescued",
                         "Start a member of its view again, or restore a backup into a new volume"},
+    [FEATURE_WATCH] = {"has no change feed", USE_STRONG},
 };
 
 const struct traits *contract_traits(const struct contract *contract)

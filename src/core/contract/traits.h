@@ -27,6 +27,7 @@ enum feature {
     FEATURE_MOVE,               /* of the primary, by hand */
     FEATURE_AGREE,              /* the replicas' digests of one state are compared */
     FEATURE_RESCUE,             /* a new view of a replica that may lack changes */
+    FEATURE_WATCH,              /* the change feed */
     FEATURES
 };
 

@@ -56,6 +56,7 @@ struct rm_options {
      * writes ahead what it has made. 0: 3 and 8 MiB */
     uint32_t record_bytes;
     uint32_t answers;             /* that are kept, where nothing is kept of clients; 0: 65,536 */
+    uint32_t feed_events;         /* that are kept for watchers; 0: 65,536 */
     uint32_t leases;              /* that a client may have without `memory`; 0: 131,072 */
     struct memory_budget *memory; /* for the lease table; outlives it. May be NULL */
     uint64_t transaction_bytes;   /* of memory, for all transactions together; 0: 512 MiB */

@@ -6,6 +6,7 @@ core_sources += files(
   'growth.c',
   'lineage.c',
   'manager.c',
+  'name_hints.c',
   'quota_use.c',
   'quota_work.c',
   'reclaim.c',
@@ -17,6 +18,7 @@ core_sources += files(
   'trim.c',
 )
 subdir('clients')
+subdir('feed')
 subdir('gossip')
 subdir('offline')
 subdir('pbft')

@@ -3,6 +3,7 @@
  * commit.c: a write set becomes a record of the log, and is applied.
  */
 #include "core/base/shared_sums.h"
+#include "core/store/observer.h"
 #include "core/store/recent.h"
 #include "core/store/store_private.h"
 #include "core/store/versions.h"
@@ -12,6 +13,12 @@ void store_on_record(struct store *store,
 {
     store->on_record = each;
     store->on_record_ctx = ctx;
+}
+
+void store_observe(struct store *store, struct store_observer *observer)
+{
+    INVARIANT(!store->observer || !observer);
+    store->observer = observer;
 }
 
 enum err store_apply(struct store *store, const struct entry *entries, uint32_t count)
@@ -108,12 +115,16 @@ enum err store_commit(struct store *store, const struct write_set *writes, struc
     err = err ? err : log_append(store, &append);
     if (err)
         return err;
+    if (store->observer)
+        store->observer->before(store->observer, writes);
     err = store_apply(store, entries, append.count);
-    if (err)
-        return err;
-    if (store->on_record)
-        tell_of_writes(store, &append);
-    store_committed(store, stamp);
-    *lsn = place_lsn(store->log.appended);
-    return OK;
+    if (err == OK) {
+        if (store->on_record)
+            tell_of_writes(store, &append);
+        store_committed(store, stamp);
+        *lsn = place_lsn(store->log.appended);
+    }
+    if (store->observer)
+        store->observer->after(store->observer);
+    return err;
 }

@@ -248,6 +248,7 @@ struct store {
     const struct store_keeper *keeper; /* NULL: all bytes that come are kept */
     void (*on_record)(void *ctx, const struct store_record *record);
     void *on_record_ctx;
+    struct store_observer *observer; /* or NULL */
     struct log_base base;
     struct stamp given_up; /* greatest stamp of a past that was given up: apply.c, A6 */
     struct store_tail *tails;

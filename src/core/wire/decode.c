@@ -102,6 +102,7 @@ static bool unpack_common(const Pactfs__Wire__Message *head, struct wire_head *o
     out->after = unpack_stamp(head->after);
     out->reached = unpack_stamp(head->reached);
     out->stops_with = unpack_stamp(head->stops_with);
+    out->watched = head->watched != 0;
     out->fenced = head->fenced != 0;
     out->overflow = head->overflow;
     out->has_versions = head->has_versions != 0;
@@ -138,7 +139,7 @@ static bool unpack_parts(const Pactfs__Wire__Message *head, struct arena *arena,
     out->references = wire_bytes(head->references);
     out->near_trees = wire_bytes(head->near_trees);
     out->scopes = wire_bytes(head->scopes);
-    if (out->kind == MESSAGE_REQUEST &&
+    if ((out->kind == MESSAGE_REQUEST || out->kind == MESSAGE_WATCH) &&
         (!head->op || !wire_unpack_op(head->op, out->payload, &out->op)))
         return false;
     if (out->kind == MESSAGE_REPLY && !unpack_reply(head, arena, out))

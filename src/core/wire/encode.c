@@ -98,6 +98,7 @@ static void pack_common(const struct wire_head *message, struct packing *p)
     head->after = pack_stamp(message->after, &p->stamps[3]);
     head->reached = pack_stamp(message->reached, &p->stamps[4]);
     head->stops_with = pack_stamp(message->stops_with, &p->stamps[5]);
+    head->watched = message->watched;
     head->fenced = message->fenced;
     head->overflow = message->overflow;
     head->has_versions = message->has_versions;
@@ -119,7 +120,7 @@ static void pack_parts(const struct wire_head *message, struct packing *p, struc
     head->written = wire_pack_written(&message->written, arena);
     head->visit = wire_pack_visit(&message->visit, arena);
     head->lease = wire_pack_lease(&message->lease, message->kind == MESSAGE_REPLY, arena);
-    if (message->kind == MESSAGE_REQUEST) {
+    if (message->kind == MESSAGE_REQUEST || message->kind == MESSAGE_WATCH) {
         wire_pack_op(&message->op, arena, &p->op);
         head->op = &p->op;
     } else if (message->kind == MESSAGE_REPLY) {

@@ -68,6 +68,7 @@ enum wire_scope {
     X(MANY_LOCKS, 5, REPLICAS, "cannot keep more than 8,192 locks of a client")        \
     X(OMISSION, 5, REPLICAS, "keeps every update for an absent replica")               \
     X(STANDBY, 5, CELL, "cannot keep a standby")                                       \
+    X(FEED, 5, PEER, "has no change feed")                                             \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

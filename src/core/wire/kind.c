@@ -63,6 +63,9 @@ LAYOUT(claim, CLIENT, SAME(serial), AS(claim.delegated_ino, from.ino),
        AS(claim.lock_number, from.sub), AS(claim.locks, locks), AS(claim.lock_count, lock_count),
        AS(claim.generation, resume.generation), SAME(scopes));
 LAYOUT(granted, CLIENT, AS(granted.wait, serial));
+LAYOUT(watch, CLIENT, SAME(serial), SAME(body), AS(watch.op, op), SAME(scopes));
+LAYOUT(closes, CLIENT, SAME(serial), SAME(body), AS(closes.count, count),
+       AS(closes.watched, watched), SAME(scopes));
 LAYOUT(heartbeat, AS(heartbeat.view, view), AS(heartbeat.sent_ns, serial),
        AS(heartbeat.committed, stamp), AS(heartbeat.last, last), AS(heartbeat.life, life),
        AS(heartbeat.margin_ns, session), AS(heartbeat.full_places, space.limits),
@@ -145,6 +148,10 @@ static const struct wire_kind kinds[] = {
     KIND(CLAIM, "claim", claim, BASE, NODE, CONTROL),
     KIND(CLAIMED, "claimed", claim, BASE, GUEST, CONTROL),
     KIND(GRANTED, "granted", granted, BASE, NODE, QUEUED),
+    KIND(WATCH, "watch", watch, FEED, GUEST, QUEUED),
+    KIND(EVENTS, "events", loan, FEED, NODE, QUEUED),
+    KIND(CLOSES, "closes", closes, FEED, GUEST, QUEUED),
+    KIND(CLOSES_NOTED, "closes-noted", closes, FEED, NODE, QUEUED),
     KIND(HEARTBEAT, "heartbeat", heartbeat, BASE, NODE, CONTROL),
     KIND(HEARD, "heard", position, BASE, MACHINE, CONTROL),
     KIND(RECORD, "record", record, BASE, NODE, QUEUED),

@@ -27,6 +27,10 @@ enum message_kind {
     MESSAGE_CLAIM = 16, /* which locks does the client hold? -> CLAIMED */
     MESSAGE_CLAIMED,
     MESSAGE_GRANTED, /* an awaited lock is free: ask again */
+    MESSAGE_WATCH,   /* body: events.h -> EVENTS, when there are some */
+    MESSAGE_EVENTS,
+    MESSAGE_CLOSES, /* body: events.h; `serial` counts the earlier notices -> CLOSES_NOTED */
+    MESSAGE_CLOSES_NOTED,
 
     /* between the replicas of one volume */
     MESSAGE_HEARTBEAT = 32, /* -> HEARD */
@@ -257,6 +261,15 @@ struct message_claim {
 
 struct message_granted {
     uint64_t wait; /* its number */
+};
+
+struct message_watch {
+    struct fs_op op; /* a listing of the watched directory, with the watcher's credentials */
+};
+
+struct message_closes {
+    uint32_t count; /* of notices */
+    bool watched;   /* NOTED: the volume has a watcher */
 };
 
 /* --- the log and views --- */

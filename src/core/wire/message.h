@@ -79,6 +79,8 @@ struct message {
         struct message_recall recall;
         struct message_claim claim;
         struct message_granted granted;
+        struct message_watch watch;
+        struct message_closes closes;
         struct message_heartbeat heartbeat;
         struct message_position position;
         struct message_record record;

@@ -41,7 +41,7 @@ struct wire_head {
     enum err err;
     uint64_t number, session, serial, life;
     uint32_t slot, count, overflow;
-    bool whole, end, durable, parted, caches, forgot, fenced, has_versions;
+    bool whole, end, durable, parted, caches, forgot, fenced, has_versions, watched;
     struct omitted_pages omitted;
     struct view view;
     struct stamp stamp, before, last, after, reached, stops_with;

@@ -84,6 +84,15 @@ static enum gate_verdict gate_request_op(const struct gate_peer *peer, struct fs
     return GATE_PASS;
 }
 
+static enum gate_verdict gate_operation(const struct gate_peer *peer, struct message *message)
+{
+    if (message->kind == MESSAGE_WATCH) /* another code might keep the credentials that it claims */
+        return message->watch.op.code == FS_READDIR ? gate_request_op(peer, &message->watch.op)
+                                                    : GATE_KIND;
+    return message->kind == MESSAGE_REQUEST ? gate_request_op(peer, &message->request.op)
+                                            : GATE_PASS;
+}
+
 /* What a program reads of a file that it has found; whatever else only looks is not for guests:
  * neither what was, nor the lists of it. */
 static bool guest_reads(const struct fs_op *op)
@@ -162,6 +171,8 @@ static enum gate_verdict gate_restricted(const struct gate_peer *peer, struct me
     case MESSAGE_RECALLED:
     case MESSAGE_CLAIMED:
     case MESSAGE_SYNC:
+    case MESSAGE_WATCH:
+    case MESSAGE_CLOSES:
         break;
     default:
         return GATE_KIND;
@@ -170,8 +181,7 @@ static enum gate_verdict gate_restricted(const struct gate_peer *peer, struct me
         return GATE_USER;
     if (!scopes_unlimited(peer->scopes))
         message->scopes = peer->scopes;
-    return message->kind == MESSAGE_REQUEST ? gate_request_op(peer, &message->request.op)
-                                            : GATE_PASS;
+    return gate_operation(peer, message);
 }
 
 enum gate_verdict gate_message(const struct gate_peer *peer, struct message *message)
@@ -186,8 +196,7 @@ enum gate_verdict gate_message(const struct gate_peer *peer, struct message *mes
         return gate_restricted(peer, message);
     if (peer->role == GATE_GUEST)
         return gate_guest(message);
-    return message->kind == MESSAGE_REQUEST ? gate_request_op(peer, &message->request.op)
-                                            : GATE_PASS;
+    return gate_operation(peer, message);
 }
 
 bool gate_call(enum gate_role caller, enum gate_role least)

@@ -63,7 +63,9 @@ static struct gate_peer peer_of(const struct cell *cell, uint32_t from,
 static void refuse(struct cell *cell, uint32_t from, const struct message *message, enum err err)
 {
     struct message reply = {.kind = MESSAGE_REPLY, .err = err};
-    if (message->kind != MESSAGE_REQUEST)
+    if (message->kind == MESSAGE_WATCH)
+        reply.kind = MESSAGE_EVENTS;
+    else if (message->kind != MESSAGE_REQUEST)
         return;
     memcpy(reply.volume, message->volume, sizeof reply.volume);
     reply.session = message->session;

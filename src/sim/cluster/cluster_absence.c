@@ -15,8 +15,8 @@ enum successor { SUCCESSOR_OTHER_MACHINE, SUCCESSOR_REBOOT, SUCCESSOR_REMOUNT, S
 
 const char *absence_refuses(const struct scenario *scenario)
 {
-    static const char *const obstacles[] = {"look-back-ms", "limits-ms", "appenders", "sharing",
-                                            "no-journal"};
+    static const char *const obstacles[] = {"look-back-ms", "limits-ms",  "appenders",
+                                            "sharing",      "no-journal", "watchers-ms"};
     const struct contract contract = cluster_contract(scenario, scenario->nodes);
     bool kills = false;
     bool plain = agents_mount(scenario) && contract.share == SHARE_UNIX && !contract.apart &&
@@ -28,10 +28,11 @@ const char *absence_refuses(const struct scenario *scenario)
         if (fault->kind == FAULT_CLIENT_KILL || fault->kind == FAULT_CLIENT_DEATH)
             kills = kills || !fault->off;
     }
-    return !kills || plain ? NULL
-                           : "client-kill and client-death need share = unix and offline = no, a "
-                             "workload without transactions and locks, and none of the options "
-                             "look-back-ms, limits-ms, appenders, sharing and no-journal";
+    return !kills || plain
+               ? NULL
+               : "client-kill and client-death need share = unix and offline = no, a "
+                 "workload without transactions and locks, and none of the options "
+                 "look-back-ms, limits-ms, appenders, sharing, no-journal and watchers-ms";
 }
 
 /* --- how long it is away --- */

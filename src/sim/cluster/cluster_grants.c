@@ -6,8 +6,6 @@
 #include "core/wire/scopes.h"
 #include "sim/cluster/cluster.h"
 
-#define GRANTED "granted"
-
 bool is_restricted(const struct cluster *cluster, uint32_t number)
 {
     const uint32_t first = cluster->place.first_agent;

@@ -23,6 +23,7 @@
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_lazy.h"
 #include "sim/cluster/cluster_savers.h"
+#include "sim/cluster/cluster_watchers.h"
 
 #define MS       UINT64_C(1000000)
 #define RETRY_NS UINT64_C(200000000)
@@ -355,6 +356,7 @@ void cluster_inspect(struct system *system)
     granted_inspect(cluster);
     accidents_inspect(cluster);
     savers_inspect(cluster->savers);
+    observers_stop(cluster->observers);
     if (!last_change(cluster) || ((inspect & INSPECT_STRUCTURE) && !let_go(cluster)) ||
         (cluster->ever_rotted && !cluster_heal(cluster)) || !cluster_chunks_inspect(cluster) ||
         !rest(cluster) || !compare(cluster, &digest))

@@ -325,6 +325,7 @@ static enum err open_all(struct cluster_node *node, struct store_error *error)
         .say = on_line,
         .failed = on_failed,
         .ctx = node,
+        .feed_events = (uint32_t)scenario_option_number(run_of(node)->scenario, "feed-events", 0),
         .answers = (uint32_t)scenario_option_number(run_of(node)->scenario, "answers", 0),
         .leases = (uint32_t)scenario_option_number(run_of(node)->scenario, "leases", 0),
         .record_bytes = record_bytes(node),

@@ -61,6 +61,7 @@
  *          chunks, chunks-after-ms   see cluster_chunks.h
  *          tolerance       1: nodes fail as far as the volume's health allows: cluster_tolerance.h
  *          savers-ms       programs write many times the volume's size: cluster_savers.h
+ *          watchers-ms, feed-events   watchers follow the change feed: cluster_watchers.h
  *          size-bytes      the volume's size, which may be less than a contract allows
  *          rescues         1: nodes are lost, and the volume is rescued: cluster_rescue.h
  *          messages        1: each message is in the transcript; 2: heartbeats, too
@@ -82,6 +83,7 @@
 #include "sim/cluster/cluster_rescue.h"
 #include "sim/cluster/cluster_savers.h"
 #include "sim/cluster/cluster_tolerance.h"
+#include "sim/cluster/cluster_watchers.h"
 #include "sim/scenario/contract.h"
 
 #define MS             UINT64_C(1000000)
@@ -114,6 +116,7 @@ static const char *const option_keys[] = {
     "chunk-faults-ms", "cold-data",     "cold-s3",      "data-nodes",      "racks",
     "distance-ms",     "restricted",    "grace-ms",     "no-journal",      "tolerance",
     "guarded",         "rescues",       "guests",       "savers-ms",       "size-bytes",
+    "watchers-ms",     "feed-events",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -131,6 +134,12 @@ static bool has_rules(const struct scenario *s)
 {
     struct contract contract = cluster_contract(s, s->nodes);
     return contract_offers(&contract, FEATURE_RULES, "", NULL) == OK;
+}
+
+static bool has_feed(const struct scenario *s)
+{
+    struct contract contract = cluster_contract(s, s->nodes);
+    return contract_offers(&contract, FEATURE_WATCH, "", NULL) == OK && !option(s, "sole", 0);
 }
 
 static const char *refuses(const struct scenario *s)
@@ -155,6 +164,8 @@ static const char *refuses(const struct scenario *s)
     if (option(s, "rules", 0) && (s->workload != WORKLOAD_SET || !has_rules(s)))
         return "rules are for sets in volumes that have them: workload = set, option = copies "
                "gossip or bayou";
+    if (option(s, "watchers-ms", 0) && (!has_feed(s) || s->workload == WORKLOAD_TREE))
+        return "watchers need a volume with a change feed, and another workload than tree";
     if (s->acts > 1 && s->workload == WORKLOAD_TREE)
         return "in a tree each operation stands alone: acts = 1";
     if (segment < SEGMENT_MIN || segment > SEGMENT_MAX)
@@ -330,6 +341,8 @@ static bool begin(struct cluster *cluster)
         guests_begin(cluster);
     if (good)
         cluster->savers = savers_new(cluster);
+    if (good)
+        cluster->observers = observers_new(cluster);
     return good;
 }
 
@@ -347,6 +360,7 @@ static void cluster_free(struct system *system)
     tolerance_end(cluster);
     rescues_end(cluster);
     savers_free(cluster->savers);
+    observers_stop(cluster->observers);
     cluster_chunks_end(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_free(&cluster->nodes[i]);
@@ -355,6 +369,7 @@ static void cluster_free(struct system *system)
             agent_end(&cluster->agents[i]);
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++)
         deed_free(&cluster->clients[i].deed);
+    observers_free(cluster->observers);
     homes_end(&cluster->homes);
     text_free(&cluster->mounts.scopes);
     hash_free(&cluster->mounts.receipts);
@@ -576,6 +591,8 @@ static bool at_rest(struct system *system)
         why = rescues_unrest(cluster);
     if (!why)
         why = savers_unrest(cluster->savers);
+    if (!why)
+        why = observers_unrest(cluster->observers);
     if (why && why != cluster->unrest)
         run_say(system->run, "run", "not at rest: %s", why);
     cluster->unrest = why;

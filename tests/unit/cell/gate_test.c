@@ -269,9 +269,12 @@ static void restricted_kinds(void **state)
     (void)state;
     for (enum message_kind kind = 0; kind < 256; kind++) {
         struct message message = request(FS_READ);
-        const bool sends =
-            an_agent_sends(kind) || kind == MESSAGE_REQUEST || kind == MESSAGE_RECALLED;
+        const bool sends = an_agent_sends(kind) || kind == MESSAGE_REQUEST ||
+                           kind == MESSAGE_RECALLED || kind == MESSAGE_WATCH ||
+                           kind == MESSAGE_CLOSES;
         message.kind = kind;
+        if (kind == MESSAGE_WATCH)
+            message.watch.op.code = FS_READDIR;
         assert_int_equal(gate_message(&granted, &message) == GATE_PASS, sends);
         assert_int_equal(gate_message(&other, &message) == GATE_PASS, kind == MESSAGE_CALL);
     }

@@ -93,6 +93,7 @@ static const struct wire_head whole = {
     .reached = {1234561, 3},
     .stops_with = {1234562, 4},
     .fenced = true,
+    .watched = true,
     .overflow = 1,
     .has_versions = true,
     .omitted = {{(const uint8_t *)"map", 3}, 4096, UINT64_MAX - 1},
@@ -367,12 +368,13 @@ static bool same_head(const struct wire_head *a, const struct wire_head *b)
            same_stamp(a->stamp, b->stamp) && same_stamp(a->before, b->before) &&
            same_stamp(a->after, b->after) && same_stamp(a->reached, b->reached) &&
            same_stamp(a->stops_with, b->stops_with) && a->fenced == b->fenced &&
-           a->overflow == b->overflow && a->has_versions == b->has_versions &&
-           same_bytes(a->omitted.map, b->omitted.map) && a->omitted.bytes == b->omitted.bytes &&
-           a->omitted.hash == b->omitted.hash && same_stamp(a->last, b->last) &&
-           object_key_equal(&a->from, &b->from) && object_key_equal(&a->to, &b->to) &&
-           a->caches == b->caches && same_lease(&a->lease, &b->lease) &&
-           (a->kind != MESSAGE_REQUEST || same_op(&a->op, &b->op)) &&
+           a->watched == b->watched && a->overflow == b->overflow &&
+           a->has_versions == b->has_versions && same_bytes(a->omitted.map, b->omitted.map) &&
+           a->omitted.bytes == b->omitted.bytes && a->omitted.hash == b->omitted.hash &&
+           same_stamp(a->last, b->last) && object_key_equal(&a->from, &b->from) &&
+           object_key_equal(&a->to, &b->to) && a->caches == b->caches &&
+           same_lease(&a->lease, &b->lease) &&
+           ((a->kind != MESSAGE_REQUEST && a->kind != MESSAGE_WATCH) || same_op(&a->op, &b->op)) &&
            same_behind(&a->behind, &b->behind) && same_visit(&a->visit, &b->visit) &&
            (a->kind != MESSAGE_REPLY || same_result(&a->result, &b->result)) &&
            a->numbers.from == b->numbers.from && a->numbers.to == b->numbers.to &&

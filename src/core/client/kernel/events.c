@@ -75,18 +75,23 @@ static void tell(struct kernel_cache *cache, const struct fs_attr *attr, bool ac
     pages_told(cache, attr);
 }
 
-void kernel_told(struct kernel_call *call, const struct fs_attr *attr)
+void kernel_told_as_set(struct kernel_call *call, const struct fs_attr *attr)
 {
-    const enum fs_code code = call->request->op.code;
-    tell(call->cache, attr,
-         code == FS_SETATTR || code == FS_LINK ||
-             kernel_unchanged(call->cache, attr->ino, call->began));
-    if (code != FS_SETATTR)
-        return;
+    tell(call->cache, attr, true);
     struct known_inode *inode = known_inode_add(call->cache, attr->ino);
     inode->disputed = false; /* owners.c, OW4 */
     if (pages_are_on(call->cache))
         inode->setter = receipt_expect(call); /* watches.c, WA5 */
+}
+
+void kernel_told(struct kernel_call *call, const struct fs_attr *attr)
+{
+    const enum fs_code code = call->request->op.code;
+    if (code == FS_SETATTR)
+        kernel_told_as_set(call, attr);
+    else
+        tell(call->cache, attr,
+             code == FS_LINK || kernel_unchanged(call->cache, attr->ino, call->began));
 }
 
 uint64_t kernel_attributes(struct kernel_call *call, const struct fs_attr *attr)

@@ -116,7 +116,9 @@ void kernel_end(struct kernel_call *call, bool delivered);
 
 /* The reply carries these attributes, without a timeout. */
 void kernel_told(struct kernel_call *call, const struct fs_attr *attr);
-/* The same; returns their timeout. */
+/* The same of a reply to a SETATTR that was executed as a GETATTR. */
+void kernel_told_as_set(struct kernel_call *call, const struct fs_attr *attr);
+/* As kernel_told; returns their timeout. */
 uint64_t kernel_attributes(struct kernel_call *call, const struct fs_attr *attr);
 /* The reply carries this name in the call's directory; NULL: it is missing. Returns its timeout. */
 uint64_t kernel_name(struct kernel_call *call, struct bytes name, const struct fs_attr *attr);

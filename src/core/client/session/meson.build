@@ -1,5 +1,6 @@
 core_sources += files(
   'answer.c',
+  'closes.c',
   'delegations.c',
   'drain.c',
   'locks.c',
@@ -8,4 +9,5 @@ core_sources += files(
   'slots.c',
   'syncs.c',
   'unstable.c',
+  'watcher.c',
 )

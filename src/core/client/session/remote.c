@@ -32,6 +32,7 @@
 #include "core/client/cache/policy.h"
 #include "core/client/direct/direct.h"
 #include "core/client/routing/locate.h"
+#include "core/client/session/watcher.h"
 
 #define SLOTS_DEFAULT 64u
 
@@ -55,6 +56,14 @@ void remote_say(struct remote *remote, uint32_t to, const struct message *messag
     arena_reset(&remote->scratch);
 }
 
+void remote_tell_primary(struct remote *remote, const struct message *message)
+{
+    const struct route *route = &remote->route;
+    const uint32_t to = route->way ? route->way : route->view.primary;
+    if (to)
+        remote_say(remote, to, message);
+}
+
 static void reply(struct remote *remote, uint32_t from, const struct message *message)
 {
     struct slot *slot = slots_find(remote, message);
@@ -67,6 +76,8 @@ static void reply(struct remote *remote, uint32_t from, const struct message *me
             session_lost(remote);
         return;
     }
+    if (stamp_compare(remote->closes.answered, message->reply.stamp) < 0)
+        remote->closes.answered = message->reply.stamp;
     if (!direct_takes_reply(remote, slot, from, message) && !postpone(remote, slot, from, message))
         slots_answered(remote, slot, from, message);
 }
@@ -94,6 +105,8 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
             message->kind == MESSAGE_REPLY)
             remote->route.refusing_ns = 0;
     }
+    if (message->kind == MESSAGE_OPENED || message->kind == MESSAGE_RENEWED)
+        remote->primary_version = message->version;
     uint64_t *noted = remote_noted(remote, from);
     if (*noted < message->visit.noted)
         *noted = message->visit.noted;
@@ -124,6 +137,12 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
         break;
     case MESSAGE_GRANTED:
         agent_locks_granted(remote, message);
+        break;
+    case MESSAGE_EVENTS:
+        watchers_deliver(remote, message);
+        break;
+    case MESSAGE_CLOSES_NOTED:
+        closes_noted(remote, message);
         break;
     default:
         break;
@@ -258,6 +277,8 @@ enum err remote_new(const struct remote_options *options, struct remote **out)
 
 void remote_abandon(struct remote *remote)
 {
+    INVARIANT(!remote->watchers);
+    closes_free(remote);
     direct_free(remote);
     remote->env->ops->timer_stop(remote->env, &remote->timer);
     for (uint32_t i = 0; i < remote->slot_count; i++)
@@ -295,6 +316,7 @@ void remote_free(struct remote *remote)
         remote_give_up(remote);
     promises_end(remote);
     INVARIANT(remote->busy == 0 && remote->waiting_count == 0 && remote->sync_count == 0);
+    closes_flush(remote);
     direct_close(remote);
     session_close(remote);
     remote_abandon(remote);

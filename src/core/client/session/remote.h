@@ -71,6 +71,7 @@ struct remote_options {
     bool total;              /* with `tokens`: all see all changes in one order: TK5 of tokens.c */
     enum contract_sync sync; /* with `tokens`: when others' changes have to be seen: acquired.c */
     bool synced; /* a change that was answered is on the disks only when it has been synced */
+    bool reports_closes; /* the volume has a change feed: see closes.h */
     /* Outlives it; see journal/unsent.h. NULL: unsent changes end with the process or session. */
     struct unsent_region *journal;
     uint64_t only_session; /* not 0: it cannot resume another, because a key names the session */

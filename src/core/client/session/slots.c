@@ -110,6 +110,7 @@ static bool send_to(struct remote *remote, struct slot *slot, uint32_t to, uint6
 {
     INVARIANT(remote->session != 0 && !slot->sent);
     INVARIANT(!slot->head.data || slot->sum == slots_sum(slot)); /* R2 of remote.h */
+    closes_before_request(remote);
     if (!slot->head.data || slot->number != remote->route.view.number || slot->outdated)
         encode(remote, slot, to);
     struct env_iov pieces[2] = {{(void *)(uintptr_t)slot->head.data, slot->head.len},

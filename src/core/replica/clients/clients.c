@@ -55,6 +55,7 @@ struct clients *clients_new(const struct clients_options *options)
     RB_INIT(&c->sessions);
     c->lessees.soft = contract_traits(&c->contract)->independent;
     c->answers.most = manager->answers ? manager->answers : ANSWERS_MAX;
+    c->watchers.events = manager->feed_events;
     c->leases.most = manager->leases ? manager->leases : GRANTS_FIXED;
     c->leases.most_all = 2 * c->leases.most;
     c->leases.memory.budget = manager->memory;
@@ -80,6 +81,7 @@ static void forget_all(struct clients *c)
     orphans_reset(c);
     counting_end(c);
     paths_end(c);
+    watchers_end(c);
     trim_end(&c->trim);
     c->trim = (struct trim){0};
     locks_end(c);
@@ -155,6 +157,7 @@ void clients_tick(struct clients *c)
     trimming_tick(c);
     confinement_tick(c);
     locks_tick(c);
+    watchers_tick(c);
 }
 
 void clients_keep(struct clients *c)
@@ -207,6 +210,8 @@ static void (*const handlers[])(struct clients *c, uint32_t from, const struct m
     [MESSAGE_HELD] = orphans_held,
     [MESSAGE_RECALLED] = client_leases_returned,
     [MESSAGE_CLAIMED] = locks_claimed,
+    [MESSAGE_WATCH] = watchers_asked,
+    [MESSAGE_CLOSES] = watchers_closes,
     [MESSAGE_INQUIRE] = prepared_asked,
     [MESSAGE_INFORM] = prepared_told,
     [MESSAGE_PROBE] = deadlock_arrived,

@@ -27,7 +27,6 @@ core_sources += files(
   'lessees.c',
   'lock_takeover.c',
   'locks.c',
-  'name_hints.c',
   'near.c',
   'orphans.c',
   'paths.c',
@@ -44,5 +43,6 @@ core_sources += files(
   'throttle.c',
   'transaction.c',
   'trash.c',
+  'watchers.c',
   'write_back.c',
 )

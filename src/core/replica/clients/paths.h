@@ -6,8 +6,8 @@
 #ifndef PACTFS_REPLICA_CLIENTS_PATHS_H
 #define PACTFS_REPLICA_CLIENTS_PATHS_H
 
-#include "core/replica/clients/name_hints.h"
 #include "core/replica/clients/serve.h"
+#include "core/replica/name_hints.h"
 
 #define PATHS_STEP 2048u /* directory buckets that a search reads in one turn of the loop */
 

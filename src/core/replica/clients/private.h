@@ -7,7 +7,7 @@
  *                      with answers.c and relay.c
  *   silent clients     grace_period.c, footprint.c, then suspension.c and lock_takeover.c
  *   guests             guests.c: machines of which nothing is remembered, and that only read
- *   bound clients      paths.c: the directories above an inode; name_hints.c
+ *   bound clients      paths.c: the directories above an inode
  *   restricted ones    confinement.c: the directories that they were granted
  *   leases             client_leases.c: given and asked back; grants.c: who has which;
  *                      lease_supply.c, lease_ahead.c: what goes with an answer; write_back.c;
@@ -19,6 +19,7 @@
  *   transactions       transaction.c; schedule.c: isolation; spill.c: large ones; snapshot_read.c
  *   several volumes    prepared.c: commit; deadlock.c; elsewhere.c: messages to other volumes
  *   planned moves      planned_move.c
+ *   the change feed    watchers.c
  *   what schemes add   extension.h
  */
 #ifndef PACTFS_REPLICA_CLIENTS_PRIVATE_H
@@ -46,6 +47,7 @@
 #include "core/replica/clients/server.h"
 #include "core/replica/clients/snapshot_read.h"
 #include "core/replica/clients/transaction.h"
+#include "core/replica/clients/watchers.h"
 #include "core/replica/trim.h"
 #include "core/store/snapshots.h"
 
@@ -98,6 +100,7 @@ struct clients {
     struct preparations preparations;
     struct guests guests;
     struct paths paths;
+    struct watchers watchers;
     struct letter *letters;
     uint32_t away_count, missing_count; /* sessions that are AWAY, and MISSING: write_back.h */
     uint64_t away_until;

@@ -34,7 +34,8 @@ static bool is_answer(enum message_kind kind)
 {
     return kind == MESSAGE_REPLY || kind == MESSAGE_RENEWED || kind == MESSAGE_MOVED ||
            kind == MESSAGE_HOLDS || kind == MESSAGE_CLAIM || kind == MESSAGE_GRANTED ||
-           kind == MESSAGE_OPENED || kind == MESSAGE_RECALL;
+           kind == MESSAGE_OPENED || kind == MESSAGE_RECALL || kind == MESSAGE_EVENTS ||
+           kind == MESSAGE_CLOSES_NOTED;
 }
 
 bool clients_pass_answer(struct clients *c, const struct message *m)

@@ -400,6 +400,7 @@ static enum err record(struct request *request)
         return err;
     call->stepped |= request->result.again;
     request->answered = call->sequence != 0;
+    watchers_committing(call);
     if (call->kind == CALL_OWN || reads || request->result.again || MUTANT(reply_not_kept))
         return OK;
     name_author(call);
@@ -490,6 +491,7 @@ void call_executed(struct call *call)
     struct clients *c = call->clients;
     enum err err = call->request.err;
     call_enter(call, CALL_EXECUTED);
+    watchers_executed(call);
     bool near = call_is_near(call);
     bool ours = near ? near_executed(call) : call->reign == c->group->reign && leads(c);
     if (!ours || call->revoked || err == ERR_MOVED || store_index_is_damaged(c->store)) {

@@ -3,7 +3,7 @@
  * name_hints.c: see name_hints.h. A set-associative cache: an inode is in one of the WAYS slots of
  * the set that its hash selects.
  */
-#include "core/replica/clients/name_hints.h"
+#include "core/replica/name_hints.h"
 
 #include <stdlib.h>
 

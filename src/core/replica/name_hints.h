@@ -3,8 +3,8 @@
  * name_hints.h: where files have a name. Only directories know their parent, so a replica remembers
  * where it has last seen other inodes. A hint can be missing or outdated: its user verifies it.
  */
-#ifndef PACTFS_REPLICA_CLIENTS_NAME_HINTS_H
-#define PACTFS_REPLICA_CLIENTS_NAME_HINTS_H
+#ifndef PACTFS_REPLICA_NAME_HINTS_H
+#define PACTFS_REPLICA_NAME_HINTS_H
 
 #include <stdbool.h>
 #include <stdint.h>

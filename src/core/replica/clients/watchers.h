@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * watchers.h: serves the change feed (replica/feed/feed.h) to clients, and takes their notices of
+ * closed files. The invariants are in watchers.c.
+ */
+#ifndef PACTFS_REPLICA_CLIENTS_WATCHERS_H
+#define PACTFS_REPLICA_CLIENTS_WATCHERS_H
+
+#include "core/base/hash_table.h"
+#include "core/env/env.h"
+#include "core/wire/message.h"
+
+#define WATCHERS_MAX 1024u /* of one volume */
+
+struct call;
+struct clients;
+struct feed;
+struct awaited_close;
+
+/* All zero while nobody watches, but for `events`. */
+struct watchers {
+    uint32_t events; /* as in feed_options */
+    struct feed *feed;
+    uint64_t heard_ns;
+    struct hash_table polls;
+    struct env_timer timer;
+    bool timer_runs;
+    struct awaited_close *closes; /* that wait for their session's changes */
+    uint32_t close_count, close_room;
+};
+
+void watchers_asked(struct clients *c, uint32_t from, const struct message *m);  /* WATCH */
+void watchers_closes(struct clients *c, uint32_t from, const struct message *m); /* CLOSES */
+/* The call's change is about to be committed. */
+void watchers_committing(const struct call *call);
+/* The call has been executed, with or without success. */
+void watchers_executed(const struct call *call);
+void watchers_tick(struct clients *c);
+/* This replica leads no more. */
+void watchers_end(struct clients *c);
+
+#endif

@@ -1,0 +1,1 @@
+core_sources += files('commits.c', 'feed.c', 'names.c', 'reading.c')
