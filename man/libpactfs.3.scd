@@ -69,6 +69,11 @@ until a majority of the replicas has ordered it. *PACTFS_IMMEDIATE* needs all re
 On _edge_ and _calendar_ volumes, *pactfs_token* gives a string that stands for all that the connection has read and written.
 *pactfs_await* takes the token of another connection or mount, and returns 0 when all later calls include its changes, or *-ETIMEDOUT*.
 
+## Watching for changes
+
+*pactfs_watch* begins to watch a directory, and *pactfs_events* waits for the changes below it, in the order of their commits. After an event
+*PACTFS_RESCAN*, read its path again, because events may be missing. *PACTFS_CLOSE* ends the watch. Volumes without a change feed give *-EOPNOTSUPP*.
+
 ## Process groups
 
 _<pactfs/group.h>_ offers ordered multicast with view synchrony to programs on a cell's nodes. *pactfs_group_join* joins or founds a

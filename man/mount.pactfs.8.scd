@@ -67,6 +67,10 @@ leaves the control group of its caller.
 	*sync*(2) and *syncfs*(2) wait for the volume, also while it is unreachable. Needs root and Linux 6.18. The mount's type is then
 	fuseblk.pactfs, and its source an empty loop device.
 
+*notify*
+	Raise inotify events for other machines' changes, as *pactfs mount --notify* does. It is refused with *ro* and *at=*, and for
+	volumes without a change feed.
+
 *nolock*
 	With *ro*: locks hold on this machine only. With _page-cache = on_, the kernel then opens, reads and closes cached
 	files without a request to the mount; before Linux 6.6 it still looks up their names.

@@ -1305,6 +1305,8 @@ See _docs/guides/kubernetes.md_.
 		the disk cache for access = whole-file (at first: 10G)
 	*--syncfs*
 		make sync(1) flush it; needs root, Linux 6.18 and a loop device
+	*--notify*
+		raise inotify events for other machines' changes
 	*--fstab*
 		also mount it at every boot, by a line in /etc/fstab
 	*--create*
@@ -1559,6 +1561,13 @@ See _docs/guides/kubernetes.md_.
 		disconnect a member that lags by this much (default: 16M)
 	*--force*
 		restart the group if no member answers for ten seconds
+
+*pactfs watch* _PATH_
+	Print the changes below a directory, from all machines, as they happen. PATH is a directory in a mount, or VOLUME[/DIR]. Each line has an event and a path below it: create, modify, attrib, close, rename, remove, move-in or move-out. After rescan, read the path again, because events may be missing. The first line is always a rescan. With *--json*, each line is one object.
+
+	It runs until it is interrupted. Exit code 1: the directory or the volume is gone.
+
+	For programs that use inotify, see mount *--notify* and docs/guides/watch.md.
 
 *pactfs token* _PATH_
 	Pass causality from one mount to another (presets edge, calendar). It prints the causality token of the mount that holds PATH, which stands for all that this mount has read and written. Send it to a program on another machine, which passes it to *--wait*. Other users of that mount do not wait.

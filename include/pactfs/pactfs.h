@@ -51,6 +51,7 @@ extern "C" {
 
 #define PACTFS_TEXT_MAX  512
 #define PACTFS_NAME_MAX  256   /* with the NUL */
+#define PACTFS_PATH_MAX  4096  /* likewise */
 #define PACTFS_TOKEN_MAX 16384 /* likewise; most tokens have 50 to 200 characters */
 
 struct pactfs;      /* a volume in reach */
@@ -94,9 +95,15 @@ enum pactfs_op {
     PACTFS_TOKEN, /* buf, size, no txn -> the length of a string: the causality token of all that
                      this connection has read and written. -ERANGE; -EOPNOTSUPP unless each
                      replica answers alone. docs/guides/tokens.md */
-    PACTFS_AWAIT  /* path: a token; offset: a timeout in ms; no txn. After 0, all calls see
+    PACTFS_AWAIT, /* path: a token; offset: a timeout in ms; no txn. After 0, all calls see
                      the token's changes. -ETIMEDOUT: no usable replica has them; -EINVAL: it is
                      damaged; -EXDEV: of another volume; -EBUSY: too many wait; -EOPNOTSUPP */
+    PACTFS_WATCH, /* path of a directory, no txn -> file, which CLOSE ends. Every later change below
+                     the directory is an event. -EOPNOTSUPP: the volume has no change feed;
+                     -ENOBUFS: it has too many watchers. docs/guides/watch.md */
+    PACTFS_EVENTS /* file of WATCH, buf (array of struct pactfs_event), size (bytes), offset: a
+                     timeout in ms -> how many; 0: none in that time. -ESTALE: the directory is
+                     gone; -EBUSY: another call waits for it; -ECANCELED: it was closed meanwhile */
 };
 
 #define PACTFS_LOST 1 /* of BEGIN: it has lost several times; others shall let it through */
@@ -157,6 +164,27 @@ struct pactfs_snapshot {
     char name[PACTFS_NAME_MAX];
 };
 
+enum pactfs_change {
+    PACTFS_CREATED = 1,
+    PACTFS_MODIFIED,
+    PACTFS_ATTRIB, /* mode, owner, modification time or extended attributes */
+    PACTFS_CLOSED, /* by a writer, all of whose writes can be read */
+    PACTFS_RENAMED,
+    PACTFS_REMOVED,
+    PACTFS_MOVED_IN, /* a directory brings its contents */
+    PACTFS_MOVED_OUT,
+    PACTFS_RESCAN /* events at and below the path may be missing: read it again */
+};
+
+struct pactfs_event {
+    enum pactfs_change change;
+    int directory;
+    uint64_t ino;               /* 0 for a rescan of everything */
+    uint64_t ns;                /* when it was committed, since 1970 */
+    char path[PACTFS_PATH_MAX]; /* below the watched directory; "": that directory itself */
+    char from[PACTFS_PATH_MAX]; /* RENAMED: the old path */
+};
+
 /* Reaches a volume of the cell to which the machine's `home` belongs (pactfs init, pactfs join), as
  * the user of its certificate. Waits some seconds at most. On an error a sentence is in `why`
  * (PACTFS_TEXT_MAX bytes; may be NULL). */
@@ -204,6 +232,10 @@ int pactfs_stays(struct pactfs *volume, const char *path);
 int pactfs_token(struct pactfs *volume, char *token, size_t size);
 int pactfs_await(struct pactfs *volume, const char *token, uint64_t timeout_ms);
 int pactfs_rollback(struct pactfs *volume, struct pactfs_txn *txn);
+int pactfs_watch(struct pactfs *volume, const char *path, struct pactfs_file **out);
+/* Returns how many of the `count` events it has filled. */
+int64_t pactfs_events(struct pactfs *volume, struct pactfs_file *watch, struct pactfs_event *events,
+                      size_t count, uint64_t timeout_ms);
 
 #ifdef __cplusplus
 }

@@ -151,7 +151,8 @@ int mount_volume(struct mount_start *start, const char *where, bool quiet)
 
 void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS_MAX])
 {
-    static const char *const options[] = {"--nosuid", "--nodev", "--noexec", "--syncfs"};
+    static const char *const options[] = {"--nosuid", "--nodev", "--noexec", "--syncfs",
+                                          "--notify"};
     struct line line = {.buf = flags, .size = MOUNT_FLAGS_MAX};
     flags[0] = 0;
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)

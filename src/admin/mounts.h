@@ -75,7 +75,7 @@ json_t *mounts_start(const struct mount_start *start, pid_t *pid);
  * start->dir is set. The directory is made unless there is a source. Exit codes. */
 int mount_volume(struct mount_start *start, const char *where, bool quiet);
 /* The flags of mount(8) that options such as --nosuid ask for, with commas between. */
-#define MOUNT_FLAGS_MAX 32u
+#define MOUNT_FLAGS_MAX 40u
 void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS_MAX]);
 /* command_mount.c: unmounts words[0], whatever home it was mounted from, as its process says.
  * False: no process is known. */

@@ -52,6 +52,7 @@ int command_trash(const struct arguments *arguments);
 int command_versions(const struct arguments *arguments);
 int command_apply(const struct arguments *arguments);
 int command_token(const struct arguments *arguments);
+int command_watch(const struct arguments *arguments);
 int command_group(const struct arguments *arguments);
 int command_records(const struct arguments *arguments);
 int command_run(const struct arguments *arguments);

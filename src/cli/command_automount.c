@@ -371,7 +371,7 @@ int command_mount_any(const struct arguments *arguments)
     bool all = option_given(arguments, "--all");
     if (all && (arguments->words[1] || option_given(arguments, "--at") ||
                 option_given(arguments, "--syncfs") || option_given(arguments, "--fstab") ||
-                option_given(arguments, "--create"))) {
+                option_given(arguments, "--create") || option_given(arguments, "--notify"))) {
         complain("--all takes only a directory: pactfs mount --all [DIR]");
         return EXIT_USAGE;
     }

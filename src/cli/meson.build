@@ -46,6 +46,7 @@ cli_sources += files(
   'down_check.c',
   'command_versions.c',
   'command_volume.c',
+  'command_watch.c',
   'command_web.c',
   'command_where.c',
   'dir_path.c',

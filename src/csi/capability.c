@@ -13,9 +13,9 @@
 
 enum { MODE_FIRST = 1, MODE_ONE_READER = 2, MODE_MANY_READERS = 3, MODE_LAST = 7 };
 
-enum { FLAG_RO, FLAG_NOEXEC, FLAG_SYNC, FLAG_DIRSYNC, FLAG_SYNCFS, FLAGS_PASSED };
+enum { FLAG_RO, FLAG_NOEXEC, FLAG_SYNC, FLAG_DIRSYNC, FLAG_SYNCFS, FLAG_NOTIFY, FLAGS_PASSED };
 /* The others hold in any case. */
-static const char *const known[] = {"ro", "noexec",   "sync",   "dirsync", "syncfs",
+static const char *const known[] = {"ro", "noexec",   "sync",   "dirsync", "syncfs", "notify",
                                     "rw", "defaults", "nosuid", "nodev",   "noatime"};
 #define KNOWN (sizeof known / sizeof *known)
 
@@ -36,7 +36,7 @@ static bool take_flag(struct rpc *call, const char *word, struct flags *flags)
     if (strncmp(word, cache, strlen(cache)) != 0)
         return rpc_fail(call, GRPC_INVALID_ARGUMENT,
                         "PactFS has no mount option '%.80s'; it has ro, noexec, nosuid, nodev, "
-                        "noatime, sync, dirsync, syncfs and cache=SIZE",
+                        "noatime, sync, dirsync, syncfs, notify and cache=SIZE",
                         word);
     const char *size = word + strlen(cache);
     flags->has_cache = true;

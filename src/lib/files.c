@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/session/closes.h"
 #include "core/fs/stat.h"
 #include "lib/job.h"
 
@@ -50,9 +51,20 @@ static void sealed(struct job *job)
         data_changed(job);
 }
 
+/* A transaction's commit closes its files. */
+static void report_close(const struct job *job)
+{
+    if (!job->call->txn)
+        remote_closed(job->volume->connection.stack.remote, job->ino);
+}
+
 /* The call has done its work; a file that it has made, or that it closes, is finished with it. */
 static void finish_file(struct job *job, bool made)
 {
+    if (changes_data(job->call) && job->call->file)
+        job->call->file->written = true;
+    else if (changes_data(job->call))
+        report_close(job);
     if (!made || !is_immutable(job)) {
         data_changed(job);
         return;
@@ -143,20 +155,33 @@ static void with_file(struct job *job, void (*act)(struct job *job))
     job_walk(job, job->call->path, open_walked);
 }
 
-static void act_open(struct job *job)
+struct pactfs_file *file_new(struct pactfs *volume, uint64_t ino)
 {
-    struct pactfs_file *file = calloc(1, sizeof *file), **first = &job->volume->files;
-    INVARIANT(file != NULL);
-    *file = (struct pactfs_file){.ino = job->ino,
-                                 .next = *first,
-                                 .link = first,
-                                 .made = job->made,
-                                 .durable = job->call->flags & O_DSYNC};
-    if (job->request.op.code == FS_OPEN)
-        file->handle = job->request.result.handle;
+    struct pactfs_file *file = zalloc(sizeof *file);
+    *file = (struct pactfs_file){.ino = ino, .next = volume->files, .link = &volume->files};
     if (file->next)
         file->next->link = &file->next;
-    *first = file;
+    volume->files = file;
+    return file;
+}
+
+void file_free(struct pactfs_file *file)
+{
+    watch_free(file->watch);
+    *file->link = file->next;
+    if (file->next)
+        file->next->link = file->link;
+    free(file);
+}
+
+static void act_open(struct job *job)
+{
+    struct pactfs_file *file = file_new(job->volume, job->ino);
+    file->made = job->made;
+    file->written = job->made || (job->call->flags & O_TRUNC);
+    file->durable = job->call->flags & O_DSYNC;
+    if (job->request.op.code == FS_OPEN)
+        file->handle = job->request.result.handle;
     job->call->file = file;
     job_finish(job, 0);
 }
@@ -170,10 +195,9 @@ static void close_file(struct job *job)
     }
     bool made = file->made;
     job->ino = file->ino;
-    *file->link = file->next;
-    if (file->next)
-        file->next->link = file->link;
-    free(file);
+    if (file->written)
+        report_close(job);
+    file_free(file);
     job->call->file = NULL;
     finish_file(job, made);
 }

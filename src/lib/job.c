@@ -160,6 +160,10 @@ static void start(struct job *job)
     case PACTFS_AWAIT:
         token_begin(job);
         return;
+    case PACTFS_WATCH:
+    case PACTFS_EVENTS:
+        watch_begin(job);
+        return;
     }
     job_finish(job, -EINVAL);
 }

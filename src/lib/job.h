@@ -61,6 +61,7 @@ void file_begin(struct job *job);  /* files.c */
 void name_begin(struct job *job);  /* names.c */
 void txn_begin(struct job *job);   /* transactions.c */
 void token_begin(struct job *job); /* tokens.c */
+void watch_begin(struct job *job); /* watches.c */
 
 /* moments.c: a transaction that reads the volume as it was */
 void moment_open(struct job *job);

@@ -4,8 +4,8 @@
  *
  *   volume.c   beginning, ending, calls in and out
  *   world.c    a thread with a loop, for one volume or for several that have transactions together
- *   job.h      a call on its way: walk.c its path; files.c, names.c, transactions.c, moments.c the
- *              operation
+ *   job.h      a call on its way: walk.c its path; files.c, names.c, transactions.c, moments.c and
+ *              watches.c the operation
  *   short.c    the short forms
  */
 #ifndef PACTFS_LIB_PRIVATE_H
@@ -51,6 +51,8 @@ struct pactfs_file {
     struct pactfs_file *next, **link; /* of all that are open */
     bool made;                        /* by its opening */
     bool durable;                     /* so are changes through it when they end */
+    bool written;                     /* through it */
+    struct watch *watch;              /* of a watched directory; else NULL */
     struct fs_handle handle;          /* for reading; or none */
 };
 
@@ -113,6 +115,12 @@ struct executor *txn_executor(struct pactfs_txn *txn, const struct pactfs *volum
 bool txns_end(const struct pactfs *volume);
 /* Nor shall they wait for volumes that do not answer. */
 void txns_give_up(const struct pactfs *volume);
+
+/* files.c: one of those that are open; zero, but for its inode. */
+struct pactfs_file *file_new(struct pactfs *volume, uint64_t ino);
+void file_free(struct pactfs_file *file);
+/* watches.c. A call that waits for it ends. NULL: nothing. */
+void watch_free(struct watch *watch);
 
 /* job.c */
 void job_begin(struct pactfs *volume, struct pactfs_call *call);

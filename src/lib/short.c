@@ -105,3 +105,22 @@ int pactfs_rollback(struct pactfs *volume, struct pactfs_txn *txn)
     struct pactfs_call call = {.op = PACTFS_ROLLBACK, .txn = txn};
     return (int)pactfs_do(volume, &call);
 }
+
+int pactfs_watch(struct pactfs *volume, const char *path, struct pactfs_file **out)
+{
+    struct pactfs_call call = {.op = PACTFS_WATCH, .path = path};
+    const int64_t result = pactfs_do(volume, &call);
+    if (result == 0)
+        *out = call.file;
+    return (int)result;
+}
+
+int64_t pactfs_events(struct pactfs *volume, struct pactfs_file *watch, struct pactfs_event *events,
+                      size_t count, uint64_t timeout_ms)
+{
+    return pactfs_do(volume, &(struct pactfs_call){.op = PACTFS_EVENTS,
+                                                   .file = watch,
+                                                   .buf = events,
+                                                   .size = count * sizeof *events,
+                                                   .offset = timeout_ms});
+}

@@ -134,6 +134,10 @@ static void let_go(uv_timer_t *timer)
     struct pactfs *volume = timer->data;
     if (txns_end(volume)) {
         uv_timer_stop(timer);
+        for (struct pactfs_file *file = volume->files, *next; file; file = next) {
+            next = file->next;
+            file_free(file); /* a watch needs the session */
+        }
         connection_close(&volume->connection, let_loose, volume);
     } else if (++volume->looks > LOOKS) {
         txns_give_up(volume);
@@ -245,11 +249,6 @@ static void open_here(struct pactfs *volume)
 
 static void free_all(struct pactfs *volume)
 {
-    while (volume->files) {
-        struct pactfs_file *file = volume->files;
-        volume->files = file->next;
-        free(file);
-    }
     jobs_free(volume);
     connection_free(&volume->connection);
     close(volume->event);

@@ -27,7 +27,8 @@ static const struct flag {
              {"dirsync", MS_DIRSYNC},
              {"noatime", MS_NOATIME},
              {"nolock", 0},
-             {"syncfs", 0}};
+             {"syncfs", 0},
+             {"notify", 0}};
 #define FLAGS (sizeof flags / sizeof *flags)
 
 /* And the words that take it back. */

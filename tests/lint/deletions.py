@@ -25,6 +25,8 @@ ALLOWED = {
         'node/mount/unsent_file.c': 3},
     'the log of an open file whose changes are published, refused, or held by the process or its disk cache': {
         'node/mount/edition_files.c': 1},
+    'a replayed call, which the mount answers without executing it': {
+        'io/fuse/replay/process.c': 1},
     'the lease of a job that has ended': {
         'io/os/job_lease.c': 2},
     'a home or file whose creation did not finish': {

@@ -25,6 +25,7 @@ const struct verb mount_commands[] = {
          FLAG("--committed", NULL, "read-only, without tentative changes (replicate = bayou)"),
          FLAG("--cache", "SIZE", "the disk cache for access = whole-file (at first: 10G)"),
          FLAG("--syncfs", NULL, "make sync(1) flush it; needs root, Linux 6.18 and a loop device"),
+         FLAG("--notify", NULL, "raise inotify events for other machines' changes"),
          FLAG("--fstab", NULL, "also mount it at every boot, by a line in /etc/fstab"),
          FLAG("--create", NULL,
               "first create the volume with the default contract, if it is missing"),

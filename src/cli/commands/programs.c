@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * programs.c: commands that coordinate programs: transactions, rules, groups and tokens.
+ * programs.c: commands that coordinate programs: transactions, rules, groups, events and tokens.
  */
 #include "cli/commands/table.h"
 #include "core/rule/rule.h"
@@ -68,6 +68,19 @@ const struct verb program_commands[] = {
                  "pactfs group ledger --follow -- sqlite3\n"
                  "echo 'create table t(x);' | pactfs group ledger --no-history",
      .run = command_group,
+     .writes_data = always},
+    {.name = "watch",
+     .words = "PATH",
+     .summary = "print the changes below a directory, from all machines, as they happen",
+     .text = "PATH is a directory in a mount, or VOLUME[/DIR]. Each line has an event and a path "
+             "below it: create, modify, attrib, close, rename, remove, move-in or move-out. After "
+             "rescan, read the path again, because events may be missing. The first line is always "
+             "a rescan. With --json, each line is one object.\n"
+             "It runs until it is interrupted. Exit code 1: the directory or the volume is gone.",
+     .details = "For programs that use inotify, see mount --notify and docs/guides/watch.md.",
+     .examples = "pactfs watch ~/work/inbox\n"
+                 "pactfs watch work/inbox --json",
+     .run = command_watch,
      .writes_data = always},
     {.name = "token",
      .words = "PATH",

@@ -272,6 +272,8 @@ void caches_pass(struct call *call, void (*run)(struct call *call))
 
 double caches_name(struct call *call, struct bytes name, const struct fs_attr *attr)
 {
+    if (attr)
+        replay_shown(call->mount, call->kernel.ino, name, attr, true);
     return call->mount->options.shared ? (double)kernel_name(&call->kernel, name, attr) / 1e9
                                        : FOREVER_S;
 }

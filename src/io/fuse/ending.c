@@ -83,6 +83,7 @@ void mount_sever(struct mount *mount)
     replace_descriptor(fuse_session_fd(mount->mounter));
     agent_on_ready(mount->agent, NULL, NULL);
     backlog_drop(mount);
+    replay_stop(mount);
     agent_forget_all(mount->agent);
     caches_sever(mount);
     await_calls(mount);
@@ -115,6 +116,7 @@ static void handle_closed(uv_handle_t *handle)
     opened_free(mount);
     if (mount->current)
         shared_unref(&mount->current->shared);
+    replay_free(mount);
     kernel_free(&mount->cache);
     twins_free(&mount->order.twins);
     hash_free(&mount->overlay.former);
@@ -246,6 +248,7 @@ static void leave(void *ctx)
 
 static void send_work(struct env_wait *work)
 {
+    replay_await_stop(mount_of(work));
     process_call_without_files(send_all, mount_of(work));
 }
 
@@ -271,6 +274,7 @@ static void refuse(struct mount *mount)
     how.refused = true;
     mount->closing = false;
     mount->how = (struct mount_closed){.pages_lost = how.pages_lost};
+    mount_notify(mount);
     mount->closed(mount->closed_ctx, &how);
 }
 
@@ -362,6 +366,7 @@ static void close_mount(struct mount *mount, bool polite)
         return;
     }
     mount->unmounting = true;
+    replay_stop(mount);
     mount->ending.seen = mount->ending.done;
     mount->ending.until = uv_now(mount->loop) + MOUNT_CLOSE_MS - SILENT_MOST_MS;
     uv_timer_start(&mount->deadline, late, SILENT_MOST_MS, SILENT_MOST_MS);

@@ -47,7 +47,7 @@ struct area {
 };
 enum { AREA_HEADER, AREA_UNDO, AREA_TABLES, AREAS = AREA_TABLES + LEDGER_TABLES };
 
-STATIC_ASSERT(AREAS <= LEDGER_BUFFERS_AT / AREA_BYTES, "the areas end before the buffers");
+STATIC_ASSERT(AREAS <= LEDGER_REPLAY_AT / AREA_BYTES, "the areas end before the other parts");
 
 struct ledger {
     int fd;
@@ -132,12 +132,18 @@ struct ledger *ledger_new(void)
 struct ledger *ledger_open(int fd)
 {
     struct ledger *ledger = map(fd);
-    if (!ledger || ledger->header->layout != LEDGER_LAYOUT)
+    if (!ledger ||
+        (ledger->header->layout != LEDGER_LAYOUT && ledger->header->layout != LEDGER_REPLAY_LAYOUT))
         return fail(ledger, ledger ? EPROTO : errno);
     for (enum ledger_table table = 0; table < LEDGER_TABLES; table++)
         reach(&ledger->areas[AREA_TABLES + table],
               ledger->header->records[table] * record_size(table));
     return ledger;
+}
+
+void ledger_require_replay(struct ledger *ledger)
+{
+    ledger->header->layout = LEDGER_REPLAY_LAYOUT;
 }
 
 void ledger_free(struct ledger *ledger)

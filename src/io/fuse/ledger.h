@@ -20,8 +20,11 @@
  * of this memory, of the records (resume_records.h), of file handles, or of node/mount/keeper.c's
  * state. */
 #define LEDGER_LAYOUT 2u
+/* That of a mount with a replayer, whose requests a program that does not know it would execute. */
+#define LEDGER_REPLAY_LAYOUT (LEDGER_LAYOUT | 1u << 16)
 
-#define LEDGER_BUFFERS_AT (UINT64_C(1) << 36) /* offset in ledger_descriptor */
+#define LEDGER_REPLAY_AT  (UINT64_C(7) << 33) /* offset in ledger_descriptor: replay/shadow.h */
+#define LEDGER_BUFFERS_AT (UINT64_C(1) << 36) /* likewise */
 #define LEDGER_BYTES      (UINT64_C(1) << 40) /* sparse */
 #define LEDGER_INODE_SIZE 32u
 #define LEDGER_OTHER_SIZE 128u
@@ -62,6 +65,8 @@ struct ledger *ledger_open(int fd);
 void ledger_free(struct ledger *ledger);
 int ledger_descriptor(const struct ledger *ledger);
 struct ledger_facts *ledger_facts(struct ledger *ledger);
+/* From now on it has LEDGER_REPLAY_LAYOUT. */
+void ledger_require_replay(struct ledger *ledger);
 
 /* Stores `size` bytes, whose first eight are not all zero, as record `number`, or as a new one if
  * that is 0. Returns the number. */

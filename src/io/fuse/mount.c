@@ -368,7 +368,7 @@ static void add_flags(struct text *text, const char *flags)
         if (is_flag(word, length, MOUNT_SYNCFS))
             text_add(text, ",blkdev,blksize=4096");
         else if (!is_flag(word, length, MOUNT_NOLOCK) && !is_flag(word, length, MOUNT_KEEPBINDS) &&
-                 !is_flag(word, length, MOUNT_NOSNAPSHOT))
+                 !is_flag(word, length, MOUNT_NOSNAPSHOT) && !is_flag(word, length, MOUNT_NOTIFY))
             text_add(text, ",%.*s", (int)length, word);
         word += length;
     }
@@ -470,6 +470,15 @@ static enum err start_on_device(struct mount *mount, struct store_error *error)
     return err;
 }
 
+static enum err start_replay(struct mount *mount, struct store_error *error)
+{
+    const int number = mount->options.feed ? replay_open(mount) : 0;
+    return number ? err_say(error, err_from_errno(number),
+                            "%.200s: there is no memory for the option notify: %s", mount->dir,
+                            strerror(number))
+                  : OK;
+}
+
 void mount_destroy_sessions(struct mount *mount)
 {
     if (mount->session)
@@ -536,8 +545,10 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
         mount->options.spin_us = SPIN_DEFAULT_US;
     else if (mount->options.spin_us == UINT32_MAX)
         mount->options.spin_us = 0;
-    err = mount->dir ? start_on_device(mount, error) : ERR_NOENT;
+    err = mount->dir ? start_replay(mount, error) : ERR_NOENT;
+    err = err ? err : start_on_device(mount, error);
     if (err != OK) {
+        replay_free(mount);
         mount_destroy_sessions(mount);
         free(mount->dir);
         free(mount);

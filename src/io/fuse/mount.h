@@ -24,6 +24,7 @@ struct mount;
 struct editions;
 struct file_cache;
 struct mount_keeping;
+struct remote;
 
 /* Among `flags`, for a mount that is `read_only`: its locks are the kernel's alone. */
 #define MOUNT_NOLOCK "nolock"
@@ -34,6 +35,8 @@ struct mount_keeping;
 #define MOUNT_KEEPBINDS "keepbinds"
 /* Likewise: mkdir and rmdir take and delete no snapshots. */
 #define MOUNT_NOSNAPSHOT "nosnapshot"
+/* Likewise: other machines' changes raise inotify events. See mount_options.feed. */
+#define MOUNT_NOTIFY "notify"
 
 enum mount_rights {
     RIGHTS_FULL,
@@ -76,6 +79,7 @@ struct mount_options {
     uint32_t readahead_kb; /* 0: 1024. Root only, others get the kernel's default */
     uint32_t spin_us;      /* after a request, look for the next one this long before sleeping;
                               UINT32_MAX: never      sleep less, 0: the default */
+    struct remote *feed;   /* whose changes become inotify events (replay/replay.h); or NULL */
     const struct mount_keeping *keeping; /* resume.h; NULL: it ends with its process */
     /* Somebody else unmounted it, or the connection broke. Runs once, on the loop, unless
      * mount_close was called before; the mount is no longer usable and must be closed. */
@@ -98,6 +102,8 @@ struct mount_options {
     void (*describe_node)(void *ctx, struct fields *out);
     /* True when copies may share chunks (FS_COPY_SHARE). NULL: never. */
     bool (*shares_chunks)(void *ctx);
+    /* A file that was open for writing is closed, and its writes are answered. May be NULL. */
+    void (*closed)(void *ctx, uint64_t ino);
     /* The kernel has the answer to the call with this request.token. May be NULL. */
     void (*replied)(void *ctx, uint64_t token);
     void *ctx;
@@ -155,6 +161,13 @@ void mount_number_closes(struct mount *mount, const char *machine);
  * names and listings. Only for a volume on which all open
  * files of an inode show the same version. */
 void mount_cache_pages(struct mount *mount, bool on);
+
+/* With options.feed: begins to raise events, once the mount is at its final place. */
+void mount_notify(struct mount *mount);
+/* OK: it raises them, or has no options.feed. AGAIN: not yet. */
+enum err mount_notify_state(const struct mount *mount);
+/* After any other state: its cause, as a clause. */
+const char *mount_notify_problem(const struct mount *mount);
 
 /* These inodes have no name left. The kernel is made to drop the names that it still has for them,
  * so that it forgets them soon, unless they are in use. */

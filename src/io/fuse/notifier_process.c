@@ -14,23 +14,21 @@
 #include <linux/fuse.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/fuse/helper.h"
 #include "io/fuse/notifier.h"
 #include "io/fuse/private.h"
 #include "io/os/process.h"
-#include "io/whole_file.h"
 
 #define DRAIN_MS 5
 #define TITLE    "pactfs-notifier"
@@ -39,7 +37,6 @@ struct process {
     int channel, device, lifeline;
     const struct entrance *entrance;
     const char *secret;
-    pid_t mount;
     atomic_uint workers;
 };
 
@@ -126,34 +123,11 @@ static void refuse_requests(struct process *process)
     free(request);
 }
 
-/* Whoever looks for the mount's process by its command line, or kills it so, must not find this
- * one. The kernel shows the memory of the arguments. */
-static void retitle(const struct process *process)
+static void serve(void *ctx)
 {
-    size_t room = 0;
-    char *line = whole_file_read("/proc/self/cmdline", &room);
-    if (line && strcmp(line, program_invocation_name) == 0) {
-        memset(program_invocation_name, 0, room);
-        snprintf(program_invocation_name, room, TITLE " %d", (int)process->mount);
-    }
-    free(line);
-    prctl(PR_SET_NAME, TITLE);
-}
-
-/* NP1. A signal to the mount's group or service must not end this process before the mount's. */
-static void detach(struct process *process)
-{
-    sigset_t all;
-    sigfillset(&all);
-    sigprocmask(SIG_SETMASK, &all, NULL);
-    setsid();
-    process_keep_only((const int[]){process->channel, process->device, process->lifeline}, 3);
-    (void)!chdir("/");
-}
-
-static _Noreturn void serve(struct process *process)
-{
-    detach(process);
+    struct process *process = ctx;
+    process_keep_only((const int[]){process->channel, process->device, process->lifeline},
+                      3); /* NP1 */
     for (uint32_t i = 0; i < NOTIFIER_SLOTS; i++) {
         pthread_t thread;
         atomic_fetch_add(&process->workers, 1);
@@ -169,7 +143,6 @@ static _Noreturn void serve(struct process *process)
            poll(&lifeline, 1, DRAIN_MS) <= 0)
         ;
     refuse_requests(process);
-    _exit(EXIT_SUCCESS);
 }
 
 static int clone_device(int device, int *clone)
@@ -185,26 +158,10 @@ static int clone_device(int device, int *clone)
     return error;
 }
 
-/* Twice, so that nobody here has to wait for the process. */
-static int fork_away(struct process *process)
-{
-    const pid_t child = fork();
-    if (child < 0)
-        return errno;
-    if (child > 0)
-        return process_wait(child) == 0 ? 0 : EAGAIN;
-    retitle(process);
-    const pid_t grandchild = fork();
-    if (grandchild == 0)
-        serve(process);
-    _exit(grandchild < 0 ? EXIT_FAILURE : EXIT_SUCCESS);
-}
-
 int notifier_process_start(int device, int lifeline, const struct entrance *entrance,
                            const char *secret, int *channel)
 {
-    struct process process = {
-        .lifeline = lifeline, .entrance = entrance, .secret = secret, .mount = getpid()};
+    struct process process = {.lifeline = lifeline, .entrance = entrance, .secret = secret};
     int ends[2];
     int error = clone_device(device, &process.device);
     if (error)
@@ -213,7 +170,7 @@ int notifier_process_start(int device, int lifeline, const struct entrance *entr
         error = errno;
     } else {
         process.channel = ends[1];
-        error = fork_away(&process);
+        error = helper_fork(TITLE, serve, &process);
         close(ends[1]);
         if (error)
             close(ends[0]);

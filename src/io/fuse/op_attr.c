@@ -72,6 +72,8 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 
 static void forget(struct mount *mount, uint64_t ino, uint64_t count)
 {
+    if (!ino) /* a ghost: replay/gate.c */
+        return;
     overlay_forgotten(mount, ino, count);
     agent_forget(mount->agent, ino, count);
 }

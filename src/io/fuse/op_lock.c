@@ -394,7 +394,9 @@ void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     struct mount *mount = fuse_req_userdata(req);
     making_ended(mount, fi->fh);
-    session_closed(mount, fi->fh);
+    const bool publishes = session_closed(mount, fi->fh);
+    if (!publishes && (fi->flags & O_ACCMODE) != O_RDONLY && mount->options.closed)
+        mount->options.closed(mount->options.ctx, own_version_inode(mount, fi->fh, ino));
     closing_ended(mount, fi->fh);
     judged_closed(mount, fi->fh);
     fetching_ended(mount, fi->fh);

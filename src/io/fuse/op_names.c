@@ -179,6 +179,12 @@ void op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 
 static void reply_rename(struct call *call)
 {
+    const struct request *request = &call->request;
+    const struct fs_op *op = &request->op;
+    if (request->err == OK)
+        replay_shown(call->mount, op->ino2, op->name2, &request->result.attr, true);
+    if (request->err == OK && (op->flags & FS_RENAME_EXCHANGE))
+        replay_shown(call->mount, op->ino, op->name, &request->result.attr2, true);
     place_renamed(call);
     overlay_removed(call);
     reply_status(call);

@@ -26,6 +26,8 @@ struct edition;
 #define OPENED_CACHED (UINT64_C(1) << 62)
 /* Likewise: the replicas have permitted its opening under root squash (restricted.c). */
 #define OPENED_PERMITTED (UINT64_C(1) << 61)
+/* The whole number of a file that the replayer has opened (replay/gate.c). */
+#define OPENED_REPLAYED (UINT64_C(1) << 60)
 /* Without such flags. */
 #define OPENED_NUMBER ((UINT64_C(1) << 56) - 1)
 

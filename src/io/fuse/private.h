@@ -33,6 +33,7 @@
 #include "io/fuse/point.h"
 #include "io/fuse/queues.h"
 #include "io/fuse/renew.h"
+#include "io/fuse/replay/replay.h"
 #include "io/fuse/resume_records.h"
 #include "io/fuse/session.h"
 #include "io/fuse/set_id.h"
@@ -161,6 +162,7 @@ struct mount {
     struct session_looked session_looked[LOSERS];
     struct kernel_cache cache;
     struct notifier *notifier; /* NULL: not needed so far, or the mount is severed */
+    struct replay *replay;     /* NULL without options.feed */
     struct accessed accessed;
     struct settlings settlings; /* see settled.c */
     struct unpublished unpublished;

@@ -392,23 +392,25 @@ static void left_published(struct call *call)
         snprintf(line, sizeof line, "the writes to a file were discarded at its close: %s",
                  err_text(call->failed));
         call->mount->env->ops->log(call->mount->env, line);
+    } else if (call->mount->options.closed) {
+        call->mount->options.closed(call->mount->options.ctx, call->node);
     }
     call->mount->unpublished.under_way--;
     edition_close(call->leaves);
     call_end(call);
 }
 
-void session_closed(struct mount *mount, uint64_t file)
+bool session_closed(struct mount *mount, uint64_t file)
 {
     struct opened *opened = mount->options.editions ? opened_find(mount, file) : NULL;
     if (!opened)
-        return;
+        return false;
     struct edition *edition = opened->edition;
     bool left = opened->writes && edition_changed(edition);
     opened_remove(mount, opened);
     if (!left) {
         edition_close(edition);
-        return;
+        return false;
     }
     struct call *call = call_new_raw(mount, FS_GETATTR);
     mount->unpublished.under_way++;
@@ -416,4 +418,5 @@ void session_closed(struct mount *mount, uint64_t file)
     call->published = left_published;
     call->publishing = (struct publishing){.done = published};
     edition_publish(edition, &call->publishing);
+    return true;
 }

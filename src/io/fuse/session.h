@@ -33,7 +33,7 @@ bool session_publishes(struct call *call, const struct fuse_file_info *fi, bool 
 /* Has the process that closes a descriptor, or the one that opened it, the file open for writing
  * otherwise? A hidden one may have. */
 bool session_goes_on(struct mount *mount, const struct opened *opened, uint32_t who);
-/* In a RELEASE: no descriptor of the open file is left. */
-void session_closed(struct mount *mount, uint64_t file);
+/* In a RELEASE: no descriptor of the open file is left. True: its changes are published now. */
+bool session_closed(struct mount *mount, uint64_t file);
 
 #endif

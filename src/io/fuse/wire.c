@@ -371,8 +371,10 @@ void wire_dispatch(struct mount *mount, size_t size)
     struct fuse_buf buf = {.mem = mount->current->data, .size = size};
     INVARIANT(size >= sizeof *in);
     mount->status.messages++;
-    resume_request(mount);
     change_heard(mount, in);
+    if (replay_gate(mount))
+        return;
+    resume_request(mount);
     if (!own_version_admit(mount)) {
         struct call *call = call_new_raw(mount, FS_OPEN);
         call->request.err = ERR_STALE;

@@ -434,6 +434,16 @@ void connection_give_up(struct connection *connection)
         remote_give_up(connection->stack.remote);
 }
 
+enum err connection_refusal(const struct connection *connection, struct store_error *why)
+{
+    if (connection->deletion.deleted || connection->vanished)
+        return err_say(why, ERR_STALE, "the volume '%s' has been deleted", connection->volume);
+    if (connection->refused)
+        return err_say(why, ERR_ACCES, "the cell refuses this machine: %s",
+                       certificate_remedy(connection));
+    return OK;
+}
+
 bool connection_stalled(const struct connection *connection)
 {
     return !connection->stack.remote ||

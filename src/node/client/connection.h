@@ -155,6 +155,8 @@ struct joint_part *connection_join(const struct connection *connection, struct j
 void connection_tick(struct connection *connection, uint64_t now);
 /* What waits for the volume fails. */
 void connection_give_up(struct connection *connection);
+/* OK, or why no waiting will bring an answer, with a sentence in `why`, which may be NULL. */
+enum err connection_refusal(const struct connection *connection, struct store_error *why);
 /* The volume has not been heard of for longer than a failover takes. */
 bool connection_stalled(const struct connection *connection);
 /* Ends the session. No request may be under way. `ready` is not called any more; closed(ctx) is,

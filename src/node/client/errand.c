@@ -110,6 +110,27 @@ enum err errand_do(struct errand *errand)
     return run(errand, remote_executor(errand->connection.stack.remote)->ops->execute);
 }
 
+bool errand_is_guest(const struct errand *errand)
+{
+    return errand->connection.guest;
+}
+
+bool errand_is_restricted(const struct errand *errand)
+{
+    return errand->connection.restricted;
+}
+
+struct remote *errand_remote(struct errand *errand)
+{
+    return errand->connection.stack.remote;
+}
+
+enum err errand_wait(struct errand *errand, struct store_error *why)
+{
+    uv_run(&errand->loop, UV_RUN_ONCE);
+    return connection_refusal(&errand->connection, why);
+}
+
 /* --- beginning and ending --- */
 
 static void end(struct errand *errand)

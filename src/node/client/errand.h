@@ -14,6 +14,7 @@
 #define ERRAND_PATIENCE_MS 30000u /* people wait no longer for an answer */
 
 struct errand;
+struct remote;
 
 /* A session with the volume, as the user who runs the process. `home`: absolute, of this machine in
  * the cell. NULL after `outage_ms` without a primary (0: one attempt of some seconds): `error` says
@@ -35,6 +36,12 @@ struct request *errand_request(struct errand *errand);
  * result can be read until the next call. */
 enum err errand_do(struct errand *errand);
 const struct fs_result *errand_result(const struct errand *errand);
+bool errand_is_guest(const struct errand *errand);
+bool errand_is_restricted(const struct errand *errand);
+/* Its session, for a watcher. */
+struct remote *errand_remote(struct errand *errand);
+/* Waits until anything happens, for 100 ms at most. An error: as connection_refusal. */
+enum err errand_wait(struct errand *errand, struct store_error *why);
 /* OK: what was changed is durable, as the contract says. NULL: nothing. */
 enum err errand_close(struct errand *errand);
 

@@ -427,11 +427,12 @@ static enum err listen_to_commands(struct mounting *mounting)
 
 static void announce(struct mounting *mounting);
 
-/* True: the mount's flag is being changed. */
+/* True: the mount's flag is being changed. A read-only file system would raise no events. */
 static bool follow_grants(struct mounting *mounting)
 {
     const struct connection *connection = &mounting->connection;
-    if (!connection->restricted || mounting->transacting || mounting->stopping || mounting->leaving)
+    if (!connection->restricted || mounting->transacting || mounting->stopping ||
+        mounting->leaving || notifying_is_asked(mounting))
         return false;
     return read_only_flag_follow(
         &mounting->read_only, mounting->mount,
@@ -442,6 +443,20 @@ static bool follow_grants(struct mounting *mounting)
 static void grants_learned(void *ctx)
 {
     follow_grants(ctx);
+}
+
+/* Programs that start after the mount command must find its read-only flag in place, and miss no
+ * event. */
+static void announce_when_ready(struct mounting *mounting)
+{
+    const enum err events = notifying_state(mounting);
+    const bool flags =
+        !mounting->options->inherited && follow_grants(mounting) && mounting->read_only.wanted;
+    mounting->awaits_ready = flags || events == ERR_AGAIN;
+    if (events != OK && events != ERR_AGAIN)
+        mounting_fail(mounting);
+    else if (!mounting->awaits_ready)
+        announce(mounting);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -463,8 +478,8 @@ static void on_tick(uv_timer_t *timer)
     location_tick(&mounting->connection, now);
     copy_host_tick(mounting);
     other_volumes_tick(mounting->others, now);
-    if (mounting->awaits_flag && !follow_grants(mounting))
-        announce(mounting);
+    if (mounting->awaits_ready)
+        announce_when_ready(mounting);
     if (!mounting->ready)
         return;
     connection_tick(&mounting->connection, now);
@@ -576,6 +591,7 @@ static enum err open_mount(struct mounting *mounting)
     options.shares_chunks = options.read_only || mounting->transacting ? NULL : shares_chunks;
     struct agent_limits limits = agent_limits_default();
     enum err err = agent_new(mounting->connection.env, executor, &limits, &mounting->agent);
+    err = err ? err : notifying_prepare(mounting, &options);
     if (err == OK && binds_subdirectory(mounting))
         err = subdirectory_stage(&mounting->subdirectory, mounting->options->home, &options);
     if (err == OK)
@@ -596,7 +612,6 @@ static void announce(struct mounting *mounting)
     mounting->ready = true;
     if (geteuid() == 0 && !mounting->options->transaction)
         mounting->txn_listener = txn_listener_open(&mounting->loop, mounting->options->home);
-    mounting->awaits_flag = false;
     mounting->connection.grants_learned = grants_learned;
     restarts_mounted(mounting);
     entry_update(mounting);
@@ -612,13 +627,10 @@ static void announce(struct mounting *mounting)
         mounting->mounted(mounting);
 }
 
-/* Programs that start after the mount command must find its read-only flag in place. */
-static void flag_and_announce(struct mounting *mounting)
+static void placed(struct mounting *mounting)
 {
-    mounting->awaits_flag =
-        !mounting->options->inherited && follow_grants(mounting) && mounting->read_only.wanted;
-    if (!mounting->awaits_flag)
-        announce(mounting);
+    notifying_begin(mounting);
+    announce_when_ready(mounting);
 }
 
 static void subdirectory_bound(struct subdirectory *subdirectory, enum err err)
@@ -629,7 +641,7 @@ static void subdirectory_bound(struct subdirectory *subdirectory, enum err err)
     else if (err != OK)
         mounting_fail(mounting);
     else
-        flag_and_announce(mounting);
+        placed(mounting);
 }
 
 void mounting_mount(struct mounting *mounting, void (*mounted)(struct mounting *mounting))
@@ -649,7 +661,7 @@ void mounting_mount(struct mounting *mounting, void (*mounted)(struct mounting *
     } else if (binds_subdirectory(mounting)) {
         subdirectory_bind(&mounting->subdirectory, mounting->connection.env, mounting->mount);
     } else {
-        flag_and_announce(mounting);
+        placed(mounting);
     }
 }
 

@@ -9,6 +9,7 @@
  *   control.c         what the process is asked
  *   restarts.c        taking over from a dead process; keeper.c starts the next
  *   sharing.c         files that are seen as they were closed
+ *   notifying.c       closed files, and inotify events
  *   caching.c         whole files on the local disk
  *   transaction.c     a command whose changes take effect together
  *   txn_listener.c    such commands of other users
@@ -45,6 +46,7 @@
 #include "node/mount/copy_host.h"
 #include "node/mount/edition_files.h"
 #include "node/mount/mounting.h"
+#include "node/mount/notifying.h"
 #include "node/mount/other_volumes.h"
 #include "node/mount/read_only_flag.h"
 #include "node/mount/restarts.h"
@@ -90,7 +92,7 @@ struct mounting {
     struct mount *mount;
     struct subdirectory subdirectory;
     struct read_only_flag read_only;
-    bool awaits_flag; /* it is mounted, and ready when `read_only` is applied */
+    bool awaits_ready; /* it is mounted, and ready when `read_only` is applied and events flow */
     void (*mounted)(struct mounting *mounting); /* or NULL */
     struct activity activity;                   /* of the mount */
     struct control *control;
