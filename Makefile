@@ -35,12 +35,13 @@ test-rest: ## test-all without the tests that `make test` runs in the same build
 	@scripts/deps build test all
 	@scripts/test --only rest
 
-chaos: all ## real cells of every preset under faults, then outages, transactions, jobs, standbys and accidents; CHAOS=--help lists the options
+chaos: all ## real cells of every preset under faults, then outages, transactions, jobs, watchers, standbys and accidents; CHAOS=--help lists the options
 	@scripts/deps build test all
 	@tests/chaos/chaos.py --pactfs $(PACTFS) $(CHAOS)
 	@$(if $(CHAOS),,tests/chaos/outages.py --pactfs $(PACTFS))
 	@$(if $(CHAOS),,PACTFS=$(CURDIR)/$(PACTFS) tests/chaos/transactions.py)
 	@$(if $(CHAOS),,tests/chaos/jobs.py --pactfs $(PACTFS))
+	@$(if $(CHAOS),,PACTFS=$(CURDIR)/$(PACTFS) tests/chaos/watchers.py)
 	@$(if $(CHAOS),,PACTFS=$(CURDIR)/$(PACTFS) tests/chaos/standby.py Losses)
 	@$(if $(CHAOS),,tests/chaos/accidents.py --pactfs $(PACTFS) $(ACCIDENTS))
 

@@ -29,6 +29,9 @@ if get_option('b_sanitize') != 'none'
   test('sanitized_cell', python, suite: 'sanitized', args: files('mount_test.py'), depends: [cell_tool, pactfs],
     env: cell_env, timeout: 300, is_parallel: false, priority: -1)
 endif
+watch_library = executable('watch_library', 'watch_library.c', dependencies: libpactfs_dep)
+test('cell_watch', python, suite: 'cell', args: files('watch_test.py'), depends: [pactfs, watch_library], timeout: 600,
+  env: {'PACTFS': pactfs.full_path(), 'WATCH_LIBRARY': watch_library.full_path()})
 test('cell_revalidation', python, suite: 'cell', args: files('revalidation_test.py'), depends: [cell_tool, pactfs], timeout: 300, env: cell_env)
 test('cell_page_cache', python, suite: ['cell', 'heavy'], args: files('page_cache_test.py'), depends: [cell_tool, pactfs, race_exe, race_names_exe], timeout: 300,
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path(), 'RACE': race_exe.full_path(), 'RACE_NAMES': race_names_exe.full_path()})

@@ -13,6 +13,8 @@ if is_variable('pactfs')
     args: [files('outages.py'), '--pactfs', pactfs.full_path(), '--seed', '1', '5+kill+clock', '10+grace=5'])
   test('chaos_transactions', python, suite: 'chaos', args: [files('transactions.py'), '--count', '25'], depends: pactfs,
     env: environment({'PACTFS': pactfs.full_path()}), timeout: 400)
+  test('chaos_watchers', python, suite: ['chaos', 'heavy'], args: [files('watchers.py'), '--kills', '10'], depends: pactfs,
+    env: environment({'PACTFS': pactfs.full_path()}), timeout: 400)
   # A sample of `make reconcile`.
   test('chaos_reconcile', python, suite: ['chaos', 'heavy'], depends: pactfs, timeout: 400,
     args: [files('reconcile.py'), '--pactfs', pactfs.full_path(), '--seed', '1', '--schemes', 'offline', '--count', '60', '--absence', 'long'])

@@ -260,10 +260,10 @@ class Machine:
 
     # --- mounts ---
 
-    def mount(self, volume, name):
+    def mount(self, volume, name, *words):
         """Returns the directory."""
         where = os.path.join(self.machines.top, name)
-        self.run('mount', volume, where, '--home', self.home)
+        self.run('mount', volume, where, '--home', self.home, *words)
         return where
 
     def umount(self, where, timeout=20):

@@ -1,0 +1,194 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""pactfs watch and mount --notify on real mounts. tests/chaos/watchers.py adds random changes, failovers and killed mounts."""
+import errno
+import itertools
+import json
+import os
+import shutil
+import signal
+import subprocess
+import unittest
+
+import harness
+from harness import site, watching
+from harness.processes import is_mounted, run, until
+
+# A command, its lines of pactfs watch, and its inotify events.
+STEPS = [
+    ('echo one >a', 'create a|modify a|close a', 'CREATE a|MODIFY a|CLOSE_WRITE,CLOSE a'),
+    ('echo two >>old', 'modify old|close old', 'MODIFY old|CLOSE_WRITE,CLOSE old'),
+    ('chmod 600 a', 'attrib a', 'ATTRIB a'),
+    ('setfattr -n user.x -v 1 old', 'attrib old', 'ATTRIB old'),
+    ('mv a b', 'rename a -> b', 'MOVED_FROM a|MOVED_TO b'),
+    ('mkdir d', 'create d/', 'CREATE,ISDIR d'),
+    ('mv b d/c', 'rename b -> d/c', 'MOVED_FROM b|MOVED_TO d/c'),
+    ('mv d e', 'rename d/ -> e/', 'MOVED_FROM,ISDIR d|MOVED_TO,ISDIR e'),
+    ('echo three >>e/c', 'modify e/c|close e/c', 'MODIFY e/c|CLOSE_WRITE,CLOSE e/c'),
+    ('mv e deep/f', 'rename e/ -> deep/f/', 'MOVED_FROM,ISDIR e|MOVED_TO,ISDIR deep/f'),
+    ('ln -s nowhere deep/f/link', 'create deep/f/link', 'CREATE deep/f/link'),
+    ('echo four >new; mv new old', 'create new|modify new|close new|rename new -> old',
+     'CREATE new|MODIFY new|CLOSE_WRITE,CLOSE new|MOVED_FROM new|MOVED_TO old'),
+    ('mv ../outside/x x', 'move-in x', 'MOVED_TO x'),
+    ('mv x ../outside/y', 'move-out x', 'MOVED_FROM x'),
+    ('cat old; ls -R; echo five >../outside/z', '', ''),
+    ('rm deep/f/c deep/f/link', 'remove deep/f/c|remove deep/f/link', 'DELETE deep/f/c|DELETE deep/f/link'),
+]
+
+
+def shell(where, line):
+    subprocess.run(['bash', '-ec', line], cwd=where, check=True, stdout=subprocess.DEVNULL, timeout=site.COMMAND_S)
+
+
+def joined(lines):
+    return '|'.join(line.replace(' ./', ' ') for line, _ in itertools.groupby(lines))
+
+
+class Watch(site.Case):
+    def setUp(self):
+        if not shutil.which('inotifywait'):
+            self.skipTest('needs inotifywait')
+        super().setUp()
+        self.nodes = self.cell(2)
+        self.node = self.nodes[0]
+        self.marks = itertools.count()
+
+    def volume(self, name, *words):
+        """Returns a writer's mount."""
+        self.node.create(name, 'replicas=2', 'failover=1s', *words)
+        top = self.node.mount(name)
+        shell(top, 'mkdir -p box/deep outside; echo old >box/old; echo x >outside/x; sync .')
+        return top
+
+    def started(self, reporter):
+        self.addCleanup(reporter.end)
+        return reporter
+
+    def after(self, where, line, *reporters):
+        """What each reports of a command. A new name marks the end, and the directory's fsync orders it behind the last close."""
+        mark = f'mark{next(self.marks)}'
+        shell(where, f'{line}; sync .; mkfifo {mark}')
+        return [joined(reporter.through(mark)) for reporter in reporters]
+
+    def test_steps(self):
+        for name, *contract in ('strong',), ('through', 'cache=write-through+invalidate', 'page-cache=off'):
+            top = self.volume(name, *contract)
+            there = self.nodes[1].mount(name, '--notify')
+            lines, events = self.started(watching.feed(self.node, f'{top}/box')), self.started(watching.inotifywait(f'{there}/box'))
+            for line, *expected in STEPS:
+                self.assertEqual(self.after(f'{top}/box', line, lines, events), expected, f'{name}: {line}')
+            self.assertEqual(self.after(f'{there}/box', 'mkdir own', lines, events), ['create own/', 'CREATE,ISDIR own'])
+            self.assertEqual(self.after(f'{top}/box', 'true', events), [''], "the mount's own change came twice")
+
+    def test_transactions_and_ends(self):
+        top = self.volume('work')
+        lines = self.started(watching.feed(self.node, 'work/box'))
+        self.node.run('txn', top, '--', 'sh', '-c', f'echo lost >{top}/box/never; exit 1', code=1)
+        self.node.run('txn', top, '--', 'sh', '-ec', f'cd {top}/box; mkdir t; echo 1 >t/tmp; mv t/tmp t/a; mv deep t; rm old')
+        said, = self.after(f'{top}/box', 'true', lines)
+        self.assertCountEqual(said.split('|')[:2], ['move-out deep/', 'remove old'])
+        self.assertCountEqual(said.split('|')[2:], ['create t/', 'create t/a', 'close t/a', 'move-in t/deep/'])
+        shell(top, 'ln outside/x box/second; sync .')
+        self.assertEqual(self.after(f'{top}/box', 'echo more >>../outside/x', lines), ['create second|modify second|close second'])
+
+        self.move_primary()
+        lines.through('rescan .')
+        objects = self.started(watching.feed(self.node, f'{top}/box/t', '--json'))
+        shell(top, 'mv box renamed; mv renamed/t/a "renamed/t/line\nbreak"; rm -r renamed')
+        self.assertEqual(objects.process.wait(site.COMMAND_S), 1)
+        first, *_, last = map(json.loads, objects.through('has been removed'))
+        self.assertEqual((first['event'], first['from'], first['path']), ('rename', 'a', 'line\nbreak'))
+        self.assertEqual((last['event'], last['path'], last['directory']), ('remove', '.', True))
+
+        said = self.node.execute([os.environ['WATCH_LIBRARY'], self.node.home, 'work']).stdout
+        self.assertEqual(joined(said.splitlines()), f'watch 0|cancelled {errno.ECANCELED}|file {errno.ENOTDIR}|create >a|modify >a|close >a|'
+                                                    f'rename a>b|remove >b|remove >|end {errno.ESTALE}')
+
+    def test_refusals(self):
+        top = self.volume('work')
+        self.node.create('field', 'preset=edge', 'replicas=2')
+        for line, says in ((f'watch {top}/box/old', 'not a directory'), ('watch work/none', 'o such file'), ('watch field', 'no change feed'),
+                           (f'mount field {self.path("a")} --notify', 'no change feed'),
+                           (f'mount work {self.path("b")} --notify --at s', 'read-only')):
+            self.node.run('snapshot', 'create', 'work', 's', code=None)
+            self.assertIn(says, self.node.run(*line.split(), code=1).stderr)
+        self.assertEqual(self.node.execute([os.environ['WATCH_LIBRARY'], self.node.home, 'field']).stdout, f'watch {errno.EOPNOTSUPP}\n')
+
+    def test_grants(self):
+        top = self.volume('work')
+        web = self.machine('web')
+        web.run('join', self.node.invite('--client', '--restricted'), web.home, '--name', 'web')
+        self.node.run('grant', 'create', 'work/box', '--machine', 'web', '--read-only', '--root-squash')
+        there = web.mount('work', '--notify')
+        lines, events = self.started(watching.feed(web, 'work')), self.started(watching.inotifywait(f'{there}/box'))
+        script = '''echo 1 >../secret1; mkdir ../secret2; mv ../secret1 a; mv old ../secret2/secret3; ln a ../secret4; chmod 640 ../secret4
+                    mkdir -m 711 closed; echo 1 >closed/secret5; mv closed/secret5 b'''
+        self.assertEqual(self.after(f'{top}/box', script, lines, events),
+                         ['move-in box/a|move-out box/old|attrib box/a|create box/closed/|move-in box/b',
+                          'MOVED_TO a|MOVED_FROM old|ATTRIB a|CREATE,ISDIR closed|MOVED_TO b'])
+        self.node.run('grant', 'delete', 'work/box', '--machine', 'web')
+        self.assertEqual(lines.process.wait(site.COMMAND_S), 1)
+
+    def move_primary(self):
+        self.node.run('volume', 'move', 'work', f"n{3 - self.node.json('volume', 'show', 'work')['view']['primary']}")
+
+    def test_late_replay(self):
+        """Programs find the changes before they are replayed."""
+        top = self.volume('work')
+        os.mkdir(f'{top}/box/kept')
+        there = self.nodes[1].mount('work', '--notify')
+        events, one = self.started(watching.inotifywait(f'{there}/box')), self.started(watching.inotifywait(f'{there}/box/old'))
+        replayer = watching.replayer(self.nodes[1], there)
+        os.kill(replayer, signal.SIGSTOP)
+        shell(f'{top}/box', 'mkdir new; rmdir deep; mkdir deep; echo 1 >file; echo 2 >tmp; mv tmp old; mkdir kept/lost; mv kept moved')
+        for name in 'new', 'deep':
+            run('mount', '-t', 'tmpfs', 'below', f'{there}/box/{name}')
+            self.addCleanup(run, 'umount', '-l', f'{there}/box/{name}')
+        with open(f'{there}/box/file') as file:
+            os.kill(replayer, signal.SIGCONT)
+            said, = self.after(f'{top}/box', 'true', events)
+            self.assertEqual(os.readlink(f'/proc/self/fd/{file.fileno()}'), f'{there}/box/file')
+        self.assertRegex(said, r'^CREATE,ISDIR new\|.*DELETE,ISDIR deep\|.*CREATE,ISDIR deep\|.*MODIFY file\|CLOSE_WRITE,CLOSE file\|')
+        self.assertTrue(is_mounted(f'{there}/box/new') and is_mounted(f'{there}/box/deep'))
+        one.through('DELETE_SELF')
+        self.assertEqual(self.after(f'{top}/box', 'mkfifo moved/lost/found', events), ['CREATE moved/lost/found'])
+
+    def test_crash_during_a_replay(self):
+        """The next process inherits the replayer's requests, and must not execute them."""
+        top = self.volume('work')
+        there = self.nodes[1].mount('work', '--notify')
+        events = self.started(watching.inotifywait(f'{there}/box'))
+        names = [f'f{i}' for i in range(400)]
+        os.kill(watching.replayer(self.nodes[1], there), signal.SIGSTOP)
+        shell(f'{top}/box', f'for f in {" ".join(names)}; do mkfifo $f; rm $f; mkdir $f; done; sync .')
+        os.kill(watching.replayer(self.nodes[1], there), signal.SIGCONT)
+        for name in names[20:200:20]:
+            events.through(f'CREATE,ISDIR ./{name}')
+            (self.nodes[1].hand_over if name == 'f100' else self.nodes[1].crash_mount)(there)
+        self.after(f'{top}/box', 'true', events)
+        self.assertLessEqual({f'CREATE,ISDIR ./{name}' for name in names}, set(events.lines))
+        self.assertEqual(sorted(os.listdir(f'{top}/box')), sorted([*names, 'deep', 'old', 'mark0']))
+        events.end()
+        with subprocess.Popen(['sh', '-c', 'while echo >busy; do rm busy; done'], cwd=f'{top}/box') as writer:
+            try:
+                self.nodes[1].umount(there)
+            finally:
+                writer.kill()
+
+    def test_gap(self):
+        top = self.volume('work')
+        there = self.nodes[1].mount('work', '--notify')
+        events = self.started(watching.inotifywait(f'{there}/box'))
+        pid, = self.nodes[1].mount_pids(there)
+        os.kill(pid, signal.SIGSTOP)
+        shell(f'{top}/box', 'rm old; mv deep moved; echo 1 >moved/new; sync .')
+        self.move_primary()
+        self.nodes[1].crash_mount(there)
+        until('the rescan has its events', lambda: {'DELETE ./old', 'MOVED_TO,ISDIR ./moved'} <= set(events.lines))
+        self.assertTrue(any(line.startswith('CREATE ') and line.endswith('/new') for line in events.lines), events.lines)
+        self.assertIn('CREATE moved/later', self.after(f'{top}/box', 'mkfifo moved/later', events)[0])
+
+
+if __name__ == '__main__':
+    unittest.TestCase.maxDiff = None
+    harness.main()
