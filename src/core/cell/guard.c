@@ -85,6 +85,8 @@ void guard_preserved(struct guard *guard, enum err err, const char *why)
 {
     INVARIANT(guard->state == GUARD_PRESERVING);
     guard->permits = err == OK;
+    if (err == OK && guard->concern == CONCERN_DIVERGED)
+        guard->preserved = guard->last;
     guard_pause(guard, err == OK || err == ERR_AGAIN ? GUARD_AGAIN_NS : SLOWLY_NS);
     if (err == OK)
         end_trouble(guard);
@@ -263,8 +265,8 @@ bool guard_preserves(struct guard *guard, struct store *store, struct stamp copi
         return true;
     const bool redundant =
         copied.time && !stamp_less(copied, lineage_contents(guard->options.lineage));
-    if (redundant ||
-        (guard->concern == CONCERN_DIVERGED && guard->permits && is_unchanged(guard, &facts))) {
+    const bool preserved = guard->preserved.time && stamp_equal(guard->preserved, last);
+    if (redundant || preserved) {
         (void)store_set_own(store, PLACE_PRESERVED, (struct bytes){mark, sizeof mark});
         return true;
     }

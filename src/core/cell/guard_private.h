@@ -49,6 +49,9 @@ struct guard {
     /* PRESERVING */
     struct store *store; /* unless `outdated` */
     uint64_t checkpoints;
+    /* The last record of the diverged state that is in quarantine. Unlike `permits`, it outlasts
+     * the closing of the store, which may come before the store has noted it. */
+    struct stamp preserved;
     /* guard_home.c */
     struct rm_guard face;
     struct incarnation_user user;

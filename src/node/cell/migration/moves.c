@@ -191,10 +191,15 @@ static bool may_switch(void *ctx)
     return clearance_given(ctx);
 }
 
+/* Once the volume returns, the store's later changes are the other cell's, and SB3 applies. */
 static bool preserve(void *ctx, struct stamp copied)
 {
     const struct move *move = ctx;
     const struct cell_volume *volume = volume_of(move->cell, move->uuid);
+    if (move_arrives(move))
+        return false;
+    if (!move_forwards(move))
+        return true;
     return guard_preserves(volume->host->guard, host_store(volume), copied);
 }
 
