@@ -86,7 +86,7 @@ enum transfer_kind {
     TRANSFER_CANCEL,         /* [record.other.subject, forced]; at the target it discards */
     TRANSFER_DELETE_STANDBY, /* likewise */
     TRANSFER_ADMIT,          /* [record, offer, invitation or return_secret, credentials] */
-    TRANSFER_ADOPT,          /* [record, offer, labels, credentials], at a standby */
+    TRANSFER_ADOPT,          /* [record, revision, offer, labels, credentials], at a standby */
 };
 
 struct transfer_offer {
@@ -100,7 +100,7 @@ struct transfer_command {
     enum transfer_kind kind;
     /* in; pointers must live until done */
     struct migration record; /* out: as written */
-    uint64_t revision;       /* of the volume's record that was offered */
+    uint64_t revision;       /* of the volume's record that was offered, or is replaced */
     bool forced;
     struct transfer_offer offer;
     char invitation[REGISTRY_KEY_MAX + 1]; /* its key */

@@ -202,6 +202,8 @@ enum err transfer_apply_adopt(struct transfer_command *command)
     INVARIANT(!standby_refuses(&command->offer.contract));
     if (!volume || !migration_stands_by(&t.in) || t.in.serial != command->record.serial)
         return err_say(&command->why, ERR_CONFLICT, "The volume is no standby any more.");
+    if (volume->revision != command->revision)
+        return err_say(&command->why, ERR_CONFLICT, "Newer settings may have been adopted.");
     struct record_volume record = volume->record;
     record.contract = command->offer.volume.contract;
     edit_put_volume(edit, &record);

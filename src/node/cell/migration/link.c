@@ -61,13 +61,14 @@ static bool take_nodes(struct link *link, const json_t *nodes)
     return sound;
 }
 
-static void take_answer(struct link *link, struct bytes text)
+static void take_answer(struct link *link, const struct message *message)
 {
+    const struct bytes text = message->call.text;
     json_t *answer = json_loadb((const char *)text.data, text.len, 0, NULL);
     const json_t *credentials = json_object_get(answer, "credentials");
     if (take_nodes(link, credentials ? json_object_get(credentials, "nodes") : answer) &&
         credentials)
-        settings_take(link->move, answer);
+        settings_take(link->move, message->serial, answer);
     json_decref(answer);
 }
 
@@ -99,7 +100,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     bool ours = memcmp(message.volume, link->move->uuid, sizeof message.volume) == 0;
     note_heard(link, from);
     if (message.kind == MESSAGE_ANSWER)
-        take_answer(link, message.call.text);
+        take_answer(link, &message);
     else if (ours && message.kind == MESSAGE_CHUNK_ANSWER)
         take_chunk(link, from, &message);
     else if (ours)
@@ -268,23 +269,24 @@ uint32_t link_gateway(const struct link *link)
     return link->gateway;
 }
 
-static void call(struct link *link, uint32_t node, const char *text)
+static void call(struct link *link, uint32_t node, uint64_t serial, const char *text)
 {
-    const struct message message = {.kind = MESSAGE_CALL, .call.text = bytes_from(text)};
+    const struct message message = {
+        .kind = MESSAGE_CALL, .serial = serial, .call.text = bytes_from(text)};
     arena_reset(&link->arena);
     (void)wire_send(&link->net, node, &message, NULL, 0, &link->arena);
 }
 
-void link_call(struct link *link, const char *text)
+void link_call(struct link *link, uint64_t serial, const char *text)
 {
     if (link->gateway)
-        call(link, link->gateway, text);
+        call(link, link->gateway, serial, text);
 }
 
-void link_call_all(struct link *link, const char *text)
+void link_call_all(struct link *link, uint64_t serial, const char *text)
 {
     for (uint32_t i = 0; i < link->node_count; i++)
-        call(link, link->nodes[i], text);
+        call(link, link->nodes[i], serial, text);
 }
 
 const char *link_trouble(const struct link *link)

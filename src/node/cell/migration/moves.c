@@ -111,12 +111,13 @@ uint32_t move_running_replica(const struct move *move)
     return move->in.replicas[at];
 }
 
-void move_answer(const struct move *move, uint32_t to, json_t *json)
+void move_answer(const struct move *move, uint32_t to, uint64_t serial, json_t *json)
 {
     char *text = json_dumps(json, JSON_COMPACT);
     if (text && strlen(text) <= WIRE_TEXT_MAX)
         cell_send(move->cell, to,
-                  &(struct message){.kind = MESSAGE_ANSWER, .call.text = bytes_from(text)});
+                  &(struct message){
+                      .kind = MESSAGE_ANSWER, .serial = serial, .call.text = bytes_from(text)});
     free(text);
     json_decref(json);
 }
@@ -383,7 +384,7 @@ void migration_tick(struct cell *cell)
     for (struct move *move = cell->migration->moves; move; move = move->next) {
         settle_link(move);
         if (move->link && move_imports(move))
-            link_call(move->link, ORIGIN_NODES);
+            link_call(move->link, 0, ORIGIN_NODES);
         if (link_is_current(move) && migration_stands_by(&move->in) && !cell->stopping) {
             link_refresh(move->link);
             settings_tick(move);

@@ -104,7 +104,7 @@ bool origin_deliver(struct move *move, uint32_t from, const struct message *mess
     INVARIANT(move_lends_chunks(move)); /* MN2 */
     if (message->kind == MESSAGE_CALL && message->call.text.len == strlen(ORIGIN_NODES) &&
         memcmp(message->call.text.data, ORIGIN_NODES, strlen(ORIGIN_NODES)) == 0) {
-        move_answer(move, from, cell_nodes_json(&cell->file)); /* some may be new, or have moved */
+        move_answer(move, from, 0, cell_nodes_json(&cell->file)); /* some may be new, or moved */
         return true;
     }
     if (message->kind != MESSAGE_CHUNK_REQUEST ||

@@ -45,8 +45,12 @@ struct move {
     uint64_t proof_ticket; /* MIGRATION_PROOF, or 0 */
     struct clearance clearance;
     struct {
-        uint64_t asked_ns, agreed_ns; /* when; when an answer last brought no change */
-        bool adopting, refused;       /* refused: the source's contract is not this cell's */
+        uint64_t asked_ns;  /* the last question's time, which is also its serial */
+        uint64_t agreed_ns; /* that of the last one whose answer brought no change */
+        /* SS2: the volume's record here, and the first question whose answer may replace it */
+        uint64_t revision, since_ns;
+        bool adopting, refused; /* refused: the source's contract is not this cell's */
+        uint32_t answering;     /* at the source: questions that wait at the barrier */
     } settings;
     struct {
         uint64_t began_ns, renewed_ns;
@@ -71,8 +75,8 @@ struct move *move_named(const struct cell *cell, const char *name,
                         const struct cell_volume *volume);
 struct transfer move_records(const struct move *move);  /* it may be NULL */
 uint32_t move_running_replica(const struct move *move); /* of `in`; any, if none runs */
-/* Answers a call over a link with `json`, which is consumed. */
-void move_answer(const struct move *move, uint32_t to, json_t *json);
+/* Answers the call with this serial over a link. `json` is consumed. */
+void move_answer(const struct move *move, uint32_t to, uint64_t serial, json_t *json);
 /* This cell, for the volume. False: the request has been failed. */
 bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *out);
 /* False: a node is too old, or the records are not known yet; the request has been failed. */
@@ -87,8 +91,8 @@ const char *link_trouble(const struct link *link); /* why the source is not reac
 struct net *link_net(struct link *link);
 uint32_t link_gateway(const struct link *link); /* a node that has lately answered; or 0 */
 /* Of the gateway; of all nodes. Calls and answers may be lost. */
-void link_call(struct link *link, const char *text);
-void link_call_all(struct link *link, const char *text);
+void link_call(struct link *link, uint64_t serial, const char *text);
+void link_call_all(struct link *link, uint64_t serial, const char *text);
 /* Applies changes of the credentials and of the contract. */
 void link_refresh(struct link *link);
 bool link_expires_soon(const struct link *link); /* its certificate */
@@ -100,11 +104,11 @@ json_t *standby_json(const struct move *move); /* NULL with STANDBY_NONE */
 struct move *standby_asked(struct ask *ask);
 
 /* settings.c. A message with a standby's certificate. False: it does not ask for settings. */
-bool settings_answer(const struct move *move, uint32_t from, const struct message *message);
+bool settings_answer(struct move *move, uint32_t from, const struct message *message);
 /* At a standby's node with a link. */
 void settings_tick(struct move *move);
 void settings_ask(struct move *move);
-void settings_take(struct move *move, json_t *answer);
+void settings_take(struct move *move, uint64_t serial, json_t *answer);
 
 /* origin.c. At the primary. False: the chunks cannot move now, and the request has been failed. */
 bool origin_offer(struct ask *ask, const struct cell_volume *volume, struct chunk_counts *out);

@@ -4,24 +4,25 @@
  * link, and records the answer in its own registry:
  *
  *     {"contract", "labels", "credentials": {"nodes", and with a renewal all of MIGRATION_LINK}}
+ *
+ * Invariants
+ *   SS1  An answer has every command that had finished in the source when the question was sent.
+ *   SS2  An answer never replaces the settings of a later one, whichever node has recorded those.
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/barrier.h"
 #include "core/cell/places.h"
 #include "io/json.h"
+#include "node/cell/labels/labels.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/migration/private.h"
 
-#define ASKS_SETTINGS "{\"request\":\"standby-settings\"}"
-#define ASKS_RENEWAL  "{\"request\":\"standby-renewal\"}"
-#define ASK_NS        (5000 * CELL_MS)
-
-static const char *labels_of(const struct move *move)
-{
-    char key[REGISTRY_KEY_MAX + 1];
-    return catalog_labels(move->cell->catalog, record_key_uuid(key, "label/volume", move->uuid));
-}
+#define ASKS_SETTINGS  "{\"request\":\"standby-settings\"}"
+#define ASKS_RENEWAL   "{\"request\":\"standby-renewal\"}"
+#define ASK_NS         (5000 * CELL_MS)
+#define ANSWERING_MOST 16u
 
 static bool is_text(struct bytes bytes, const char *text)
 {
@@ -40,22 +41,58 @@ static json_t *credentials_for(const struct move *move, bool renews)
                                              : NULL;
 }
 
-bool settings_answer(const struct move *move, uint32_t from, const struct message *message)
+struct question {
+    struct barrier barrier; /* first */
+    struct move *move;
+    uint32_t from;
+    uint64_t serial, certificate;
+    bool renews;
+};
+
+static void send_settings(const struct question *question)
+{
+    const struct move *move = question->move;
+    const struct cell_volume *volume = volume_of(move->cell, move->uuid);
+    if (!volume || !migration_stands_by(&move->out) || move->out.serial != question->certificate)
+        return;
+    json_t *credentials = credentials_for(move, question->renews);
+    if (credentials)
+        move_answer(move, question->from, question->serial,
+                    json_pack("{s:s%, s:s, s:o}", "contract", volume->record.contract.data,
+                              volume->record.contract.len, "labels",
+                              labels_of_volume(move->cell, volume), "credentials", credentials));
+}
+
+static void barrier_passed(struct barrier *barrier, enum err err)
+{
+    struct question *question = (struct question *)barrier;
+    INVARIANT(question->move->settings.answering > 0);
+    question->move->settings.answering--;
+    if (err == OK && !question->move->cell->stopping) /* SS1 */
+        send_settings(question);
+    free(question);
+}
+
+bool settings_answer(struct move *move, uint32_t from, const struct message *message)
 {
     INVARIANT(migration_stands_by(&move->out)); /* MN2 */
     if (message->kind != MESSAGE_CALL)
         return false;
     const bool renews = is_text(message->call.text, ASKS_RENEWAL);
-    const struct cell_volume *volume = volume_of(move->cell, move->uuid);
     if (!renews && !is_text(message->call.text, ASKS_SETTINGS))
         return false;
-    json_t *credentials =
-        volume && move->cell->catalog->known ? credentials_for(move, renews) : NULL;
-    if (credentials)
-        move_answer(move, from,
-                    json_pack("{s:s%, s:s, s:o}", "contract", volume->record.contract.data,
-                              volume->record.contract.len, "labels", labels_of(move), "credentials",
-                              credentials));
+    if (move->settings.answering == ANSWERING_MOST || move->cell->stopping)
+        return true; /* the standby asks again */
+    struct question *question = zalloc(sizeof *question);
+    *question = (struct question){
+        .barrier = {.plane = &move->cell->plane, .timeout_ns = ASK_NS, .done = barrier_passed},
+        .move = move,
+        .from = from,
+        .serial = message->serial,
+        .certificate = move->out.serial,
+        .renews = renews};
+    move->settings.answering++;
+    barrier_begin(&question->barrier);
     return true;
 }
 
@@ -63,8 +100,13 @@ bool settings_answer(const struct move *move, uint32_t from, const struct messag
 
 void settings_ask(struct move *move)
 {
+    const struct cell_volume *volume = volume_of(move->cell, move->uuid);
     move->settings.asked_ns = cell_now(move->cell);
-    link_call(move->link, ASKS_SETTINGS);
+    if (volume && volume->revision != move->settings.revision) {
+        move->settings.revision = volume->revision;
+        move->settings.since_ns = move->settings.asked_ns;
+    }
+    link_call(move->link, move->settings.asked_ns, ASKS_SETTINGS);
 }
 
 void settings_tick(struct move *move)
@@ -73,9 +115,9 @@ void settings_tick(struct move *move)
     if ((move->in.anchor.node && move->in.anchor.node != move->cell->file.node) ||
         cell_now(move->cell) - move->settings.asked_ns < ASK_NS)
         return;
-    if (link_expires_soon(move->link)) /* only some nodes can sign */
-        link_call_all(move->link, ASKS_RENEWAL);
     settings_ask(move);
+    if (link_expires_soon(move->link)) /* only some nodes can sign */
+        link_call_all(move->link, move->settings.asked_ns, ASKS_RENEWAL);
 }
 
 struct adoption {
@@ -105,6 +147,7 @@ static void adopt(struct move *move, json_t *answer, const struct contract *cont
     adoption->credentials =
         allocated(json_dumps(json_object_get(answer, "credentials"), JSON_COMPACT));
     command->record = move->in;
+    command->revision = move->settings.revision; /* SS2 */
     command->offer.contract = *contract;
     command->offer.volume.contract = bytes_from(json_get_string(answer, "contract"));
     command->labels = json_get_string(answer, "labels");
@@ -122,7 +165,14 @@ static bool can_serve(const struct move *move, const char *text, struct contract
            places_sound(move->cell->catalog, out, &(struct placement_on){.count = 0}, NULL) == OK;
 }
 
-void settings_take(struct move *move, json_t *answer)
+/* SS2. Each adoption rewrites the volume's record. */
+static bool is_current(const struct move *move, const struct cell_volume *volume, uint64_t serial)
+{
+    return volume->revision == move->settings.revision && serial >= move->settings.since_ns &&
+           serial <= move->settings.asked_ns;
+}
+
+void settings_take(struct move *move, uint64_t serial, json_t *answer)
 {
     const struct cell_volume *volume = volume_of(move->cell, move->uuid);
     const char *labels = json_get_string(answer, "labels");
@@ -130,8 +180,10 @@ void settings_take(struct move *move, json_t *answer)
     struct contract contract;
     if (!volume || !volume->sound || !labels || !json_get_string(answer, "contract") ||
         !migration_stands_by(&move->in) || move->settings.adopting || move->cell->stopping ||
+        !is_current(move, volume, serial) ||
         json_object_update_missing(credentials, move->credentials) != 0)
         return;
+    move->settings.since_ns = serial;
     move->settings.refused = !can_serve(move, json_get_string(answer, "contract"), &contract);
     if (move->settings.refused) {
         const struct bytes own = volume->record.contract;
@@ -139,8 +191,9 @@ void settings_take(struct move *move, json_t *answer)
         contract = volume->contract;
     }
     if (is_text(volume->record.contract, json_get_string(answer, "contract")) &&
-        strcmp(labels, labels_of(move)) == 0 && json_equal(credentials, move->credentials))
-        move->settings.agreed_ns = cell_now(move->cell);
+        strcmp(labels, labels_of_volume(move->cell, volume)) == 0 &&
+        json_equal(credentials, move->credentials))
+        move->settings.agreed_ns = serial;
     else
         adopt(move, answer, &contract);
 }

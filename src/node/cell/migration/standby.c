@@ -277,7 +277,8 @@ void request_standby_state(struct ask *ask)
         answer_state(ask, move);
 }
 
-/* The source is asked to switch only when its latest settings are here. */
+/* The source is asked to switch only when the settings that it had at the beginning are here (SS1).
+ * The questions go on, because a drain can take long. */
 static void renew_promotion(struct move *move, struct arrival *arrival)
 {
     const uint64_t now = cell_now(move->cell);
@@ -286,10 +287,9 @@ static void renew_promotion(struct move *move, struct arrival *arrival)
         journal("volume %s: an administrator requests the promotion of its standby", move->in.name);
     }
     move->promotion.renewed_ns = now;
-    if (move->settings.agreed_ns > move->promotion.began_ns)
+    if (move->settings.agreed_ns >= move->promotion.began_ns)
         standby_promote(arrival);
-    else
-        settings_ask(move);
+    settings_ask(move);
 }
 
 void request_standby_promote(struct ask *ask)
