@@ -101,6 +101,7 @@ class Standby(Sites):
         self.up(*lab)
         until('the old cell has stopped', lambda: self.state(lab).get('role') == 'former')
         self.refused(lab, 'standby rejoin work', "in the cell 'cloud'")
+        self.refused(lab, 'volume rescue work --force --yes', "The cell 'cloud' serves")
         kept, = until('its replica is in quarantine', lambda: glob.glob(f'{lab[0].home}/quarantine/*/data/store'))
         self.assertLess(cloud[0].json('standby', 'rejoin', 'work')['received_bytes'], len(bulk) // 20)
         cloud[0].run('volume', 'set', 'work', 'replace=20m')
@@ -116,6 +117,36 @@ class Standby(Sites):
         lab[0].run('umount', self.path('old'))
         lab[0].run('standby', 'delete', 'work', '--yes')
         until('the standby is gone', lambda: cloud[0].json('standby', 'list', code=None).get('standbys') == [])
+
+    @SOAK
+    def test_rescue_beside_the_promoted_cell(self):
+        lab, cloud = self.lab, self.cloud
+        lab[0].run('standby', 'create', 'work', '--to', self.code(cloud))
+        self.kill(*lab)
+        cloud[0].run('standby', 'promote', 'work', '--force', '--yes')
+        there = cloud[0].mount('work')
+        site.write(f'{there}/new', b'only in cloud')
+        cloud[0].umount(there)
+        self.up(*lab)
+        until('the old cell has long since stopped', lambda: (state := self.state(lab)).get('role') == 'former' and state['stalled'])
+        for node in lab:
+            self.refused([node], 'volume rescue work --force --yes', "The cell 'cloud' serves")
+
+        self.kill(*cloud)
+        until('the rescue is accepted', lambda: lab[0].succeeds('volume', 'rescue', 'work', '--force', '--yes'))
+        here = lab[0].mount('work')
+        site.write(f'{here}/diverged', b'only in lab')
+        lab[0].umount(here)
+        earlier = set(glob.glob(f'{lab[0].home}/quarantine/*/data/store'))
+        self.up(*cloud)
+        until('the old cell has stopped again', lambda: self.state(lab).get('role') == 'former')
+        kept, = until('its replica is in quarantine', lambda: set(glob.glob(f'{lab[0].home}/quarantine/*/data/store')) - earlier)
+        lab[0].run('quarantine', 'mount', kept.split('/')[-3], self.path('old'))
+        self.assertEqual(site.read(self.path('old', 'diverged')), b'only in lab')
+        lab[0].run('umount', self.path('old'))
+        cloud[0].run('standby', 'rejoin', 'work')
+        lab[0].run('standby', 'promote', 'work')
+        self.assertEqual(os.listdir(lab[0].mount('work')), ['new'])
 
     @SOAK
     def test_transaction_in_doubt(self):

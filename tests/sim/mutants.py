@@ -52,6 +52,7 @@ PRIMARY = (
     'standby_tears_anchor',
     'standby_claims_unsynced',
     'promotion_unheeded',
+    'rescue_outlasts_report',
     'unsettled_shown',
     'primary_serves_without_lease',
     'two_phase_read_beside_writer',

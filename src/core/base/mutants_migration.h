@@ -13,6 +13,7 @@
     X(standby_tears_anchor, "all replicas of a standby begin a state transfer at once")         \
     X(standby_claims_unsynced, "a standby reports a time that its disk has not reached")        \
     X(promotion_unheeded, "the old cell serves on after it has heard of a forced promotion")    \
+    X(rescue_outlasts_report, "a rescued old cell serves on beside the promoted one")           \
     X(move_ignores_view, "a move is decided though the view has changed since the freeze")      \
     X(move_ignores_cancel, "a move is decided though it was cancelled")                         \
     X(move_thaws_in_doubt, "the old cell serves again while the decision's outcome is unknown") \

@@ -11,8 +11,7 @@
 #include "core/cell/controllers.h"
 #include "core/membership/promoted.h"
 
-#define DELETED_NS   (INT64_C(1000000000) * CELL_DELETED_S)
-#define VIEWS_UNSEEN (UINT64_C(1) << 20) /* more than other cells have made */
+#define DELETED_NS (INT64_C(1000000000) * CELL_DELETED_S)
 
 /* --- records --- */
 
@@ -92,6 +91,11 @@ enum standby_role standby_role(const struct transfer *t)
     return migration_promoted(&t->out) && !deleted ? STANDBY_FORMER : STANDBY_NONE;
 }
 
+bool transfer_announces(const struct transfer *t)
+{
+    return standby_role(t) == STANDBY_PROMOTED && !t->in.taken_back;
+}
+
 /* --- commands --- */
 
 static enum err make(struct edit *edit)
@@ -125,7 +129,7 @@ void transfer_rescue(struct edit *edit, const struct cell_volume *volume, struct
     if (transfer_arrives(&t)) {
         if (next->number < t.in.anchor.view)
             next->number = t.in.anchor.view;
-        next->lapse = next->number += VIEWS_UNSEEN;
+        next->lapse = next->number += MIGRATION_VIEWS_UNSEEN;
         t.in.forced = t.in.purpose == MIGRATION_STANDBY; /* SB5 */
         t.in.state = t.in.forced ? MIGRATION_DECIDED : MIGRATION_DONE;
         t.in.stamp = last;
@@ -135,6 +139,8 @@ void transfer_rescue(struct edit *edit, const struct cell_volume *volume, struct
             edit_put_text(edit, record_key_uuid(key, PROMOTED_KEY, t.in.other.subject),
                           t.in.other.name);
     } else if (transfer_forwards(&t)) {
+        if (migration_promoted(&t.out)) /* SB6: no lapse of the other cell has this number */
+            t.out.lapse = next->lapse = next->number += MIGRATION_VIEWS_UNSEEN;
         t.out.state = MIGRATION_CANCELLED;
         t.out.other.number = 0;
         transfer_put(edit, MIGRATION_OUT, &t.out);
@@ -165,7 +171,7 @@ static bool is_over(const struct transfer *t, const struct cell_volume *volume)
 static bool has_spent_credentials(const struct catalog *catalog, const struct transfer *t)
 {
     char key[REGISTRY_KEY_MAX + 1];
-    return t->in.state > MIGRATION_DECIDED &&
+    return t->in.state > MIGRATION_DECIDED && !transfer_announces(t) &&
            catalog_key(catalog, record_key_uuid(key, MIGRATION_LINK, t->in.other.subject))
                ->revision;
 }

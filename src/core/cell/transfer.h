@@ -79,6 +79,8 @@ enum standby_role {
     STANDBY_FORMER,   /* that other cell */
 };
 enum standby_role standby_role(const struct transfer *t);
+/* SB6: does this cell keep its link, to tell the old one that it serves? */
+bool transfer_announces(const struct transfer *t);
 
 /* In brackets: the fields of struct transfer_command that it takes. */
 enum transfer_kind {
@@ -180,6 +182,7 @@ enum transfer_verdict {
     TRANSFER_NEEDS_FORCE, /* it imports from a cell that does not answer */
     TRANSFER_ASK_REPLICA, /* only a node with a link can tell */
     TRANSFER_ASK_PRIMARY,
+    TRANSFER_PROMOTED_ANSWERS, /* so the old cell is not rescued */
 };
 
 /* The refusal for HAS_STANDBY. */

@@ -16,9 +16,9 @@ static bool is_overdue(const struct plane *plane, const struct migration *record
 static bool may_rescue(const struct plane *plane, const struct transfer *t,
                        const struct cell_volume *volume, const struct transfer_request *request)
 {
-    if (standby_role(t) == STANDBY_TARGET || standby_role(t) == STANDBY_FORMER)
+    if (standby_role(t) == STANDBY_TARGET)
         return request->forced;
-    if (transfer_lends(t, volume))
+    if (transfer_lends(t, volume) || standby_role(t) == STANDBY_FORMER) /* SB6 */
         return request->target_silent && request->forced;
     if (transfer_arrives(t))
         return request->source_silent && is_overdue(plane, &t->in);
@@ -93,6 +93,9 @@ enum transfer_verdict transfer_gate(const struct plane *plane, const struct tran
         return TRANSFER_PASSES;
     if (request->intent == INTENT_RESCUE && transfer_arrives(t) && !request->linked && volume)
         return TRANSFER_ASK_REPLICA;
+    if (request->intent == INTENT_RESCUE && standby_role(t) == STANDBY_FORMER && request->forced &&
+        volume)
+        return TRANSFER_PROMOTED_ANSWERS;
     enum transfer_verdict verdict = transfer_bars(t, volume, request->intent);
     return verdict == TRANSFER_PASSES && volume && transfer_imports(t, volume)
                ? during_import(&plane->catalog, volume, request)

@@ -108,7 +108,8 @@ enum err transfer_check_return(const struct transfer *t, const uint8_t secret[16
     unsigned differs = 0; /* in constant time */
     for (size_t i = 0; i < sizeof t->out.return_secret; i++)
         differs |= (unsigned)(secret[i] ^ t->out.return_secret[i]);
-    if (differs || t->out.purpose != MIGRATION_STANDBY || t->out.state == MIGRATION_CANCELLED)
+    const bool is_deleted = t->out.state == MIGRATION_CANCELLED && !migration_rescued(&t->out);
+    if (differs || t->out.purpose != MIGRATION_STANDBY || is_deleted)
         return err_say(why, ERR_PERM,
                        "The old cell no longer expects the volume. Run pactfs invite --volume "
                        "there, and pactfs standby create with that code.");

@@ -118,6 +118,8 @@ static uint64_t report_interval(const struct arrival *a)
     const uint64_t heartbeat = a->options.timing.heartbeat;
     if (a->vote)
         return heartbeat / 16;
+    if (a->record.state == MIGRATION_DONE)
+        return heartbeat;
     return migration_stands_by(&a->record) && !a->standby.source_switches ? heartbeat
                                                                           : heartbeat / 4;
 }
@@ -128,7 +130,7 @@ static void report_standby(const struct arrival *a, struct migration_packet *pac
     packet->as_of = standby_as_of(a);
     packet->promotes = now_of(a) < a->standby.promotes_until;
     packet->forced = a->record.forced; /* SB5 */
-    if (packet->forced) {
+    if (migration_decided(&a->record)) {
         packet->view = a->record.other.number;
         packet->stamp = a->record.stamp;
     }
@@ -160,8 +162,8 @@ static void report(struct arrival *a)
     }
     if (a->record.purpose == MIGRATION_STANDBY)
         report_standby(a, &packet);
-    bool direct =
-        !imports && !packet.forced && a->primary && now - a->primary_heard < timing->suspect;
+    const bool tells_all = imports || packet.forced || a->record.state == MIGRATION_DONE;
+    bool direct = !tells_all && a->primary && now - a->primary_heard < timing->suspect;
     if (direct)
         migration_packet_send(a->options.net, a->primary, &message, &packet);
     if ((direct && now - a->primary_heard < timing->heartbeat + report_interval(a)) ||
@@ -177,7 +179,8 @@ static void report(struct arrival *a)
 static void tick(struct env_timer *timer)
 {
     struct arrival *a = OWNER(timer, struct arrival, timer);
-    if (a->record.state > MIGRATION_DECIDED)
+    const bool announces = migration_promoted(&a->record) && !a->record.taken_back; /* SB6 */
+    if (a->record.state > MIGRATION_DECIDED && !announces)
         return;
     sync_store(a);
     standby_step(a);
@@ -204,7 +207,8 @@ bool arrival_prepare_swap(struct arrival *a, enum migration_state state)
 {
     if (a->swapping || now_of(a) < a->next_swap)
         return false;
-    INVARIANT(state > a->record.state || migration_stands_by(&a->record));
+    INVARIANT(state > a->record.state ||
+              (state == a->record.state && a->record.purpose == MIGRATION_STANDBY));
     a->swapping = true;
     a->swap = (struct migration_swap){.change = {.done = swapped, .ctx = a},
                                       .direction = MIGRATION_IN,
@@ -225,11 +229,13 @@ static void serve(struct arrival *a, const struct migration_packet *order)
         !arrival_prepare_swap(a, MIGRATION_DECIDED))
         return;
     hold(a);
-    a->swap.next.other.number = order->view;
+    const uint64_t awaiting = a->options.awaiting(a->options.ctx); /* SB6 */
+    const uint64_t number = order->view > awaiting ? order->view : awaiting;
+    a->swap.next.other.number = number;
     a->swap.next.stamp = order->stamp;
     a->swap.next.lapse = order->lapse;
     a->swap.view = (struct view){
-        .number = order->view + 1, .primary = a->options.self, .lapse = order->lapse}; /* MG4 */
+        .number = number + 1, .primary = a->options.self, .lapse = order->lapse}; /* MG4 */
     for (uint32_t i = 0; i < a->record.count; i++)
         view_add(&a->swap.view, a->record.replicas[i]);
     INVARIANT(view_sound(&a->swap.view));
@@ -246,6 +252,18 @@ static void resume(struct arrival *a, const struct migration_packet *order)
         return;
     a->held = false;
     follower_hold(a->follower, false);
+}
+
+static void end(struct arrival *a, const struct migration_packet *order)
+{
+    const bool copying = a->record.state == MIGRATION_COPYING;
+    const bool is_news =
+        order->taken_back && migration_promoted(&a->record) && !a->record.taken_back;
+    if ((a->record.state > MIGRATION_DECIDED && !is_news) ||
+        !arrival_prepare_swap(a, copying ? MIGRATION_CANCELLED : MIGRATION_DONE))
+        return;
+    a->swap.next.taken_back = !copying && order->taken_back;
+    migration_swap(a->options.registry, &a->swap);
 }
 
 static void obey(struct arrival *a, uint32_t from, const struct message *message,
@@ -273,10 +291,8 @@ static void obey(struct arrival *a, uint32_t from, const struct message *message
             serve(a, &a->freeze);
     } else if (order->word == MIGRATION_ORDER_SERVE) {
         serve(a, order);
-    } else if (order->word == MIGRATION_ORDER_OVER && a->record.state <= MIGRATION_DECIDED &&
-               arrival_prepare_swap(a, copying ? MIGRATION_CANCELLED : MIGRATION_DONE)) {
-        a->swap.next.taken_back = !copying && order->taken_back;
-        migration_swap(a->options.registry, &a->swap);
+    } else if (order->word == MIGRATION_ORDER_OVER) {
+        end(a, order);
     }
 }
 

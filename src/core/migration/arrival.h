@@ -31,6 +31,8 @@ struct arrival_options {
     struct migration_import (*import)(void *ctx);
     /* Of a standby: guard_preserves (core/cell/guard.h), for the lent store. */
     bool (*preserve)(void *ctx);
+    /* The number of this cell's migration_awaiting. */
+    uint64_t (*awaiting)(void *ctx);
     void *ctx;
 };
 

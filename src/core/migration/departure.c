@@ -175,7 +175,7 @@ static void swapped(struct registry_change *change)
 
 static void swap(struct departure *d, enum migration_state state)
 {
-    INVARIANT(!d->swapping && state == d->record.state + 1);
+    INVARIANT(!d->swapping && (state == d->record.state + 1 || migration_rescued(&d->record)));
     d->swapping = true;
     d->swap_attempt = d->attempt;
     d->swap.change = (struct registry_change){.done = swapped, .ctx = d};
@@ -210,7 +210,7 @@ static void finish(struct departure *d)
     swap(d, MIGRATION_DONE);
 }
 
-/* --- after a forced promotion: SB5 --- */
+/* --- after a forced promotion, or a rescue beside a promoted cell: SB5, SB6 --- */
 
 /* This node's record may be late, and the volume back already. */
 static void halt_before(struct replica_manager *rm, uint64_t view)
@@ -221,21 +221,23 @@ static void halt_before(struct replica_manager *rm, uint64_t view)
         export_halt(rm);
 }
 
-/* The promoted view is far beyond any of this cell, so the away view replaces whichever is here. */
-static void concede(struct departure *d)
+/* The away view is far beyond any of this cell, so it replaces whichever is here. */
+static void concede(struct departure *d, const struct migration_packet *report)
 {
     struct replica_manager *rm = manager_of(d);
-    INVARIANT(migration_stands_by(&d->record) && d->promotion.forced);
+    struct migration next = d->record;
+    INVARIANT(migration_stands_by(&d->record) || migration_rescued(&d->record));
+    next.state = MIGRATION_DECIDED;
+    next.forced = true;
+    next.other.number = report->view;
+    next.stamp = report->stamp;
+    const struct view away = view_away(migration_away_number(&next), 0);
     enter(d, DEPARTURE_WAITING);
     if (rm)
-        halt_before(rm, d->promotion.view);
+        halt_before(rm, away.number);
     if (d->swapping || now_of(d) < d->next_swap)
         return;
-    d->swap = (struct migration_swap){
-        .revision = d->revision, .next = d->record, .view = view_away(d->promotion.view, 0)};
-    d->swap.next.forced = true;
-    d->swap.next.other.number = d->promotion.view;
-    d->swap.next.stamp = d->promotion.stamp;
+    d->swap = (struct migration_swap){.revision = d->revision, .next = next, .view = away};
     swap(d, MIGRATION_DECIDED);
 }
 
@@ -246,8 +248,9 @@ static bool preserve_diverged(struct departure *d)
     struct rm_status status = {.whole = false};
     if (rm)
         rm_status(rm, &status);
-    if (status.view.number != d->record.other.number)
-        return status.view.number > d->record.other.number;
+    const uint64_t away = migration_away_number(&d->record);
+    if (status.view.number != away)
+        return status.view.number > away;
     return !status.whole || d->options.preserve(d->options.ctx, d->record.stamp);
 }
 
@@ -325,7 +328,7 @@ static enum export_stage advance(struct departure *d)
     struct replica_manager *rm = manager_of(d);
     INVARIANT(d->record.state == MIGRATION_COPYING);
     if (d->promotion.forced) {
-        concede(d);
+        concede(d, &d->promotion);
         return EXPORT_UNABLE;
     }
     if (rm)
@@ -421,9 +424,16 @@ void departure_deliver(struct departure *d, uint32_t from, const struct message 
         .word = MIGRATION_ORDER_OVER, .ticket = report.ticket, .serial = report.serial};
     /* A later move began only after this one was cancelled, or the volume had come back. */
     bool current = report.ticket == record->ticket;
+    const bool promoted = report.standby && report.serving;
     memcpy(answer.volume, record->other.subject, sizeof answer.volume);
+    if (current && report.standby) /* SB6 */
+        d->import_heard = now_of(d);
     if (current && record->state == MIGRATION_COPYING) {
         order_copying(d, &report, &order, &answer);
+    } else if (current && promoted && migration_rescued(record) &&
+               !MUTANT(rescue_outlasts_report)) {
+        concede(d, &report);
+        order.word = MIGRATION_ORDER_WAIT;
     } else if (current && migration_decided(record) && record->forced && !report.serving) {
         order.word = MIGRATION_ORDER_WAIT; /* its own registry will tell it */
     } else if (current && migration_decided(record) &&
@@ -435,8 +445,8 @@ void departure_deliver(struct departure *d, uint32_t from, const struct message 
         note_import(d, &report.import);
         if (report.serving)
             finish(d);
-    } else if (current && record->state == MIGRATION_CANCELLED) {
-        order.taken_back = report.import.stage != IMPORT_NONE || report.forced;
+    } else if (!current || record->state == MIGRATION_CANCELLED) {
+        order.taken_back = promoted || (current && report.import.stage != IMPORT_NONE);
     }
     migration_packet_send(d->options.net, from, &answer, &order);
 }
@@ -450,11 +460,11 @@ void departure_update(struct departure *d, const struct migration *record, uint6
     struct replica_manager *rm = manager_of(d);
     bool same = record->ticket == d->record.ticket;
     INVARIANT(!same || record->state > d->record.state || record->purpose != d->record.purpose ||
-              MUTANT(move_ignores_cancel)); /* MG3 */
+              record->lapse > record->other.number || MUTANT(move_ignores_cancel)); /* MG3, SB6 */
     if (rm && same && record->state == MIGRATION_CANCELLED)
         export_thaw(rm);
-    else if (rm && same && record->forced && d->record.state == MIGRATION_COPYING)
-        halt_before(rm, record->other.number);
+    else if (rm && same && record->forced && migration_decided(record))
+        halt_before(rm, migration_away_number(record));
     else if (rm && !same)
         export_abandon(rm); /* MG2: this node has missed how the move before ended */
     if (rm)

@@ -171,9 +171,15 @@ bool migration_follows(uint64_t last, const struct ring_location *pointer)
     return pointer->number > last;
 }
 
+uint64_t migration_away_number(const struct migration *out)
+{
+    INVARIANT(migration_decided(out));
+    return out->lapse > out->other.number ? out->lapse + MIGRATION_VIEWS_UNSEEN : out->other.number;
+}
+
 struct view migration_awaiting(const struct migration *out)
 {
-    return view_away(out && migration_decided(out) ? out->other.number : 1, 0);
+    return view_away(out && migration_decided(out) ? migration_away_number(out) : 1, 0);
 }
 
 const char *migration_refuses(const struct contract *contract)

@@ -20,8 +20,8 @@
  *   MG3  Cancelling and deciding are compare-and-swaps on the same key: at most one succeeds.
  *   MG4  The target begins with exactly the source's last record, on the disk of each member. So
  *        UUID, inodes, sessions and kept replies stay. View numbers and stamps go on growing.
- *   MG5  A forwarding pointer is a hint, and grants nothing. Its number is that of the away view,
- *        and clients follow only growing numbers.
+ *   MG5  A forwarding pointer is a hint, and grants nothing. Its number is that of the away view
+ *        (but see SB6 of standby.h), and clients follow only growing numbers.
  *   MG6  The move is done only when the target needs no chunk of the source.
  *
  * Sources: Clark et al., "Live migration of virtual machines" (2005), for pre-copy; Howard et al.,
@@ -39,6 +39,8 @@
 #define MIGRATION_OUT "migration/out" /* and the volume's UUID: keys of the registry */
 #define MIGRATION_IN  "migration/in"
 #define MIGRATION_MAX 1664u /* bytes of an encoded record */
+
+#define MIGRATION_VIEWS_UNSEEN (UINT64_C(1) << 20) /* more than a cell makes unnoticed */
 
 enum migration_state {
     MIGRATION_COPYING = 1,
@@ -74,11 +76,11 @@ struct migration {
     struct ring_location other;
     uint32_t count, replicas[GROUP_MAX]; /* in the target, ascending */
     struct stamp stamp;                  /* decided: the last record */
-    uint64_t lapse;                      /* likewise: of the source's last view */
+    uint64_t lapse;                      /* likewise: of the source's last view; and see SB6 */
     uint64_t serial; /* source: of the certificate with which the target copies */
     int64_t changed; /* when the state was entered, in nanoseconds since 1970 */
     uint8_t mount;   /* the contract's key, which outlives the volume's record */
-    bool taken_back; /* target, DONE: the source was rescued during the import, and serves too */
+    bool taken_back; /* target, DONE: the source has gone on without this cell, and serves too */
     /* of a standby */
     bool forced;                  /* decided by the target alone; `stamp` is what it had */
     uint8_t return_secret[16];    /* admits the volume to the source again, after a promotion */
@@ -104,6 +106,14 @@ static inline bool migration_promoted(const struct migration *migration)
     return migration->purpose == MIGRATION_STANDBY && migration_decided(migration);
 }
 
+/* SB6, of a source's record: was the volume rescued after the promotion of its standby? */
+static inline bool migration_rescued(const struct migration *out)
+{
+    return out->purpose == MIGRATION_STANDBY && out->state == MIGRATION_CANCELLED && out->lapse;
+}
+
+/* The number of the away view of a source's decided record. It is the pointer's, but for SB6. */
+uint64_t migration_away_number(const struct migration *out);
 /* Whether a cell with these records, each of which may be NULL, has only a pointer: the volume has
  * left, and has not come back. */
 bool migration_forwards(const struct migration *out, const struct migration *in);

@@ -92,8 +92,9 @@ enum err migration_packet_decode(struct bytes bytes, struct migration_packet *ou
         out->as_of = (int64_t)get_u64(&cursor);
     else
         get_import(&cursor, &out->import);
-    bool numbered = (out->word != MIGRATION_ORDER_SERVE && !out->forced) ||
-                    (out->view && out->view < INT64_MAX);
+    const bool promoted = out->forced || (out->standby && out->serving);
+    bool numbered =
+        (out->word != MIGRATION_ORDER_SERVE && !promoted) || (out->view && out->view < INT64_MAX);
     return cursor.bad || !numbered || out->as_of < 0 ? ERR_DECODE : OK;
 }
 

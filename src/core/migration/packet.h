@@ -38,7 +38,7 @@ struct migration_packet {
     uint64_t attempt;     /* FREEZE: a random number. In a report: the one voted for, or 0 */
     struct stamp stamp;   /* FREEZE, SERVE: the last record. In a report: what is durable */
     uint64_t view, lapse; /* SERVE: of the away view */
-    bool taken_back;      /* OVER: the source was rescued during the import */
+    bool taken_back;      /* OVER: the source has gone on without the target, and serves */
     /* reports */
     uint32_t node;       /* the sender's number in its cell */
     uint64_t received;   /* bytes of data, since the sender started */
@@ -50,7 +50,7 @@ struct migration_packet {
     /* standby.h */
     bool standby;
     bool promotes; /* a planned promotion is requested: by the sender, or of the source */
-    bool forced;   /* the sender's cell was promoted at `stamp`; `view` is for the source */
+    bool forced;   /* by force; `serving` has the promotion's `stamp` and `view` in any case */
     int64_t as_of; /* COPY: when `stamp` was the last commit. In a report: of its recovery point */
 };
 

@@ -21,6 +21,11 @@
  *   SB5  After a forced promotion the target announces its view until the source has recorded it.
  *        A node of the source serves no more once it has heard that, and quarantines its replica
  *        if that has later changes.
+ *   SB6  After any promotion the target reports until the old cell rejoins or is given up. The old
+ *        cell is rescued only while it hears no report, and records that view as its `lapse`. The
+ *        next report stops it as in SB5. Its pointer then keeps the target's number, while its away
+ *        view, and the first view after a return, are beyond all views of the rescued volume. So
+ *        the clients of that volume do not follow, but wait for the return.
  */
 #ifndef PACTFS_CORE_MIGRATION_STANDBY_H
 #define PACTFS_CORE_MIGRATION_STANDBY_H

@@ -70,6 +70,7 @@ struct cells_standby {
     uint32_t source;
     uint64_t promotion_ns, excused_ns;
     bool forces, has_shown;
+    bool rescues;    /* the old cell, after the promotion */
     uint64_t outrun; /* these nodes get no records until they have begun a state transfer */
     /* The source's commits since its last lapse. The standby has shown to have the first ones. */
     struct timed_commit {
@@ -125,7 +126,9 @@ const char *moves_unrest(const struct cells *cells);
 
 /* Each tick of the operator, while the next cell is the standby of that move. */
 void standby_operate(struct cells *cells, uint32_t source, uint64_t serial);
-/* The node has got the report of a forced promotion. */
+/* Each tick after the promotion, while `rescues` is set. It does not wait for silence. */
+void standby_rescue_former(struct cells *cells);
+/* The node has got a report that stops its cell. */
 void standby_heard(struct cells *cells, const struct cluster_node *node);
 void standby_stepped(struct cells *cells);
 

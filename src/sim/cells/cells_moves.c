@@ -70,13 +70,14 @@ static bool is_in(const struct migration *record, enum migration_state state)
     return record && record->state == state;
 }
 
-/* Was its standby promoted by force, which it has not recorded? */
+/* Does its promoted standby serve, which it has not recorded, or has been rescued from since? */
 static bool is_superseded(const struct cells *cells, uint32_t cell)
 {
     struct migration out, in;
-    return cells_record(cells, cell, MIGRATION_OUT, &out) && migration_stands_by(&out) &&
-           cells_record(cells, out.other.cell[0], MIGRATION_IN, &in) && in.forced &&
-           in.serial == out.serial;
+    return cells_record(cells, cell, MIGRATION_OUT, &out) &&
+           cells_record(cells, out.other.cell[0], MIGRATION_IN, &in) && in.serial == out.serial &&
+           (migration_rescued(&out) ? migration_promoted(&in)
+                                    : migration_stands_by(&out) && in.forced);
 }
 
 bool cells_are_split(const struct cells *cells)
@@ -204,6 +205,8 @@ static void operate(struct cells *cells)
         admit(cells, from, out);
     else if (copying && !vacant && migration_stands_by(out) && in->serial == out->serial)
         standby_operate(cells, from, out->serial);
+    else if (!copying && vacant && cells->standby.rescues && !run->healed)
+        standby_rescue_former(cells);
     else if (!copying && vacant && (run->healed ? from != 0 : sim_now(run->sim) >= op->next_move))
         begin_move(cells, from);
 }

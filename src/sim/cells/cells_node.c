@@ -34,7 +34,7 @@ struct cell_host {
     enum departure_phase phase;
     struct arrival *arrival;
     struct migration in;
-    uint64_t in_revision;
+    uint64_t in_revision, out_revision;
     void (*stopped)(void *ctx);
     void *stopped_ctx;
     bool stopping;
@@ -122,6 +122,21 @@ static bool preserve(void *ctx)
     return preserve_beyond(ctx, STAMP_ZERO);
 }
 
+static struct transfer records_of(const struct cell_host *host)
+{
+    struct transfer t = {
+        .in = host->in, .in_revision = host->in_revision, .out_revision = host->out_revision};
+    if (host->departure)
+        t.out = *departure_record(host->departure);
+    return t;
+}
+
+static uint64_t awaiting(void *ctx)
+{
+    const struct transfer t = records_of(ctx);
+    return migration_awaiting(&t.out).number;
+}
+
 static void new_arrival(struct cell_host *host)
 {
     const struct cluster *source = host->cells->clusters[host->in.other.cell[0]];
@@ -135,6 +150,7 @@ static void new_arrival(struct cell_host *host)
                                             .say = say,
                                             .failed = failed,
                                             .preserve = preserve,
+                                            .awaiting = awaiting,
                                             .ctx = host};
     host->arrival = arrival_new(&options, &host->in, host->in_revision);
 }
@@ -158,10 +174,15 @@ static bool settle(struct cell_host *host)
             return false;
         host->lent = false;
     }
-    if (host->in_revision && !arrival_is_current(host)) {
+    const struct transfer t = records_of(host);
+    const bool is_spent =
+        migration_promoted(&t.in) && t.in.state == MIGRATION_DONE && !transfer_announces(&t);
+    if (is_spent || !arrival_is_current(host)) {
         arrival_free(host->arrival);
-        new_arrival(host);
+        host->arrival = NULL;
     }
+    if (host->in_revision && !is_spent && !host->arrival)
+        new_arrival(host);
     if (host->inner && (arrives || host->stopping) && !host->stopping_inner) {
         host->stopping_inner = true;
         rm_stop(host->inner, inner_stopped, host);
@@ -227,6 +248,9 @@ static void changed(struct registry_watch *watch, const struct registry_item *it
     INVARIANT(err == OK);
     if (strncmp(item->key, MIGRATION_OUT, strlen(MIGRATION_OUT)) == 0) {
         take_out(host, &record, item->revision);
+        host->out_revision = item->revision;
+        if (migration_promoted(&host->in)) /* its announcements may end */
+            host->options.env->ops->timer_start(host->options.env, &host->timer, 0);
     } else if (item->revision > host->in_revision) {
         if (host->lent && migration_decided(&record))
             step(host, STEP_ARRIVED);
@@ -255,8 +279,9 @@ static void take_report(struct cell_host *host, uint32_t from, const struct mess
     const struct migration *out = departure_record(host->departure);
     struct migration_packet report;
     departure_deliver(host->departure, from + FOREIGN, message);
-    if (migration_packet_decode(message->payload, &report) == OK && report.forced &&
-        report.ticket == out->ticket && migration_stands_by(out) && !host->stopping_inner)
+    if (migration_packet_decode(message->payload, &report) == OK && report.ticket == out->ticket &&
+        (migration_rescued(out) ? report.serving : report.forced && migration_stands_by(out)) &&
+        !host->stopping_inner)
         standby_heard(host->cells, host->node);
 }
 

@@ -7,8 +7,9 @@
  * Invariants
  *   CL3  Once a standby has shown a time, one of its replicas is whole, and has all that was
  *        committed before that time. A forced promotion chooses such a replica.
- *   CL4  A node that has heard of a forced promotion does not serve. Without faults, two cells do
- *        not both serve for longer than BOTH_SERVE_NS.
+ *   CL4  A node does not serve once it has heard of a forced promotion, or has heard the promoted
+ *        cell after a rescue. Without faults, two cells do not both serve for longer than
+ *        BOTH_SERVE_NS.
  */
 #include <stdlib.h>
 
@@ -190,6 +191,45 @@ static void force(struct cells *cells)
     edit_begin(&rescue->edit);
 }
 
+static void rescued(struct edit *edit, enum err err)
+{
+    struct cells *cells = (struct cells *)(void *)edit->cell;
+    run_say(cells->system.run, "operator", "rescues the old cell: %s", err_name(err));
+    cells->operator.busy = false;
+    free(edit);
+}
+
+void standby_rescue_former(struct cells *cells)
+{
+    const struct cluster *source = cells->clusters[cells->standby.source];
+    struct plane *plane = &cells->operator.planes[cells->standby.source];
+    const struct transfer t = transfer_of(&plane->catalog, cells->identity.uuid);
+    if (standby_role(&t) != STANDBY_FORMER) {
+        cells->standby.rescues = standby_role(&t) == STANDBY_SOURCE; /* the catalog lags */
+        return;
+    }
+    struct forcing *forcing = edit_new(sizeof *forcing, plane, volume_rescue_make, rescued);
+    struct survey *survey = &forcing->survey;
+    forcing->rescue.survey = survey;
+    survey_init(survey, plane, catalog_volume(&plane->catalog, cells->identity.uuid));
+    for (struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++) {
+        const struct cluster_node *node = &source->nodes[row->node - source->place.first];
+        struct rm_status status;
+        if (!node->up || !node->manager)
+            continue;
+        rm_status(node->manager, &status);
+        survey_note(row, &status);
+    }
+    if (volume_rescue_choose(&forcing->rescue) != OK) {
+        free(forcing);
+        return;
+    }
+    cells->standby.rescues = false;
+    cells->operator.busy = true;
+    edit_as_command(&forcing->rescue.edit, "operator", NULL);
+    edit_begin(&forcing->rescue.edit);
+}
+
 static void begin(struct cells *cells, uint32_t source, uint64_t serial)
 {
     struct cells_standby *s = &cells->standby;
@@ -199,6 +239,9 @@ static void begin(struct cells *cells, uint32_t source, uint64_t serial)
     *s = (struct cells_standby){.source = source, .serial = serial, .excused_ns = now};
     s->promotion_ns = now + lasts_ms * MS;
     s->forces = draw_below(cells, 100) < option(cells, "forced");
+    /* Clients of a rescued cell wait there for the volume (SB6), and it ends in the first one. */
+    s->rescues = source == 0 && option(cells, "rescued") &&
+                 draw_below(cells, 100) < option(cells, "rescued");
 }
 
 void standby_operate(struct cells *cells, uint32_t source, uint64_t serial)

@@ -7,6 +7,7 @@
  *          step-faults  of a hundred moves, so many in which a fault strikes at one of the steps
  *          standby-ms   each move is a standby for so long, on the average; 0: none is
  *          forced       of a hundred promotions, so many are forced
+ *          rescued      the first cell is rescued after so many of a hundred promotions
  *          and those of the system primary, for each cell
  */
 #include <stdlib.h>

@@ -40,7 +40,7 @@
  *          record-bytes    a transaction that changes more is prepared, and takes effect in steps;
  *                          0: 3 MiB. Where replicas gossip, a quarter of a segment by default
  *          volumes, three-phase, mixed, lost-clients   of the system volumes
- *          cells, moves-ms, step-faults   of the system cells
+ *          cells, moves-ms, step-faults, standby-ms, forced, rescued   of the system cells
  *          look-back-ms    machines read the volume as it was, again and again, for so long or
  *                          twice that, and versions are kept; 0: none. See cluster_past.c
  *          snapshots       they take so many snapshots instead, and no other versions are kept
@@ -111,7 +111,7 @@ static const char *const option_keys[] = {
     "first-away-ms",   "look-back-ms",  "sole",         "votes",           "witnesses",
     "places-ms",       "remote",        "limits-ms",    "snapshots",       "forced",
     "leases",          "rules",         "detour",       "latency-ms",      "mean-latency-ms",
-    "cells",           "moves-ms",      "step-faults",  "standby-ms",      "forced",
+    "cells",           "moves-ms",      "step-faults",  "standby-ms",      "rescued",
     "appenders",       "sharing",       "chunks",       "chunks-after-ms", "chunks-least",
     "chunk-faults-ms", "cold-data",     "cold-s3",      "data-nodes",      "racks",
     "distance-ms",     "restricted",    "grace-ms",     "no-journal",      "tolerance",

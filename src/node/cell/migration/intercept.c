@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/cell/access/access.h"
 #include "node/cell/migration/private.h"
@@ -33,6 +34,15 @@ static enum transfer_intent intent_of(const struct ask *ask)
     return INTENT_OTHER;
 }
 
+/* A promoted cell reports at each heartbeat, which the contract can make rare. */
+static bool target_is_silent(const struct move *move, const struct cell_volume *volume)
+{
+    const bool is_former = move_role(move) == STANDBY_FORMER && volume && volume->sound;
+    const uint64_t pause = is_former ? contract_timing(&volume->contract).heartbeat : 0;
+    return (is_former || move_lends_chunks(move)) &&
+           departure_import(move->departure).silent_ns > MIGRATION_STALLED_NS + pause;
+}
+
 static enum transfer_verdict judge(const struct ask *ask, const struct move *move,
                                    const struct cell_volume *volume)
 {
@@ -43,8 +53,7 @@ static enum transfer_verdict judge(const struct ask *ask, const struct move *mov
     if (move) {
         request.linked = move->link != NULL;
         request.source_silent = move_source_is_silent(move);
-        request.target_silent = move_lends_chunks(move) &&
-                                departure_import(move->departure).silent_ns > MIGRATION_STALLED_NS;
+        request.target_silent = target_is_silent(move, volume);
         request.importing = request.intent == INTENT_SET && move_is_importing(move);
     }
     return transfer_gate(&ask->cell->plane, &t, volume, &request);
@@ -92,6 +101,11 @@ static void carry_out(struct ask *ask, enum transfer_verdict verdict, const stru
         ask_forward(ask, move_running_replica(move), RESCUE_MS);
     else if (verdict == TRANSFER_ASK_PRIMARY)
         ask_forward(ask, volume->view.primary, RESCUE_MS);
+    else if (verdict == TRANSFER_PROMOTED_ANSWERS)
+        ask_fail(ask, ERR_BUSY,
+                 "The cell '%s' serves '%s', and has not been silent for ten seconds. A rescue "
+                 "here is only for its permanent loss. See: pactfs standby show %s",
+                 move->out.other.name, name, name);
     else if (verdict == TRANSFER_IMPORTING)
         ask_fail(ask, ERR_BUSY,
                  "The volume '%s' still imports chunks from the cell '%s', so it cannot %s yet. "

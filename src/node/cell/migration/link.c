@@ -150,6 +150,11 @@ static bool preserve(void *ctx)
     return guard_preserves(host->guard, host->store, STAMP_ZERO);
 }
 
+static uint64_t awaiting(void *ctx)
+{
+    return migration_awaiting(move_out(((const struct link *)ctx)->move)).number;
+}
+
 static struct arrival_options options_of(struct link *link)
 {
     const struct cell *cell = link->move->cell;
@@ -166,6 +171,7 @@ static struct arrival_options options_of(struct link *link)
         .failed = failed,
         .import = import_of,
         .preserve = preserve,
+        .awaiting = awaiting,
         .ctx = link};
 }
 
@@ -217,7 +223,7 @@ struct link *link_open(struct move *move)
     struct store_error error = {"the list of its nodes is not understood"};
     struct link *link = zalloc(sizeof *link);
     char uuid[33];
-    INVARIANT(!move->link && move_in(move) && move->in.state <= MIGRATION_DECIDED);
+    INVARIANT(!move->link && move_in(move) && move->in.state != MIGRATION_CANCELLED);
     record_uuid_print(move->uuid, uuid);
     snprintf(link->dir, sizeof link->dir, "%s/migration-%s", cell->tls, uuid);
     link->move = move;

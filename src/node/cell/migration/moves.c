@@ -220,6 +220,11 @@ static void take_out(struct move *move, const struct migration *record, uint64_t
     if (move->out_revision && move->out.state == MIGRATION_COPYING && migration_decided(record))
         journal("volume %s: it has moved to the cell '%s'%s", record->name, record->other.name,
                 record->forced ? ", whose standby was promoted by force" : "");
+    else if (migration_rescued(&move->out) && migration_promoted(record))
+        journal_error(
+            "volume %s: it was rescued here, but the cell '%s' still serves it. This cell "
+            "stops, and its changes go into quarantine",
+            record->name, record->other.name);
     move->out = *record;
     move->out_revision = revision;
     if (move->departure)
@@ -306,7 +311,9 @@ static void settle_link(struct move *move)
     if (!move_in(move) || cell->stopping)
         return;
     bool wanted = move->in.state <= MIGRATION_DECIDED && has_replica(move);
-    const bool announces = move->in.forced && move->in.state == MIGRATION_DECIDED; /* SB5 */
+    const struct transfer t = move_records(move);
+    const bool announces = (move->in.forced && move->in.state == MIGRATION_DECIDED) || /* SB5 */
+                           transfer_announces(&t);
     if (move_imports(move) || announces) /* long enough for replicas to be replaced */
         wanted = volume && !volume->record.deleted && (wanted || volume->host);
     if (link_is_current(move))

@@ -139,7 +139,8 @@ static void describe_promoted(const struct move *move, struct summary *summary)
     const struct migration *in = &move->in;
     summary->stalled = move_is_overdue(move, in) || in->taken_back;
     if (in->taken_back) {
-        text_add(&summary->text, "the old cell had deleted the standby, and serves the volume too");
+        text_add(&summary->text,
+                 "the old cell has gone on without this one, and serves the volume too");
         add_remedy(summary, json_string("The two volumes diverge. Copy the changes of one to the "
                                         "other, and delete the first."));
         return;
