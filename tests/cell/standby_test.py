@@ -102,6 +102,8 @@ class Standby(Sites):
         until('the old cell has stopped', lambda: self.state(lab).get('role') == 'former')
         self.refused(lab, 'standby rejoin work', "in the cell 'cloud'")
         self.refused(lab, 'volume rescue work --force --yes', "The cell 'cloud' serves")
+        self.refused(lab, 'standby delete work --yes', 'the last copy')
+        lab[0].run('standby', 'delete', 'work', '--force', '--dry-run')
         kept, = until('its replica is in quarantine', lambda: glob.glob(f'{lab[0].home}/quarantine/*/data/store'))
         self.assertLess(cloud[0].json('standby', 'rejoin', 'work')['received_bytes'], len(bulk) // 20)
         cloud[0].run('volume', 'set', 'work', 'replace=20m')

@@ -125,6 +125,11 @@ static enum err check_delete(const struct transfer *t, bool forced, struct store
             "the volume. If that cell is lost, this may be the last copy: --force "
             "deletes it all the same.",
             t->in.name, t->in.other.name);
+    if (role == STANDBY_FORMER && !forced)
+        return err_say(why, ERR_USAGE,
+                       "This would delete this cell's replicas of '%s'. If the cell '%s' is lost, "
+                       "they may be the last copy: --force deletes them all the same.",
+                       t->out.name, t->out.other.name);
     if (role == STANDBY_PROMOTED && t->in.state != MIGRATION_DONE && !forced)
         return err_say(
             why, ERR_USAGE,
