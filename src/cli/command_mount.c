@@ -280,6 +280,11 @@ static int umount_cell(const struct arguments *arguments, const char *home,
         code = complain("unmounted, but the volume '%s' is unreachable, and lacks the last "
                         "changes. They stay in the home, and the next mount sends them",
                         entry->volume);
+    else if (json_get_true(answer, "superseded"))
+        code =
+            complain("unmounted, but the standby of '%s' was promoted by force, and may lack the "
+                     "last writes before that. See `quarantine list` on the old cell's nodes",
+                     entry->volume);
     else if (json_get_true(answer, "was_busy"))
         printf("unmounted; programs that still use it get errors\n");
     else

@@ -180,6 +180,7 @@ bool forward_holds(struct connection *connection, const char *volume, const json
         pointer_remember(forward->home, volume, NULL); /* it is here, or the name is in use again */
         return false;
     }
+    forward->superseded |= connection->stack.remote && json_get_true(answer, "promoted_by_force");
     forward->pending = pointer_read(json_object_get(answer, "moved"), &forward->next) &&
                        leads_on(connection, &forward->next);
     /* The new cell may take a moment longer than the old one to learn of the decision. */

@@ -22,6 +22,7 @@ struct forward {
     uint64_t followed;            /* the number of the last pointer */
     uint64_t followed_ns;
     bool pending, again; /* at the next tick, `next` is followed; the question is repeated */
+    bool superseded;     /* it has used a volume whose standby was then promoted by force */
     struct ring_location next;
     struct pointer_search *search; /* NULL: none is under way */
     uint64_t searched_ns;          /* when the last one began; 0: never */

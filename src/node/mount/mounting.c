@@ -65,6 +65,16 @@ static void control_ended(void *ctx)
     transacting_close(mounting);
 }
 
+/* The changes of an earlier process are not known here. */
+static bool may_have_written(const struct mounting *mounting)
+{
+    for (enum act act = 0; act < ACT_COUNT; act++)
+        if (act_changes(act) && act != ACT_SYNC && act != ACT_LOCK &&
+            histogram_count(&mounting->activity.took[act]))
+            return true;
+    return mounting->journal.region.restarts != 0;
+}
+
 /* Nobody uses the env any more. Who started us is told only now that nothing is left. */
 static void end_world(struct mounting *mounting)
 {
@@ -78,6 +88,7 @@ static void end_world(struct mounting *mounting)
         service_failed(mounting->options->ready_fd, ERR_MOUNT, mounting->connection.error.text);
     const uint32_t unsent =
         restarts_pending(mounting) ? unsent_file_changes(&mounting->journal) : 0;
+    const bool superseded = mounting->connection.forward.superseded && may_have_written(mounting);
     unsent_file_close(&mounting->journal, mounting->ready || !mounting->journal.region.restarts);
     subdirectory_clean(&mounting->subdirectory);
     entry_remove(&mounting->entry);
@@ -86,6 +97,8 @@ static void end_world(struct mounting *mounting)
         json_object_set_new(answer, "was_busy", json_true());
     if (mounting->lost)
         json_object_set_new(answer, "lost", json_true());
+    if (superseded)
+        json_object_set_new(answer, "superseded", json_true());
     if (unsent)
         json_object_set_new(answer, "unsent", json_integer(unsent));
     mounting_answer(mounting, answer);

@@ -85,6 +85,8 @@ static void refuse_elsewhere(struct ask *ask, const char *name, const struct mov
     json_object_set_new(answer, "migration", state ? state : json_object());
     if (move_forwards(move))
         json_object_set_new(answer, "moved", pointer_json(&move->out.other));
+    if (move_forwards(move) && move->out.forced)
+        json_object_set_new(answer, "promoted_by_force", json_true());
     ask_finish(ask, answer);
 }
 
