@@ -89,7 +89,7 @@ static int purge_entries(const struct arguments *arguments, json_t *entries, con
     char question[128];
     struct store_error error = {""};
     snprintf(question, sizeof question, "Delete %s permanently? It may be the only copy.", size);
-    if (!volume_confirmed(arguments, "purging", question))
+    if (!volume_confirmed(arguments, arguments->words[1], "purging", question))
         return EXIT_FAILED;
     const char *id;
     json_t *entry;

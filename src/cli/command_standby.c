@@ -60,14 +60,6 @@ static bool has_role(const json_t *state, const char *role)
     return strcmp(answer_text(state, "role"), role) == 0;
 }
 
-/* volume_confirmed expects the name behind a verb. */
-static bool is_confirmed(const struct standby_call *call, const char *doing, const char *question)
-{
-    struct arguments with_verb = *call->arguments;
-    with_verb.words[1] = call->name;
-    return volume_confirmed(&with_verb, doing, question);
-}
-
 /* Consumes `old`. */
 static json_t *replace(json_t *old, json_t *new)
 {
@@ -400,8 +392,9 @@ static int promote(const struct standby_call *call)
         return print_state(call, state);
     if (dry_run(call->arguments))
         return rehearse(call, state);
-    if (call->force && !is_confirmed(call, "the source's last changes may be missing, so promoting",
-                                     "The source's last changes may be missing. Promote?")) {
+    if (call->force && !volume_confirmed(call->arguments, call->name,
+                                         "the source's last changes may be missing, so promoting",
+                                         "The source's last changes may be missing. Promote?")) {
         json_decref(state);
         return EXIT_FAILED;
     }
@@ -423,7 +416,8 @@ static int promote(const struct standby_call *call)
 static int delete_standby(const struct standby_call *call)
 {
     if (!dry_run(call->arguments) &&
-        !is_confirmed(call, "deleting the standby of", "Delete the standby?"))
+        !volume_confirmed(call->arguments, call->name, "deleting the standby of",
+                          "Delete the standby?"))
         return EXIT_FAILED;
     json_t *request = request_of(call, "standby-delete");
     json_object_set_new(request, "force", json_boolean(call->force));

@@ -29,9 +29,10 @@ void volume_print_list(const json_t *volumes);
  * (NULL: preset strong); or says what is wrong. */
 int volume_wished(const char *from, const char *const *words, struct contract *out);
 
-/* True when the one who typed it means it: --yes, or "yes" on a terminal. `doing` is what needs it:
- * "deleting". Says why not. */
-bool volume_confirmed(const struct arguments *arguments, const char *doing, const char *question);
+/* True when the one who typed it means it: --yes, or "yes" on a terminal. `doing` is what needs it,
+ * as "deleting", and `name` its object. Says why not. */
+bool volume_confirmed(const struct arguments *arguments, const char *name, const char *doing,
+                      const char *question);
 
 /* --- volume_owner.c: where replicas may lie; else nothing --- */
 

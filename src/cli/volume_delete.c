@@ -17,14 +17,14 @@
 
 #define CHANGE_MS 60000
 
-bool volume_confirmed(const struct arguments *arguments, const char *doing, const char *question)
+bool volume_confirmed(const struct arguments *arguments, const char *name, const char *doing,
+                      const char *question)
 {
     char line[16] = "";
     if (option_given(arguments, "--yes"))
         return true;
     if (!isatty(STDIN_FILENO)) {
-        complain("%s '%s' needs confirmation: run it on a terminal, or add --yes", doing,
-                 arguments->words[1]);
+        complain("%s '%s' needs confirmation: run it on a terminal, or add --yes", doing, name);
         return false;
     }
     printf("%s Type yes: ", question);
@@ -42,7 +42,7 @@ static bool may_delete(const struct arguments *arguments, const json_t *volume)
              "Delete the volume '%.64s', with %s of data? Its mounts get errors from then on.",
              answer_text(volume, "name"),
              print_bytes(answer_number(volume, "live_bytes"), bytes, sizeof bytes));
-    return volume_confirmed(arguments, "deleting", question);
+    return volume_confirmed(arguments, arguments->words[1], "deleting", question);
 }
 
 struct users {
@@ -128,7 +128,7 @@ int volume_purge(const struct arguments *arguments, const struct cell_home *home
 {
     const char *name = arguments->words[1];
     if (!dry_run(arguments) &&
-        !volume_confirmed(arguments, "purging",
+        !volume_confirmed(arguments, arguments->words[1], "purging",
                           "Erase the deleted volume? It cannot be restored then."))
         return EXIT_FAILED;
     json_t *request = cell_request("volume-purge", "volume", name);

@@ -408,7 +408,8 @@ static int move_to_cell(struct moving *moving)
             moving->arguments, answer, "move '%s' to the cell '%s'%s", moving->name, moving->cell,
             json_get_true(moving->offer, "versions") ? ", without old versions of files" : "");
     if (!answer && json_get_true(moving->offer, "versions") &&
-        !volume_confirmed(moving->arguments, "old versions of files stay behind, so moving",
+        !volume_confirmed(moving->arguments, moving->arguments->words[1],
+                          "old versions of files stay behind, so moving",
                           "The new cell gets files and snapshots, but no old versions. Move?"))
         return EXIT_FAILED;
     answer = answer ? answer : begin(moving);

@@ -271,7 +271,7 @@ static bool may_lose_versions(const struct arguments *arguments, const json_t *v
         contract_offers(&contract, FEATURE_MOVE, "", &why) != OK || json_object_get(volume, "move"))
         return true;
     return volume_confirmed(
-        arguments, "the new replica may lack old versions of files, so moving",
+        arguments, arguments->words[1], "the new replica may lack old versions of files, so moving",
         "The new replica gets files and snapshots, but may lack old versions of files. Move?");
 }
 

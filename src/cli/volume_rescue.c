@@ -152,7 +152,7 @@ static int release(const struct arguments *arguments, const struct cell_home *ho
              "Release the chunks that the rescued '%.64s' does not use? They hold the data that "
              "only the lost replicas knew of, and stay in quarantine for a week.",
              name);
-    if (!dry_run(arguments) && !volume_confirmed(arguments, "releasing", question))
+    if (!dry_run(arguments) && !volume_confirmed(arguments, name, "releasing", question))
         return EXIT_FAILED;
     json_t *request = cell_request("volume-release", "volume", name);
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), RESCUE_MS);
@@ -194,7 +194,7 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
              "Continue '%.64s' from that replica? Do so only if the replicas that served last are "
              "permanently lost.",
              name);
-    if (!volume_confirmed(arguments, "rescuing", question)) {
+    if (!volume_confirmed(arguments, name, "rescuing", question)) {
         json_decref(seen);
         return EXIT_FAILED;
     }
