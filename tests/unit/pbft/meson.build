@@ -4,6 +4,7 @@ test('byzantine', executable('byzantine_test', 'byzantine_test.c', dependencies:
 test('byzantine replica', executable('byzantine_replica_test', 'replica_test.c', 'scene.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('byzantine carried', executable('byzantine_carried_test', 'carried_test.c', 'scene.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('byzantine slow link', executable('byzantine_slow_link_test', 'slow_link_test.c', 'scene.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+test('byzantine scrub', executable('byzantine_scrub_test', 'scrub_test.c', 'scene.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 byzantine_instrumented = executable('byzantine_instrumented', 'byzantine_test.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
 byzantine_replica_instrumented = executable('byzantine_replica_instrumented', 'replica_test.c', 'scene.c', build_by_default: false,

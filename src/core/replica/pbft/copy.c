@@ -16,6 +16,9 @@
  *        those that the others have reached, also when it dies meanwhile. So that this does not
  *        last, it has them agree on a batch, be that empty. Where all are at the beginning, the
  *        volume is new, too.
+ *   BC4  An attempt is not given up while it makes progress: while the replicas approach the height
+ *        to hold, or f + 1 have sent the page or are hashing it. A faulty one may only say so, and
+ *        therefore a page has LARGE_GRACE timeouts at most.
  */
 #include "core/replica/lineage.h"
 #include "core/replica/pbft/private.h"
@@ -60,6 +63,7 @@ void copy_begin_again(struct copying *c)
     c->step = COPY_LOOK;
     c->attempt++;
     c->asked = 0;
+    c->approached = 0;
     memset(c->of, 0, sizeof c->of);
     ask(c);
 }
@@ -117,13 +121,65 @@ static void ask(struct copying *c)
     }
     m.pbft_state.step = c->step == COPY_PAGE ? STATE_PAGE : STATE_HOLD;
     m.pbft_state.from = c->from;
+    m.pbft_state.end = c->step == COPY_PAGE && c->heal;
     say_all(c->b, &m, (struct bytes){NULL, 0});
+}
+
+static void ask_page(struct copying *c)
+{
+    for (uint32_t i = 0; i < GROUP_MAX; i++)
+        c->of[i].page = c->of[i].hashing = false;
+    c->step = COPY_PAGE;
+    c->asked = 0;
+    c->page_ns = now_ns(c->b);
+    ask(c);
+}
+
+/* The greatest height that f + 1 have reached, and so a correct one; 0 until they have spoken. */
+static uint64_t vouched_height(const struct copying *c)
+{
+    uint64_t best = 0;
+    for (uint32_t i = 0; i < c->b->charter.count; i++) {
+        uint32_t reached = 0;
+        for (uint32_t k = 0; k < c->b->charter.count; k++)
+            reached += c->of[k].heard && c->of[k].height >= c->of[i].height;
+        if (c->of[i].heard && reached > charter_faults(&c->b->charter) && c->of[i].height > best)
+            best = c->of[i].height;
+    }
+    return best;
+}
+
+/* BC4. In a scrub this replica has to reach the height too. */
+static bool has_come_closer(struct copying *c)
+{
+    uint64_t others = vouched_height(c), own = c->heal ? c->b->head.height : 0;
+    uint64_t sum = (others < c->target ? others : c->target) + (own < c->target ? own : c->target);
+    if (sum <= c->approached)
+        return false;
+    c->approached = sum;
+    return true;
+}
+
+/* BC4 */
+static bool page_is_coming(struct copying *c)
+{
+    const struct byzantine *b = c->b;
+    uint32_t sent = 0, hashing = 0;
+    for (uint32_t i = 0; i < b->charter.count; i++) {
+        sent += c->of[i].page;
+        hashing += c->of[i].hashing && !c->of[i].page;
+        c->of[i].hashing = false;
+    }
+    return hashing && sent + hashing > charter_faults(&b->charter) &&
+           now_ns(b) - c->page_ns < LARGE_GRACE * b->timing.suspect;
 }
 
 static void ask_again(struct copying *c)
 {
     if (!c || c->own.busy || (c->step == COPY_FETCH && is_answering(c->b, c->donor, c->asked_ns)))
         return;
+    if (c->step == COPY_HOLD ? has_come_closer(c) : c->step == COPY_PAGE && page_is_coming(c))
+        c->asked = 0;
     if (c->asked > PATIENCE)
         copy_begin_again(c);
     else
@@ -142,16 +198,9 @@ void copy_tick(struct byzantine *b)
 static uint64_t choose(const struct copying *c)
 {
     uint32_t need = charter_faults(&c->b->charter) + 1, heard = 0;
-    uint64_t best = 0;
-    for (uint32_t i = 0; i < c->b->charter.count; i++) {
-        uint32_t reached = 0;
+    for (uint32_t i = 0; i < c->b->charter.count; i++)
         heard += c->of[i].heard;
-        for (uint32_t k = 0; k < c->b->charter.count; k++)
-            reached += c->of[k].heard && c->of[k].height >= c->of[i].height;
-        if (c->of[i].heard && reached >= need && c->of[i].height > best)
-            best = c->of[i].height;
-    }
-    return heard < need ? 0 : best + (c->attempt % 2 ? 0 : AHEAD);
+    return heard < need ? 0 : vouched_height(c) + (c->attempt % 2 ? 0 : AHEAD);
 }
 
 /* BC2 */
@@ -168,6 +217,7 @@ static void hear_held(struct copying *c, uint32_t member, const struct message *
     if (c->step > COPY_HOLD && m->pbft_state.height != c->target)
         return; /* it is asked for what it held: ask_forms */
     c->of[member].heard = true;
+    c->of[member].hashing = c->step == COPY_PAGE; /* BD1 of give.c */
     c->of[member].height = m->pbft_state.reached;
     c->of[member].held = m->pbft_state.height;
     if (c->step == COPY_LOOK && (c->target = choose(c))) {
@@ -182,10 +232,8 @@ static void hear_held(struct copying *c, uint32_t member, const struct message *
         return;
     if (c->heal ? !heal_holds(c) : !begin_overwriting(c->b))
         return;
-    c->step = COPY_PAGE;
-    c->asked = 0;
     c->from = (struct object_key){0, 0, 0};
-    ask(c);
+    ask_page(c);
 }
 
 /* --- the end --- */
@@ -240,11 +288,7 @@ static void next_page(struct copying *c)
     c->from = c->entries[c->count - 1].key;
     if (++c->from.sub == 0 && ++c->from.ino == 0)
         c->from.kind++;
-    for (uint32_t i = 0; i < GROUP_MAX; i++)
-        c->of[i].page = false;
-    c->step = COPY_PAGE;
-    c->asked = 0;
-    ask(c);
+    ask_page(c);
 }
 
 static void compared(struct page *own)
@@ -290,9 +334,8 @@ static void compared(struct page *own)
 static void compare(struct copying *c)
 {
     struct page *own = &c->own;
-    own->env = c->b->env;
-    own->store = c->b->store;
-    own->signer = c->b->options.signer;
+    own->b = c->b;
+    own->background = c->heal != NULL;
     own->at = c->heal ? heal_at(c) : STAMP_MAX;
     own->from = c->from;
     own->to = c->last ? (struct object_key){OBJECT_KIND_COUNT, 0, 0} : c->entries[c->count - 1].key;

@@ -39,9 +39,8 @@ struct page_entry {
     uint8_t digest[SIGN_DIGEST];
 };
 struct page {
-    struct env *env;
-    struct store *store;
-    struct signer *signer;
+    struct byzantine *b;
+    bool background; /* it is for a scrub, and gives way to clients: BF2 of form.c */
     struct stamp at;
     struct object_key from, to; /* to: the last that counts */
     uint32_t most;
@@ -50,12 +49,16 @@ struct page {
     uint32_t count, room, next;
     bool more; /* there are others behind */
     enum err err;
-    bool busy, entered, listed;
+    bool busy, entered, listed, reading;
+    uint64_t slice_ns;          /* when the current slice began */
+    size_t slice_bytes;         /* that it has hashed */
     struct object_key unlisted; /* the keys before it are in `entries` */
     struct env_timer timer;
     struct form form;
 };
 bool page_begin(struct page *page);
+/* `done` will not run. False: the page is waiting for the disk, and goes on. */
+bool page_cancel(struct page *page);
 void page_free(struct page *page);
 
 /* --- copy.c: a replica that lacks too much; heal.c: one that may have something else; give.c: one
@@ -69,8 +72,11 @@ struct copying {
     uint64_t target;
     uint32_t attempt, asked, donor;
     uint64_t asked_ns;
+    uint64_t approached; /* BC4: how close the replicas have come to `target` */
+    uint64_t page_ns;    /* when the page was first asked for */
     struct told {
         bool heard, page, last;
+        bool hashing; /* the page, it has said since the last tick */
         uint64_t height, held;
         uint8_t digest[SIGN_DIGEST];
     } of[GROUP_MAX];
@@ -87,8 +93,8 @@ struct copying {
 /* MESSAGE_PBFT_STATE: its `step`. Questions first. */
 enum state_kind {
     STATE_HOLD,  /* keep the volume as it is at `height`. 0: how far are you? -> HELD */
-    STATE_PAGE,  /* of `height`, objects from `from` on -> ENTRIES */
-    STATE_FORMS, /* likewise; payload: keys -> OBJECTS */
+    STATE_PAGE,  /* of `height`, objects from `from` on; end: for a scrub -> ENTRIES, or HELD */
+    STATE_FORMS, /* of `height`; payload: keys -> OBJECTS */
     STATE_ANSWERS,
     STATE_HELD = STATE_ANSWERS, /* `height` is held; the sender is at `reached` */
     STATE_ENTRIES,              /* end: there are no more; payload: a page */

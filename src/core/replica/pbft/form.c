@@ -5,6 +5,14 @@
  *
  * Little endian: kind 1, inode 8, sub 8, stamp 8 + 4; then the value, or of a block which pages it
  * has (4) and these, each in full.
+ *
+ * A page stands for up to 16 MiB, and in a scrub every replica hashes the pages of all members.
+ * That shares the loop with agreement, of which each batch needs several turns.
+ *
+ * Invariants
+ *   BF1  A page is hashed in slices of bounded size. Between two, the loop reads its messages.
+ *   BF2  While clients are active, all scrubs together take about a quarter of the loop's time. A
+ *        state transfer is not throttled, because it has to catch up with those clients.
  */
 #include "core/replica/pbft/private.h"
 #include "core/store/frame.h"
@@ -12,6 +20,12 @@
 
 #define HEAD      29u
 #define LIST_STEP 1024u /* objects in one turn of the loop */
+
+#define SLICE_BYTES     (4u << 20)
+#define THROTTLED_BYTES (1u << 20)
+#define WORK_TIMES      4u                 /* a throttled slice costs so many times its duration, */
+#define COST_MOST_NS    UINT64_C(50000000) /* but the process may have been paused in it */
+#define NEXT_TURN_NS    1u /* a timer of no time may fire before the loop has polled */
 
 bool form_begin(struct form *form, struct store *store, const struct object_key *key,
                 struct stamp at)
@@ -152,18 +166,60 @@ static bool keep_key(void *ctx, const struct object_key *key, const struct objec
 /* What cannot be read is like nothing. */
 static void seal_entry(struct page *page)
 {
+    struct signer *signer = page->b->options.signer;
     struct bytes bytes = {page->form.bytes, page->form.err ? 0 : page->form.len};
     if (page->form.err && page->form.err != ERR_NOENT)
         page->err = page->form.err;
-    page->signer->ops->digest(page->signer, &bytes, 1, page->entries[page->next].digest);
+    signer->ops->digest(signer, &bytes, 1, page->entries[page->next].digest);
+    page->slice_bytes += bytes.len;
     page->next++;
+}
+
+static bool is_throttled(const struct page *page)
+{
+    const struct byzantine *b = page->b;
+    bool called = b->called_ns && now_ns(b) - b->called_ns < b->timing.retry;
+    return page->background && !b->stopped && (b->pool || called);
+}
+
+/* BF2: how long to rest after this slice. All pages share one account, and so take turns. */
+static uint64_t pay_for_slice(struct page *page)
+{
+    struct byzantine *b = page->b;
+    uint64_t now = now_ns(b), cost = WORK_TIMES * (now - page->slice_ns);
+    if (b->scrub_paid_ns < page->slice_ns)
+        b->scrub_paid_ns = page->slice_ns;
+    b->scrub_paid_ns += cost < COST_MOST_NS ? cost : COST_MOST_NS;
+    return b->scrub_paid_ns > now ? b->scrub_paid_ns - now : NEXT_TURN_NS;
 }
 
 static void page_go_on(struct page *page);
 
+static void slice_begin(struct env_timer *timer)
+{
+    struct page *page = OWNER(timer, struct page, timer);
+    page->slice_ns = now_ns(page->b);
+    page->slice_bytes = 0;
+    page_go_on(page);
+}
+
+/* BF1. True: the page goes on later. */
+static bool slice_ends(struct page *page)
+{
+    struct env *env = page->b->env;
+    bool throttled = is_throttled(page);
+    INVARIANT(page->slice_bytes < SLICE_BYTES + FORM_MOST);
+    if (page->slice_bytes < (throttled ? THROTTLED_BYTES : SLICE_BYTES))
+        return false;
+    page->timer.fire = slice_begin;
+    env->ops->timer_start(env, &page->timer, throttled ? pay_for_slice(page) : NEXT_TURN_NS);
+    return true;
+}
+
 static void form_read(struct store_read *read)
 {
     struct page *page = OWNER(read, struct page, form.read);
+    page->reading = false;
     form_over(&page->form);
     seal_entry(page);
     page_go_on(page);
@@ -174,7 +230,10 @@ static void page_go_on(struct page *page)
     page->form.read.done = form_read;
     while (page->next < page->count) {
         const struct object_key *key = &page->entries[page->next].key;
-        if (!form_begin(&page->form, page->store, key, page->at))
+        if (slice_ends(page))
+            return;
+        page->reading = !form_begin(&page->form, page->b->store, key, page->at);
+        if (page->reading)
             return;
         seal_entry(page);
     }
@@ -189,12 +248,12 @@ static void list_keys(struct env_timer *timer)
     struct store_walk walk = {
         .from = page->unlisted, .at = page->at, .most = LIST_STEP, .brief = true};
     INVARIANT(page->busy && !page->listed);
-    page->err = store_walk(page->store, &walk, keep_key, page);
+    page->err = store_walk(page->b->store, &walk, keep_key, page);
     page->unlisted = walk.next;
     if (page->err || page->listed || !walk.more || object_key_compare(&walk.next, &page->to) > 0)
-        page_go_on(page);
+        slice_begin(timer);
     else
-        page->env->ops->timer_start(page->env, timer, 0);
+        page->b->env->ops->timer_start(page->b->env, timer, 0);
 }
 
 bool page_begin(struct page *page)
@@ -210,10 +269,19 @@ bool page_begin(struct page *page)
     return !page->busy;
 }
 
+bool page_cancel(struct page *page)
+{
+    if (page->busy && !page->reading) {
+        page->b->env->ops->timer_stop(page->b->env, &page->timer);
+        page->busy = false;
+    }
+    return !page->busy;
+}
+
 void page_free(struct page *page)
 {
-    if (page->env)
-        page->env->ops->timer_stop(page->env, &page->timer);
+    if (page->b)
+        page->b->env->ops->timer_stop(page->b->env, &page->timer);
     free(page->entries);
     form_free(&page->form);
 }

@@ -2,6 +2,11 @@
  *
  * give.c: a replica helps another that copies the volume: it holds one state of it, and says what
  * is in there. Each member may have one state held; a question at a time is answered.
+ *
+ * Invariants
+ *   BD1  A repeated question costs no second hashing: it gets the page, or HELD while that is being
+ *        hashed. So a slow replica is not made slower by being asked again.
+ *   BD2  A page that the member no longer waits for is given up.
  */
 #include "core/replica/pbft/private.h"
 
@@ -21,7 +26,8 @@ struct gift {
     struct store_pin pin;
     uint64_t asked_ns, held_ns;
     struct page page; /* that is being made */
-    struct form form; /* likewise */
+    bool hashed;      /* BD1: `page` is complete, and of the member's current attempt */
+    struct form form; /* that is being read */
     struct object_key keys[PAGE_MOST];
     uint32_t count, next;
     bool forming;
@@ -65,7 +71,7 @@ static void let_go(struct gift *gift)
 {
     if (gift->held)
         store_unpin(gift->b->store, &gift->pin);
-    gift->held = false;
+    gift->held = gift->hashed = false;
     gift->height = 0;
 }
 
@@ -100,10 +106,9 @@ void give_look(struct byzantine *b)
 
 /* --- saying what is in it --- */
 
-static void page_done(struct page *page)
+static void say_page(struct gift *gift)
 {
-    struct gift *gift = OWNER(page, struct gift, page);
-    struct byzantine *b = gift->b;
+    const struct page *page = &gift->page;
     struct message m = state_new(gift, STATE_ENTRIES);
     size_t size = (size_t)page->count * (KEY_BYTES + SIGN_DIGEST);
     uint8_t *bytes = allocated(malloc(size + 1));
@@ -116,20 +121,36 @@ static void page_done(struct page *page)
     }
     m.pbft_state.from = page->from;
     m.pbft_state.end = !page->more;
-    if (!page->err && gift->held)
-        say_to(b, gift->member, &m, (struct bytes){bytes, size});
+    INVARIANT(gift->hashed && !page->busy);
+    say_to(gift->b, gift->member, &m, (struct bytes){bytes, size});
     free(bytes);
-    look_for_end(b);
+}
+
+/* A state transfer that has begun meanwhile may have replaced some of the objects. */
+static void page_done(struct page *page)
+{
+    struct gift *gift = OWNER(page, struct gift, page);
+    gift->hashed = !page->err && gift->held && !gift->b->copying;
+    if (gift->hashed)
+        say_page(gift);
+    look_for_end(gift->b);
 }
 
 static void give_page(struct gift *gift, const struct message *m)
 {
     struct page *page = &gift->page;
-    if (page->busy)
+    bool repeated = object_key_equal(&page->from, &m->pbft_state.from);
+    if (repeated && gift->hashed) { /* BD1 */
+        say_page(gift);
         return;
-    page->env = gift->b->env;
-    page->store = gift->b->store;
-    page->signer = gift->b->options.signer;
+    }
+    if ((repeated && page->busy) || !page_cancel(page)) { /* BD1, BD2 */
+        say_held(gift);
+        return;
+    }
+    gift->hashed = false;
+    page->b = gift->b;
+    page->background = m->pbft_state.end;
     page->at = gift->pin.at;
     page->from = m->pbft_state.from;
     page->to = (struct object_key){OBJECT_KIND_COUNT, 0, 0};
@@ -201,8 +222,9 @@ void give_hear(struct byzantine *b, uint32_t from, const struct message *m)
     struct gift *gift = gift_of(b, member);
     gift->asked_ns = now_ns(b);
     if (m->pbft_state.step == STATE_HOLD) {
-        if (m->pbft_state.height && m->pbft_state.height != gift->height && !gift->page.busy &&
-            !gift->forming) {
+        gift->hashed = false; /* objects may have been repaired since the last attempt */
+        if (m->pbft_state.height && m->pbft_state.height != gift->height && !gift->forming &&
+            page_cancel(&gift->page)) { /* BD2 */
             let_go(gift);
             gift->height = m->pbft_state.height;
             hold(gift);

@@ -558,6 +558,7 @@ void pool_ask(struct byzantine *b, uint32_t from, const struct message *m)
         hear_proof(b, m->payload);
         return;
     }
+    b->called_ns = now_ns(b);
     if (m->pbft_ask.how == ASK_NOW) {
         read_now(b, from, m);
         return;

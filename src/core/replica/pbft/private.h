@@ -170,6 +170,7 @@ struct byzantine {
     struct holdings *holdings; /* locks; NULL: to be made from the volume */
     struct reading *readings, *free_readings;
     uint32_t reading_count;
+    uint64_t called_ns; /* when a client last asked for something; 0: never */
 
     struct copying *copying; /* NULL: the volume is as it was at head.height */
     struct copying *healing; /* it is compared with the others */
@@ -177,6 +178,7 @@ struct byzantine {
     uint64_t replaced;       /* objects that the others had otherwise, */
     uint32_t mended_from;    /* and from whom the last came */
     struct giving *giving;
+    uint64_t scrub_paid_ns; /* BF2 of form.c: until then the scrubs' slices are paid for */
     struct pinned pinned[PINNED_MOST];
     bool looking;                   /* agree_look is under way */
     bool look_more;                 /* and has to look once more */
