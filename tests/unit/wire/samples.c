@@ -225,6 +225,8 @@ bool sample(unsigned number, struct message *out)
         add_cache_hints(&head);
     } else {
         head.kind = (enum message_kind)other_kind(number - COUNT(ops) - COUNT(results));
+        if (head.kind == MESSAGE_WATCH)
+            head.op = (struct fs_op){.code = FS_READDIR, .cred.uid = 1000, .ino = 17};
     }
     *out = (struct message){.kind = head.kind};
     if (head.kind)
