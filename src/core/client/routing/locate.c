@@ -77,6 +77,7 @@ void locate_learn(struct remote *remote, const struct view *view)
         return;
     bool same = route->view.number != 0 && route->view.primary == view->primary;
     syncs_lapse(remote, view);
+    closes_new_view(remote);
     route->view = *view;
     remote->status.view_changes++;
     route->ops->learned(remote, same);

@@ -8,6 +8,8 @@
  *        earlier process may have had some, a notice for inode 0 says so.
  *   CN2  It leaves before any later request, so the feed has it in its place. The exception is the
  *        QUIET_NS after the primary has said that nobody watches, whose notices share one message.
+ *   CN3  A noted one is kept until the changes before it are made. If those go to the primary of a
+ *        new view, so does the notice.
  */
 #ifndef PACTFS_CLIENT_SESSION_CLOSES_H
 #define PACTFS_CLIENT_SESSION_CLOSES_H
@@ -17,10 +19,10 @@
 
 /* Zero is empty. */
 struct closes {
-    struct close_notice *notices; /* that the primary has not noted, in order */
+    struct close_notice *notices; /* in order */
     uint32_t count, room;
-    uint32_t sent;         /* the first so many of them */
-    uint64_t noted;        /* all notices before them */
+    uint32_t sent, noted;  /* the first so many of them */
+    uint64_t forgotten;    /* all notices before them */
     struct stamp answered; /* the latest that a reply of the primary had */
     uint64_t sent_ns, quiet_until_ns;
     struct env_timer timer;
@@ -35,6 +37,7 @@ void remote_closed(struct remote *remote, uint64_t ino);
 
 void closes_before_request(struct remote *remote); /* CN2 */
 void closes_noted(struct remote *remote, const struct message *message);
+void closes_new_view(struct remote *remote); /* CN3 */
 /* Sends what is left, once, before the session ends. */
 void closes_flush(struct remote *remote);
 void closes_free(struct remote *remote);

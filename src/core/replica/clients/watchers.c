@@ -112,7 +112,7 @@ static void release_closes(struct clients *c)
         const struct session *session = one->notice.after ? session_find(c, one->session) : NULL;
         if (session && session->write_back.turn <= one->notice.after && !MUTANT(feed_closes_early))
             all->closes[kept++] = *one;
-        else if (session || !one->notice.after)
+        else if (all->feed && (session || !one->notice.after))
             feed_close(all->feed, one->session, &one->notice, one->trusted);
     }
     all->close_count = kept;
@@ -123,7 +123,8 @@ static void await_close(struct clients *c, const struct awaited_close *close)
     struct watchers *all = &c->watchers;
     if (all->close_count == CLOSES_MAX) {
         all->close_count = 0;
-        feed_gap(all->feed);
+        if (all->feed)
+            feed_gap(all->feed);
     }
     all->closes = grow(all->closes, all->close_count, &all->close_room, sizeof *close);
     all->closes[all->close_count++] = *close;
@@ -140,12 +141,11 @@ void watchers_closes(struct clients *c, uint32_t from, const struct message *m)
         return;
     }
     close.trusted = !m->scopes.len;
-    while (c->watchers.feed && close_notice_take(&body, &close.notice))
-        await_close(c, &close);
-    if (c->watchers.feed) {
-        release_closes(c);
+    while (close_notice_take(&body, &close.notice))
+        await_close(c, &close); /* also without a feed, which may begin before their writes come */
+    release_closes(c);
+    if (c->watchers.feed)
         wake(c);
-    }
     struct message answer = message_new(c->group, MESSAGE_CLOSES_NOTED);
     message_echo(&answer, m);
     answer.closes = (struct message_closes){m->closes.count, .watched = c->watchers.feed != NULL};
@@ -222,6 +222,7 @@ static void advance(struct env_timer *timer)
 static void begin_feed(struct clients *c)
 {
     INVARIANT(leads(c) && !c->watchers.feed);
+    release_closes(c); /* those of files that are whole already */
     c->watchers.timer.fire = advance;
     c->watchers.feed = feed_new(&(struct feed_options){.env = c->env,
                                                        .store = c->store,
@@ -296,9 +297,8 @@ void watchers_tick(struct clients *c)
 void watchers_end(struct clients *c)
 {
     struct watchers *all = &c->watchers;
-    if (!all->feed)
-        return;
-    c->env->ops->timer_stop(c->env, &all->timer);
+    if (all->feed)
+        c->env->ops->timer_stop(c->env, &all->timer);
     while (all->polls.count)
         drop_poll(c, all->polls.entries);
     hash_free(&all->polls);

@@ -17,7 +17,7 @@ struct clients;
 struct feed;
 struct awaited_close;
 
-/* All zero while nobody watches, but for `events`. */
+/* All zero while nobody watches, but for `events` and the closes. */
 struct watchers {
     uint32_t events; /* as in feed_options */
     struct feed *feed;
