@@ -9,6 +9,8 @@
  *        mounts stay with it. Its entry is moved aside, and is looked up under the new name after.
  *   RL3  The shadow takes an event only after its replay. If a directory could not be reached, it
  *        stays as it was, and a rescan finds the difference.
+ *   RL4  Each name whose entry was moved aside is looked up before the plan ends, or else by the
+ *        next process. That gives the entry its name back, which getcwd(2) shows.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -50,16 +52,38 @@ static void push_weaker(struct replay *replay, const struct site *site, const st
     push_on(replay, about->is_dir ? REPLAY_ATTRIB : REPLAY_MODIFY, site, about);
 }
 
+/* RL4. False: the plan has a FIND for it already. */
+static bool note_vacated(struct replay *replay, const struct site *site)
+{
+    struct site *vacated = replay->memory->vacated;
+    for (uint32_t i = 0; i < 2; i++)
+        if (vacated[i].dir == site->dir && strcmp(vacated[i].name, site->name) == 0)
+            return false;
+    INVARIANT(!vacated[1].dir); /* an event has two names at most */
+    vacated[vacated[0].dir != 0] = *site;
+    return true;
+}
+
+void plan_restore(struct replay *replay)
+{
+    for (uint32_t i = 0; i < 2; i++)
+        if (replay->memory->vacated[i].dir)
+            push_on(replay, REPLAY_FIND, &replay->memory->vacated[i], &(struct step){0});
+}
+
 /* Runs `step` while the entry of a directory is away from `home`. */
 static void push_aside(struct replay *replay, struct step step, const struct site *home,
                        uint64_t ino)
 {
     const struct step directory = {.ino = ino, .is_dir = true};
     const struct site site = *home;
-    const struct step *next =
-        replay->plan.count ? &replay->plan.steps[replay->plan.count - 1] : NULL;
-    if (!next || next->call != REPLAY_FIND)
+    struct plan *plan = &replay->plan;
+    if (note_vacated(replay, &site)) { /* it comes last, after any substitutes of other steps */
         push_on(replay, REPLAY_FIND, &site, &directory);
+        const struct step find = plan->steps[plan->count - 1];
+        memmove(plan->steps + 1, plan->steps, sizeof find * (plan->count - 1));
+        plan->steps[0] = find;
+    }
     push(replay, step);
     push_on(replay, REPLAY_ASIDE, &site, &directory);
 }
@@ -217,6 +241,7 @@ bool plan_job(struct replay *replay, struct replay_job *job)
 {
     struct plan *plan = &replay->plan;
     if (!plan->count) {
+        replay->memory->vacated[0].dir = replay->memory->vacated[1].dir = 0;
         if (plan->active)
             finish(replay);
         return false;

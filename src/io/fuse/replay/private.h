@@ -20,12 +20,6 @@
 #include "io/fuse/replay/replay.h"
 #include "io/fuse/replay/shadow.h"
 
-/* A name in a directory. */
-struct site {
-    uint64_t dir; /* 0: none */
-    char name[FS_NAME_MAX + 1];
-};
-
 struct step {
     enum replay_call call;
     struct site at, from; /* as in replay_job */
@@ -110,6 +104,8 @@ void replay_complain(struct replay *replay, int error);
 
 /* The event comes from the feed, or from a rescan. */
 void replay_plan(struct replay *replay, const struct event *event);
+/* Brings back the entries that an earlier process has left aside. */
+void plan_restore(struct replay *replay);
 /* Describes the next step, which stays on the stack. False: the event is done. */
 bool plan_job(struct replay *replay, struct replay_job *job);
 void plan_result(struct replay *replay, const struct replay_result *result);

@@ -259,6 +259,8 @@ void mount_notify(struct mount *mount)
     if (!replay || mount->severed || replay->state != REPLAY_STOPPED)
         return;
     replay->state = REPLAY_STARTING;
+    if (!replay->plan.count)
+        plan_restore(replay);
     if (replay->memory->rescan_since_ns)
         rescan_want(replay, 0, replay->memory->rescan_since_ns);
     due(&replay->timer);

@@ -90,9 +90,14 @@ static void compare(struct replay *replay, const struct fs_entry *entry)
     } else if (known && !event.is_dir) {
         event.kind = EVENT_MODIFY;
     }
-    if (replaced || event.kind == EVENT_RENAME ||
-        (is_recent(rescan, attr->ctime) && !(known && event.is_dir))) /* RC2 */
+    if (!replaced && event.kind != EVENT_RENAME &&
+        (!is_recent(rescan, attr->ctime) || (known && event.is_dir))) /* RC2 */
+        return;
+    event_add(&rescan->events, &event);
+    if (event.kind == EVENT_CREATE && S_ISREG(attr->mode)) { /* it may only have been written */
+        event.kind = EVENT_MODIFY;
         event_add(&rescan->events, &event);
+    }
 }
 
 static void end_directory(struct replay *replay, bool whole)

@@ -14,7 +14,14 @@
 
 #define REPLAY_ARRIVALS 1024u /* a power of two */
 
-/* A change of these three structs needs a new LEDGER_REPLAY_LAYOUT. */
+/* A change of these four structs needs a new LEDGER_REPLAY_LAYOUT. */
+
+/* A name in a directory. */
+struct site {
+    uint64_t dir; /* 0: none */
+    char name[FS_NAME_MAX + 1];
+};
+
 struct arrival {
     uint64_t ino;     /* of a directory that an event has given a new name; 0: none */
     uint64_t time_ns; /* of the replay, since 1970 */
@@ -28,6 +35,7 @@ struct replay_memory {
     uint32_t passes;                          /* of rescans */
     uint32_t arrival_count;                   /* so far */
     struct arrival arrivals[REPLAY_ARRIVALS]; /* a ring */
+    struct site vacated[2]; /* by entries that the event under way has moved aside */
 };
 
 struct shadow_name {
