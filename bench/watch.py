@@ -97,7 +97,7 @@ def bench(machines: mm.Machines, watchers: int, runs: int) -> None:
         for count in seconds:
             seconds[count].append(write_beside(count, f'run{run}-{count}', nodes[0], writer, reader))
     for count, rows in seconds.items():
-        small, large = map(statistics.median, zip(*rows))
+        small, large = (statistics.median(row[column] for row in rows) for column in (0, 1))
         print(f'{count} watchers: {FILES / small:.0f} files/s, {MEBIBYTES / large:.0f} MiB/s')
 
 

@@ -76,6 +76,11 @@ static int mounted_already(const struct mount_start *start, const struct mount_e
         return complain("another process is still %s '%s' at %s; try again later",
                         state == MOUNT_STARTING ? "mounting" : "unmounting", entry->volume,
                         start->dir);
+    if (mount_flags_notify(start->flags) && !entry->notifies)
+        return complain(
+            "the volume '%s' is mounted at %s already, without notify. Unmount it, then "
+            "mount it again",
+            entry->volume, start->dir);
     return is_wanted(start, entry)
                ? EXIT_DONE
                : complain("the volume '%s' is mounted at %s already", entry->volume, start->dir);
@@ -158,4 +163,9 @@ void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
         if (option_given(arguments, options[i]))
             line_add(&line, "%s%s", line.len ? "," : "", options[i] + 2);
+}
+
+bool mount_flags_notify(const char *flags)
+{
+    return flags && strstr(flags, "notify"); /* no other flag contains the word */
 }

@@ -71,6 +71,7 @@ static bool load(const char *home, const char *id, struct mount_entry *out)
         snprintf(out->subdirectory, sizeof out->subdirectory, "%s",
                  answer_text(json, "subdirectory"));
         out->committed = json_get_true(json, "committed");
+        out->notifies = json_get_true(json, "notify");
         snprintf(out->uuid, sizeof out->uuid, "%s", answer_text(json, "uuid"));
         snprintf(out->cell_home, sizeof out->cell_home, "%s", answer_text(json, "cell_home"));
         out->device = answer_number(json, "device");

@@ -15,6 +15,7 @@ struct mount_entry {
     char at[256]; /* a time or a snapshot, to be read only; empty: as it is */
     char subdirectory[SUBDIRECTORY_MAX]; /* at `dir`, by its path when mounted; empty: the root */
     bool committed;                      /* it shows only that */
+    bool notifies;                       /* it raises inotify events for other machines' changes */
     long pid;
     bool runs;    /* its process is asked and answers */
     bool is_deaf; /* it runs, but its backlog is full: mounts_open would block */
@@ -77,6 +78,8 @@ int mount_volume(struct mount_start *start, const char *where, bool quiet);
 /* The flags of mount(8) that options such as --nosuid ask for, with commas between. */
 #define MOUNT_FLAGS_MAX 40u
 void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS_MAX]);
+/* Is notify among such flags? They may be NULL. */
+bool mount_flags_notify(const char *flags);
 /* command_mount.c: unmounts words[0], whatever home it was mounted from, as its process says.
  * False: no process is known. */
 bool umount_elsewhere(const struct arguments *arguments, int *code);

@@ -352,9 +352,29 @@ static unsigned long flags_kept(const char *where)
     return guest ? MS_NOSUID | MS_NODEV : 0;
 }
 
+/* Why the remount would leave programs without the events that they expect; or NULL. */
+static const char *events_lost(const struct asked *asked)
+{
+    char dir[HOME_PATH_MAX], home[HOME_PATH_MAX], flags[ASKED_FLAGS_MAX];
+    struct store_error error;
+    struct mount_entry entry;
+    if (resolve_path(asked->dir, dir, &error) != OK || !mounts_home_of(dir, home) ||
+        !mounts_find(home, dir, &entry))
+        return NULL;
+    asked_flags(asked, flags);
+    if (!mount_flags_notify(flags))
+        return NULL;
+    if (asked_kernel_flags(asked) & MS_RDONLY)
+        return "Linux raises no events on a read-only file system. Leave notify out";
+    return entry.notifies ? NULL : "a remount cannot add notify. Unmount it, then mount it again";
+}
+
 static int remount(const struct asked *asked)
 {
     unsigned long flags = asked_kernel_flags(asked) | flags_kept(asked->dir);
+    const char *problem = events_lost(asked);
+    if (problem)
+        return complain("%s: %s", asked->dir, problem);
     if (asked->fake || mount(NULL, asked->dir, NULL, MS_REMOUNT | flags, NULL) == 0)
         return EXIT_DONE;
     if (errno == EINVAL)

@@ -112,6 +112,10 @@ class Watch(site.Case):
                            (f'mount work {self.path("b")} --notify --at s', 'read-only')):
             self.node.run('snapshot', 'create', 'work', 's', code=None)
             self.assertIn(says, self.node.run(*line.split(), code=1).stderr)
+        helper = self.path('mount.pactfs')
+        os.symlink(self.node.program, helper)
+        for options, says in ('notify', 'without notify'), ('remount,notify', 'cannot add notify'), ('remount,ro,notify', 'read-only'):
+            self.assertIn(says, self.node.execute([helper, 'work', top, '-o', f'home={self.node.home},{options}'], code=32).stderr)
         self.assertEqual(self.node.execute([os.environ['WATCH_LIBRARY'], self.node.home, 'field']).stdout, f'watch {errno.EOPNOTSUPP}\n')
 
     def test_grants(self):
@@ -128,6 +132,7 @@ class Watch(site.Case):
                           'MOVED_TO a|MOVED_FROM old|ATTRIB a|CREATE,ISDIR closed|MOVED_TO b'])
         self.node.run('grant', 'delete', 'work/box', '--machine', 'web')
         self.assertEqual(lines.process.wait(site.COMMAND_S), 1)
+        lines.through('grant')
 
     def move_primary(self):
         self.node.run('volume', 'move', 'work', f"n{3 - self.node.json('volume', 'show', 'work')['view']['primary']}")
@@ -152,6 +157,21 @@ class Watch(site.Case):
         self.assertTrue(is_mounted(f'{there}/box/new') and is_mounted(f'{there}/box/deep'))
         one.through('DELETE_SELF')
         self.assertEqual(self.after(f'{top}/box', 'mkfifo moved/lost/found', events), ['CREATE moved/lost/found'])
+
+    def test_working_directory_keeps_its_path(self):
+        top = self.volume('work')
+        there = self.nodes[1].mount('work', '--notify')
+        events = self.started(watching.inotifywait(f'{there}/box'))
+        replayer = watching.replayer(self.nodes[1], there)
+        os.kill(replayer, signal.SIGSTOP)
+        shell(f'{top}/box', 'mv deep before; mkdir deep')
+        events.process.send_signal(signal.SIGSTOP)  # its lookups would restore the name
+        inside = os.open(f'{there}/box/deep', os.O_RDONLY)
+        self.addCleanup(os.close, inside)
+        marks = self.started(watching.inotifywait(f'{there}/outside'))
+        os.kill(replayer, signal.SIGCONT)
+        self.after(f'{top}/outside', 'true', marks)
+        self.assertEqual(os.readlink(f'/proc/self/fd/{inside}'), f'{there}/box/deep')
 
     def test_crash_during_a_replay(self):
         """The next process inherits the replayer's requests, and must not execute them."""

@@ -437,7 +437,12 @@ void connection_give_up(struct connection *connection)
 enum err connection_refusal(const struct connection *connection, struct store_error *why)
 {
     if (connection->deletion.deleted || connection->vanished)
-        return err_say(why, ERR_STALE, "the volume '%s' has been deleted", connection->volume);
+        return err_say(
+            why, ERR_STALE,
+            connection->restricted
+                ? "the volume '%s' is not granted to this machine any more, or was deleted"
+                : "the volume '%s' has been deleted",
+            connection->volume);
     if (connection->refused)
         return err_say(why, ERR_ACCES, "the cell refuses this machine: %s",
                        certificate_remedy(connection));

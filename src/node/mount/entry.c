@@ -106,6 +106,8 @@ enum err entry_write(const struct mounting *mounting)
         json_object_set_new(json, "subdirectory", json_string(mounting->options->subdirectory));
     if (mounting->options->committed)
         json_object_set_new(json, "committed", json_true());
+    if (notifying_is_asked(mounting))
+        json_object_set_new(json, "notify", json_true());
     add_identity(mounting, json);
     char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
     int fd =
