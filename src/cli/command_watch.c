@@ -33,12 +33,12 @@ static void on_signal(int number)
 
 /* --- printing --- */
 
-static const char *path_text(struct bytes path, char text[EVENT_PATH_MAX + 1])
+static void path_text(struct bytes path, char text[EVENT_PATH_MAX + 1])
 {
     INVARIANT(path.len <= EVENT_PATH_MAX);
-    snprintf(text, EVENT_PATH_MAX + 1, "%.*s", (int)(path.len ? path.len : 1),
-             path.len ? (const char *)path.data : ".");
-    return text;
+    const struct bytes shown = path.len ? path : bytes_from(".");
+    memcpy(text, shown.data, shown.len);
+    text[shown.len] = 0;
 }
 
 static void print_event(const struct watching *watching, const struct event *event)

@@ -88,6 +88,8 @@ void closes_flush(struct remote *remote)
     if (closes->sent == closes->noted)
         closes->sent_ns = remote_now(remote);
     closes->sent = closes->count;
+    if (closes->quiet_until_ns) /* CN2 */
+        closes->quiet_until_ns = remote_now(remote) + QUIET_NS;
     wake_at(remote, closes->sent_ns + remote->timing.failover / 2);
 }
 
@@ -139,7 +141,10 @@ void closes_noted(struct remote *remote, const struct message *message)
     if (closes->noted % TRIM_EVERY < end - awaited)
         forget_made(remote);
     closes->sent_ns = remote_now(remote);
-    closes->quiet_until_ns = message->closes.watched ? 0 : closes->sent_ns + QUIET_NS;
+    if (message->closes.watched)
+        closes->quiet_until_ns = 0;
+    else if (!closes->quiet_until_ns)
+        closes->quiet_until_ns = closes->sent_ns + QUIET_NS;
 }
 
 /* The notices get new numbers, so that a late answer of the old primary notes none of them. */

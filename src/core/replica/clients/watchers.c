@@ -21,12 +21,13 @@
 #include "core/replica/feed/feed.h"
 #include "core/wire/scopes.h"
 
-#define MS           UINT64_C(1000000)
-#define BATCH_NS     (20 * MS) /* events wait so long for others to share an answer */
-#define SEARCH_NS    MS        /* between two steps of a search for names */
-#define FEED_IDLE_NS (60000 * MS)
-#define ANSWER_BYTES (128u << 10)
-#define CLOSES_MAX   4096u
+#define MS            UINT64_C(1000000)
+#define BATCH_NS      (20 * MS) /* events wait so long for others to share an answer */
+#define BATCH_MOST_NS (70 * MS) /* each watcher adds a millisecond, since each costs a message */
+#define SEARCH_NS     MS        /* between two steps of a search for names */
+#define FEED_IDLE_NS  (60000 * MS)
+#define ANSWER_BYTES  (128u << 10)
+#define CLOSES_MAX    4096u
 
 struct poll {
     uint64_t watcher;
@@ -200,11 +201,17 @@ static void start_timer(struct clients *c, uint64_t after_ns)
     c->env->ops->timer_start(c->env, &c->watchers.timer, after_ns);
 }
 
+static uint64_t batch_ns(const struct clients *c)
+{
+    const uint64_t wanted = BATCH_NS + c->watchers.polls.count * MS;
+    return wanted < BATCH_MOST_NS ? wanted : BATCH_MOST_NS;
+}
+
 static void wake(void *ctx)
 {
     struct clients *c = ctx;
     if (!c->watchers.timer_runs)
-        start_timer(c, BATCH_NS);
+        start_timer(c, batch_ns(c));
 }
 
 static void advance(struct env_timer *timer)
