@@ -44,7 +44,9 @@ COMMANDS = (
      'and 35.8 and 71.7 of reads. Four clients run 16 streams of 32 MiB. The data lies on tmpfs.', 'env TMPDIR=/dev/shm bench/bandwidth.py'.split()),
     ('Chunks beside the log', 'The workloads of the first section with `data = chunks`, in rounds of their own.', ['bench/chunks.py']),
     ('Backups beside restic', 'A full backup of a local volume, then incremental ones after 4 KiB have changed.',
-     ['bench/backup.py', 'build/pactfs', '--files', '3000', '--large', '256', '--rounds', '3']))
+     ['bench/backup.py', 'build/pactfs', '--files', '3000', '--large', '256', '--rounds', '3']),
+    ('Watching for changes', 'The time from a `mkdir` until another client has printed its event; then a writer beside 50 processes of `pactfs watch`, '
+     'each of which\nprints every event. They share the two cores with the cell.', ['bench/watch.py']))
 CLAIMS = ('Three nodes get 100 `strong` claims, one after another, through gRPC without kubelet. The proportional set size (PSS) divides\n'
           'shared libraries among the processes; the resident size (RSS) counts them in each.')
 FURTHER = {'changes.py': 'changes a second of any contract, `bft` by default', 'orders.py': 'each `order` and `sync` of active replication',
