@@ -5,6 +5,7 @@ import errno
 import itertools
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -12,7 +13,7 @@ import unittest
 
 import harness
 from harness import site, watching
-from harness.processes import is_mounted, run, until
+from harness.processes import is_mounted, run, until, wait_gone
 
 # A command, its lines of pactfs watch, and its inotify events.
 STEPS = [
@@ -173,8 +174,27 @@ class Watch(site.Case):
         self.after(f'{top}/outside', 'true', marks)
         self.assertEqual(os.readlink(f'/proc/self/fd/{inside}'), f'{there}/box/deep')
 
+    def test_calls_that_outlive_the_process(self):
+        """The replayer has a job when the mount's process dies, and makes the call on its successor."""
+        top = self.volume('work')
+        there = self.nodes[1].mount('work', '--notify')
+        events = self.started(watching.inotifywait(f'{there}/box'))
+        state = ['find', f'{top}/box', '-printf', '%p %i %C@ %T@\n']
+        for line in 'mkfifo brief; rm brief', 'rm old; echo new >old', 'mv old moved; mv moved old', 'rmdir deep; mkdir deep', 'echo more >>old':
+            replayer = watching.replayer(self.nodes[1], there)
+            until('it is idle', lambda: re.match(r'S\S* +(?!request_wait)', run('ps', '-o', 'stat=,wchan:40=', '-p', str(replayer))))
+            os.kill(replayer, signal.SIGSTOP)
+            shell(f'{top}/box', f'{line}; sync .')
+            until('a job waits for it', lambda: any(f'pid={replayer},' in row and row.split()[2] != '0' for row in run('ss', '-xp').splitlines()))
+            before = run(*state)
+            self.nodes[1].crash_mount(there)
+            os.kill(replayer, signal.SIGCONT)
+            self.assertTrue(wait_gone(replayer))
+            run('sync', f'{there}/box')
+            self.assertEqual(run(*state), before, line)
+            self.after(f'{top}/box', 'true', events)
+
     def test_crash_during_a_replay(self):
-        """The next process inherits the replayer's requests, and must not execute them."""
         top = self.volume('work')
         there = self.nodes[1].mount('work', '--notify')
         events = self.started(watching.inotifywait(f'{there}/box'))
