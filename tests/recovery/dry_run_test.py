@@ -9,7 +9,7 @@ from harness import site, until
 
 # A new command either takes --dry-run, or is listed here because it destroys nothing by itself.
 HARMLESS = """status top metrics log explain scrub mount sync clean checkpoint serve init invite join where agree txn apply
-run group token check sim record help doctor salvage demo""".split() + [
+run group token watch check sim record help doctor salvage demo""".split() + [
     'volume restore', 'node set', 'quota set', 'quota delete', 'snapshot set', 'records put', 'job move', 'demo kill', 'demo stop', 'demo cont',
     'demo cut', 'demo slow', 'demo corrupt', 'demo heal', 'csi', 'machine set', 'grant set', 'kubernetes ready',
     'kubernetes alive', 'standby rejoin']
