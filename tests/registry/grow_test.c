@@ -234,6 +234,7 @@ static void from_one_member_to_three_and_back(void **state)
     struct store_error error;
     char urls[256];
     cluster_start(g->c, 1);
+    g->c->deadline_ns = UINT64_C(20000000000); /* a change of members waits for every disk */
     g->etcd = client_open(g->c, 0, 1);
     assert_int_equal(grow(g), OK);
     struct counting *n = count_begin(w, g->board, "n");
