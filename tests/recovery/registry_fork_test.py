@@ -26,6 +26,12 @@ class RegistryFork(site.Case):
             until('the registry takes a change', lambda: node.succeeds('invite'))
 
     def test_the_minority_is_replaced(self):
+        self.fork(elections=1)
+
+    def test_the_majority_has_a_later_term(self):
+        self.fork(elections=3)
+
+    def fork(self, elections):
         n1, n2, n3 = self.cell(3)
         self.wait_for_members(n1)
         n1.invite('--client', '--reusable', '--name', 'leaked')
@@ -44,6 +50,10 @@ class RegistryFork(site.Case):
         shutil.rmtree(n2.home)
         run('cp', '-a', self.path('image'), n2.home)
         self.up(n2, n3)
+        for _ in range(elections - 1):
+            self.change_registry(n3, 1)
+            self.kill(n2, n3)
+            self.up(n2, n3)
         self.change_registry(n3, 60)  # etcd notices a log that is shorter than n1's
         n3.run('volume', 'create', 'second', 'replicas=2', '--on', 'n2,n3')
 

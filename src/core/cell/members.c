@@ -237,6 +237,7 @@ static void observe(struct members_state *s, const struct census *c)
     bool voter = c->own && !c->own->learner;
     s->unreachable_ns =
         since(f, s->unreachable_ns, c->verified && voter && f->supervised && !c->own->works);
+    s->rejoined |= f->outran && c->own && c->own->works;
     s->unlisted_ns = since(f, s->unlisted_ns, c->verified && c->self && !c->own);
     if (c->own)
         s->was_learner = c->own->learner;
@@ -359,6 +360,8 @@ static const char *own_defect(const struct census *c)
         return "its data was lost";
     if (has_diverged(c))
         return "its keys differ from the other members', as after the restore of a home";
+    if (c->facts->outran && !s->rejoined && lasted(c->facts, s->unreachable_ns, UNREACHABLE_NS))
+        return "it does not accept the other members' log, as after the restore of a home"; /* ME8 */
     if (never_starts(c))
         return "it does not reach the other members";
     if (keeps_crashing(c, CRASHES_RENEW) && may_renew)

@@ -25,6 +25,8 @@
  *        waits a limited time for those before it.
  *   ME7  A voter whose keys differ from those of a majority is replaced by a new member. A restored
  *        home forgets its votes, so one term can have two leaders, and Raft does not notice that.
+ *   ME8  If the other history has a later term, the voter refuses the leader's log and never works.
+ *        It is replaced too, if its node has seen changes that the registry lacks.
  */
 #ifndef PACTFS_CORE_CELL_MEMBERS_H
 #define PACTFS_CORE_CELL_MEMBERS_H
@@ -91,7 +93,8 @@ struct members_facts {
     uint32_t installed_version;
     bool supervised; /* its etcd was started, and is restarted whenever it exits */
     bool has_data;
-    bool moved; /* etcd lists its member under another address */
+    bool outran; /* this node has seen changes that the registry lacks */
+    bool moved;  /* etcd lists its member under another address */
 };
 
 enum members_verb {
@@ -132,6 +135,7 @@ struct members_state {
     /* this node's member */
     uint64_t launched_ns, unreachable_ns, unlisted_ns;
     uint64_t compared_ns; /* when its keys last passed ME7, if all have worked ever since */
+    bool rejoined;        /* ME8: its member has worked since `outran` became true */
     uint64_t renewed_ns;  /* when it was last removed because it crashed */
     uint32_t crashes;     /* in a row */
     uint32_t updates;     /* attempts to record its address */

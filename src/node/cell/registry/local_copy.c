@@ -35,6 +35,7 @@ struct local_copy {
     struct saved_registry last; /* as loaded, or of the newest image */
     struct arena superseded_arena;
     struct bytes superseded; /* LC3: until it is on the disk */
+    bool was_ahead;
     uint64_t changes;
     struct env_timer timer;
     enum { COPY_IDLE, COPY_WAITING, COPY_WRITING, COPY_ENDED } state;
@@ -108,6 +109,7 @@ static struct image *image_new(struct local_copy *copy)
     if (catalog && !copy->superseded.len && saved_registry_is_ahead(&copy->last, catalog)) {
         journal("the registry may be older than this node's copy, which is kept as %s",
                 SAVED_REGISTRY_SUPERSEDED);
+        copy->was_ahead = true;
         copy->superseded = saved_registry_encode(&copy->last, &copy->superseded_arena);
     }
     uint8_t *space = arena_alloc(&image->arena, copy->superseded.len + 1);
@@ -275,4 +277,9 @@ json_t *local_copy_report(const struct cell *cell)
     const struct local_copy *copy = cell->local_copy;
     return json_pack("{s:o, s:o}", "revision", json_number(copy->saved_revision), "trouble",
                      json_name(copy->trouble.text));
+}
+
+bool local_copy_was_ahead(const struct cell *cell)
+{
+    return cell->local_copy && cell->local_copy->was_ahead;
 }

@@ -34,6 +34,8 @@ void local_copy_end(struct cell *cell);
 void local_copy_save_soon(struct cell *cell);
 /* Writes unsaved changes before it returns. */
 void local_copy_flush(struct cell *cell);
+/* Has LC3 applied since this process began? */
+bool local_copy_was_ahead(const struct cell *cell);
 /* {"revision", "trouble"} of the file. */
 json_t *local_copy_report(const struct cell *cell);
 

@@ -9,6 +9,7 @@
 
 #include "core/cell/edit.h"
 #include "node/cell/ports.h"
+#include "node/cell/registry/local_copy.h"
 #include "node/cell/registry/manager_private.h"
 #include "node/cell/registry/moved.h"
 #include "node/quarantine.h"
@@ -395,6 +396,7 @@ static void step(struct registry_manager *manager, enum members_evidence evidenc
     struct members_facts facts = {.now_ns = cell_now(cell),
                                   .self = cell->file.node,
                                   .rescued = cell->plane.writeback.rescued,
+                                  .outran = local_copy_was_ahead(cell),
                                   .expel = manager->expelled,
                                   .evidence = evidence,
                                   .cluster_version = manager->cluster_version,
