@@ -66,19 +66,23 @@ class Repairing(OnDisks):
 
 
 class Small(Repairing):
-    def test_damage_disks_and_a_lost_node(self):
-        self.cell_on_disks(4, 400)
-        first, disk = self.nodes[0], self.disk('second', 4000)
-        write(self.create('replace=5s', replicas=2), 0, 34)
-
-        emptiest = max(self.nodes, key=lambda node: os.statvfs(node.home).f_bavail)  # rebalancing may still take copies from the others
-        self.wait_for('the emptiest disk has a copy', lambda: self.copies(emptiest))
+    def test_scrub_replaces_a_damaged_copy(self):
+        self.cell_on_disks(2, 400)  # with more, rebalancing may move the copy, or read it and find the damage first
+        first = self.nodes[0]
+        write(self.create(replicas=2), 0, 34)
         self.wait_until_whole(self.nodes, 2)
-        with open(min(self.copies(emptiest), key=os.path.getmtime), 'r+b') as copy:
+        with open(max(self.copies(first), key=os.path.getsize), 'r+b') as copy:
             copy.seek(MIB)
             copy.write(b'damage')
         self.pactfs(first, 'scrub', 'v', code=4, says=['1 were missing or damaged, and are replaced'])
         self.pactfs(first, 'scrub', 'v', says=['clean', 'replicas were verified'])
+        self.assert_reads(34)
+
+    def test_disks_and_a_lost_node(self):
+        self.cell_on_disks(4, 400)
+        first, disk = self.nodes[0], self.disk('second', 4000)
+        write(self.create('replace=5s', replicas=2), 0, 34)
+        self.wait_until_whole(self.nodes, 2)
 
         self.pactfs(first, 'disk', 'add', f'{first.home}/tls', code=1, says=['same file system'])
         self.pactfs(first, 'disk', 'add', f'{self.top}/none', code=1, says=['No such file'])
