@@ -142,6 +142,8 @@ static bool unpack_parts(const Pactfs__Wire__Message *head, struct arena *arena,
     if ((out->kind == MESSAGE_REQUEST || out->kind == MESSAGE_WATCH) &&
         (!head->op || !wire_unpack_op(head->op, out->payload, &out->op)))
         return false;
+    if (out->kind == MESSAGE_WATCH && out->op.code != FS_READDIR)
+        return false;
     if (out->kind == MESSAGE_REPLY && !unpack_reply(head, arena, out))
         return false;
     return wire_unpack_visit(head->visit, &out->visit) &&
