@@ -361,7 +361,7 @@ static const char *own_defect(const struct census *c)
     if (has_diverged(c))
         return "its keys differ from the other members', as after the restore of a home";
     if (c->facts->outran && !s->rejoined && lasted(c->facts, s->unreachable_ns, UNREACHABLE_NS))
-        return "it does not accept the other members' log, as after the restore of a home"; /* ME8 */
+        return "it refuses the other members' log, as after the restore of a home"; /* ME8 */
     if (never_starts(c))
         return "it does not reach the other members";
     if (keeps_crashing(c, CRASHES_RENEW) && may_renew)
