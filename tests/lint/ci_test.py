@@ -16,7 +16,7 @@ echo "$stage:${CI-}:$([ -d "${BARE-}" ] && echo kept)" >>stages
 [ $stage != early ] || { mkdir "$BARE"; echo "$BARE" >root; }
 read -r code line <<<"${!stage}"
 [ "$code" != forever ] || exec tail -f /dev/null
-echo "$line"
+echo -e "$line"
 exit "$code"
 '''
 
@@ -36,7 +36,8 @@ class Run(unittest.TestCase):
         done = subprocess.run(['bash', '.ci/run'], cwd=top, env=environment, stdout=subprocess.PIPE, text=True, check=False)
         if (top / 'root').exists():
             self.assertFalse(pathlib.Path((top / 'root').read_text().strip()).parent.exists())
-        return done.returncode, done.stdout.splitlines()[-1], [stage for stage in (top / 'stages').read_text().split() if stage != 'early::']
+        self.lines = done.stdout.splitlines()
+        return done.returncode, self.lines[-1], [stage for stage in (top / 'stages').read_text().split() if stage != 'early::']
 
     def test_debian_13_uses_the_prepared_system(self) -> None:
         self.assertEqual(self.run_ci(), (0, '7 passed, 0 failed', ['old:true:', 'new::kept']))
@@ -48,6 +49,11 @@ class Run(unittest.TestCase):
     def test_failures_of_both_systems_count(self) -> None:
         self.assertEqual(self.run_ci(old='1 4 passed, 1 failed')[:2], (1, '6 passed, 1 failed'))
         self.assertEqual(self.run_ci(new='1 no count')[:2], (1, '5 passed, 1 failed'))
+
+    def test_the_end_names_each_failure(self) -> None:
+        self.run_ci(old=r'1 FAIL cell/one 1 s\nFAIL build of x\nFAIL cell/one 1 s (as above)\n4 passed, 2 failed', new='1 FAIL: exit code 2 of: make')
+        self.assertRegex(self.lines[-5], '^== Debian 13')
+        self.assertEqual(self.lines[-4:], ['FAIL build of x', 'FAIL cell/one 1 s', 'FAIL: exit code 2 of: make', '4 passed, 3 failed'])
 
     def test_without_debian_13(self) -> None:
         self.assertEqual(self.run_ci(early='125 no', new='125 no')[:2], (0, '5 passed, 0 failed'))
