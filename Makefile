@@ -36,7 +36,7 @@ test-rest: ## test-all without the tests that `make test` runs in the same build
 	@scripts/test --only rest
 
 chaos: all ## real cells of every preset under faults, then outages, transactions, jobs, watchers, standbys and accidents; CHAOS=--help lists the options
-	@scripts/deps build test all
+	@scripts/deps build test all $(if $(CHAOS),,chaos)
 	@tests/chaos/chaos.py --pactfs $(PACTFS) $(CHAOS)
 	@$(if $(CHAOS),,tests/chaos/outages.py --pactfs $(PACTFS))
 	@$(if $(CHAOS),,PACTFS=$(CURDIR)/$(PACTFS) tests/chaos/transactions.py)
@@ -148,7 +148,7 @@ image: all ## an OCI image, in build/pactfs-image.tar
 	@scripts/image $(PACTFS) $(BUILD)/pactfs-image.tar
 
 deps: ## install every Debian package that any target needs
-	@scripts/deps build test all bench fuzz lint
+	@scripts/deps build test all bench chaos fuzz lint
 
 clean: ## remove what was built; volumes (.pactfs, mnt) stay
 	@if [ -x $(PACTFS) ] && [ -d "$(HOME_DIR)" ]; then $(PACTFS) down --force "$(HOME_DIR)"; fi
