@@ -133,23 +133,36 @@ static const char *node_name(const struct judge *judge, uint64_t number)
 
 /* --- nodes --- */
 
+/* The first volume by name, after `previous`, that `node` has taken over from `lost`; or NULL. */
+static const char *next_taken_over(const struct judge *judge, const json_t *lost,
+                                   const json_t *node, const char *previous)
+{
+    const json_t *events = json_object_get(judge->overview, "events"), *event;
+    const char *next = NULL;
+    size_t i;
+    json_array_foreach(events, i, event)
+    {
+        const char *volume = answer_text(event, "volume");
+        if (strcmp(answer_text(event, "was"), answer_text(lost, "name")) == 0 &&
+            strcmp(answer_text(event, "node"), answer_text(node, "name")) == 0 &&
+            answer_number(event, "at_ms") + LATE_MS >= answer_number(lost, "gone_ms") &&
+            strcmp(volume, previous) > 0 && (!next || strcmp(volume, next) < 0))
+            next = volume;
+    }
+    return next;
+}
+
 /* Who is the primary now of what `lost` led, one sentence for each of them. */
 static void say_successors(const struct judge *judge, json_t *matter, const json_t *lost)
 {
-    const json_t *events = json_object_get(judge->overview, "events"), *event;
     const json_t *nodes = json_object_get(judge->overview, "nodes"), *node;
-    const char *name = answer_text(lost, "name");
-    size_t i, j;
+    size_t i;
     json_array_foreach(nodes, i, node)
     {
         struct names volumes = {.count = 0};
-        json_array_foreach(events, j, event)
-        {
-            if (strcmp(answer_text(event, "was"), name) == 0 &&
-                strcmp(answer_text(event, "node"), answer_text(node, "name")) == 0 &&
-                answer_number(event, "at_ms") + LATE_MS >= answer_number(lost, "gone_ms"))
-                add_name(&volumes, answer_text(event, "volume"));
-        }
+        for (const char *volume = next_taken_over(judge, lost, node, ""); volume;
+             volume = next_taken_over(judge, lost, node, volume))
+            add_name(&volumes, volume);
         if (volumes.count)
             say(matter, 0, "%s took over: %s.", answer_text(node, "name"), end_names(&volumes));
         text_free(&volumes.text);

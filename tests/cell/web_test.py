@@ -30,7 +30,8 @@ class Dashboard(cell.Case):
         subprocess.run([os.environ['PACTFS'], 'snapshot', 'create', 'photos', 'one', '--home', self.a.home], check=True, stdout=subprocess.DEVNULL,
                        timeout=cell.PATIENCE_S)
         self.wait_for('three copies', lambda: all(len(self.members(name)) == 3 for name in ('ledger', 'photos')))
-        self.move('ledger', self.b.number)
+        for name in 'ledger', 'photos':
+            self.move(name, self.b.number)
 
     def web(self, *words, code=0):
         done = subprocess.run([os.environ['PACTFS'], 'web', '--home', self.a.home, *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,

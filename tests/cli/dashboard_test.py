@@ -56,6 +56,13 @@ class Dashboard(unittest.TestCase):
         for words in ('a took over: work."', 'catch up automatically', f'"at_ms": {NOW + 8 * MINUTE}', 'pactfs up cell:home', 'pactfs leave', ' b"'):
             self.assertIn(words, text)
 
+    def test_volumes_taken_over(self):
+        """Each is named once, and their order does not depend on the order of the failovers."""
+        for names in ('work', 'mail', 'work'), ('mail', 'work'):
+            events = [{'what': 'primary', 'node': 'a', 'was': 'b', 'volume': name, 'at_ms': NOW} for name in names]
+            state = self.state(node(1, 'a'), node(2, 'b', answers=False, gone_ms=NOW), node(3, 'c'), events=events)
+            self.assertIn('"a took over: mail, work."', self.check(state, 1, 'b does not answer'))
+
     def test_other_machines(self):
         """Each command for another machine names its home there, which need not be the default one."""
         state = self.state(node(1, 'a', disks=[{'path': '/my disk', 'state': 'unavailable'}]), node(2, 'b', answers=False),
