@@ -118,6 +118,7 @@ static void cut_off_it_is_told_in_time(void **state)
         err = get(&c->w, c->w.a, "k").err;
         assert_true(err == ERR_TIMEOUT || err == ERR_REGISTRY);
         assert_true(registry_etcd_trouble(c->w.a)[0] != 0);
+        assert_true(registry_etcd_has_outage(c->w.a));
     }
     for (int i = 0; i < 5 && c->w.a->deadline_ns <= deadline; i++)
         get(&c->w, c->w.a, "k");
@@ -125,8 +126,32 @@ static void cut_off_it_is_told_in_time(void **state)
     for (unsigned i = 0; i < 3; i++)
         member_signal(c, i, SIGCONT);
     wait_until_there(c, c->w.a);
+    assert_false(registry_etcd_has_outage(c->w.a));
     struct got got = get(&c->w, c->w.a, "k");
     assert_true(strcmp(got.value, "v") == 0 || strcmp(got.value, "w") == 0);
+}
+
+/* Looks after each turn of the loop, while a new client passes over a dead member. */
+static void one_failed_endpoint_is_no_outage(void **state)
+{
+    struct cluster *c = *state;
+    const unsigned follower = (cluster_leader(c) + 1) % MEMBERS;
+    struct witness witness;
+    member_stop(c, follower);
+    struct registry *client = client_open(c, follower, MEMBERS);
+    client->deadline_ns = PATIENCE_NS;
+    witness_begin(&witness, client, "k");
+    bool had_trouble = false, had_outage = false;
+    while (!witness.here && !had_outage) {
+        uv_run(&c->w.loop, UV_RUN_ONCE);
+        had_trouble |= registry_etcd_trouble(client)[0] != '\0';
+        had_outage = registry_etcd_has_outage(client);
+    }
+    client->ops->unwatch(client, &witness.watch);
+    client_close(c, client);
+    member_start(c, follower, NULL, false);
+    assert_true(had_trouble);
+    assert_false(had_outage);
 }
 
 static void without_a_majority_nothing_changes(void **state)
@@ -209,6 +234,7 @@ int main(void)
         TEST(without_a_majority_nothing_changes),
         TEST(watches_move_on),
         TEST(what_was_forgotten_is_told_as_lost),
+        TEST(one_failed_endpoint_is_no_outage),
     };
     return cmocka_run_group_tests_name("faults", tests, start_three, stop);
 }

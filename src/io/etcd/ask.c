@@ -7,6 +7,8 @@
  *       that one said that it did not make the change.
  *   A2  TIMEOUT when it may have been received, REGISTRY when not.
  *   A3  An endpoint that failed is left, for all asks; the one that answered last is stayed with.
+ *   A4  An outage begins when an ask that could choose its endpoint has failed, or when each
+ *       endpoint has failed since the last answer. The next answer ends it.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,6 +48,12 @@ static void note_trouble(struct client *client, size_t at, const char *why)
 {
     const char *url = at < client->url_count ? client->urls[at] : "etcd";
     snprintf(client->trouble, sizeof client->trouble, "%.200s: %.200s", url, why);
+    if (at < client->url_count)
+        client->endpoints[at].failed_since_answer = true;
+    size_t failed = 0;
+    for (size_t i = 0; i < client->url_count; i++)
+        failed += client->endpoints[i].failed_since_answer;
+    client->outage |= failed == client->url_count; /* A4 */
 }
 
 /* A3. */
@@ -64,7 +72,10 @@ static void client_good(struct client *client, size_t at)
         client->current = at;
         client->endpoints[at].failed = 0;
     }
+    for (size_t i = 0; i < client->url_count; i++)
+        client->endpoints[i].failed_since_answer = false;
     client->trouble[0] = 0;
+    client->outage = false;
     backoff_note_answer(client);
 }
 
@@ -98,6 +109,8 @@ void ask_free(struct ask *ask)
 /* Who is told may close the client, which frees all asks. */
 static void finish(struct ask *ask, enum err err, const struct etcd_answer *answer)
 {
+    if (err && !ask->verdict && ask->pinned == NO_PIN && ask->client->trouble[0])
+        ask->client->outage = true; /* A4 */
     unlink_ask(ask);
     ask->kind->answered(ask, err, answer);
     release(ask);

@@ -335,6 +335,13 @@ const char *registry_etcd_trouble(const struct registry *registry)
     return ((const struct client *)registry)->trouble;
 }
 
+bool registry_etcd_has_outage(const struct registry *registry)
+{
+    const struct client *client = (const struct client *)registry;
+    INVARIANT(!client->outage || client->trouble[0]);
+    return client->outage;
+}
+
 static const struct registry_ops etcd_ops = {
     .read = client_read,
     .change = client_change,

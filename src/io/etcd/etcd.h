@@ -47,8 +47,10 @@ enum err registry_etcd_urls(struct registry *registry, const char *urls, struct 
 /* Gives the lease back (so that leased keys vanish), within the deadline, and closes. Reads and
  * changes under way are forgotten. done(ctx) runs once, on the loop; the registry is freed then. */
 void registry_etcd_close(struct registry *registry, void (*done)(void *ctx), void *ctx);
-/* Why etcd is not in reach ("https://10.0.0.2:4701: connection refused"); "" when it is. */
+/* Why the last try failed ("https://10.0.0.2:4701: connection refused"); "" after an answer. */
 const char *registry_etcd_trouble(const struct registry *registry);
+/* True: trying other endpoints has not ended that trouble. */
+bool registry_etcd_has_outage(const struct registry *registry);
 
 /* Removes every key behind the prefix, then sets the base (E2), which takes effect at once here;
  * for growth only (switch.h), before anybody else uses this etcd. done: OK, REGISTRY, TIMEOUT (try

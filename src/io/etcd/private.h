@@ -96,6 +96,7 @@ struct endpoint {
     uint64_t failed; /* uv_hrtime of the failure that suspended it; 0: it is not */
     uint64_t tried;  /* when its last trial began; 0: there was none */
     bool on_trial;
+    bool failed_since_answer; /* of any endpoint */
 };
 
 struct client {
@@ -117,6 +118,7 @@ struct client {
     } backoff;
     struct watching watching;
     char trouble[HTTP_WHY_MAX + 256];
+    bool outage; /* ask.c, A4 */
     bool closing;
     unsigned handles;
     void (*closed)(void *ctx);

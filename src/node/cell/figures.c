@@ -141,7 +141,7 @@ static void add_registry(const struct cell *cell, struct figures *figures)
     struct more_labels reads = more_labels(NULL, "request", "read"),
                        changes = more_labels(NULL, "request", "change");
     const struct registry_facts facts = vitals_registry(cell);
-    figures_add(figures, &registry_reachable, NULL, registry_trouble(cell)[0] == '\0');
+    figures_add(figures, &registry_reachable, NULL, registry_outage(cell)[0] == '\0');
     figures_add(figures, &registry_members, NULL, facts.count);
     figures_add(figures, &registry_running, NULL, tolerance_working_members(&facts));
     if (cell->file.registry != CELL_REGISTRY_EXTERNAL)

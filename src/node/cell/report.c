@@ -215,7 +215,7 @@ void request_nodes(struct ask *ask)
     finish_selected(ask,
                     json_pack("{s:b, s:o, s:o, s:b, s:o}", "ok", 1, "self",
                               json_number(cell->file.node), "nodes", selected_nodes(ask, selector),
-                              "current", cell->catalog->known && !registry_trouble(cell)[0],
+                              "current", cell->catalog->known && !registry_outage(cell)[0],
                               "registry", registry),
                     selector);
 }
@@ -639,7 +639,7 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
     json_object_set_new(
         json, "spares",
         json_number(candidate_spares(cell->catalog, volume, cell->home_disk.read_only)));
-    json_object_set_new(json, "registry", json_boolean(registry_trouble(cell)[0] == '\0'));
+    json_object_set_new(json, "registry", json_boolean(registry_outage(cell)[0] == '\0'));
     if (host_manager(volume))
         json_object_set_new(json, "generation", json_number(volume->host->lineage.view.number));
     if (host_manager(volume) && volume->host->charter.epoch)
@@ -744,7 +744,7 @@ json_t *report_registry(const struct cell *cell)
     }
     const char *trouble = lost_trouble(cell->machines.lost);
     if (!trouble[0])
-        trouble = registry_trouble(cell);
+        trouble = registry_outage(cell);
     const struct registry_facts quorum = vitals_registry(cell);
     return json_pack("{s:s, s:b, s:s, s:o, s:o, s:b, s:o, s:o}", "kind", kinds[cell->file.registry],
                      "reachable", trouble[0] == '\0', "trouble", trouble, "members", members,

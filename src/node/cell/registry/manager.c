@@ -124,6 +124,12 @@ const char *registry_trouble(const struct cell *cell)
                : "";
 }
 
+const char *registry_outage(const struct cell *cell)
+{
+    const char *trouble = registry_trouble(cell);
+    return trouble[0] && registry_etcd_has_outage(cell->registry_manager->etcd) ? trouble : "";
+}
+
 /* --- K5 --- */
 
 /* A spare may become a member at any time, so it keeps as much as a member. */

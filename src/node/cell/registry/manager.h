@@ -39,8 +39,10 @@ void registry_expel(struct cell *cell, uint32_t node,
 enum err registry_client_open(uv_loop_t *loop, const char *home, const struct cell_file *file,
                               struct registry **out, struct store_error *error);
 
-/* Why the registry is not in reach; "" when it is, as far as is known. */
+/* Why the last try to reach the registry failed, or "". Decisions use this earliest doubt. */
 const char *registry_trouble(const struct cell *cell);
+/* The same for reports: "" while only one member has failed, and the next is being tried. */
+const char *registry_outage(const struct cell *cell);
 /* The version of the nodes' own etcd cluster, as in core/cell/members.h; 0: none, or not known. */
 uint32_t registry_cluster_version(const struct cell *cell);
 /* Why running nodes have no member that works: [{"name", "fault", "text"}]. The caller's. */
