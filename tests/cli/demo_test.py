@@ -74,7 +74,9 @@ class Demo(Shown):
         """When it returns, each node has heard from the registry: what is asked next is answered."""
         self.demo('heal')
         for name in ('alpha', 'beta', 'gamma'):
-            self.assertTrue(json.loads(self.good('nodes', '--json', '--home', os.path.join(self.dir, name)))['current'], name)
+            home = os.path.join(self.dir, name)
+            if not json.loads(self.good('nodes', '--json', '--home', home))['current']:
+                self.fail(f'{name} is not current: {self.good("status", "--json", home)}')
         self.good('volume', 'show', 'demo', '--watch', '--home', os.path.join(self.dir, 'beta'))
         self.assertEqual(self.states(), ['running'] * 3)
 

@@ -154,6 +154,21 @@ static void one_failed_endpoint_is_no_outage(void **state)
     assert_false(had_outage);
 }
 
+/* The change is not repeated elsewhere, so it says nothing about the other members. */
+static void a_change_lost_at_one_member_is_no_outage(void **state)
+{
+    struct cluster *c = *state;
+    const unsigned follower = (cluster_leader(c) + 1) % MEMBERS;
+    struct registry *client = client_open(c, follower, MEMBERS);
+    put_at_last(&c->w, client, "k", "v");
+    member_signal(c, follower, SIGSTOP);
+    (void)put(&c->w, client, "k", "w", NULL);
+    const bool had_outage = registry_etcd_has_outage(client);
+    member_signal(c, follower, SIGCONT);
+    client_close(c, client);
+    assert_false(had_outage);
+}
+
 static void without_a_majority_nothing_changes(void **state)
 {
     struct cluster *c = *state;
@@ -234,6 +249,7 @@ int main(void)
         TEST(without_a_majority_nothing_changes),
         TEST(watches_move_on),
         TEST(what_was_forgotten_is_told_as_lost),
+        TEST(a_change_lost_at_one_member_is_no_outage),
         TEST(one_failed_endpoint_is_no_outage),
     };
     return cmocka_run_group_tests_name("faults", tests, start_three, stop);

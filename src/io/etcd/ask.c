@@ -7,7 +7,7 @@
  *       that one said that it did not make the change.
  *   A2  TIMEOUT when it may have been received, REGISTRY when not.
  *   A3  An endpoint that failed is left, for all asks; the one that answered last is stayed with.
- *   A4  An outage begins when an ask that could choose its endpoint has failed, or when each
+ *   A4  An outage begins when an ask that could try other endpoints has failed, or when each
  *       endpoint has failed since the last answer. The next answer ends it.
  */
 #include <stdio.h>
@@ -109,7 +109,8 @@ void ask_free(struct ask *ask)
 /* Who is told may close the client, which frees all asks. */
 static void finish(struct ask *ask, enum err err, const struct etcd_answer *answer)
 {
-    if (err && !ask->verdict && ask->pinned == NO_PIN && ask->client->trouble[0])
+    const bool may_move = ask->pinned == NO_PIN && !(ask->kind->once && ask->maybe); /* A1 */
+    if (err && !ask->verdict && may_move && ask->client->trouble[0])
         ask->client->outage = true; /* A4 */
     unlink_ask(ask);
     ask->kind->answered(ask, err, answer);
