@@ -134,14 +134,14 @@ void isolate(const struct site *site, bool cut)
     }
 }
 
-void begin(enum contract_preset preset, uint64_t size)
+static void begin_with(enum contract_preset preset, const char *text, uint64_t size)
 {
     const char *const words[] = {"replicas=3", NULL};
     struct contract_fault fault;
     memset(&cell, 0, sizeof cell);
     cell.identity = (struct store_identity){.uuid = {1}, .salt = 1, .created = 1};
     cell.size = size;
-    assert_int_equal(contract_compose_for(preset, bytes_from(""), words, &cell.contract, &fault),
+    assert_int_equal(contract_compose_for(preset, bytes_from(text), words, &cell.contract, &fault),
                      OK);
     cell.sim = sim_new(1, NULL);
     cell.registry = sim_registry_new(cell.sim, &(struct sim_registry_options){0});
@@ -158,6 +158,16 @@ void begin(enum contract_preset preset, uint64_t size)
     for (uint32_t i = 0; i < SITES; i++)
         start_client(&cell.sites[i]);
     rounds(SOON);
+}
+
+void begin(enum contract_preset preset, uint64_t size)
+{
+    begin_with(preset, "", size);
+}
+
+void begin_optimistic(void)
+{
+    begin_with(PRESET_STRONG, "replicate = available-optimistic\n", 0);
 }
 
 void end(void)

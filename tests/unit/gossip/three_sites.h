@@ -62,6 +62,7 @@ void kill_client(struct site *site);
 void rounds(uint32_t count);
 void isolate(const struct site *site, bool cut);
 void begin(enum contract_preset preset, uint64_t size);
+void begin_optimistic(void);
 void end(void);
 enum err ask(struct site *site, struct fs_op op);
 enum err by_name(struct site *site, enum fs_code code, uint64_t dir, const char *name);

@@ -103,6 +103,29 @@ static void the_minority_comes_after_the_majority(void **state)
     }
 }
 
+/* LG6. The minority appends as soon as its orderer answers, long before twice `failover`. */
+static void an_orderer_knows_its_side_from_its_first_answer(void **state)
+{
+    (void)state;
+    for (uint32_t away = 0; away < SITES; away++) {
+        struct site *few = &cell.sites[away], *many = &cell.sites[(away + 1) % SITES];
+        begin_optimistic();
+        struct fs_op op = {.code = FS_WRITE, .ino = put(a, "log", "0"), .flags = FS_WRITE_APPEND};
+        rounds(SOON);
+        isolate(few, true);
+        sim_advance(cell.sim, contract_timing(&cell.contract).suspect);
+        op.value = bytes_from("+few");
+        assert_int_equal(ask(few, op), OK);
+        put(many, "other", "1");
+        op.value = bytes_from("+majority");
+        assert_int_equal(ask(many, op), OK);
+        isolate(few, false);
+        rounds(LONG);
+        all_have("log=0+majority+few other=1", 0);
+        end();
+    }
+}
+
 static void a_rebuild_survives_crashes(void **state)
 {
     (void)state;
@@ -438,6 +461,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_restored_replica_converges_and_loses_nothing),
         cmocka_unit_test(the_minority_comes_after_the_majority),
+        cmocka_unit_test(an_orderer_knows_its_side_from_its_first_answer),
         cmocka_unit_test(a_rebuild_survives_crashes),
         cmocka_unit_test(a_restart_rebuilds_nothing),
         cmocka_unit_test(a_scrub_rebuilds_the_replica_that_differs),

@@ -17,7 +17,7 @@
  *        This outlasts a restart, so a partition does not change it.
  *   LG6  A replica that has heard no majority for twice `failover` numbers its updates after those
  *        of the majority. So they are replayed last, as an offline client's are, and as Bayou
- *        commits them.
+ *        commits them. An orderer does so as soon as it answers without a majority.
  *   LG7  Updates that were all known are acknowledged only in the next round, and their sender
  *        waits for that. So a stream of updates does not come from every replica that has it.
  *
@@ -438,7 +438,8 @@ static bool is_in_minority(const struct lazy *l, uint64_t now)
     bool has_lowest = true;
     for (uint32_t i = 0; i < l->neighbour_count; i++) {
         const struct neighbour *n = &l->neighbours[i];
-        bool near = now - n->heard <= 2 * l->timing.failover;
+        bool near =
+            now - n->heard <= 2 * l->timing.failover && !orderer_excludes(l->orderer, n->node);
         reached += near;
         has_lowest = n->node < lowest ? near : has_lowest;
         lowest = n->node < lowest ? n->node : lowest;
@@ -446,11 +447,15 @@ static bool is_in_minority(const struct lazy *l, uint64_t now)
     return 2 * reached + has_lowest <= l->neighbour_count + 1;
 }
 
+void gossip_find_side(struct lazy *l)
+{
+    journal_set_minority(l->journal, l->serves && is_in_minority(l, now_ns(l)));
+}
+
 void gossip_tick(struct lazy *l)
 {
     uint64_t now = now_ns(l);
     check_releases(l);
-    journal_set_minority(l->journal, l->serves && is_in_minority(l, now));
     if (now < l->next_round)
         return;
     l->next_round = now + l->timing.heartbeat;

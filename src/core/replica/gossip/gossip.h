@@ -187,6 +187,7 @@ void gossip_updates(struct lazy *l, uint32_t from, const struct message *m);
 void gossip_tell(struct lazy *l, uint32_t to, bool asks); /* what is here */
 void gossip_pump(struct lazy *l);                         /* updates to whom lacks them */
 void gossip_synced(struct lazy *l);
+void gossip_find_side(struct lazy *l); /* LG6: majority or minority */
 void gossip_tick(struct lazy *l);
 /* Up to its time every replica that is not excused has all, and has said so in what is here. */
 struct journal_floor gossip_floor(const struct lazy *l);

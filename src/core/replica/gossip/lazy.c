@@ -257,6 +257,7 @@ static void tick(struct env_timer *timer)
     if (l->loaded && l->group.whole && !journal_is_settled(l->journal))
         work_settle(l);
     orderer_tick(l->orderer);
+    gossip_find_side(l); /* before the waiting clients are served */
     if (l->orderer)
         clients_keep(l->clients);
     if (l->serves) {

@@ -372,6 +372,12 @@ bool orderer_serves(const struct orderer *o)
     return orderer_leads(o);
 }
 
+bool orderer_excludes(struct orderer *o, uint32_t node)
+{
+    const struct companion *c = o && o->reigns ? find(o, node) : NULL;
+    return c && c->gone;
+}
+
 bool orderer_parted(const struct orderer *o)
 {
     for (uint32_t i = 0; o && i < o->count; i++) {

@@ -21,6 +21,8 @@ void orderer_abandon(struct orderer *o); /* as if the process had died */
 bool orderer_leads(const struct orderer *o);
 /* And may it answer now? */
 bool orderer_serves(const struct orderer *o);
+/* Does this replica order without waiting for that node? */
+bool orderer_excludes(struct orderer *o, uint32_t node);
 /* Does somebody lack what was answered, or has something that is not here? Then there may be
  * changes of two sides of which the verdicts are yet to come. */
 bool orderer_parted(const struct orderer *o);
