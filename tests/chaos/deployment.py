@@ -168,6 +168,13 @@ class Cell(Deployment):
             self.expect('the other cell is ready', is_ready)
         return self.abroad[0]
 
+    def save_logs(self, folder):
+        """Also each node's view of the volume, twice: the logs do not tell a slow repair from a stalled one."""
+        super().save_logs(folder)
+        for node in self.nodes * 2:
+            with contextlib.suppress(*TROUBLE), open(os.path.join(folder, f'{node.name}-volume.json'), 'a', encoding='utf-8') as file:
+                file.write(self.command(node, 'volume', 'show', self.volume, '--json', seconds=10))
+
     def show(self):
         return self.ask(self.nodes[0], 'volume', 'show', self.volume)
 
