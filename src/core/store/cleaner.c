@@ -28,7 +28,8 @@
  *   G10 While a segment that is mostly dead has many deletions, such segments go oldest first, and
  *       that one after the files of the older ones. G4 would never reach it under steady churn, and
  *       the deletions of the others would be moved (V2), so that the index grew without end.
- *   G11 While files are read, cleaning that is not urgent takes a tenth of the loop's time.
+ *   G11 While files are read, cleaning that is not urgent takes a tenth of the loop's time. So
+ *       does a sweep.
  *   G12 Cleaning that can wait for a pause also lets hot segments age (heat.h).
  *   G13 With free space, it defragments the blocks of a cold segment, or of any on request.
  */
@@ -790,17 +791,39 @@ static bool is_urgent(const struct store *store, uint64_t now)
            space_is_short(store);
 }
 
+/* G11 */
+static bool yields(const struct cleaner *cleaner, uint64_t now, uint64_t pause_until)
+{
+    return now < cleaner->readers_until_ns && now < pause_until && !is_urgent(cleaner->store, now);
+}
+
+static uint64_t pause_after_step(struct env *env, uint64_t began)
+{
+    const uint64_t ended = env->ops->mono_ns(env);
+    return ended + YIELD_FOR * (ended - began);
+}
+
+/* G11. Readers kick the cleaner when they unpin, so each of them would pay for a step. */
+static void sweep_beside_readers(struct cleaner *cleaner)
+{
+    struct env *env = cleaner->store->env;
+    const uint64_t began = env->ops->mono_ns(env);
+    INVARIANT(may_sweep(cleaner->store));
+    if (yields(cleaner, began, cleaner->sweep_pause_ns))
+        return;
+    sweep(cleaner->store);
+    cleaner->sweep_pause_ns = pause_after_step(env, began);
+}
+
 /* G11. As work_through. */
 static bool work_beside_readers(struct cleaner *cleaner)
 {
     struct env *env = cleaner->store->env;
     const uint64_t began = env->ops->mono_ns(env);
-    if (began < cleaner->readers_until_ns && began < cleaner->yields_until_ns &&
-        !is_urgent(cleaner->store, began))
+    if (yields(cleaner, began, cleaner->yields_until_ns))
         return false;
     const bool moved = work_through(cleaner);
-    const uint64_t ended = env->ops->mono_ns(env);
-    cleaner->yields_until_ns = ended + YIELD_FOR * (ended - began);
+    cleaner->yields_until_ns = pause_after_step(env, began);
     return moved;
 }
 
@@ -838,7 +861,7 @@ void cleaner_kick(struct store *store)
         return;
     }
     if (may_sweep(store)) {
-        sweep(store);
+        sweep_beside_readers(cleaner);
         again_in(store, PAUSE_NS);
     }
     if (!cleaner->victim) {

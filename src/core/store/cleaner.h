@@ -63,10 +63,11 @@ struct cleaner {
     uint64_t late_ns;          /* then what is empty goes without a rest; 0: there was one */
     uint64_t readers_until_ns; /* G11: the store counts as being read until then */
     uint64_t yields_until_ns;  /* G11: the end of the pause after its last step */
+    uint64_t sweep_pause_ns;   /* G11: likewise, after the last step of a sweep */
     bool untidy; /* files went: a small checkpoint at the end lets the index give space back too */
 };
 
-/* File data is being read. */
+/* File data, or a pinned state, is being read. */
 void cleaner_note_read(struct store *store);
 
 /* Writes again what the index still refers to in one record; its bytes stay the caller's. */

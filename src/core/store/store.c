@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/store/cleaner.h"
 #include "core/store/start.h"
 #include "core/store/store_private.h"
 
@@ -426,15 +427,25 @@ void store_pin(struct store *store, struct stamp at, struct store_pin *pin)
     store->pins = pin;
 }
 
+static bool is_pinned(const struct store *store, struct stamp at)
+{
+    for (const struct store_pin *pin = store->pins; pin; pin = pin->next)
+        if (stamp_compare(pin->at, at) == 0)
+            return true;
+    return false;
+}
+
 void store_unpin(struct store *store, struct store_pin *pin)
 {
     *pin->link = pin->next;
     if (pin->next)
         pin->next->link = pin->link;
     /* With a policy most old versions stay: what only this pin held waits for the next sweep. It
-     * held nothing when there was no commit since. */
-    if (!store->policy.keep_ns && stamp_compare(pin->at, store->last_stamp) < 0)
+     * held nothing when there was no commit since, or when another pin holds the same state. */
+    if (!store->policy.keep_ns && stamp_compare(pin->at, store->last_stamp) < 0 &&
+        !is_pinned(store, pin->at))
         cleaner_sweep(store);
+    cleaner_note_read(store);
     cleaner_kick(store);
 }
 
@@ -458,10 +469,7 @@ bool store_readable(const struct store *store, struct stamp at)
 {
     if (stamp_compare(at, store->last_stamp) >= 0)
         return true;
-    for (const struct store_pin *pin = store->pins; pin; pin = pin->next)
-        if (stamp_compare(pin->at, at) == 0)
-            return true;
-    if (snapshots_have(store, at))
+    if (is_pinned(store, at) || snapshots_have(store, at))
         return true;
     uint64_t now = store->env->ops->wall_ns(store->env);
     return store->policy.keep_ns && stamp_compare(at, store->kept_from) >= 0 &&

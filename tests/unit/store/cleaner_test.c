@@ -326,6 +326,58 @@ static void cleaning_yields_to_readers_unless_requested(void **state)
     assert_in_range(cleaning_share(8, true, &(struct store_sync){.done = cleaned}), 50, 100);
 }
 
+#define PINNED_OBJECTS 20u
+
+/* A reader pins and unpins once in each millisecond, while `kept` holds an old version of each
+ * object. Returns the percentage of the loop's time that the sweeps take. */
+static uint64_t sweeping_share(bool same_state)
+{
+    const uint64_t pause_ns = 1000000, reads = 5000;
+    struct world w;
+    struct store_pin kept, brief;
+    world_new(&w, 1);
+    open_store(&w);
+    for (uint64_t i = 0; i < PINNED_OBJECTS; i++)
+        commit(&w, 10 + i, 'x', 100);
+    open_again(&w);
+    store_pin(w.store, store_last_stamp(w.store), &kept);
+    for (uint64_t i = 0; i < PINNED_OBJECTS; i++)
+        commit(&w, 10 + i, 'y', 100);
+    const struct stamp at = same_state ? kept.at : store_last_stamp(w.store);
+    commit(&w, 9, 'z', 100);
+    sim_advance(w.sim, LONG_NS);
+    struct env_ops ops = *(plain_ops = w.env->ops);
+    ops.mono_ns = busy_clock;
+    ops.cursor_seek = slow_seek;
+    w.env->ops = &ops;
+    computed_ns = 0;
+    for (uint64_t i = 0; i < reads; i++) {
+        store_pin(w.store, at, &brief);
+        store_unpin(w.store, &brief);
+        sim_advance(w.sim, pause_ns);
+    }
+    const uint64_t share = 100 * computed_ns / (computed_ns + reads * pause_ns);
+    assert_int_equal(w.store->old_versions, PINNED_OBJECTS);
+    store_unpin(w.store, &kept);
+    sim_advance(w.sim, LONG_NS);
+    assert_int_equal(w.store->old_versions, 0);
+    world_free(&w);
+    return share;
+}
+
+/* As the donor of a state transfer does for each message. */
+static void a_second_pin_of_a_state_causes_no_sweep(void **state)
+{
+    (void)state;
+    assert_int_equal(sweeping_share(true), 0);
+}
+
+static void sweeps_yield_to_readers(void **state)
+{
+    (void)state;
+    assert_in_range(sweeping_share(false), 5, 15);
+}
+
 static uint32_t files_opened;
 
 static enum err counted_open(struct env *env, const char *path, enum env_open mode,
@@ -538,6 +590,8 @@ int main(void)
         cmocka_unit_test(what_is_empty_goes_without_a_rest),
         cmocka_unit_test(churn_leaves_no_old_deletions),
         cmocka_unit_test(cleaning_yields_to_readers_unless_requested),
+        cmocka_unit_test(a_second_pin_of_a_state_causes_no_sweep),
+        cmocka_unit_test(sweeps_yield_to_readers),
         cmocka_unit_test(few_segment_files_are_open),
         cmocka_unit_test(overwritten_data_ages_and_becomes_contiguous),
         cmocka_unit_test(nothing_ages_when_space_is_wanted),
