@@ -19,6 +19,16 @@ class Reference:
         self.activity, self.rng, self.path = activity, activity.rng, path
         self.history, self.moved, self.replaced = [], set(), set()
         self.tree = content.tree(path)
+        self.first_entries = self.entries()
+
+    def entries(self):
+        """(directory's inode, name, version) of each file. Moving a directory changes none of them."""
+        return {(os.stat(os.path.join(self.path, os.path.dirname(path))).st_ino, os.path.basename(path), version)
+                for path, version in self.tree.items()}
+
+    def still_moved(self):
+        """The versions that were renamed or linked, unless the new name was removed again."""
+        return self.moved & {version for _, _, version in self.entries() - self.first_entries}
 
     def write(self, path):
         source, _ = self.activity.new_version(content.draw_size(self.rng))
@@ -141,7 +151,7 @@ class Divergence(Activity):
     def verify(self, copy, strays):
         if self.failed or not self.steps:
             return
-        one, other = (oracle.Side(side.tree, side.moved, side.replaced) for side in self.sides.values())
+        one, other = (oracle.Side(side.tree, side.still_moved(), side.replaced) for side in self.sides.values())
         required = dict([*oracle.survivors(self.base.tree, one, other), *oracle.survivors(self.base.tree, other, one)])
         found = content.tree(copy)
         story = ' | '.join(f'{name}: {"; ".join(side.history)}'

@@ -1,8 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """The oracle reports each kind of fault, and accepts what is legal."""
+import pathlib
+import tempfile
+import types
 import unittest
 
+import commands
 import content
 import oracle
 import presets
@@ -65,6 +69,19 @@ class Oracle(unittest.TestCase):
     def test_a_renamed_version_survives_removal_but_not_overwriting(self):
         self.assertEqual(required({'f': a}, side({'g': a}, moved=[a]), side({})), {a})
         self.assertEqual(required({'f': a}, side({'g': a}, moved=[a]), side({'f': b}, replaced=[a])), {b})
+
+    def test_a_link_that_was_removed_again_is_no_move(self):
+        with tempfile.TemporaryDirectory() as top:
+            pathlib.Path(top, 'd').mkdir()
+            pathlib.Path(top, 'd/f').write_bytes(A)
+            reference = commands.Reference(types.SimpleNamespace(rng=None, round=types.SimpleNamespace(scratch=top)), top)
+            reference.apply('ln d/f link', moved='d/f')
+            reference.apply('mv d g')
+            self.assertEqual(reference.still_moved(), {a})
+            reference.apply('rm link')
+            self.assertEqual(reference.still_moved(), set())
+            reference.apply('mkdir d; mv g/f d/f', moved='g/f')
+            self.assertEqual(reference.still_moved(), {a})
 
     def test_losses_and_damage(self):
         self.assertEqual(kinds(oracle.losses({a: 'written'}, {'elsewhere': a})), [])
