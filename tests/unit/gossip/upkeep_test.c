@@ -80,6 +80,44 @@ static void a_restored_replica_converges_and_loses_nothing(void **state)
     }
 }
 
+static void cut_link(const struct site *one, const struct site *other, bool cut)
+{
+    sim_net_cut(cell.sim, one->node, other->node, cut);
+    sim_net_cut(cell.sim, other->node, one->node, cut);
+}
+
+static void append(struct site *site, uint64_t ino, const char *text)
+{
+    const struct fs_op op = {
+        .code = FS_WRITE, .ino = ino, .flags = FS_WRITE_APPEND, .value = bytes_from(text)};
+    assert_int_equal(ask(site, op), OK);
+}
+
+/* Only site a has heard c's last acknowledgement, and has discarded the update. After the restore,
+ * c meets b first. If they exchanged updates, the salvage would append these once more. */
+static void a_restored_replica_is_stale_whichever_peer_it_meets(void **state)
+{
+    (void)state;
+    begin(PRESET_EDGE, 0);
+    const uint64_t log = put(a, "log", "0");
+    rounds(SOON);
+    struct sim_disk *copy = back_up(c);
+    cut_link(b, c, true);
+    put(a, "new", "1");
+    rounds(LONG);
+    isolate(c, true);
+    restore(c, copy);
+    append(b, log, "b");
+    append(c, log, "c");
+    rounds(SOON);
+    cut_link(b, c, false);
+    rounds(SOON);
+    isolate(c, false);
+    rounds(LONG);
+    all_have("log=0bc new=1", 0);
+    end();
+}
+
 /* LG6. By the number of updates alone, the append of the minority would come first. */
 static void the_minority_comes_after_the_majority(void **state)
 {
@@ -460,6 +498,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_restored_replica_converges_and_loses_nothing),
+        cmocka_unit_test(a_restored_replica_is_stale_whichever_peer_it_meets),
         cmocka_unit_test(the_minority_comes_after_the_majority),
         cmocka_unit_test(an_orderer_knows_its_side_from_its_first_answer),
         cmocka_unit_test(a_rebuild_survives_crashes),

@@ -11,7 +11,8 @@
  *        Replicas that are excused do not count (retention.h).
  *   LG3  While something is proposed, or accepted and not known to be decided, its time may come
  *        yet: nobody says that it makes nothing earlier.
- *   LG4  Who lacks something that the others have forgotten is rebuilt (rebuild/rebuild.h).
+ *   LG4  Who lacks something that the others have forgotten is rebuilt (rebuild/rebuild.h). Each
+ *        replica reports the newest floor that it knows of, so the first peer tells a stale one.
  *   LG5  A replica that release 0.2 has changed, or that has heard one of that release, accepts
  *        rules only in 0.2's subset of Lua until every other replica has said that it has more.
  *        This outlasts a restart, so a partition does not change it.
@@ -83,14 +84,27 @@ struct neighbour *neighbour_find(struct lazy *l, uint32_t node)
 
 /* --- saying what is here: LG1 --- */
 
+/* LG4. A restored disk's last acknowledgement may have reached only one replica. If the stale
+ * replica exchanged updates with another one first, its salvage would repeat them. */
+static uint64_t newest_floor(const struct lazy *l, const struct neighbour *to)
+{
+    uint64_t floor = journal_past(l->journal)->floor;
+    if (l->trim.busy && l->trim.floor.among == AMONG_ALL && l->trim.floor.time > floor)
+        floor = l->trim.floor.time;
+    for (uint32_t i = 0; i < l->neighbour_count; i++) {
+        const struct neighbour *n = &l->neighbours[i];
+        if (n != to && n->whole && n->has.floor > floor)
+            floor = n->has.floor;
+    }
+    return floor;
+}
+
 /* Release 0.2 refuses a longer body, and ignores these fields of the message. */
 static void add_fields(const struct lazy *l, const struct neighbour *to, struct message *m)
 {
-    uint64_t floor = journal_past(l->journal)->floor;
     m->have.incarnation = l->incarnation;
     m->have.your_incarnation = to ? to->incarnation : 0;
-    bool rises = l->trim.busy && l->trim.floor.among == AMONG_ALL;
-    m->have.floor = rises && l->trim.floor.time > floor ? l->trim.floor.time : floor;
+    m->have.floor = newest_floor(l, to);
     m->have.rebuilding = rebuild_isolates(l);
     m->have.seen_time = m->have.rebuilding ? journal_time(l->journal) : 0;
     m->have.space_state = l->refused == ERR_NOSPC ? SPACE_NONE : SPACE_THERE;

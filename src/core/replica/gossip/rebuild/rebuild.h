@@ -60,7 +60,7 @@ bool rebuild_busy(const struct lazy *l); /* the store works for it */
 uint64_t rebuild_horizon(const struct lazy *l);
 /* RB1: the part of `time` that may be acknowledged. */
 uint64_t rebuild_limit(const struct lazy *l, uint64_t time);
-/* The peer has said what it has. `floor`: its newest; `echoes`: it has heard of this start. */
+/* The peer has said what it has. `floor`: as in LG4; `echoes`: it has heard of this start. */
 void rebuild_heard(struct lazy *l, struct neighbour *n, uint64_t floor, bool echoes);
 /* A comparison has found that this replica differs from the peer, which is taken to be right. */
 void rebuild_from(struct lazy *l, uint32_t peer);
