@@ -148,15 +148,13 @@ static void an_orderer_knows_its_side_from_its_first_answer(void **state)
     for (uint32_t away = 0; away < SITES; away++) {
         struct site *few = &cell.sites[away], *many = &cell.sites[(away + 1) % SITES];
         begin_optimistic();
-        struct fs_op op = {.code = FS_WRITE, .ino = put(a, "log", "0"), .flags = FS_WRITE_APPEND};
+        const uint64_t log = put(a, "log", "0");
         rounds(SOON);
         isolate(few, true);
         sim_advance(cell.sim, contract_timing(&cell.contract).suspect);
-        op.value = bytes_from("+few");
-        assert_int_equal(ask(few, op), OK);
+        append(few, log, "+few");
         put(many, "other", "1");
-        op.value = bytes_from("+majority");
-        assert_int_equal(ask(many, op), OK);
+        append(many, log, "+majority");
         isolate(few, false);
         rounds(LONG);
         all_have("log=0+majority+few other=1", 0);
