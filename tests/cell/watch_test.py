@@ -159,6 +159,26 @@ class Watch(site.Case):
         one.through('DELETE_SELF')
         self.assertEqual(self.after(f'{top}/box', 'mkfifo moved/lost/found', events), ['CREATE moved/lost/found'])
 
+    def test_name_vanishes_during_a_scan(self):
+        """inotifywait gives up on a new directory then, so it needs another event. This test scans as inotifywait does."""
+        top = self.volume('work')
+        there = self.nodes[1].mount('work', '--notify')
+        events = self.started(watching.inotifywait(f'{there}/box'))
+        for name, crashes in ('plain', False), ('crashed', True):
+            replayer = watching.replayer(self.nodes[1], there)
+            os.kill(replayer, signal.SIGSTOP)  # so that the scan begins in time, however slow this test is
+            shell(top, 'mkdir -p outside/new/sub; mkfifo outside/new/sub/brief; sync .')
+            shell(top, f'mv outside/new box/{name}; sync .')
+            with os.scandir(f'{there}/box/{name}/sub') as entries:
+                brief = next(entries).path
+                os.kill(replayer, signal.SIGCONT)
+                self.after(f'{top}/box', 'true', events)
+                self.after(f'{top}/box', f'rm {name}/sub/brief', events)
+                self.assertFalse(os.path.lexists(brief))
+            if crashes:
+                self.nodes[1].crash_mount(there)
+            events.through(f'CREATE,ISDIR ./{name}')
+
     def test_working_directory_keeps_its_path(self):
         top = self.volume('work')
         there = self.nodes[1].mount('work', '--notify')

@@ -274,6 +274,8 @@ double caches_name(struct call *call, struct bytes name, const struct fs_attr *a
 {
     if (attr)
         replay_shown(call->mount, call->kernel.ino, name, attr, true);
+    else
+        replay_missing(call->mount, call->kernel.ino, name);
     return call->mount->options.shared ? (double)kernel_name(&call->kernel, name, attr) / 1e9
                                        : FOREVER_S;
 }

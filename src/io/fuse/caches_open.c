@@ -92,12 +92,14 @@ void caches_opendir(struct fuse_req *req, uint64_t nodeid, struct fuse_file_info
         fi->cache_readdir = 1;
         fi->fh |= OPENED_CACHED;
     }
+    replay_directory_opened(mount, place_inode(nodeid));
     if (fuse_reply_open(req, fi) != 0)
         caches_releasedir(mount, nodeid, fi->fh);
 }
 
 void caches_releasedir(struct mount *mount, uint64_t nodeid, uint64_t file)
 {
+    replay_directory_closed(mount, place_inode(nodeid));
     if (file & OPENED_CACHED)
         kernel_release_listing(&mount->cache, nodeid);
 }
@@ -105,6 +107,7 @@ void caches_releasedir(struct mount *mount, uint64_t nodeid, uint64_t file)
 void caches_inherit_open(struct mount *mount, uint64_t nodeid, uint64_t file, bool is_dir)
 {
     if (is_dir) {
+        replay_directory_opened(mount, place_inode(nodeid));
         if (file & OPENED_CACHED)
             kernel_inherit_listing(&mount->cache, nodeid);
         return;

@@ -21,7 +21,7 @@
  * state. */
 #define LEDGER_LAYOUT 2u
 /* That of a mount with a replayer, whose requests a program that does not know it would execute. */
-#define LEDGER_REPLAY_LAYOUT (LEDGER_LAYOUT | 1u << 16)
+#define LEDGER_REPLAY_LAYOUT (LEDGER_LAYOUT | 2u << 16)
 
 #define LEDGER_REPLAY_AT  (UINT64_C(7) << 33) /* offset in ledger_descriptor: replay/shadow.h */
 #define LEDGER_BUFFERS_AT (UINT64_C(1) << 36) /* likewise */

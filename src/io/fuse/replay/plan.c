@@ -165,7 +165,7 @@ void replay_plan(struct replay *replay, const struct event *event)
     plan->change = step;
     plan->time_ns = event->time_ns;
     plan->active = true;
-    plan->missed = false;
+    plan->missed = plan->disturbed = false;
     if (event->own || (!step.at.name[0] && !step.from.dir && step.call != REPLAY_ATTRIB))
         return; /* the kernel has raised it, or the mount's top directory is gone */
     if (holds(replay, event->unlinked))
@@ -214,7 +214,7 @@ static void finish(struct replay *replay)
     name->shown_ns = 0;
     shadow_show(replay->shadow, name, change->ino, change->is_dir);
     if (change->is_dir)
-        arrivals_note(replay, change, plan->time_ns);
+        arrivals_note(replay, plan);
 }
 
 /* --- steps --- */

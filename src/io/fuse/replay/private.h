@@ -7,7 +7,7 @@
  *   gate.c      the mount's answers to those calls
  *   process.c   the replayer itself
  *   shadow.c    the names that this mount has shown
- *   arrivals.c  second events for directories that watchers could not find
+ *   arrivals.c  second events for directories that watchers may have given up on
  *   rescan.c    events for a gap in the feed
  */
 #ifndef PACTFS_IO_FUSE_REPLAY_PRIVATE_H
@@ -39,6 +39,7 @@ struct plan {
     uint64_t time_ns;   /* of the event; 0: a rescan has found it */
     bool active;        /* an event is being replayed */
     bool missed;        /* one of its directories could not be reached */
+    bool disturbed;     /* as in struct arrival */
 };
 
 /* What the gate has seen of the step that the replayer has. */
@@ -68,10 +69,13 @@ struct rescan {
     struct bytes unread; /* of `events` */
 };
 
-/* The arrivals that a directory's rename may have hidden from watchers. */
+enum repeat_cause { REPEAT_RENAMED, REPEAT_DISTURBED };
+
+/* A pass over the arrivals, for those that watchers may have given up on. */
 struct repeat {
-    uint64_t below;     /* that directory */
-    uint64_t since_ns;  /* the rename's commit, or a time before it */
+    enum repeat_cause cause;
+    uint64_t below;     /* RENAMED: that directory */
+    uint64_t since_ns;  /* RENAMED: the rename's commit, or a time before it */
     uint32_t next, end; /* in the ring; equal: none is left */
 };
 
@@ -92,6 +96,8 @@ struct replay {
     struct aside aside;
     struct rescan rescan;
     struct repeat repeat;
+    struct hash_table scans; /* the open directories */
+    uint64_t repeats_due_ns; /* of disturbed arrivals, on the monotonic clock; 0: none */
 };
 
 /* --- replay.c --- */
@@ -120,8 +126,12 @@ bool gate_is_cached(struct replay *replay, const struct site *site, uint64_t ino
 
 /* --- arrivals.c --- */
 
-/* A directory's creation or rename has been replayed. `time_ns` is as in struct plan. */
-void arrivals_note(struct replay *replay, const struct step *change, uint64_t time_ns);
+/* A directory's creation or rename has been replayed. */
+void arrivals_note(struct replay *replay, const struct plan *plan);
+/* A lookup has not found this name. True: that has scheduled a repeat. */
+bool arrivals_disturb(struct replay *replay, uint64_t dir, struct bytes name);
+/* The disturbed arrivals are repeated soon. The caller lets replay_advance run. */
+void arrivals_schedule(struct replay *replay);
 /* The next event to repeat, valid until the shadow changes. False: there is none. */
 bool arrivals_next(struct replay *replay, struct event *out);
 

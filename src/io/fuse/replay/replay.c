@@ -263,6 +263,7 @@ void mount_notify(struct mount *mount)
         plan_restore(replay);
     if (replay->memory->rescan_since_ns)
         rescan_want(replay, 0, replay->memory->rescan_since_ns);
+    arrivals_schedule(replay); /* an earlier process may have left some */
     due(&replay->timer);
 }
 
@@ -290,6 +291,13 @@ void replay_shown(struct mount *mount, uint64_t dir, struct bytes name, const st
     if (attr->nlink) /* a plain listing has no attributes */
         entry->generation = handle_generation(attr);
     shadow_show(replay->shadow, entry, attr->ino, S_ISDIR(attr->mode));
+}
+
+void replay_missing(struct mount *mount, uint64_t dir, struct bytes name)
+{
+    struct replay *replay = mount->replay;
+    if (replay && arrivals_disturb(replay, dir, name) && replay->state == REPLAY_RUNS)
+        later(replay, 0);
 }
 
 /* A mount without one ends with its process. */
@@ -361,6 +369,7 @@ void replay_free(struct mount *mount)
         return;
     INVARIANT(replay->state == REPLAY_STOPPED);
     rescan_free(replay);
+    hash_free(&replay->scans);
     shadow_close(replay->shadow);
     if (!ledger_of(mount))
         close(replay->lock);

@@ -30,5 +30,10 @@ bool replay_gate(struct mount *mount);
 /* A program is shown this name. `cached`: the kernel also gets a directory entry for it. */
 void replay_shown(struct mount *mount, uint64_t dir, struct bytes name, const struct fs_attr *attr,
                   bool cached);
+/* A program is told that this name does not exist. */
+void replay_missing(struct mount *mount, uint64_t dir, struct bytes name);
+/* For each handle of a directory, also one that an earlier process has given out. */
+void replay_directory_opened(struct mount *mount, uint64_t dir);
+void replay_directory_closed(struct mount *mount, uint64_t dir);
 
 #endif

@@ -22,7 +22,6 @@
 #define HEADER_BYTES 65536u
 #define HALF_BYTES   ((uint32_t)((SHADOW_BYTES - HEADER_BYTES) / 2))
 #define SLACK_BYTES  (1u << 20)
-#define DEPTH_MAX    2048u
 
 struct header {
     struct replay_memory memory;
@@ -129,10 +128,10 @@ static void index_all(struct shadow *shadow)
 
 bool shadow_path(const struct shadow *shadow, uint64_t top, uint64_t ino, struct text *path)
 {
-    const struct shadow_name *way[DEPTH_MAX];
+    const struct shadow_name *way[SHADOW_DEPTH_MAX];
     uint32_t depth = 0;
     for (; ino != top; ino = way[depth++]->dir)
-        if (depth == DEPTH_MAX || !(way[depth] = shadow_of_directory(shadow, ino)))
+        if (depth == SHADOW_DEPTH_MAX || !(way[depth] = shadow_of_directory(shadow, ino)))
             return false;
     while (depth-- > 0)
         text_add(path, depth ? "%s/" : "%s", way[depth]->name);

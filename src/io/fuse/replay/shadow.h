@@ -12,7 +12,8 @@
 #include "core/client/agent.h"
 #include "core/wire/events.h"
 
-#define REPLAY_ARRIVALS 1024u /* a power of two */
+#define REPLAY_ARRIVALS  1024u /* a power of two */
+#define SHADOW_DEPTH_MAX 2048u /* directories in a path; outdated names can form a cycle */
 
 /* A change of these four structs needs a new LEDGER_REPLAY_LAYOUT. */
 
@@ -25,6 +26,7 @@ struct site {
 struct arrival {
     uint64_t ino;     /* of a directory that an event has given a new name; 0: none */
     uint64_t time_ns; /* of the replay, since 1970 */
+    bool disturbed;   /* a scan of it may have failed: RA3 of arrivals.c */
 };
 
 struct replay_memory {
