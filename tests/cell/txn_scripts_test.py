@@ -115,6 +115,30 @@ class Scripts(site.Case):
         os.kill(server, signal.SIGKILL)
         self.end(txn, 74)
 
+    def test_rollback_while_a_call_waits_in_another_volume(self):
+        others = []
+        for name in 'second', 'third':
+            self.node.run('volume', 'create', name, 'replicas=2', 'isolate=2pl')
+            others.append(self.node.mount(name))
+            site.write(f'{others[-1]}/held', b'old\n')
+        holder = self.begin(f'for top in {" ".join(others)}; do echo new > $top/held; sync $top/held; done; {PAUSE}', *others)
+        with self.paused(holder):
+            self.txn(f'rm file; cat {others[-1]}/held', '--timeout', '1', *others, code=124, caller=['MALLOC_PERTURB_=222', PACTFS])
+        self.end(holder)
+        self.assert_unchanged()
+        self.assertEqual([site.read(f'{top}/held') for top in others], [b'new\n'] * 2)
+
+    def test_unmount_while_programs_wait_for_local_locks(self):
+        self.node.run('snapshot', 'create', 'work', 'early')
+        script = '''touch own; exec 8<own 9<.snapshots/early/file; flock 8; flock 9
+                    for name in own own .snapshots/early/file; do
+                        { flock 7 & } 7<$name
+                        until read -r _ fd kind _ </proc/$!/syscall && [ "$fd $kind" = "0x7 0x2" ]; do :; done
+                    done
+                    touch later; umount -f "$A" || :; read word < "$GATE"'''
+        self.assertIn('rolled back: it was stopped or unmounted', self.txn(script, code=1))
+        self.assert_unchanged()
+
     def test_every_attempt_gets_the_same_input(self):
         lines = b''.join(b'%05d\n' % number for number in range(5000))
         site.write(self.path('input'), lines)

@@ -74,12 +74,6 @@ bool local_locks_cancel(struct local_locks *locks, struct request *request)
     return true;
 }
 
-void local_locks_give_up(struct local_locks *locks)
-{
-    while (locks->waiting)
-        local_locks_cancel(locks, locks->waiting);
-}
-
 void local_locks_free(struct local_locks *locks)
 {
     lock_table_free(locks->table);

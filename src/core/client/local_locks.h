@@ -18,8 +18,6 @@ struct local_locks {
 bool local_locks_execute(struct local_locks *locks, struct request *request);
 /* As executor_ops.cancel. False: the request does not wait here. */
 bool local_locks_cancel(struct local_locks *locks, struct request *request);
-/* All that wait are answered with HELD. */
-void local_locks_give_up(struct local_locks *locks);
 void local_locks_free(struct local_locks *locks);
 
 #endif

@@ -425,11 +425,6 @@ struct executor *snapshots_view_init(struct snapshots_view *view, struct executo
     return &view->executor;
 }
 
-void snapshots_view_give_up(struct snapshots_view *view)
-{
-    local_locks_give_up(&view->locks);
-}
-
 void snapshots_view_free(struct snapshots_view *view)
 {
     local_locks_free(&view->locks);

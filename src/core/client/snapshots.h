@@ -47,8 +47,6 @@ struct snapshots_view {
 /* `inner` stays the caller's and must outlive it. `now`: nanoseconds since 1970. */
 struct executor *snapshots_view_init(struct snapshots_view *view, struct executor *inner,
                                      uint64_t now);
-/* The mount ends: all that wait for a lock are answered with HELD. */
-void snapshots_view_give_up(struct snapshots_view *view);
 /* Needed if `inner` has locks. No request may be under way. A view of zeros may be freed. */
 void snapshots_view_free(struct snapshots_view *view);
 

@@ -62,6 +62,7 @@ static void calls_late(uv_timer_t *timer)
     struct mount *mount = timer->data;
     if (mount->calls && mount->options.give_up)
         mount->options.give_up(mount->options.ctx);
+    interrupt_all_locks(mount);
 }
 
 /* Nobody waits for their answers any more. */

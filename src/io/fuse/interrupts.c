@@ -150,6 +150,28 @@ void interrupt_request(struct mount *mount, uint64_t unique)
         agent_cancel(mount->agent, &call->request); /* the call may have ended then */
 }
 
+/* By the number of its request, because cancelling one call can end others. NULL: none is left. */
+static struct call *next_lock(const struct mount *mount, uint64_t after_unique)
+{
+    struct call *next = NULL;
+    for (struct call *call = mount->live; call; call = call->live_next)
+        if (call->request.op.code == FS_LOCK && call->unique > after_unique &&
+            (!next || call->unique < next->unique))
+            next = call;
+    return next;
+}
+
+void interrupt_all_locks(struct mount *mount)
+{
+    uint64_t unique = 0;
+    INVARIANT(mount->severed);
+    for (struct call *call; (call = next_lock(mount, unique));) {
+        unique = call->unique;
+        call->interrupted = true;
+        agent_cancel(mount->agent, &call->request);
+    }
+}
+
 void interrupt_hurry(struct call *call)
 {
     INVARIANT(call->request.op.code == FS_LOCK);

@@ -19,6 +19,8 @@ struct mount;
 
 /* FUSE_INTERRUPT has come for this request. */
 void interrupt_request(struct mount *mount, uint64_t unique);
+/* After mount_sever: no program can release a lock any more, so no call may wait for one. */
+void interrupt_all_locks(struct mount *mount);
 /* Examines the waiting calls and the backlog soon, and then for as long as necessary. */
 void interrupts_watch(struct mount *mount);
 /* The same in the loop's next turn. `mount` is a struct mount. */

@@ -29,6 +29,7 @@
 #include "io/uv/env_uv.h"
 #include "node/logging.h"
 #include "node/metrics/volume.h"
+#include "node/mount/connection_mount.h"
 #include "node/priority.h"
 #include "node/service.h"
 
@@ -325,55 +326,18 @@ static void on_unmounted(void *ctx)
     mounting_stop(mounting);
 }
 
-static void space(void *ctx, struct env_space *out)
-{
-    const struct connection *connection = ctx;
-    if (!connection->stack.remote || !remote_space(connection->stack.remote, out))
-        *out = connection->space;
-}
-
-static void give_up(void *ctx)
-{
-    snapshots_view_give_up(&OWNER(ctx, struct mounting, connection)->snapshots);
-    connection_give_up(ctx);
-}
-
-static void replied(void *ctx, uint64_t token)
-{
-    const struct connection *connection = ctx;
-    if (connection->stack.remote)
-        remote_replied(connection->stack.remote, token);
-}
-
-static bool stalled(void *ctx)
-{
-    return connection_stalled(ctx);
-}
-
-/* The same of a mount that may go on by itself. */
 static void space_here(void *ctx, struct env_space *out)
 {
     const struct mounting *mounting = OWNER(ctx, struct mounting, connection);
     if (copy_host_alone(mounting))
         store_left(mounting->copy.store, out);
     else
-        space(ctx, out);
+        connection_mount_space(ctx, out);
 }
 
 static bool stalled_here(void *ctx)
 {
-    return !copy_host_alone(OWNER(ctx, struct mounting, connection)) && stalled(ctx);
-}
-
-static const char *lock_gap(void *ctx)
-{
-    return contract_lock_gap(&((const struct connection *)ctx)->contract);
-}
-
-static bool merges(void *ctx)
-{
-    const struct contract *contract = &((const struct connection *)ctx)->contract;
-    return contract->apart || contract_is_lazy(contract);
+    return !copy_host_alone(OWNER(ctx, struct mounting, connection)) && connection_stalled(ctx);
 }
 
 static bool shares_chunks(void *ctx)
@@ -394,32 +358,7 @@ static const char *lock_gap_here(void *ctx)
         return "this mount is read-only, and its locks hold only on this machine";
     if (copy_host_alone(mounting))
         return "this machine is disconnected, so other machines do not see its locks. Reconnect it";
-    return lock_gap(ctx);
-}
-
-static enum mount_rights rights(void *ctx)
-{
-    const struct connection *connection = ctx;
-    if (connection->squashed)
-        return RIGHTS_SQUASHED;
-    return connection->limited ? RIGHTS_LIMITED : RIGHTS_FULL;
-}
-
-struct mount_options mounting_mount_options(struct connection *connection)
-{
-    return (struct mount_options){.fsname = connection->volume,
-                                  .share = connection->contract.share,
-                                  .spin_us = UINT32_MAX,
-                                  .allow_other = geteuid() == 0,
-                                  .untrusted = connection->guest,
-                                  .space = space,
-                                  .stalled = stalled,
-                                  .give_up = give_up,
-                                  .merges = merges,
-                                  .rights = connection->restricted ? rights : NULL,
-                                  .replied = replied,
-                                  .lock_gap = lock_gap,
-                                  .ctx = connection};
+    return contract_lock_gap(&mounting->connection.contract);
 }
 
 /* --- from time to time --- */
@@ -568,7 +507,7 @@ static enum err open_mount(struct mounting *mounting)
     mounting->connection.names_callers = true;
     location_tell_limits(&mounting->connection);
     struct executor *executor = open_layers(mounting);
-    struct mount_options options = mounting_mount_options(&mounting->connection);
+    struct mount_options options = connection_mount_options(&mounting->connection);
     options.dir = mounting->options->dir;
     options.shared = !is_settled(mounting);
     options.judged = mounting->connection.judged;

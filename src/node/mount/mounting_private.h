@@ -117,8 +117,6 @@ void mounting_leave(struct mounting *mounting);
 void mounting_fail(struct mounting *mounting);
 /* Mounts, tells who waits for it, and calls `mounted`, which may be NULL; or fails. */
 void mounting_mount(struct mounting *mounting, void (*mounted)(struct mounting *mounting));
-/* Of a mount that shows the volume, and asks always; `ctx` is the connection. */
-struct mount_options mounting_mount_options(struct connection *connection);
 
 /* --- client_events.c --- */
 

@@ -9,6 +9,7 @@
 
 #include "core/base/assert.h"
 #include "core/contract/traits.h"
+#include "node/mount/connection_mount.h"
 #include "node/mount/mounting_private.h"
 
 struct other_volume {
@@ -120,7 +121,7 @@ static void on_unmounted(void *ctx)
 static bool mount_one(struct other_volume *other)
 {
     struct connection *connection = &other->connection;
-    struct mount_options options = mounting_mount_options(connection);
+    struct mount_options options = connection_mount_options(connection);
     options.dir = other->dir;
     options.transacts = true;
     options.on_unmounted = on_unmounted;

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * connection_mount.c: see connection_mount.h. The connection can be part of any struct, so this
+ * file must not know struct mounting.
+ */
+#include "node/mount/connection_mount.h"
+
+#include <unistd.h>
+
+#include "core/client/journal/restart.h"
+#include "core/contract/lock_gap.h"
+#include "core/contract/traits.h"
+
+void connection_mount_space(void *ctx, struct env_space *out)
+{
+    const struct connection *connection = ctx;
+    if (!connection->stack.remote || !remote_space(connection->stack.remote, out))
+        *out = connection->space;
+}
+
+static void give_up(void *ctx)
+{
+    connection_give_up(ctx);
+}
+
+static void replied(void *ctx, uint64_t token)
+{
+    const struct connection *connection = ctx;
+    if (connection->stack.remote)
+        remote_replied(connection->stack.remote, token);
+}
+
+static bool stalled(void *ctx)
+{
+    return connection_stalled(ctx);
+}
+
+static const char *lock_gap(void *ctx)
+{
+    return contract_lock_gap(&((const struct connection *)ctx)->contract);
+}
+
+static bool merges(void *ctx)
+{
+    const struct contract *contract = &((const struct connection *)ctx)->contract;
+    return contract->apart || contract_is_lazy(contract);
+}
+
+static enum mount_rights rights(void *ctx)
+{
+    const struct connection *connection = ctx;
+    if (connection->squashed)
+        return RIGHTS_SQUASHED;
+    return connection->limited ? RIGHTS_LIMITED : RIGHTS_FULL;
+}
+
+struct mount_options connection_mount_options(struct connection *connection)
+{
+    return (struct mount_options){.fsname = connection->volume,
+                                  .share = connection->contract.share,
+                                  .spin_us = UINT32_MAX,
+                                  .allow_other = geteuid() == 0,
+                                  .untrusted = connection->guest,
+                                  .space = connection_mount_space,
+                                  .stalled = stalled,
+                                  .give_up = give_up,
+                                  .merges = merges,
+                                  .rights = connection->restricted ? rights : NULL,
+                                  .replied = replied,
+                                  .lock_gap = lock_gap,
+                                  .ctx = connection};
+}
