@@ -18,7 +18,8 @@
  *   E2  Writes that arrive later are not waited for: a program that writes on and on does not keep
  *       the mount.
  *   E3  A mount that is left only when nobody uses it (mount_leave) is whole until umount(2) has
- *       taken it away.
+ *       taken it away. The search for its users depends on the machine's other processes, so its
+ *       duration does not count against the volume.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -157,7 +158,9 @@ static bool look_for_users(struct mount *mount)
 {
     char inside[MOUNT_PATH_MAX];
     struct users users;
+    atomic_store(&mount->ending.search, SEARCH_RUNS);
     users_find(mount->major, mount->minor, &users);
+    atomic_store(&mount->ending.search, SEARCH_ENDED);
     memcpy(mount->how.users, users.text, sizeof users.text);
     if (users.count || !is_ours(mount) || !point_inside(mount->dir, inside))
         return users.count > 0;
@@ -340,10 +343,28 @@ static void sent(struct env_wait *work)
     mount_settle(mount);
 }
 
+static void restart_timeout(struct mount *mount)
+{
+    mount->ending.seen = mount->ending.done;
+    mount->ending.until = uv_now(mount->loop) + MOUNT_CLOSE_MS - SILENT_MOST_MS;
+}
+
+/* Has the other thread searched for users since the last call? */
+static bool has_searched(struct ending *ending)
+{
+    enum user_search found = SEARCH_ENDED;
+    atomic_compare_exchange_strong(&ending->search, &found, SEARCH_NONE);
+    return found != SEARCH_NONE;
+}
+
 /* Whoever waits for an answer gets an error then, that thread too. */
 static void late(uv_timer_t *timer)
 {
     struct mount *mount = timer->data;
+    if (mount->ending.polite && has_searched(&mount->ending)) { /* E3 */
+        restart_timeout(mount);
+        return;
+    }
     if (mount->ending.done != mount->ending.seen && uv_now(mount->loop) < mount->ending.until) {
         mount->ending.seen = mount->ending.done;
         return;
@@ -368,8 +389,7 @@ static void close_mount(struct mount *mount, bool polite)
     }
     mount->unmounting = true;
     replay_stop(mount);
-    mount->ending.seen = mount->ending.done;
-    mount->ending.until = uv_now(mount->loop) + MOUNT_CLOSE_MS - SILENT_MOST_MS;
+    restart_timeout(mount);
     uv_timer_start(&mount->deadline, late, SILENT_MOST_MS, SILENT_MOST_MS);
     run(mount, send_work, sent);
 }

@@ -5,12 +5,15 @@
 #ifndef PACTFS_IO_FUSE_ENDING_H
 #define PACTFS_IO_FUSE_ENDING_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 #define BACKGROUND 128u /* requests of read-ahead and write-back that the kernel has out at once */
 
 struct mount;
+
+enum user_search { SEARCH_NONE, SEARCH_RUNS, SEARCH_ENDED };
 
 struct ending {
     bool polite; /* only when nobody uses it */
@@ -19,6 +22,8 @@ struct ending {
     uint32_t writes[2];  /* under way, of each turn */
     uint64_t done, seen; /* writes that have ended; as many as at the last look */
     uint64_t until;      /* when it ends in any case */
+
+    _Atomic enum user_search search; /* of the other thread; the loop resets ENDED to NONE */
 };
 
 /* The device is no longer ours: whoever waits for an answer gets an error. */

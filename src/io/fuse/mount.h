@@ -135,7 +135,7 @@ struct mount_closed {
  * not take what is written; the agent has then forgotten all references. */
 void mount_close(struct mount *mount, void (*done)(void *ctx, const struct mount_closed *how),
                  void *ctx);
-/* The same, but only when nobody uses it: as umount(8). */
+/* The same, but only when nobody uses it: as umount(8). The search for users adds to the times. */
 void mount_leave(struct mount *mount, void (*done)(void *ctx, const struct mount_closed *how),
                  void *ctx);
 
