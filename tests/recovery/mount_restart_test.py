@@ -153,6 +153,21 @@ class Restart(site.Case):
         self.assertEqual(os.listdir(f'{self.node.home}/unsent'), [])
         self.assertEqual(list(pathlib.Path(self.node.home).glob('cache/*/unpublished/*')), [])
 
+    def test_a_half_deleted_draft_leaves_no_trace(self):
+        self.begin()
+        self.volume('v', 'replicas=2', 'access=whole-file')
+        caches = pathlib.Path(self.node.home, 'cache')
+        with open(f'{self.here}/file', 'wb', buffering=0) as file:
+            file.write(b'one')
+            log, = caches.glob('*/unpublished/*.log')
+            os.truncate(log, 0)  # the first step by which a restarted mount replaces its predecessor's draft
+            for word in (b'two', b'three'):
+                self.node.crash_mount(self.here)
+                file.write(word)
+        self.assertEqual(site.read(f'{self.there}/file'), b'onetwothree')
+        self.node.umount(self.here)
+        self.assertEqual(list(caches.glob('*/unpublished/*')), [], self.node.run('cache').stdout)
+
     def recover(self, name):
         self.assertIn(name, self.node.run('status', code=None).stdout)
         kept, = json.loads(self.node.run('unsent', '--json').stdout)['unsent']

@@ -353,10 +353,19 @@ enum err draft_open(struct disk *disk, const char *id, struct draft **out)
     return err == ERR_DECODE ? ERR_NOENT : err;
 }
 
-/* A log is also empty just after its creation: that is over once the cache's lock is free. */
-static void collect_garbage(struct disk *disk, const char *name)
+/* It takes no lock, which would keep a restarting mount from opening its draft. */
+static bool is_empty_log(const struct disk *disk, const char *name)
 {
-    if (disk_lock(disk, 0) != OK)
+    struct stat st;
+    return strstr(name, ".log") &&
+           fstatat(disk_drafts(disk), name, &st, AT_SYMLINK_NOFOLLOW) == 0 && st.st_size == 0;
+}
+
+/* A log is also empty just after its creation: that is over once the cache's lock is free. */
+static void delete_if_garbage(void *ctx, const char *name)
+{
+    struct disk *disk = ctx;
+    if (!is_empty_log(disk, name) || disk_lock(disk, 0) != OK)
         return;
     struct draft *draft = draft_new(disk);
     bool garbage = take_id(draft, name, ".log") && open_saved(draft, LOCK_EX) == ERR_DECODE &&
@@ -367,6 +376,11 @@ static void collect_garbage(struct disk *disk, const char *name)
     }
     disk_unlock(disk, garbage ? -(int64_t)draft->charged : 0);
     draft_close(draft);
+}
+
+void draft_collect_garbage(struct disk *disk)
+{
+    disk_each_name(disk_drafts(disk), delete_if_garbage, disk);
 }
 
 struct listing {
@@ -384,7 +398,7 @@ static void list_one(void *ctx, const char *name)
         listing->each(listing->ctx, draft);
     draft_close(draft);
     if (err == ERR_DECODE)
-        collect_garbage(listing->disk, name);
+        delete_if_garbage(listing->disk, name);
 }
 
 void draft_each(struct disk *disk, void (*each)(void *ctx, const struct draft *draft), void *ctx)

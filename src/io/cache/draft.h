@@ -76,6 +76,9 @@ void draft_discard(struct draft *draft);
 
 /* NOENT: there is none with this ID. BUSY: it is in use. */
 enum err draft_open(struct disk *disk, const char *id, struct draft **out);
+/* DR3. A process leaves garbage if it ends while it creates, publishes or deletes a draft. Its
+ * successor must call this before it writes, because its own draft needs the same ID. */
+void draft_collect_garbage(struct disk *disk);
 /* Calls `each` with every saved draft, which is valid during the call. Deletes garbage. */
 void draft_each(struct disk *disk, void (*each)(void *ctx, const struct draft *draft), void *ctx);
 /* Nanoseconds since 1970 of its last write. */

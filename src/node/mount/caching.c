@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "io/cache/draft.h"
 #include "io/cache/file_cache.h"
 #include "io/json.h"
 #include "io/json_name.h"
@@ -42,6 +43,8 @@ bool caching_begin(struct mounting *mounting)
                                                       .volume = connection->volume,
                                                       .limit = options->cache_bytes});
     enum err err = disk_open(disk);
+    if (err == OK)
+        draft_collect_garbage(disk);
     if (err == OK || err == ERR_NOSPC || err == ERR_LOCKED || !options->cache_bytes) {
         mounting->caching.disk = disk; /* which tries again by itself */
         return true;
