@@ -2,6 +2,7 @@
  *
  * mount_volume.c: mounts a volume of a cell, for pactfs mount and for mount(8). See mounts.h.
  */
+#include <dirent.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -12,6 +13,7 @@
 #include "io/fuse/mount.h"
 #include "io/fuse/mounted.h"
 #include "node/mount/time_text.h"
+#include "node/mount/unsent_file.h"
 
 #define LOOK_MS    100u   /* between two looks at a mount that begins or ends */
 #define SILENT_MS  1000u  /* so long nothing is said of that */
@@ -108,6 +110,30 @@ static void print_mounted(const struct mount_start *start)
     printf("\n");
 }
 
+static bool has_kept_changes(const struct mount_start *start)
+{
+    char path[HOME_PATH_MAX + 16];
+    struct unsent_name name;
+    bool found = false;
+    snprintf(path, sizeof path, "%s/" UNSENT_FOLDER, start->home);
+    DIR *dir = opendir(path);
+    if (!dir)
+        return false;
+    for (const struct dirent *one; !found && (one = readdir(dir));)
+        found = unsent_name_parse(one->d_name, &name) && !name.is_journal &&
+                strcmp(name.volume, start->volume) == 0;
+    closedir(dir);
+    return found;
+}
+
+static void warn_of_saved_changes(const struct mount_start *start)
+{
+    caches_warn(start->home, start->volume);
+    if (has_kept_changes(start))
+        complain("this machine keeps unsent changes to '%s'; see: pactfs unsent list",
+                 start->volume);
+}
+
 static int start_mount(const struct mount_start *start, bool quiet)
 {
     int code = EXIT_DONE;
@@ -120,7 +146,7 @@ static int start_mount(const struct mount_start *start, bool quiet)
         code = complain("the mount's process exited during start-up; its log is in %s/mounts",
                         start->home);
     if (answer_ok(answer))
-        caches_warn(start->home, start->volume);
+        warn_of_saved_changes(start);
     json_decref(answer);
     return code;
 }

@@ -145,8 +145,9 @@ static int check_target(const struct draft *draft, const char *path, const struc
     const struct draft_base *base = &draft->contents.base;
     bool complete = draft_is_complete(&draft->contents);
     if (draft->contents.overflowed)
-        return complain("nothing was saved of these changes, because the cache could not hold "
-                        "them. Remove the entry with: pactfs cache --discard %s",
+        return complain("the cache could not hold these changes, but the mount's log may have "
+                        "them. Mount the volume, and see: pactfs unsent list\n"
+                        "Then remove this entry with: pactfs cache delete %s",
                         draft->id);
     if (st && !S_ISREG(st->st_mode))
         return complain("%s is not a regular file", path);

@@ -285,6 +285,10 @@ static int umount_cell(const struct arguments *arguments, const char *home,
             complain("unmounted, but the standby of '%s' was promoted by force, and may lack the "
                      "last writes before that. See `quarantine list` on the old cell's nodes",
                      entry->volume);
+    else if (json_get_true(answer, "unpublished"))
+        code = complain("unmounted, but the changes to open files were not published in '%s', "
+                        "because they may be incomplete. To recover them, see: pactfs status",
+                        entry->volume);
     else if (json_get_true(answer, "was_busy"))
         printf("unmounted; programs that still use it get errors\n");
     else

@@ -197,8 +197,28 @@ class Restart(site.Case):
         os.write(large, data := os.urandom(9 << 20))
         self.node.kill_mount(where)
         self.assertRaises(OSError, os.close, large)
-        self.node.mount('v')
+        self.assertIn('pactfs unsent list', self.node.run('mount', 'v', where).stderr)
+        cache, = json.loads(self.node.run('cache', 'list', '--json').stdout)['caches']
+        refusal = self.node.run('cache', 'recover', cache['unpublished'][0]['id'], self.path('copy'), code=1)
+        self.assertIn('pactfs unsent list', refusal.stderr)
         self.assertTrue(self.recover('large') == data)
+
+    def test_a_forced_umount_keeps_and_reports_unpublished_changes(self):
+        self.begin()
+        for name, key, *options in (('session', 'share=session'), ('overflow', 'access=whole-file', '--cache', '8M')):
+            with self.subTest(name):
+                self.node.create(name, 'replicas=2', key)
+                self.node.run('mount', name, where := self.path(name), *options)
+                file = os.open(f'{where}/file', os.O_WRONLY | os.O_CREAT)
+                os.write(file, data := os.urandom(9 << 20))
+                self.node.release_mount(where)
+                done = self.node.run('umount', '--force', where, code=None)
+                self.assertRaises(OSError, os.close, file)
+                self.assertEqual(site.read(f'{self.node.mount(name)}/file'), b'')
+                listed = self.node.run('unsent', 'list').stdout
+                self.assertTrue(self.recover('file') == data)
+                self.assertIn('open when its mount', listed)
+                self.assertEqual((done.returncode, 'not published' in done.stderr), (1, True), done.stderr)
 
     def test_unpublished_changes_without_a_journal_give_errors(self):
         self.begin()

@@ -620,7 +620,7 @@ static void end(struct writing *w)
 {
     const struct draft *draft = w->draft ? w->draft : w->superseded;
     if (draft && draft->contents.overflowed && w->failure != OK)
-        w->lost = false; /* the program has its error, and there is nothing to recover */
+        w->lost = false; /* the program has its error, and the draft has no data */
     if (w->failure == ERR_LIMIT)
         cache_log(w->cache,
                   "the changes to '%s' exceed what one close can publish, about 500 MiB; write "
@@ -702,13 +702,16 @@ static void began(void *ctx, const struct edition_transaction *transaction)
     w->txn = transaction->txn;
 }
 
-static void ended(void *ctx, uint64_t txn, bool lost)
+static bool ended(void *ctx, uint64_t txn, bool lost)
 {
     struct writing *w = writing_find(ctx, txn);
     INVARIANT(w != NULL);
+    const struct draft *draft = w->draft ? w->draft : w->superseded;
+    const bool saved = lost && !w->direct && draft && !draft->contents.overflowed; /* CW1 */
     w->ended = true;
     w->lost = lost;
     go_on(w);
+    return saved;
 }
 
 struct edition_observer file_cache_observer(struct file_cache *cache)

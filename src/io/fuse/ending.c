@@ -109,7 +109,6 @@ static void handle_closed(uv_handle_t *handle)
         return;
     void (*closed)(void *ctx, const struct mount_closed *how) = mount->closed;
     void *ctx = mount->closed_ctx;
-    struct mount_closed how = mount->how;
     queues_free(mount->queues);
     fuse_session_unmount(mount->mounter); /* finds it unmounted; frees what it remembers */
     mount_destroy_sessions(mount);
@@ -126,6 +125,7 @@ static void handle_closed(uv_handle_t *handle)
     renewals_free(mount->renewals);
     pool_free(mount->pool);
     resume_free(mount);
+    const struct mount_closed how = mount->how;
     free(mount->dir);
     free(mount);
     closed(ctx, &how);

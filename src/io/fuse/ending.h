@@ -21,7 +21,7 @@ struct ending {
     bool turn;           /* changes when all has arrived */
     uint32_t writes[2];  /* under way, of each turn */
     uint64_t done, seen; /* writes that have ended; as many as at the last look */
-    uint64_t until;      /* when it ends in any case */
+    uint64_t until;      /* when it ends even if writes make progress */
 
     _Atomic enum user_search search; /* of the other thread; the loop resets ENDED to NONE */
 };

@@ -128,6 +128,7 @@ struct mount_closed {
     bool pages_lost; /* at some time, the write-back of a page of the kernel failed */
     char users[MOUNT_USERS_TEXT]; /* "vim (process 812) has /mnt/notes open; ..."; "": nobody whom
                                      this user may look at */
+    bool unpublished; /* with was_busy: open files had changes that only a close would publish */
 };
 
 /* Writes back what programs have written, unmounts and frees. The loop must go on running. done

@@ -71,8 +71,10 @@ void opened_free(struct mount *mount)
     while ((opened = RB_ROOT(&mount->opened))) {
         struct edition *edition = opened->edition;
         opened_remove(mount, opened);
-        if (edition)
-            edition_close(edition);
+        if (!edition)
+            continue;
+        mount->how.unpublished |= mount->how.was_busy && edition_changed(edition);
+        edition_abandon(edition);
     }
 }
 

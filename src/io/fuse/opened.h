@@ -67,7 +67,7 @@ struct opened *opened_find(struct mount *mount, uint64_t file);
 /* Each of them; NULL: the first, or there is no other. */
 struct opened *opened_next(struct mount *mount, struct opened *opened);
 void opened_remove(struct mount *mount, struct opened *opened);
-/* All of them, as if they had been closed, and nothing published. */
+/* All of them, as if they had been closed, and nothing published. Sets mount_closed.unpublished. */
 void opened_free(struct mount *mount);
 
 #endif

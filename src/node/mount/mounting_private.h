@@ -3,7 +3,7 @@
  * mounting_private.h: what the files of a mount's process share.
  *
  *   mounting.c        the life: start, serving, the stop
- *   connection.h      the way to the volume
+ *   connection.h      the way to the volume; connection_mount.c derives a mount's options from it
  *   entry.c           the files in HOME/mounts
  *   client_events.c   recalls and losses
  *   control.c         what the process is asked
@@ -102,9 +102,10 @@ struct mounting {
     char waits_for[sizeof((struct store_error){0}.text)]; /* while it starts; "": nothing */
     uint64_t started_ns;
     bool was_busy, ready, stopping, ended;
-    bool leaving;    /* it ends if nobody uses the mount */
-    bool pages_lost; /* as in struct mount_closed */
-    bool lost;       /* not everything that programs had written could be written back */
+    bool leaving;     /* it ends if nobody uses the mount */
+    bool pages_lost;  /* as in struct mount_closed */
+    bool unpublished; /* likewise */
+    bool lost;        /* not everything that programs had written could be written back */
     int exit_code;
 };
 

@@ -137,8 +137,8 @@ void edition_ask(struct edition *e, struct executor *executor, enum fs_code code
 void edition_end_transaction(struct edition *e, bool lost)
 {
     const struct edition_observer *observer = &e->all->options.observer;
-    if (observer->ended)
-        observer->ended(observer->ctx, e->isolated.txn, lost);
+    e->saved_by_observer = observer->ended && observer->ended(observer->ctx, e->isolated.txn, lost);
+    INVARIANT(lost || !e->saved_by_observer);
     isolated_free(&e->isolated);
 }
 
@@ -147,7 +147,7 @@ void edition_lose(struct edition *e, enum err err)
     bool failed = e->writes && err != ERR_ABORTED;
     if (in_transaction(e))
         edition_end_transaction(e, failed);
-    if (!failed || !e->all->options.observer.ended) /* else the observer keeps them */
+    if (!failed || !e->saved_by_observer)
         edition_log_keep(e, err);
     forget_redo(e);
     edition_log_end(e);
@@ -481,8 +481,8 @@ static void rolled_back(void *ctx, enum err err)
     struct edition *e = ctx;
     (void)err;
     edition_end_transaction(e, e->writes);
-    if (!e->all->options.observer.ended) /* else the observer keeps them */
-        edition_log_keep(e, ERR_LOCK_LOST);
+    if (!e->saved_by_observer)
+        edition_log_keep(e, e->abandoned ? ERR_SNAPSHOT_GONE : ERR_LOCK_LOST);
     edition_released(e);
     if (e->opens)
         edition_settle(e);
@@ -692,6 +692,12 @@ void edition_close(struct edition *e)
     INVARIANT(e->opens > 0);
     e->opens--;
     edition_go_on(e);
+}
+
+void edition_abandon(struct edition *e)
+{
+    e->abandoned = true;
+    edition_close(e);
 }
 
 void edition_place(struct edition *e, uint64_t parent, struct bytes name)

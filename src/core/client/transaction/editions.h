@@ -32,8 +32,9 @@ struct edition_transaction {
 struct edition_observer {
     /* Before the transaction's first request. */
     void (*began)(void *ctx, const struct edition_transaction *transaction);
-    /* After its last. `lost`: it had changes that neither were published nor lost a conflict. */
-    void (*ended)(void *ctx, uint64_t txn, bool lost);
+    /* After its last. `lost`: it had changes that neither were published nor lost a conflict.
+     * True: the observer has saved them for their owner. Otherwise the edition's log is kept. */
+    bool (*ended)(void *ctx, uint64_t txn, bool lost);
     void *ctx;
 };
 
@@ -75,8 +76,10 @@ uint64_t edition_number(const struct edition *edition);
 const struct fs_attr *edition_version(const struct edition *edition);
 /* False: edition_reopen in another process may not get it back. */
 bool edition_survives(const struct edition *edition);
-/* What was changed and not published is dropped. */
+/* It publishes nothing. After the last close, unpublished changes are kept for their owner. */
 void edition_close(struct edition *edition);
+/* As edition_close, for a file that a program still has open when its mount ends. */
+void edition_abandon(struct edition *edition);
 /* Where the file is, should its edition have to be kept beside another. `name` is copied. */
 void edition_place(struct edition *edition, uint64_t parent, struct bytes name);
 /* Is it what the volume has, with this fs_version_tag? */

@@ -82,6 +82,8 @@ struct edition {
     uint32_t revivals;      /* in succession */
     uint32_t refusals;      /* of this transaction's beginning: E8 */
     uint64_t origin;        /* as in edition_transaction */
+    bool saved_by_observer; /* the unpublished changes of its last transaction */
+    bool abandoned;         /* see edition_abandon */
     struct edition_log log;
     uint64_t parent;
     uint8_t name[FS_NAME_MAX];
