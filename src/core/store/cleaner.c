@@ -32,6 +32,9 @@
  *       does a sweep.
  *   G12 Cleaning that can wait for a pause also lets hot segments age (heat.h).
  *   G13 With free space, it defragments the blocks of a cold segment, or of any on request.
+ *   G14 Files are removed in batches, and each is durable before the next begins. A deletion is
+ *       forgotten once the segments that it hides have left the table (move.c, V2). If a power cut
+ *       brought back their files but not the deletion's, a rebuild would find the old data.
  */
 #include "core/store/cleaner.h"
 
@@ -100,8 +103,8 @@ struct removal {
     struct env_job job;
     struct store *store;
     struct loose loose;
-    bool sync; /* a guard waits for it: G6 */
-    char path[STORE_PATH_MAX], dir[STORE_PATH_MAX + 8];
+    uint32_t count;
+    uint32_t numbers[]; /* of the segments */
 };
 
 static void removal_drop(struct loose *loose)
@@ -111,51 +114,31 @@ static void removal_drop(struct loose *loose)
 
 static void removal_run(struct env_job *job)
 {
-    struct removal *removal = (struct removal *)job;
-    const struct env_ops *ops = removal->store->env->ops;
-    ops->file_remove(removal->store->env, removal->path);
-    if (removal->sync)
-        ops->dir_sync(removal->store->env, removal->dir);
+    const struct removal *removal = (struct removal *)job;
+    const struct store *store = removal->store;
+    char path[STORE_PATH_MAX + 8];
+    for (uint32_t i = 0; i < removal->count; i++) {
+        segment_path(store->path, removal->numbers[i], path, sizeof path);
+        store->env->ops->file_remove(store->env, path);
+    }
+    snprintf(path, sizeof path, "%s/seg", store->path);
+    store->env->ops->dir_sync(store->env, path);
 }
 
 static void removal_done(struct env_job *job)
 {
     struct store *store = ((struct removal *)job)->store;
-    bool guards = ((struct removal *)job)->sync;
     loose_remove(&((struct removal *)job)->loose);
     free(job);
+    INVARIANT(store->cleaner->removals == 1); /* G14 */
     store->cleaner->removals--;
-    if (guards)
-        cleaner_kick(store);
+    cleaner_segments_done(store);
     if (store->full) {
         store->full = false; /* try again: there may be room now */
         spare_kick(store);
     }
+    cleaner_kick(store); /* a guard (G6) or a request may wait for it */
     store_settle(store);
-}
-
-static bool any_guard(const struct store *store)
-{
-    bool any = false;
-    for (uint32_t i = 0; i < store->segments.count && !any; i++)
-        any = store->segments.items[i]->guard;
-    return any;
-}
-
-static void remove_file(struct store *store, struct segment *segment)
-{
-    struct removal *removal = zalloc(sizeof *removal);
-    removal->job.run = removal_run;
-    removal->job.done = removal_done;
-    removal->store = store;
-    loose_add(store, &removal->loose, removal_drop);
-    segment_path(store->path, segment->number, removal->path, sizeof removal->path);
-    snprintf(removal->dir, sizeof removal->dir, "%s/seg", store->path);
-    removal->sync = any_guard(store);
-    segments_remove(&store->segments, segment, store->env);
-    store->cleaner->removals++;
-    store->counters.segments_cleaned++;
-    store->env->ops->submit(store->env, &removal->job);
 }
 
 static bool awaits_checkpoint(const struct store *store, const struct segment *s)
@@ -163,14 +146,37 @@ static bool awaits_checkpoint(const struct store *store, const struct segment *s
     return s->state == SEGMENT_DOOMED && s->doomed_at > store->checkpoint.done_number;
 }
 
+/* It has room for all doomed segments. */
+static struct removal *removal_new(struct store *store)
+{
+    struct removal *removal =
+        zalloc(sizeof *removal + store->segments.doomed_count * sizeof *removal->numbers);
+    removal->job.run = removal_run;
+    removal->job.done = removal_done;
+    removal->store = store;
+    loose_add(store, &removal->loose, removal_drop);
+    return removal;
+}
+
 void cleaner_segments_done(struct store *store)
 {
+    struct removal *removal = NULL;
     struct segment *s, *next;
+    if (TAILQ_EMPTY(&store->segments.doomed) || store->cleaner->removals) /* G14 */
+        return;
     TAILQ_FOREACH_SAFE(s, &store->segments.doomed, of_doomed, next)
     {
-        if (!awaits_checkpoint(store, s) && s->readers == 0 && !s->unsynced)
-            remove_file(store, s);
+        if (awaits_checkpoint(store, s) || s->readers || s->unsynced)
+            continue;
+        removal = removal ? removal : removal_new(store);
+        removal->numbers[removal->count++] = s->number;
+        segments_remove(&store->segments, s, store->env);
     }
+    if (!removal)
+        return;
+    store->cleaner->removals++;
+    store->counters.segments_cleaned += removal->count;
+    store->env->ops->submit(store->env, &removal->job);
 }
 
 static void doom(struct store *store, struct segment *segment)
@@ -740,6 +746,8 @@ static void rest_or_checkpoint(struct store *store, bool later)
 {
     struct cleaner *cleaner = store->cleaner;
     if (!later && !cleaner->untidy) {
+        if (cleaner->removals && store->segments.doomed_count)
+            return; /* G14: another batch follows */
         spare_trim(store);
         if (store->damage.discards)
             discard_end(store, ERR_BUSY);

@@ -24,6 +24,9 @@
 #define FIRST_INO  100u
 #define HINT_INO   77u
 
+/* A rare seed: a power cut follows the removal of a page's segment and of its hole's segment. */
+#define RETURNING_SEGMENT 20u
+
 /* A page is a number, repeated; 0: a hole. Of 9 and more, it is only 8 bytes long. */
 struct files {
     uint64_t pages[FILES][FILE_PAGES];
@@ -342,6 +345,7 @@ static void no_file_changes(void **state)
     (void)state;
     for (uint64_t seed = 1; seed <= (getenv("PACTFS_SOAK") ? 300 : 6); seed++)
         live_at_random(seed);
+    live_at_random(RETURNING_SEGMENT);
 }
 
 int main(void)
