@@ -79,6 +79,25 @@ static void databases_keep_their_journals(void **state)
     rows_hold(databases, sizeof databases / sizeof *databases);
 }
 
+/* Two versions are equal for a while, so one is hidden. Then its author removes one of its names. */
+static void a_version_with_other_names_stays(void **state)
+{
+    static const struct row linked[] = {
+        {.before = "w f 1;ln f h", .a = "w f a;w f aa", .b = "ln f g;w f b;rm g"},
+        {.before = "w f 1;ln f h", .a = "w f a;w f aa", .b = "ln f g;w f b;s g c"},
+        {.before = "w f 1;ln f h", .a = "w f a;w f b;w f a", .b = "ln f g;w f b;w x 1;w y 1;rm g"},
+    };
+    char tree[4096];
+    (void)state;
+    for (uint32_t i = 0; i < sizeof linked / sizeof *linked * 2 * SHIFTS; i++) {
+        diverge(&linked[i / (2 * SHIFTS)], i % (2 * SHIFTS));
+        print_tree(fixture_of(&w, 1), tree, sizeof tree);
+        world_end(&w);
+        if (!strstr(tree, "=a") || !strstr(tree, "=b"))
+            fail_msg("case %u: '%s'", (unsigned)i, tree);
+    }
+}
+
 /* --- sets --- */
 
 static bool holds(const char *path, const char *wanted)
@@ -402,6 +421,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(trees_are_those_of_offline_clients),
         cmocka_unit_test(databases_keep_their_journals),
+        cmocka_unit_test(a_version_with_other_names_stays),
         cmocka_unit_test(a_set_is_never_mixed),
         cmocka_unit_test(git_status_is_no_conflict),
         cmocka_unit_test(large_versions_are_whole),

@@ -8,16 +8,20 @@
 #define LISTED     256u
 #define DEPTH_MOST 1000u /* as the names that one change removes */
 
-/* Others have removed the file as it is, and only the author's link or move has brought it back. */
+/* Others have removed the file as it is, and only the author's link or move has brought it back.
+ * That is never true of a branch: it looks removed once it was hidden as a duplicate (AV3), but the
+ * author's other names now lead to another version. */
 static enum err is_revived_by_name(struct replay *r, uint64_t ino, const struct trace *place,
                                    bool *yes)
 {
-    struct trace gone = {0}, head = {0};
+    struct trace gone = {0}, head = {0}, origin = {0};
     bool own = place->left == LEFT_MOVED && place->when.node == r->change->when.node;
     enum err err = own ? trace_get(r->ws, ino, TRACE_GONE, &gone) : OK;
     if (err == OK && !seen(r, &gone))
         err = version_head(r->ws, ino, &head);
-    *yes = err == OK && !seen(r, &gone) && head.order <= gone.order;
+    if (err == OK && !seen(r, &gone))
+        err = trace_get(r->ws, ino, TRACE_ORIGIN, &origin);
+    *yes = err == OK && !seen(r, &gone) && head.order <= gone.order && !trace_is(&origin);
     return err;
 }
 
