@@ -79,7 +79,7 @@ static void databases_keep_their_journals(void **state)
     rows_hold(databases, sizeof databases / sizeof *databases);
 }
 
-/* Two versions are equal for a while, so one is hidden. Then its author removes one of its names. */
+/* Two versions are equal for a while, so one is hidden. Then its author removes a hard link. */
 static void a_version_with_other_names_stays(void **state)
 {
     static const struct row linked[] = {
