@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "core/membership/delays.h"
 #include "manager.h"
 
 #define GIB       (UINT64_C(1) << 30)
@@ -131,6 +132,44 @@ static void primary_without_registry_stays(void **state)
     assert_true(status_of(m).serves);
 }
 
+/* Node 2 becomes the primary, and then nothing arrives. */
+static void follow_in_silence(struct manager *m)
+{
+    m->alive[2] = m->alive[3] = false;
+    manager_view(m, m->view.number + 1, 2, ALL);
+}
+
+/* The primary's margin may have grown since its last heartbeat. */
+static void deaf_backup_outwaits_any_margin(void **state)
+{
+    struct manager *m = *state;
+    follow_in_silence(m);
+    manager_pass(m, FAILOVER * 3 / 4 + DELAYS_MOST_NS);
+    assert_int_equal(m->view.primary, 2);
+    manager_pass(m, FAILOVER); /* they were dead after all */
+    assert_true(status_of(m).serves);
+}
+
+static void last_backup_takes_over_for_a_client(void **state)
+{
+    struct manager *m = *state;
+    struct message where = {.kind = MESSAGE_WHERE};
+    follow_in_silence(m);
+    manager_pass(m, FAILOVER * 6 / 10);
+    manager_give(m, AGENT, &where);
+    manager_pass(m, FAILOVER / 2);
+    assert_int_equal(m->view.primary, SELF);
+}
+
+static void last_backup_takes_over_after_a_crash(void **state)
+{
+    struct manager *m = *state;
+    follow_in_silence(m);
+    rm_lost(m->manager, 2);
+    manager_pass(m, FAILOVER + HEARTBEAT);
+    assert_int_equal(m->view.primary, SELF);
+}
+
 /* It has all records, and is heard. */
 static void deaf_replica_does_not_join(void **state)
 {
@@ -220,6 +259,9 @@ int sick_member_run(void)
         TEST(deaf_primary_steps_down),
         TEST(primary_that_hears_clients_comes_back_soon),
         TEST(primary_without_registry_stays),
+        TEST(deaf_backup_outwaits_any_margin),
+        TEST(last_backup_takes_over_for_a_client),
+        TEST(last_backup_takes_over_after_a_crash),
         TEST(deaf_replica_does_not_join),
         TEST(full_backup_leaves_and_catches_up),
         TEST(too_few_with_room_is_enospc),

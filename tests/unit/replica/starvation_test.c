@@ -212,6 +212,25 @@ static void backup_is_as_patient_as_its_primary(void **state)
     assert_non_null(manager_got(m, 3, MESSAGE_FLUSH));
 }
 
+/* As when it rejoins: its last news is a view, from a heartbeat or from the registry. */
+static void new_view_keeps_the_margin_of_its_primary(void **state)
+{
+    struct manager *m = *state;
+    struct message heartbeat = {
+        .kind = MESSAGE_HEARTBEAT, .heartbeat.view = m->view, .heartbeat.margin_ns = 3 * SUSPECT};
+    memset(m->alive, 0, sizeof m->alive);
+    heartbeat.number = ++heartbeat.heartbeat.view.number;
+    heartbeat.heartbeat.view.primary = 2;
+    manager_give(m, 2, &heartbeat);
+    manager_view(m, heartbeat.number + 1, 2, ALL);
+    manager_forget(m);
+    manager_pass(m, 3 * SUSPECT);
+    assert_null(manager_got(m, 3, MESSAGE_FLUSH));
+    manager_view(m, m->view.number + 1, 3, ALL); /* this primary has told no margin */
+    manager_pass(m, 2 * SUSPECT);
+    assert_non_null(manager_got(m, 2, MESSAGE_FLUSH));
+}
+
 /* --- elections: nodes 1, 2 and 3 vote --- */
 
 #define VOTE_SUSPECT (FAILOVER / 5)
@@ -331,6 +350,7 @@ int starvation_run(void)
         TEST(own_stall_ends_no_session),
         TEST(backup_is_patient_with_starved_primary),
         TEST(backup_is_as_patient_as_its_primary),
+        TEST(new_view_keeps_the_margin_of_its_primary),
         VOTING(voter_is_patient_with_starved_primary),
         VOTING(vote_requests_cost_bounded_work),
         VOTING(election_timeout_backs_off),

@@ -15,7 +15,9 @@
  *        one timeout at most if it hears somebody, else after ALONE times `failover`.
  *   FD6  A backup waits for the primary at least as long as the primary does for it: heartbeats
  *        carry the margin. Else one that is deaf or cut off would take over with a view of itself
- *        alone before the primary had removed it.
+ *        alone before the primary had removed it. The margin lasts until the primary changes.
+ *   FD7  The primary's margin may grow after its last heartbeat. So a candidate that nobody has
+ *        reached since then waits for the largest margin before it forms a view below `least`.
  */
 #include "core/replica/primary_backup/private.h"
 
@@ -34,6 +36,14 @@ uint64_t detector_margin_for(const struct primary *p, const struct peer *peer)
     if (peer && peer->disconnected) /* FD2 */
         return 0;
     return told > own ? told : own; /* FD6 */
+}
+
+bool detector_is_isolated(struct primary *p)
+{
+    const struct peer *primary = peer_find(p, p->group.view.primary);
+    bool may_lead = primary && !primary->disconnected && !p->primary_resigned;
+    INVARIANT(p->part == PART_CANDIDATE);
+    return may_lead && p->detector.received < p->heard + p->timing.suspect / 2;
 }
 
 void detector_tell(const struct primary *p, struct message *m)
@@ -59,6 +69,16 @@ static void note_gap(struct primary *p, struct peer *peer, uint64_t now)
     peer->received = regular ? now : 0;
 }
 
+/* FD6. This heartbeat may be the first news of its view. */
+static void note_margin(struct primary *p, const struct peer *peer, const struct message *m)
+{
+    const uint64_t margin = m->heartbeat.margin_ns;
+    if (peer->node != p->group.view.primary && m->heartbeat.view.number <= p->group.view.number)
+        return;
+    p->detector.primary_margin = margin < DELAYS_MOST_NS ? margin : DELAYS_MOST_NS;
+    p->detector.told_by = peer->node;
+}
+
 void detector_received(struct primary *p, struct peer *peer, const struct message *m)
 {
     struct detector *d = &p->detector;
@@ -68,9 +88,8 @@ void detector_received(struct primary *p, struct peer *peer, const struct messag
     if (!peer)
         return;
     peer->disconnected = false;
-    if (m->kind == MESSAGE_HEARTBEAT && peer->node == p->group.view.primary)
-        d->primary_margin =
-            m->heartbeat.margin_ns < DELAYS_MOST_NS ? m->heartbeat.margin_ns : DELAYS_MOST_NS;
+    if (m->kind == MESSAGE_HEARTBEAT)
+        note_margin(p, peer, m);
     if (m->kind == MESSAGE_HEARTBEAT || m->kind == MESSAGE_HEARD || peer->received)
         note_gap(p, peer, d->received);
 }
@@ -87,7 +106,9 @@ void detector_reset(struct primary *p)
         p->peers[i].received = 0;
     if (p->detector.may_stand)
         p->stands_back_until = 0;
-    p->detector.may_stand = p->detector.primary_margin = 0;
+    p->detector.may_stand = 0;
+    if (p->detector.told_by != p->group.view.primary) /* FD6 */
+        p->detector.primary_margin = 0;
 }
 
 bool detector_links_loaded(struct primary *p, uint64_t within_ns)

@@ -450,14 +450,20 @@ void candidate_tick(struct primary *p)
     if (!all && (waited < p->timing.flush + margin || !reader_may_leave_out(p)))
         return;
     /* With too few, the primary may yet be well and take this node out: it goes first. */
-    if (next.count < p->contract.least && next.count < p->group.view.count &&
-        waited < p->timing.flush + p->timing.suspect / 2 + margin)
+    const bool too_few = next.count < p->contract.least && next.count < p->group.view.count;
+    const uint64_t primary_first = p->timing.flush + p->timing.suspect / 2;
+    if (too_few && waited < primary_first + margin)
         return;
     /* Whoever proposes and hears no more of it has to stand still until it does. So it looks first
      * whether the registry is in reach. */
-    if (!p->registry_fresh && now >= p->proposal.next_try)
-        read_view(p);
-    else if (p->registry_fresh && !shutdown_defers(p, &next) && durability_suffices(p, &next))
+    if (!p->registry_fresh) {
+        if (now >= p->proposal.next_try)
+            read_view(p);
+        return;
+    }
+    if (too_few && detector_is_isolated(p) && waited < primary_first + DELAYS_MOST_NS) /* FD7 */
+        return;
+    if (!shutdown_defers(p, &next) && durability_suffices(p, &next))
         view_propose(p, &next);
 }
 
