@@ -443,6 +443,33 @@ json_t *mounts_stop(const char *home, const struct mount_entry *entry, bool forc
     return json_pack("{s:b}", "ok", 1);
 }
 
+int mounts_report_missing(const struct mount_entry *entry, const json_t *answer)
+{
+    if (json_get_true(answer, "lost"))
+        return complain(
+            "unmounted, but not all changes reached the volume '%s': the last writes may be lost",
+            entry->volume);
+    if (answer_number(answer, "unsent"))
+        return complain("unmounted, but the volume '%s' is unreachable, and lacks the last "
+                        "changes. They stay in the home, and the next mount sends them",
+                        entry->volume);
+    if (json_get_true(answer, "superseded"))
+        return complain(
+            "unmounted, but the standby of '%s' was promoted by force, and may lack the "
+            "last writes before that. See `quarantine list` on the old cell's nodes",
+            entry->volume);
+    if (json_get_true(answer, "unlogged"))
+        return complain(
+            "unmounted, but the changes to open files were not published in '%s', and the mount "
+            "could not log all of them. Those that pactfs status does not show are lost",
+            entry->volume);
+    if (json_get_true(answer, "unpublished"))
+        return complain("unmounted, but the changes to open files were not published in '%s', "
+                        "because they may be incomplete. To recover them, see: pactfs status",
+                        entry->volume);
+    return EXIT_DONE;
+}
+
 /* Not asked of what lies in a mount: the cell may be out of reach. */
 bool is_volume_home(const char *word)
 {

@@ -88,5 +88,7 @@ int choose_moment(const char *text, uint64_t *at_ns);
 /* Asks the mount's process to unmount, `force`: also while programs use it; the answer is never
  * NULL. */
 json_t *mounts_stop(const char *home, const struct mount_entry *entry, bool force);
+/* After a successful mounts_stop: complains if the volume lacks changes. Returns an exit code. */
+int mounts_report_missing(const struct mount_entry *entry, const json_t *answer);
 
 #endif

@@ -279,8 +279,8 @@ static size_t points_below(const char *dir, struct point **out)
     return count;
 }
 
-/* One volume of the name space. */
-static int unmount_volume(const char *dir, bool force)
+/* One volume of the name space. Sets *incomplete if it was unmounted, but lacks changes. */
+static int unmount_volume(const char *dir, bool force, bool *incomplete)
 {
     char home[HOME_PATH_MAX];
     struct mount_entry entry;
@@ -288,6 +288,8 @@ static int unmount_volume(const char *dir, bool force)
         return EXIT_DONE; /* it has gone meanwhile, or ends with the rest */
     json_t *answer = mounts_stop(home, &entry, force);
     int code = answer_ok(answer) ? EXIT_DONE : complain_answer(answer);
+    if (code == EXIT_DONE && mounts_report_missing(&entry, answer) != EXIT_DONE)
+        *incomplete = true;
     json_decref(answer);
     return code;
 }
@@ -352,14 +354,18 @@ static bool umount_all(const struct arguments *arguments, const char *dir, int *
     struct point *points;
     size_t count = points_below(dir, &points);
     pid_t pid = count && strcmp(points[0].dir, dir) == 0 ? points[0].pid : 0;
+    bool incomplete = false;
     *code = EXIT_DONE;
     for (size_t i = count; pid && i-- > 1 && *code == EXIT_DONE;)
-        *code = dry_run(arguments)
-                    ? unmount_preview(arguments, points[i].dir)
-                    : unmount_volume(points[i].dir, option_given(arguments, "--force"));
+        *code =
+            dry_run(arguments)
+                ? unmount_preview(arguments, points[i].dir)
+                : unmount_volume(points[i].dir, option_given(arguments, "--force"), &incomplete);
     if (pid && *code == EXIT_DONE)
         *code = dry_run(arguments) ? dry_run_report(arguments, NULL, "unmount %s", dir)
                                    : end_process(&points[0]);
+    if (incomplete && *code == EXIT_DONE)
+        *code = EXIT_FAILED;
     free(points);
     return pid != 0;
 }

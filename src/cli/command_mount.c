@@ -272,23 +272,8 @@ static int umount_cell(const struct arguments *arguments, const char *home,
     int code = EXIT_DONE;
     if (!answer_ok(answer))
         code = complain_answer(answer);
-    else if (json_get_true(answer, "lost"))
-        code = complain(
-            "unmounted, but not all changes reached the volume '%s': the last writes may be lost",
-            entry->volume);
-    else if (answer_number(answer, "unsent"))
-        code = complain("unmounted, but the volume '%s' is unreachable, and lacks the last "
-                        "changes. They stay in the home, and the next mount sends them",
-                        entry->volume);
-    else if (json_get_true(answer, "superseded"))
-        code =
-            complain("unmounted, but the standby of '%s' was promoted by force, and may lack the "
-                     "last writes before that. See `quarantine list` on the old cell's nodes",
-                     entry->volume);
-    else if (json_get_true(answer, "unpublished"))
-        code = complain("unmounted, but the changes to open files were not published in '%s', "
-                        "because they may be incomplete. To recover them, see: pactfs status",
-                        entry->volume);
+    else if (mounts_report_missing(entry, answer) != EXIT_DONE)
+        code = EXIT_FAILED;
     else if (json_get_true(answer, "was_busy"))
         printf("unmounted; programs that still use it get errors\n");
     else

@@ -7,6 +7,7 @@ import os
 import signal
 import socket
 import subprocess
+import sys
 import threading
 import unittest
 
@@ -14,6 +15,12 @@ from harness import cell
 
 PACTFS = os.environ['PACTFS']
 RECORDS = 1024
+WRITER = """import os, sys
+for path in sys.argv[1:]:
+    os.write(os.open(path, os.O_WRONLY | os.O_CREAT), b'half')
+print('written', flush=True)
+sys.stdin.read()
+"""
 AUTO = 'mount = auto\nleast = 1\n'
 LONG = 900 * '-'  # so the list of all volumes is longer than one answer can be
 
@@ -134,6 +141,21 @@ class Names(cell.Case):
         with open(f'{top}/work/link', encoding='utf-8') as file:
             self.assertEqual(file.read(), 'from volume to volume')
         self.assertEqual(self.volumes_mounted(), ['notes', 'work'])
+
+    def test_forced_umount_reports_each_volume(self):
+        node = self.cell_called('lab')
+        node.start()
+        for name in ('one', 'two'):
+            self.volume(name, AUTO + 'share = session\n', replicas=2)
+        self.mount(node.home)
+        self.wait_for('the list', lambda: len(os.listdir(f'{self.dir}/lab')) == 2)
+        with subprocess.Popen([sys.executable, '-c', WRITER, f'{self.dir}/lab/one/file', f'{self.dir}/lab/two/file'],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as writer:
+            self.assertEqual(writer.stdout.readline(), b'written\n')
+            said = self.pactfs('umount', '--force', self.dir, code=1)
+        for name in ('one', 'two'):
+            self.assertIn(f"not published in '{name}'", said)
+        self.assertEqual(mounts_below(self.dir), [])
 
     def test_changes(self):
         """New volumes are there by name at once; one that is not to be listed any more goes. Mounts in use stay."""

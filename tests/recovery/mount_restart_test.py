@@ -220,6 +220,19 @@ class Restart(site.Case):
                 self.assertIn('open when its mount', listed)
                 self.assertEqual((done.returncode, 'not published' in done.stderr), (1, True), done.stderr)
 
+    def test_a_forced_umount_promises_no_recovery_without_a_log(self):
+        self.begin()
+        pathlib.Path(f'{self.node.home}/unsent').touch()
+        self.volume('v', 'replicas=2', 'share=session')
+        site.write(f'{self.here}/draft', b'old')
+        draft = os.open(f'{self.here}/draft', os.O_WRONLY)
+        os.write(draft, b'new')
+        self.node.release_mount(self.here)
+        done = self.node.run('umount', '--force', self.here, code=1)
+        self.assertRaises(OSError, os.close, draft)
+        self.assertIn('are lost', done.stderr)
+        self.assertEqual(site.read(f'{self.there}/draft'), b'old')
+
     def test_unpublished_changes_without_a_journal_give_errors(self):
         self.begin()
         pathlib.Path(f'{self.node.home}/unsent').touch()

@@ -129,6 +129,7 @@ struct mount_closed {
     char users[MOUNT_USERS_TEXT]; /* "vim (process 812) has /mnt/notes open; ..."; "": nobody whom
                                      this user may look at */
     bool unpublished; /* with was_busy: open files had changes that only a close would publish */
+    bool unlogged;    /* with unpublished: only the whole-file cache can have some of them */
 };
 
 /* Writes back what programs have written, unmounts and frees. The loop must go on running. done

@@ -74,6 +74,7 @@ void opened_free(struct mount *mount)
         if (!edition)
             continue;
         mount->how.unpublished |= mount->how.was_busy && edition_changed(edition);
+        mount->how.unlogged |= mount->how.was_busy && !edition_is_logged(edition);
         edition_abandon(edition);
     }
 }

@@ -100,6 +100,8 @@ static void end_world(struct mounting *mounting)
         json_object_set_new(answer, "lost", json_true());
     if (mounting->unpublished)
         json_object_set_new(answer, "unpublished", json_true());
+    if (mounting->unlogged)
+        json_object_set_new(answer, "unlogged", json_true());
     if (superseded)
         json_object_set_new(answer, "superseded", json_true());
     if (unsent)
@@ -235,6 +237,7 @@ static void unmounted(void *ctx, const struct mount_closed *how)
     mounting->lost = how->timed_out;
     mounting->pages_lost = how->pages_lost;
     mounting->unpublished = how->unpublished;
+    mounting->unlogged = how->unlogged;
     service_unmounted(how);
     if (how->timed_out)
         transacting_broken(mounting);

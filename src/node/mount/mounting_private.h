@@ -105,6 +105,7 @@ struct mounting {
     bool leaving;     /* it ends if nobody uses the mount */
     bool pages_lost;  /* as in struct mount_closed */
     bool unpublished; /* likewise */
+    bool unlogged;    /* likewise */
     bool lost;        /* not everything that programs had written could be written back */
     int exit_code;
 };

@@ -183,6 +183,11 @@ void edition_log_end(struct edition *e)
     e->log = (struct edition_log){0};
 }
 
+bool edition_is_logged(const struct edition *e)
+{
+    return !e->writes || e->log.phase == LOG_OPEN;
+}
+
 /* A restart loses to another machine's change, as only `abort` would in any case. */
 bool edition_survives(const struct edition *e)
 {

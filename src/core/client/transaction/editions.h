@@ -76,6 +76,8 @@ uint64_t edition_number(const struct edition *edition);
 const struct fs_attr *edition_version(const struct edition *edition);
 /* False: edition_reopen in another process may not get it back. */
 bool edition_survives(const struct edition *edition);
+/* Does its log hold all its unpublished changes? Not if the log has failed, as on a full disk. */
+bool edition_is_logged(const struct edition *edition);
 /* It publishes nothing. After the last close, unpublished changes are kept for their owner. */
 void edition_close(struct edition *edition);
 /* As edition_close, for a file that a program still has open when its mount ends. */
