@@ -1326,7 +1326,7 @@ See _docs/guides/kubernetes.md_.
 	Also spelled: unmount.
 
 	*--force*
-		unmount anyway; the programs' writes are kept, and later calls fail
+		unmount anyway; later calls fail, and files that need a close stay unpublished
 	*--dry-run*
 		show what would happen, and change nothing
 

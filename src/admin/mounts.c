@@ -446,9 +446,9 @@ json_t *mounts_stop(const char *home, const struct mount_entry *entry, bool forc
 int mounts_report_missing(const struct mount_entry *entry, const json_t *answer)
 {
     if (json_get_true(answer, "lost"))
-        return complain(
-            "unmounted, but not all changes reached the volume '%s': the last writes may be lost",
-            entry->volume);
+        return complain("unmounted, but not all changes reached the volume '%s': the last writes "
+                        "may be lost. For those that were saved, see: pactfs status",
+                        entry->volume);
     if (answer_number(answer, "unsent"))
         return complain("unmounted, but the volume '%s' is unreachable, and lacks the last "
                         "changes. They stay in the home, and the next mount sends them",
@@ -460,8 +460,9 @@ int mounts_report_missing(const struct mount_entry *entry, const json_t *answer)
             entry->volume);
     if (json_get_true(answer, "unlogged"))
         return complain(
-            "unmounted, but the changes to open files were not published in '%s', and the mount "
-            "could not log all of them. Those that pactfs status does not show are lost",
+            "unmounted, but the changes to open files were not published in '%s'. Some could not "
+            "be logged, which needs 128 MiB free in the home and ends at 1 GiB for a file. Those "
+            "are lost, unless the cache has them; see: pactfs status",
             entry->volume);
     if (json_get_true(answer, "unpublished"))
         return complain("unmounted, but the changes to open files were not published in '%s', "

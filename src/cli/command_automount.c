@@ -286,6 +286,7 @@ static int unmount_volume(const char *dir, bool force, bool *incomplete)
     struct mount_entry entry;
     if (!mounts_home_of(dir, home) || !mounts_find(home, dir, &entry))
         return EXIT_DONE; /* it has gone meanwhile, or ends with the rest */
+    hint_home(home, false);
     json_t *answer = mounts_stop(home, &entry, force);
     int code = answer_ok(answer) ? EXIT_DONE : complain_answer(answer);
     if (code == EXIT_DONE && mounts_report_missing(&entry, answer) != EXIT_DONE)

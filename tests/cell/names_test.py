@@ -155,6 +155,7 @@ class Names(cell.Case):
             said = self.pactfs('umount', '--force', self.dir, code=1)
         for name in ('one', 'two'):
             self.assertIn(f"not published in '{name}'", said)
+        self.assertIn('pactfs status --home', said)
         self.assertEqual(mounts_below(self.dir), [])
 
     def test_changes(self):

@@ -41,9 +41,10 @@ const struct verb mount_commands[] = {
      .summary = "unmount a volume; its data stays",
      .text = "If programs use the mount, it lists them and unmounts nothing.\n"
              "Exit code 3: nothing is mounted there, or nothing is running.",
-     .flags = FLAGS(FLAG("--force", NULL,
-                         "unmount anyway; the programs' writes are kept, and later calls fail"),
-                    DRY_RUN),
+     .flags = FLAGS(
+         FLAG("--force", NULL,
+              "unmount anyway; later calls fail, and files that need a close stay unpublished"),
+         DRY_RUN),
      .examples = "pactfs umount ~/work",
      .run = command_umount_any,
      .prints_text = true},

@@ -35,8 +35,8 @@ static void print_set(const json_t *set, size_t most)
         printf("  The home was full, so their mount still holds them. Free some space, and mount "
                "again.\n");
     else
-        say_hint("  To recover them into a new directory: pactfs unsent recover %s unsent-%s\n", id,
-                 id);
+        say_hint("  To recover them, with the volume mounted: pactfs unsent recover %s unsent-%s\n",
+                 id, id);
 }
 
 void unsent_print(const json_t *sets, size_t most)

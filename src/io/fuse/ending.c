@@ -420,8 +420,8 @@ void mount_ended_call(struct mount *mount)
 void mount_refusal(const char *dir, const struct mount_closed *how, char text[MOUNT_REFUSAL_MAX])
 {
     snprintf(text, MOUNT_REFUSAL_MAX,
-             "%.900s is in use%s%s. Stop those programs; or unmount it with --force: what is "
-             "written by then is kept, and they get errors afterwards.",
+             "%.900s is in use%s%s. Stop those programs; or unmount it with --force, and they "
+             "get errors. Their writes reach the volume, unless it publishes only at close.",
              dir,
              how->users[0] ? ": "
                            : ", by programs that this user cannot see (as root: fuser -vm DIR)",
