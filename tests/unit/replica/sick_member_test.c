@@ -185,6 +185,50 @@ static void deaf_replica_does_not_join(void **state)
     assert_true(view_has(&m->view, 3));
 }
 
+/* --- a successor that fails --- */
+
+static void note_outcome(void *ctx, enum err err)
+{
+    *(enum err *)ctx = err;
+}
+
+/* Node 3 lacks a record, and is then chosen. */
+static void hand_over_to_lagging(struct manager *m, enum err *handed)
+{
+    m->takes[3] = false;
+    manager_ask(m, &make);
+    manager_pass(m, HEARTBEAT / 4);
+    rm_hand_over(m->manager, 3, note_outcome, handed);
+    manager_forget(m);
+}
+
+/* If the hand-over fails, no new primary makes the client send its requests again. */
+static void hand_over_drops_no_request(void **state)
+{
+    static enum err handed;
+    struct manager *m = *state;
+    struct asked next = make;
+    next.slot++;
+    hand_over_to_lagging(m, &handed);
+    manager_ask(m, &next);
+    const struct message *refusal = manager_got(m, AGENT, MESSAGE_MOVED);
+    assert_non_null(refusal);
+    assert_int_equal(refusal->slot, next.slot);
+}
+
+static void hand_over_ends_when_its_successor_leaves(void **state)
+{
+    static enum err handed;
+    struct manager *m = *state;
+    hand_over_to_lagging(m, &handed);
+    m->alive[3] = false;
+    rm_lost(m->manager, 3);
+    manager_pass(m, 4 * HEARTBEAT);
+    assert_false(view_has(&m->view, 3));
+    assert_int_equal(handed, ERR_TIMEOUT);
+    assert_int_equal(outcome(m), OK);
+}
+
 /* --- full --- */
 
 static void full_backup_leaves_and_catches_up(void **state)
@@ -263,6 +307,8 @@ int sick_member_run(void)
         TEST(last_backup_takes_over_for_a_client),
         TEST(last_backup_takes_over_after_a_crash),
         TEST(deaf_replica_does_not_join),
+        TEST(hand_over_drops_no_request),
+        TEST(hand_over_ends_when_its_successor_leaves),
         TEST(full_backup_leaves_and_catches_up),
         TEST(too_few_with_room_is_enospc),
         TEST(disk_too_small_for_the_volume_is_enospc),

@@ -705,6 +705,8 @@ void serve_request(struct clients *c, uint32_t from, const struct message *m)
         serve_refuse(c, from, m, ERR_NOTSUP); /* one that does not count may be the next primary */
         return;
     }
-    if (!is_draining(c))
+    if (is_draining(c)) /* the move may fail, and a dropped write is resent late */
+        clients_moved(c, from, m);
+    else
         c->server->request(c, from, m);
 }

@@ -581,6 +581,13 @@ static void give_up_choice(struct primary *p)
         done(p->handing.ctx, ERR_TIMEOUT);
 }
 
+/* Clients would wait for it in vain. */
+static bool has_lost_successor(const struct primary *p)
+{
+    return p->handing.to && !view_has(&p->group.view, p->handing.to) && !p->group.yielded &&
+           !p->proposal.active;
+}
+
 void hand_over_tick(struct primary *p)
 {
     if (!p->group.yields || p->export.stage != EXPORT_SERVING)
@@ -596,6 +603,10 @@ void hand_over_tick(struct primary *p)
     if (p->group.stopping && p->handing.to && !p->group.yielded && !p->proposal.active &&
         !successor(p))
         give_up_choice(p);
+    if (has_lost_successor(p)) {
+        handed(p, ERR_TIMEOUT);
+        return;
+    }
     if (now_ns(p) < clients_leased_until(p->clients) && !MUTANT(hand_over_within_promises))
         return;
     bool may_wait = !p->proposal.active && !p->group.yielded && !p->group.stopping;
