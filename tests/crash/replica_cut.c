@@ -11,7 +11,7 @@
  *   Q1  What is recovered equals a state, not earlier than what was durable (T4).
  *   Q2  A tail of the replica's log gives the line behind a stamp, or LOG_GONE: never a part of it,
  *       nor anything behind a stamp that is not in the line; not LOG_GONE when nothing is gone.
- *   Q3  A tail that was open while the cleaner worked gives everything (T3).
+ *   Q3  A tail that was open while the cleaner worked gives all that the log had at first (T3).
  *   Q4  In the end the replica holds what the other holds (T2), and an index made again from the
  *       log says the same.
  */
@@ -24,6 +24,7 @@
 #include <cmocka.h>
 
 #include "core/base/assert.h"
+#include "core/store/tail.h"
 #include "cut.h"
 #include "pair.h"
 
@@ -51,6 +52,7 @@ struct life {
     struct care care, care_from;
     struct store_tail *held; /* of the other's log, or NULL */
     uint32_t held_at;
+    uint32_t held_gap; /* the first segment ahead of it that was gone when it found its place */
     struct state states[HISTORY];
     struct stamp stamps[HISTORY]; /* of the other's commits */
     bool keep;                    /* no log is ever given up */
@@ -432,6 +434,17 @@ static void let_go(struct life *l)
     l->held = NULL;
 }
 
+/* The cleaner takes segments in any order. UINT32_MAX: none is missing ahead of the tail. */
+static uint32_t first_gap(const struct store_tail *tail)
+{
+    for (uint32_t n = tail->at.segment; n < tail->store->log.appended.segment; n++) {
+        const struct segment *segment = segments_find(&tail->store->segments, n);
+        if (!segment || segment->state == SEGMENT_DOOMED)
+            return n;
+    }
+    return UINT32_MAX;
+}
+
 /* Opens a tail and finds its place; another time, reads all of it. */
 static void hold_tail(struct life *l)
 {
@@ -443,12 +456,16 @@ static void hold_tail(struct life *l)
             return;
         if (read_held(l, 1, &count))
             let_go(l);
+        else
+            l->held_gap = first_gap(l->held);
         return;
     }
-    while (count)
-        if (read_held(l, 100000, &count))
-            cut_fail("a tail differs: what it held is gone");
-    if (l->held_at != l->p.from.commits)
+    enum err err = OK;
+    while (count && !err)
+        err = read_held(l, 100000, &count);
+    if (err && (err != ERR_LOG_GONE || l->held->at.segment < l->held_gap))
+        cut_fail("a tail differs: what it held is gone");
+    if (!err && l->held_at != l->p.from.commits)
         cut_fail("a tail differs: it ends early");
     let_go(l);
 }
