@@ -75,6 +75,9 @@ test('scenarios_quick', python, suite: ['sim', 'quick', 'computing'], timeout: 3
 # A hand-over crosses a stop in a few seeds of a hundred. Few operations make many seeds cheap.
 test('shutdowns', pactfs, suite: ['sim', 'computing'], timeout: 300,
   args: ['sim', files('../../scenarios/shutdown-pair.scn', '../../scenarios/shutdown-votes.scn'), '--seeds', '1-100', '--set', 'think=2s', '--jobs', '1'])
+# In this seed a node joins and dies before it has recorded its release. The cell must still balance.
+test('balance_after_failed_join', pactfs, suite: ['sim', 'computing'], timeout: 300,
+  args: ['sim', files('../../scenarios/control-storage.scn'), '--seed', '229', '--no-shrink'])
 test('scenarios', python, suite: ['sim', 'computing'], timeout: 2400, depends: pactfs, priority: 1,
   args: [files('scenarios_test.py'), pactfs, pactfs_instrumented])
 test('large_cell', python, suite: ['sim', 'computing'], timeout: 300, depends: pactfs, args: [files('large_cell_test.py'), pactfs])

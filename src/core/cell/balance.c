@@ -18,6 +18,7 @@
 #include "core/base/mark.h"
 #include "core/cell/assignment.h"
 #include "core/cell/controllers.h"
+#include "core/cell/enrolment.h"
 #include "core/cell/transfer.h"
 
 #define STEADY_NS    (10000 * CELL_MS)
@@ -45,11 +46,15 @@ static bool is_ready(const struct plane *plane, struct cell_volume *volume,
     return steady >= BUSY_NS || (steady >= STEADY_NS && now - volume->balance.used_ns >= STEADY_NS);
 }
 
+/* BL4. A node that has joined and never run has no release. */
 static bool is_upgrading(const struct catalog *catalog)
 {
-    for (uint32_t i = 0; i < catalog->node_count; i++)
-        if (catalog->nodes[i].record.wire_version != wire_version())
+    for (uint32_t i = 0; i < catalog->node_count; i++) {
+        const struct cell_node *node = &catalog->nodes[i];
+        if (node->record.wire_version != wire_version() &&
+            (node->alive_revision || !node_is_as_enrolled(&node->record)))
             return true;
+    }
     return false;
 }
 

@@ -73,6 +73,11 @@ static void put_node(struct enrolment *e)
     edit_put_text(&e->edit, "next/node", next);
 }
 
+bool node_is_as_enrolled(const struct record_node *node)
+{
+    return !node->release[0] && node->wire_version == WIRE_OLDEST;
+}
+
 /* --- the verdict --- */
 
 static enum err check_applicant(struct enrolment *e)

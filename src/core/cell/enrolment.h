@@ -62,4 +62,8 @@ void *enrolment_new(size_t size, struct plane *plane, const struct enrolment_ops
 /* False if it has expired, or ends so late that a wrong clock must have dated it. */
 bool invite_is_current(const struct plane *plane, const struct record_invite *invite);
 
+/* A node is enrolled with the oldest wire version, and records its own once it runs. The record of
+ * a node of release 0.1 always looks like that. */
+bool node_is_as_enrolled(const struct record_node *node);
+
 #endif

@@ -5,6 +5,7 @@
 #include "core/cell/voters.h"
 
 #include "core/base/assert.h"
+#include "core/cell/enrolment.h"
 #include "core/cell/members.h"
 #include "core/wire/features.h"
 
@@ -27,7 +28,7 @@ void voters_assess(const struct catalog *catalog, const enum link_state *links, 
     INVARIANT(catalog->filled && facts->count == 0); /* restored records name no member */
     for (uint32_t i = 0; i < catalog->node_count; i++) {
         const struct record_node *node = &catalog->nodes[i].record;
-        staying += !node->leaving && (node->release[0] || node->wire_version != WIRE_OLDEST);
+        staying += !node->leaving && !node_is_as_enrolled(node);
         recorded += node->registry;
     }
     for (uint32_t i = 0; i < catalog->node_count && facts->count < REGISTRY_FACTS_MAX; i++) {

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/cell/candidates.h"
+#include "core/cell/enrolment.h"
 #include "core/cell/members.h"
 #include "core/cell/presence.h"
 #include "core/contract/pages.h"
@@ -92,16 +93,10 @@ static const char *name_of(struct cell *cell, uint32_t node)
 
 #define JOINING_NS INT64_C(60000000000) /* a new node that takes longer counts as down */
 
-/* A node is enrolled with the oldest wire version, and records its own once it runs. */
-static bool is_as_enrolled(const struct record_node *node)
-{
-    return !node->release[0] && node->wire_version == WIRE_OLDEST;
-}
-
 /* `total` is 0 until the node has been seen running. */
 static bool is_joining(const struct cell *cell, const struct cell_node *node)
 {
-    return (is_as_enrolled(&node->record) || !node->total) &&
+    return (node_is_as_enrolled(&node->record) || !node->total) &&
            node->record.joined > cell_wall(cell) - JOINING_NS;
 }
 
@@ -110,7 +105,7 @@ static json_t *release_json(const struct cell *cell, const struct cell_node *nod
 {
     if (node->record.release[0])
         return json_string(node->record.release);
-    if (is_as_enrolled(&node->record) && (!node->total || is_joining(cell, node)))
+    if (node_is_as_enrolled(&node->record) && (!node->total || is_joining(cell, node)))
         return json_string("unknown");
     return json_sprintf("0.%u", node->record.wire_version);
 }
