@@ -281,7 +281,7 @@ static enum err make_file(void *ctx, struct request *request)
 {
     struct cluster *cluster = ctx;
     enum err err = cluster_do(cluster, request);
-    if (err != ERR_IO || is_at_rest(cluster) ||
+    if ((err != ERR_IO && err != ERR_TIMEOUT) || is_at_rest(cluster) ||
         !cluster_wait(cluster, is_at_rest, cluster_run(cluster)->scenario->heal_ns))
         return err;
     request_again(request);
