@@ -78,6 +78,9 @@ test('shutdowns', pactfs, suite: ['sim', 'computing'], timeout: 300,
 # In this seed a node joins and dies before it has recorded its release. The cell must still balance.
 test('balance_after_failed_join', pactfs, suite: ['sim', 'computing'], timeout: 300,
   args: ['sim', files('../../scenarios/control-storage.scn'), '--seed', '229', '--no-shrink'])
+# In this one, clients renew their sessions at a backup whose key for them is damaged.
+test('sessions_with_damaged_backup', pactfs, suite: ['sim', 'computing'], timeout: 300,
+  args: ['sim', files('../../scenarios/quorum-places.scn'), '--seed', '33', '--no-shrink'])
 test('scenarios', python, suite: ['sim', 'computing'], timeout: 2400, depends: pactfs, priority: 1,
   args: [files('scenarios_test.py'), pactfs, pactfs_instrumented])
 test('large_cell', python, suite: ['sim', 'computing'], timeout: 300, depends: pactfs, args: [files('large_cell_test.py'), pactfs])

@@ -132,7 +132,8 @@ static bool knows(struct clients *c, uint32_t from, const struct message *m)
     if (is_sealed(c, m) || is_sealed_by_now(c, m) || MUTANT(seals_not_checked))
         return true;
     c->refused++;
-    if (m->kind == MESSAGE_RENEW || m->kind == MESSAGE_REQUEST)
+    /* A backup's key may be the damaged part, and a refusal would cost the client its locks. */
+    if ((m->kind == MESSAGE_RENEW || m->kind == MESSAGE_REQUEST) && !relay_passes(c, from, m))
         serve_refuse(c, from, m, ERR_SESSION);
     return false;
 }
