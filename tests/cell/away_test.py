@@ -86,12 +86,12 @@ class Places(cell.Case):
         self.assertEqual(self.good(a, 'volume-set', volume='kept', contract=contract.format(2))['missing'], 0)
         self.good(a, 'volume-create', name='free', contract=contract.format(2), replicas=[1, 3])
         self.good(a, 'volume-set', volume='free', contract=contract.format(2), on=[])
+        self.bad(a, 'leave', node='c', says=["'kept'", '--on'], code='NO_VIEW')  # a dead node may leave without a successor
         self.nodes[2].end(signal.SIGKILL)
         self.wait_for('another node takes its place', lambda: self.members('free') == {1, 2})
         shown = self.good(a, 'volume-show', volume='kept')
         self.assertEqual([row['node'] for row in shown['replicas']], [1, 3])
         self.assertEqual([place['node'] for place in shown['on']], [1, 3])
-        self.bad(a, 'leave', node='c', says=["'kept'", '--on'], code='NO_VIEW')
         self.good(a, 'volume-set', volume='kept', contract=contract.format(2), on=[1, 2])
         self.wait_for('the copies are elsewhere', lambda: self.members('kept') == {1, 2})
 
