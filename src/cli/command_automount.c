@@ -324,7 +324,7 @@ static bool serves(const struct point *point)
     snprintf(path, sizeof path, "/proc/%s/cmdline", process);
     char *words = whole_file_read(path, &length);
     size_t first = words ? strlen(words) + 1 : 0;
-    bool names = first < length && strcmp(words + first, "names") == 0;
+    bool names = words && first < length && strcmp(words + first, "names") == 0;
     free(words);
     return names && its[0] && strcmp(ours, its) == 0;
 }
