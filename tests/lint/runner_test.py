@@ -66,6 +66,14 @@ class Runner(unittest.TestCase):
         self.assertEqual(build.alone, [('a', 1), ('b', 1)])
         self.assertIn('log of a', '\n'.join(lines))
 
+    def test_the_cause_comes_before_the_logs(self):
+        cause = ['FAIL: test_a (A.test_a)', '  File "a.py", line 1, in test_a', 'harness.supervisor.Late: the map']
+        build = Pretended(cell__a=['FAIL'])
+        build.run = lambda *_: [{**build.result('cell/a'), 'stdout': 'log\n' * 99, 'stderr': '\nother\n'.join(cause)}]
+        lines = self.run_all(build)[1]
+        first = next(i for i, line in enumerate(lines) if line.startswith('FAIL cell/a')) + 1
+        self.assertEqual(lines[first:first + 4], ['     ! ' + line for line in cause] + ['     | log'])
+
     def test_fails_twice(self):
         code, lines = self.run_all(Pretended(registry__a=['SLOW', 'SLOW'], programs__b=['OK']))
         self.assertEqual((code, lines[-1]), (1, '1 passed, 1 failed'))
