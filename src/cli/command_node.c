@@ -205,15 +205,18 @@ static int clean_cell(const struct arguments *arguments, const struct volume_ref
     struct cell_work work = {.timeout_ms = CELL_WORK_MS};
     json_t *answer = cell_ask_work(volume->cell,
                                    cell_request("clean", "volume", volume_key(&volume->id)), &work);
-    if (option_given(arguments, "--json") || !answer_ok(answer))
+    const bool as_json = option_given(arguments, "--json");
+    if (!answer_ok(answer))
         return print_answer(answer);
+    if (as_json)
+        print_json(json_incref(answer));
     json_array_foreach(json_object_get(answer, "nodes"), i, row)
     {
         const char *trouble = answer_text(row, "trouble");
         unsigned long long node = answer_number(row, "node");
         if (trouble[0])
             code = complain("node %llu: %s", node, hint_sentence(trouble));
-        else
+        else if (!as_json)
             printf("node %llu: %s freed\n", node,
                    print_bytes(answer_number(row, "freed"), freed, sizeof freed));
     }

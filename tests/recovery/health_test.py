@@ -62,6 +62,24 @@ class Health(site.Case):
         self.kill(*(node for node in nodes if node is not backup))
         self.assertNotIn('healthy', verdicts(backup, 'w'))
 
+    def test_an_idle_replica_restarts_after_a_disk_error(self):
+        *_, node = self.cell(4, disk='2g')
+        for preset in ('strong', 'edge', 'bft'):
+            with self.subTest(preset):
+                before = set(glob.glob(f'{node.home}/volumes/*/store/seg'))
+                node.create(preset, '--contract', preset, 'replicas=4')
+                folder, = set(glob.glob(f'{node.home}/volumes/*/store/seg')) - before
+                where = node.mount(preset)
+                site.write(f'{where}/file', os.urandom(20 << 20))
+                segment = min(glob.glob(f'{folder}/*.seg'))
+                subprocess.run(['mount', '--bind', segment, segment], check=True)  # now it cannot be removed
+                os.truncate(f'{where}/file', 0)
+                node.umount(where)
+                until('cleaning fails', lambda: not node.succeeds('clean', preset, '--json'))
+                subprocess.run(['umount', '-l', segment], check=True)
+                until('the replica has restarted', lambda: not os.path.exists(segment))
+                node.wait_healthy(preset)
+
     def test_read_only_home_and_lost_chunks(self):
         *sound, bad = self.cell(3, disk='2g')
         subprocess.run(['mount', '-o', 'bind,ro', f'{bad.home}/volumes', f'{bad.home}/volumes'], check=True)

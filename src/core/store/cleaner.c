@@ -35,6 +35,7 @@
  *   G14 Files are removed in batches, and each is durable before the next begins. A deletion is
  *       forgotten once the segments that it hides have left the table (move.c, V2). If a power cut
  *       brought back their files but not the deletion's, a rebuild would find the old data.
+ *       For the same reason, a removal that fails stops the store.
  */
 #include "core/store/cleaner.h"
 
@@ -103,6 +104,7 @@ struct removal {
     struct env_job job;
     struct store *store;
     struct loose loose;
+    enum err err;
     uint32_t count;
     uint32_t numbers[]; /* of the segments */
 };
@@ -114,20 +116,26 @@ static void removal_drop(struct loose *loose)
 
 static void removal_run(struct env_job *job)
 {
-    const struct removal *removal = (struct removal *)job;
+    struct removal *removal = (struct removal *)job;
     const struct store *store = removal->store;
     char path[STORE_PATH_MAX + 8];
     for (uint32_t i = 0; i < removal->count; i++) {
         segment_path(store->path, removal->numbers[i], path, sizeof path);
-        store->env->ops->file_remove(store->env, path);
+        const enum err err = store->env->ops->file_remove(store->env, path);
+        if (err && err != ERR_NOENT)
+            removal->err = err;
     }
     snprintf(path, sizeof path, "%s/seg", store->path);
-    store->env->ops->dir_sync(store->env, path);
+    if (!removal->err)
+        removal->err = store->env->ops->dir_sync(store->env, path);
 }
 
 static void removal_done(struct env_job *job)
 {
     struct store *store = ((struct removal *)job)->store;
+    const enum err err = ((struct removal *)job)->err;
+    if (err)
+        store_fail(store, err, "removing a segment file");
     loose_remove(&((struct removal *)job)->loose);
     free(job);
     INVARIANT(store->cleaner->removals == 1); /* G14 */
@@ -162,8 +170,8 @@ void cleaner_segments_done(struct store *store)
 {
     struct removal *removal = NULL;
     struct segment *s, *next;
-    if (TAILQ_EMPTY(&store->segments.doomed) || store->cleaner->removals) /* G14 */
-        return;
+    if (TAILQ_EMPTY(&store->segments.doomed) || store->cleaner->removals || store->failed)
+        return; /* G14 */
     TAILQ_FOREACH_SAFE(s, &store->segments.doomed, of_doomed, next)
     {
         if (awaits_checkpoint(store, s) || s->readers || s->unsynced)
@@ -839,6 +847,8 @@ void cleaner_kick(struct store *store)
 {
     struct cleaner *cleaner = store->cleaner;
     bool later = false;
+    if (store->failed)
+        finish_request(store, store->failed);
     if (store->opening || store->failed || store->read_only || cleaner->stop || cleaner->busy ||
         cleaner->waits_for_checkpoint || cleaner->defragment.phase == DEFRAGMENT_READING)
         return;

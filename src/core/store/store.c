@@ -493,6 +493,11 @@ void store_fail(struct store *store, enum err err, const char *what)
     log_kick(store);
 }
 
+enum err store_failure(const struct store *store)
+{
+    return store->failed;
+}
+
 void store_note_problem(struct store *store, const char *what, struct place at)
 {
     char line[STORE_PATH_MAX + 256], path[STORE_PATH_MAX];

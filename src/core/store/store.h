@@ -242,6 +242,9 @@ struct store_status {
     bool full, failed, cleaning, checkpointing;
 };
 void store_status(struct store *store, struct store_status *out);
+/* FAILED after a disk error, else OK. An error of a checkpoint or the cleaner reaches no caller
+ * while nothing is committed, so the owner asks at each tick. */
+enum err store_failure(const struct store *store);
 
 /* Asserts the invariants that store_private.h, apply.c, overlay.h and segments.h state; slow; for
  * tests. */

@@ -86,12 +86,19 @@ static bool is_cleaned(void *ctx)
     return ((struct store_sync *)ctx)->lsn == UINT64_MAX;
 }
 
+static void clean_and_rest(struct world *w)
+{
+    struct store_sync sync = {.done = cleaned};
+    store_clean(w->store, &sync);
+    assert_true(sim_run_until(w->sim, is_cleaned, &sync, LONG_NS));
+    sim_run_idle(w->sim, LONG_NS);
+}
+
 /*   segment A: x, and much that stays      segment B: y, then the deletion of x
  *   segment C: y again, so that of B only the deletion is needed. Its frame rots. */
 static void a_deletion_that_cannot_be_read_stays(void **state)
 {
     struct world w;
-    struct store_sync sync = {.done = cleaned};
     uint8_t byte;
     (void)state;
     world_new(&w, 1);
@@ -108,13 +115,61 @@ static void a_deletion_that_cannot_be_read_stays(void **state)
     sim_disk_list(w.disk, look, &b);
     assert_true(b.at > SEGMENT_HEADER);
     assert_int_equal(sim_disk_flip(w.disk, b.path, b.at + 8, 1), OK);
-    store_clean(w.store, &sync);
-    assert_true(sim_run_until(w.sim, is_cleaned, &sync, LONG_NS));
-    sim_run_idle(w.sim, LONG_NS);
+    clean_and_rest(&w);
     assert_int_equal(sim_disk_peek(w.disk, b.path, 0, &byte, 1), 1); /* G2 */
     store_check(w.store);
     assert_int_equal(world_close(&w), OK);
     world_free(&w);
+}
+
+static void clean_the_head(struct world *w)
+{
+    const uint32_t head = w->store->log.appended.segment;
+    while (w->store->log.appended.segment == head) {
+        commit(w, 12, 'w', LIVE);
+        assert_true(world_sync(w));
+    }
+    commit(w, 12, 'z', 100);
+    clean_and_rest(w);
+}
+
+static bool disk_has(const struct world *w, uint8_t letter)
+{
+    struct search search = {.disk = w->disk, .letter = letter};
+    sim_disk_list(w->disk, look, &search);
+    return search.path[0];
+}
+
+/* G14, with an error in each disk operation of the cleaning in turn.
+ *   segment A: x      segment B: y, then the deletion of x      segment C: y again */
+static void a_failed_removal_keeps_deleted_data_deleted(void **state)
+{
+    (void)state;
+    for (uint64_t operation = 1; operation <= 80; operation++) {
+        struct world w;
+        struct store_status status;
+        world_new(&w, 1);
+        open_store(&w);
+        commit(&w, 10, 'x', LIVE);
+        open_again(&w);
+        commit(&w, 12, 'y', LIVE);
+        commit(&w, 10, 0, 0);
+        open_again(&w);
+        commit(&w, 12, 'z', 100);
+        open_again(&w);
+        sim_io_error_at(w.env, operation);
+        clean_and_rest(&w);
+        assert_true(operation < 80 || (!disk_has(&w, 'x') && !disk_has(&w, 'y')));
+        sim_io_error_at(w.env, 0);
+        if (!w.store->failed)
+            clean_the_head(&w); /* the deletion was moved there */
+        world_die(&w, true);
+        w.options.rebuild_index = true;
+        open_store(&w);
+        store_status(w.store, &status);
+        assert_in_range(status.live_bytes, 100, LIVE - 1);
+        world_free(&w);
+    }
 }
 
 static uint64_t log_bytes(struct world *w)
@@ -585,6 +640,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_deletion_that_cannot_be_read_stays),
+        cmocka_unit_test(a_failed_removal_keeps_deleted_data_deleted),
         cmocka_unit_test(cleaning_ends_after_a_start),
         cmocka_unit_test(a_full_disk_can_be_emptied),
         cmocka_unit_test(what_is_empty_goes_without_a_rest),

@@ -252,6 +252,7 @@ static void tick(struct env_timer *timer)
 {
     struct lazy *l = OWNER(timer, struct lazy, tick);
     l->env->ops->timer_start(l->env, &l->tick, l->timing.heartbeat / 4);
+    lazy_broke(l, store_failure(l->store));
     begin_serving(l);
     work_go_on(l);
     if (l->loaded && l->group.whole && !journal_is_settled(l->journal))

@@ -107,6 +107,8 @@ static void tick(struct env_timer *timer)
 {
     struct byzantine *b = OWNER(timer, struct byzantine, tick);
     b->env->ops->timer_start(b->env, timer, b->timing.retry);
+    if (store_failure(b->store))
+        give_up(b, store_failure(b->store));
     if (b->broken)
         return;
     if (!b->carrying.sheet && !b->copying)

@@ -244,7 +244,8 @@ void lease_tick(struct primary *p)
         lease_heartbeat(p);
     if (stands_still(p) || p->broken) {
         MARK(primary_stands_still);
-        tell(&p->group, "the local disk has not answered in time: handing over the primary role");
+        tell(&p->group, "the local disk %s: handing over the primary role",
+             p->broken ? "has failed" : "has not answered in time");
         resign(p);
         return;
     }

@@ -271,6 +271,7 @@ static void tick(struct env_timer *timer)
     struct primary *p = OWNER(timer, struct primary, tick);
     p->env->ops->timer_start(p->env, &p->tick, p->timing.heartbeat / 4);
     note_pause(p);
+    broke(p, store_failure(p->store));
     p->agreement->tick(p);
     fence_keep(p);
     if (p->part == PART_PRIMARY) {
