@@ -47,12 +47,19 @@ struct care {
     bool busy;
 };
 
+/* The segments that are missing ahead of a tail. */
+struct gaps {
+    uint32_t count;
+    uint32_t first; /* UINT32_MAX: none */
+};
+
 struct life {
     struct pair p; /* comes first */
     struct care care, care_from;
     struct store_tail *held; /* of the other's log, or NULL */
     uint32_t held_at;
-    uint32_t held_gap; /* the first segment ahead of it that was gone when it found its place */
+    uint32_t held_end;     /* the last segment of the log when it found its place */
+    struct gaps held_gaps; /* at that time */
     struct state states[HISTORY];
     struct stamp stamps[HISTORY]; /* of the other's commits */
     bool keep;                    /* no log is ever given up */
@@ -434,15 +441,16 @@ static void let_go(struct life *l)
     l->held = NULL;
 }
 
-/* The cleaner takes segments in any order. UINT32_MAX: none is missing ahead of the tail. */
-static uint32_t first_gap(const struct store_tail *tail)
+/* The cleaner takes segments in any order, so some may be missing ahead of a new tail. */
+static struct gaps find_gaps(const struct store_tail *tail, uint32_t last)
 {
-    for (uint32_t n = tail->at.segment; n < tail->store->log.appended.segment; n++) {
+    struct gaps gaps = {.first = UINT32_MAX};
+    for (uint32_t n = tail->at.segment; n <= last; n++) {
         const struct segment *segment = segments_find(&tail->store->segments, n);
-        if (!segment || segment->state == SEGMENT_DOOMED)
-            return n;
+        if ((!segment || segment->state == SEGMENT_DOOMED) && gaps.count++ == 0)
+            gaps.first = n;
     }
-    return UINT32_MAX;
+    return gaps;
 }
 
 /* Opens a tail and finds its place; another time, reads all of it. */
@@ -454,16 +462,21 @@ static void hold_tail(struct life *l)
         l->held_at = (uint32_t)chance(l, l->p.from.commits + 1);
         if (store_tail_open(l->p.from.store, l->stamps[l->held_at], &l->held))
             return;
-        if (read_held(l, 1, &count))
+        if (read_held(l, 1, &count)) {
             let_go(l);
-        else
-            l->held_gap = first_gap(l->held);
+            return;
+        }
+        l->held_end = l->held->store->log.appended.segment;
+        l->held_gaps = find_gaps(l->held, l->held_end);
         return;
     }
+    if (find_gaps(l->held, l->held_end).count > l->held_gaps.count)
+        cut_fail("a tail differs: what it held is gone");
     enum err err = OK;
     while (count && !err)
         err = read_held(l, 100000, &count);
-    if (err && (err != ERR_LOG_GONE || l->held->at.segment < l->held_gap))
+    if (err && (err != ERR_LOG_GONE || l->held->at.segment < l->held_gaps.first ||
+                l->held->at.segment > l->held_end))
         cut_fail("a tail differs: what it held is gone");
     if (!err && l->held_at != l->p.from.commits)
         cut_fail("a tail differs: it ends early");

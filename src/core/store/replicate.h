@@ -8,7 +8,7 @@
  *       store_on_record, store_commit_record and store_tail; each follows the one before it.
  *   T2  What was adopted is, object for object, what was exported: same stamps, same bytes. An
  *       object is replaced whole: no version of it but the adopted one stays, be it newer.
- *   T3  A tail that is open has every record behind its start: the cleaner leaves them.
+ *   T3  The cleaner leaves every record that the log still had behind an open tail's start.
  *   T4  The note and store_last_stamp are as durable as records: after a crash they are those of
  *       the last record in the log.
  */
