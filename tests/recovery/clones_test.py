@@ -72,6 +72,22 @@ class Clones(site.Case):
         until('etcd has three members', lambda: all(row['registry'] for row in nodes[0].json('nodes')['nodes']))
         return nodes
 
+    def test_the_original_member_works_again_after_its_clone(self):
+        n1, n2, n3 = self.whole_registry()
+        clone = self.copy_of(n3)
+        clone.up('--listen', clone.address)
+
+        def lists(host):
+            urls = re.findall(r'https://([\d.]+):', text_of(f'{n1.home}/cell.json'))
+            return sorted(urls) == ['127.0.0.1', '127.0.0.1', host]
+        until("etcd lists the clone's address", lambda: lists('127.0.0.2'))
+        self.kill(clone, n1, n2)  # the old leader expects the clone's log, and would make the original's etcd exit
+        self.up(n1, n2)
+        until('the registry takes a change', lambda: n1.succeeds('invite'))
+        n3.resume()
+        until("etcd lists the original's address", lambda: lists('127.0.0.1'))
+        n1.create('v')
+
     def let_clone_write(self, node, other):
         """A clone of the node acknowledges a file of volume v. Leaves the node paused."""
         clone = self.copy_of(node)

@@ -238,6 +238,7 @@ static void observe(struct members_state *s, const struct census *c)
     s->unreachable_ns =
         since(f, s->unreachable_ns, c->verified && voter && f->supervised && !c->own->works);
     s->rejoined |= f->outran && c->own && c->own->works;
+    s->announced |= c->own && c->own->started && f->supervised && !f->announced_elsewhere;
     s->unlisted_ns = since(f, s->unlisted_ns, c->verified && c->self && !c->own);
     if (c->own)
         s->was_learner = c->own->learner;
@@ -362,6 +363,9 @@ static const char *own_defect(const struct census *c)
         return "its keys differ from the other members', as after the restore of a home";
     if (c->facts->outran && !s->rejoined && lasted(c->facts, s->unreachable_ns, UNREACHABLE_NS))
         return "it refuses the other members' log, as after the restore of a home"; /* ME8 */
+    if (s->announced && c->facts->announced_elsewhere &&
+        lasted(c->facts, s->unreachable_ns, UNREACHABLE_NS))
+        return "a clone of this node has run in its name"; /* ME9 */
     if (never_starts(c))
         return "it does not reach the other members";
     if (keeps_crashing(c, CRASHES_RENEW) && may_renew)

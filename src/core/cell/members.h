@@ -27,6 +27,8 @@
  *        home forgets its votes, so one term can have two leaders, and Raft does not notice that.
  *   ME8  If the other history has a later term, the voter refuses the leader's log and never works.
  *        It is replaced too, if its node has seen changes that the registry lacks.
+ *   ME9  A voter is replaced if a clone of its node has announced another address for clients in
+ *        its name. etcd announces that address only when it starts, so no probe would reach it.
  */
 #ifndef PACTFS_CORE_CELL_MEMBERS_H
 #define PACTFS_CORE_CELL_MEMBERS_H
@@ -93,8 +95,9 @@ struct members_facts {
     uint32_t installed_version;
     bool supervised; /* its etcd was started, and is restarted whenever it exits */
     bool has_data;
-    bool outran; /* this node has seen changes that the registry lacks */
-    bool moved;  /* etcd lists its member under another address */
+    bool outran;              /* this node has seen changes that the registry lacks */
+    bool moved;               /* etcd lists its member under another address */
+    bool announced_elsewhere; /* likewise, but the address for clients */
 };
 
 enum members_verb {
@@ -136,6 +139,7 @@ struct members_state {
     uint64_t launched_ns, unreachable_ns, unlisted_ns;
     uint64_t compared_ns; /* when its keys last passed ME7, if all have worked ever since */
     bool rejoined;        /* ME8: its member has worked since `outran` became true */
+    bool announced;       /* ME9: it was listed with this process's address for clients */
     uint64_t renewed_ns;  /* when it was last removed because it crashed */
     uint32_t crashes;     /* in a row */
     uint32_t updates;     /* attempts to record its address */

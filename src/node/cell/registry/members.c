@@ -111,6 +111,9 @@ static void gather_members(const struct registry_manager *manager, struct member
     facts->has_data = etcd_data_there(dir);
     facts->supervised = manager->child != NULL;
     facts->moved = own && manager->peer_url[0] && strcmp(own->peer_url, manager->peer_url) != 0;
+    facts->announced_elsewhere =
+        own && manager->child && own->client_url[0] &&
+        strcmp(own->client_url, etcd_child_client_url(manager->child)) != 0;
 }
 
 static void check_installed(struct env_job *job)
