@@ -398,6 +398,15 @@ static json_t *watch(const struct moving *moving)
 
 /* --- the command --- */
 
+/* Unlike the usual document of an error, this one says where the volume is. Consumes `answer`. */
+static int print_failure(json_t *answer)
+{
+    const int code = complain_answer(answer);
+    json_object_set_new(answer, "exit_code", json_integer(code));
+    print_json(answer);
+    return code;
+}
+
 static int move_to_cell(struct moving *moving)
 {
     json_t *answer = read_code(moving);
@@ -419,6 +428,8 @@ static int move_to_cell(struct moving *moving)
                  moving->name, moving->cell, moving->name);
     fflush(stdout);
     answer = answer ? answer : watch(moving);
+    if (moving->json && json_is_false(json_object_get(answer, "moved")))
+        return print_failure(answer);
     if (moving->json || !answer_ok(answer))
         return print_answer(answer);
     printf("'%s' has moved to the cell '%s'; mounts follow it, also those of %s/%s\n", moving->name,

@@ -15,6 +15,7 @@
 #include "admin/wait.h"
 #include "backup/backup.h"
 #include "cli/volume.h"
+#include "core/cell/assignment.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "node/volume_health.h"
@@ -62,7 +63,7 @@ struct watch {
     const char *name, *uuid;
     const json_t *move; /* as it was recorded */
     uint64_t revision;  /* reports of older records do not show it yet */
-    json_t *blocked;    /* what it waited for when it was last seen running, or NULL */
+    json_t *blocked;    /* what it waited for in the end, or NULL */
     bool json;
 };
 
@@ -78,12 +79,14 @@ static enum operation_state judge_move(void *ctx, const json_t *volume)
     const json_t *move = json_object_get(volume, "move");
     if (answer_number(volume, "revision") < watch->revision)
         return OPERATION_SILENT;
-    if (!same_move(move, watch->move))
-        return OPERATION_ENDED;
-    if (strcmp(answer_text(move, "phase"), "cancelling") != 0) {
+    const bool ended = !same_move(move, watch->move);
+    json_t *blocked = json_object_get(volume, "blocked"); /* it outlasts the move by seconds */
+    if (blocked || (!ended && strcmp(answer_text(move, "phase"), "cancelling") != 0)) {
         json_decref(watch->blocked);
-        watch->blocked = json_incref(json_object_get(volume, "blocked"));
+        watch->blocked = json_incref(blocked);
     }
+    if (ended)
+        return OPERATION_ENDED;
     if (!watch->json)
         volume_move_progress(move);
     return OPERATION_RUNS;
@@ -141,8 +144,8 @@ static int print_outcome(const struct watch *watch, const json_t *volume, bool c
         err = err_say(&why, ERR_NO_VOLUME, "'%s' was deleted during the move.", watch->name);
     else if (!moved && !cancels && watch->blocked)
         err = err_say(&why, ERR_CONFLICT,
-                      "The move was given up while it waited for %.200s. %s The replicas of '%s' "
-                      "are on %s. To try again: pactfs volume move %s %s",
+                      "The move was given up or cancelled while it waited for %.200s. %s The "
+                      "replicas of '%s' are on %s. To try again: pactfs volume move %s %s",
                       answer_text(watch->blocked, "text"), answer_text(watch->blocked, "remedy"),
                       watch->name, text_string(&where), watch->name, json_string_value(to));
     else if (!moved && !cancels)
@@ -216,16 +219,27 @@ static void show_blocked(const json_t *blocked)
 }
 
 /* The primary gives up after `failover`, because programs wait meanwhile. The target may have to
- * catch up first, or an election may be under way. */
-static bool may_pass(const json_t *answer)
+ * catch up first, or an election may be under way. The primary may also fail during the wait. */
+static bool may_pass(const json_t *answer, const struct wait *wait)
 {
     return refusal_code(answer) == ERR_TIMEOUT ||
+           (wait->rounds > 1 && refusal_is_transient(answer)) ||
            (refusal_code(answer) == ERR_MOVED && !json_object_get(answer, "migration"));
 }
 
-/* The primary says when a machine has held it up for too long. */
-static json_t *ask_hand_over(const struct cell_home *home, const char *name, json_t *to, bool quiet)
+/* The primary cannot tell this command's attempts from those of an earlier move. */
+static bool is_overdue(const json_t *volume, const json_t *blocked, const struct wait *wait)
 {
+    const uint64_t age_ns = (wait->round_ms - wait->began_ms) * UINT64_C(1000000);
+    struct contract contract;
+    return json_get_true(blocked, "overdue") &&
+           (!volume_contract(volume, &contract) || age_ns > assignment_deadline_ns(&contract));
+}
+
+static json_t *ask_hand_over(const struct arguments *arguments, const struct cell_home *home,
+                             const json_t *volume, json_t *to)
+{
+    const char *name = arguments->words[1];
     struct wait wait = {.interval_ms = AGAIN_MS, .silence_ms = HAND_OVER_MS};
     json_t *answer = NULL;
     while (wait_next(&wait)) {
@@ -234,24 +248,25 @@ static json_t *ask_hand_over(const struct cell_home *home, const char *name, jso
             json_pack("{s:s, s:s, s:O}", "request", "volume-move", "volume", name, "to", to);
         answer = cell_ask(home, request, REQUEST_MS);
         const json_t *blocked = json_object_get(answer, "blocked");
-        if (blocked ? json_get_true(blocked, "overdue") : !may_pass(answer))
+        if (blocked ? is_overdue(volume, blocked, &wait) : !may_pass(answer, &wait))
             break;
         if (blocked)
             wait_heard(&wait);
-        if (blocked && !quiet)
+        if (blocked && !option_given(arguments, "--json"))
             show_blocked(blocked);
     }
     volume_move_progress(NULL);
     return answer;
 }
 
-static int hand_over(const struct arguments *arguments, const struct cell_home *home, json_t *to)
+static int hand_over(const struct arguments *arguments, const struct cell_home *home,
+                     const json_t *volume, json_t *to)
 {
     const char *name = arguments->words[1];
     if (dry_run(arguments))
         return dry_run_report(arguments, NULL, "make %s the primary of '%s'", arguments->words[2],
                               name);
-    json_t *answer = ask_hand_over(home, name, to, option_given(arguments, "--json"));
+    json_t *answer = ask_hand_over(arguments, home, volume, to);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     printf("the primary of '%s' is on %s now\n", name, arguments->words[2]);
@@ -325,7 +340,7 @@ static int move_to_node(const struct arguments *arguments, const struct cell_hom
     json_t *nodes = named_nodes(arguments, home);
     int code = EXIT_FAILED;
     if (nodes && is_hand_over(volume, nodes))
-        code = hand_over(arguments, home, json_object_get(nodes, "to"));
+        code = hand_over(arguments, home, volume, json_object_get(nodes, "to"));
     else if (nodes && keeps_snapshots(home, volume) &&
              (dry_run(arguments) || may_lose_versions(arguments, volume)))
         code = relocate(arguments, home, volume, json_incref(nodes));

@@ -4,10 +4,12 @@
 
 With PACTFS_RELEASED, the program of release 0.3, its mounts are tried too.
 """
+import json
 import os
 import pathlib
 import signal
 import subprocess
+import time
 import unittest
 
 from harness import cell
@@ -16,6 +18,7 @@ from labels_test import ADMIN, BASE, PASSWORD, SLAPD, Directory
 from migration_test import Cells
 
 RELEASED = os.environ.get('PACTFS_RELEASED')
+OVERWRITTEN = 'overwritten since it was opened. Close the files'
 BLOCK, BLOCKS = os.urandom(1 << 20), 70  # more than a client keeps for a failover
 
 
@@ -45,6 +48,18 @@ class Moves(Cells):
         home = os.path.join(self.top, home or name)
         self.pactfs(home, 'join', self.good(nodes[0], 'invite', **{'role': 'client', **invitation})['code'], home, '--name', name)
         return home
+
+    def hold_up(self, writer, reader):
+        self.write(writer, 'file', b'old')
+        self.open(reader, 'file')
+        self.write(writer, 'file', b'newer')
+
+    def gives_up(self, move):
+        """With replace=2s. The time that an earlier move has waited does not count."""
+        began = time.monotonic()
+        said = self.finish(move(), 1, OVERWRITTEN)
+        self.assertGreaterEqual(time.monotonic() - began, 2)
+        return said
 
     def files_go_on(self, writer, reader, move):
         """The move waits for what cannot be repeated at the next primary, and for nothing else."""
@@ -104,13 +119,38 @@ class WithinCell(Moves):
         mounts = [self.mounted(home, f'voted{i}', 'voted') for i, home in enumerate(self.homes)]
         self.files_go_on(*mounts, lambda: self.start(self.home, 'volume', 'move', 'voted', 'lab3'))
 
+    def test_each_leave_has_its_own_deadline(self):
+        self.hold_up(*self.create('work', 'share=session', 'replace=2s'))
+        for _ in range(2):
+            self.gives_up(lambda: self.start(self.home, 'leave', 'lab2'))
+            self.pactfs(self.home, 'leave', 'lab2', '--cancel')
+            self.wait_for('lab2 knows', lambda: not any(row['leaving'] for row in self.good(self.lab[1], 'nodes')['nodes']))
+
+    def test_a_waiting_handover_survives_a_failover(self):
+        self.hold_up(*self.create('work', 'share=session'))
+        child = self.start(self.home, 'volume', 'move', 'work', 'lab1')
+        self.says(child, 'waiting for reader')
+        self.lab[1].end(signal.SIGKILL)
+        self.finish(child, says='is on lab1 now')
+
+    def test_a_command_that_missed_the_wait_names_its_cause(self):
+        self.hold_up(*self.create('work', 'share=session', 'replace=2s'))
+        child = self.start(self.home, 'volume', 'move', 'work', 'lab3')
+        self.says(child, 'To stop it')
+        child.send_signal(signal.SIGSTOP)
+        self.wait_for('the move has ended', lambda: 'the move from node 2 to node 3 ends' in self.lab[1].log())
+        self.wait_for('its record is gone', lambda: 'move' not in self.good(self.lab[0], 'volume-show', volume='work'))
+        self.bad(self.lab[1], 'volume-move', volume='work', to=1)  # the primary names blockers only for seconds after an attempt
+        child.send_signal(signal.SIGCONT)
+        self.says(child, OVERWRITTEN)
+
     def test_deadline_and_transactions(self):
         writer, reader = self.create('work', 'share=session', 'replace=2s')
         self.write(writer, 'file', b'old')
         with self.open(reader, 'file') as file:
             self.write(writer, 'file', b'newer')
-            for target in ('lab1', 'lab3'):
-                self.pactfs(self.home, 'volume', 'move', 'work', target, code=1, says='overwritten since it was opened. Close the files')
+            for target in ('lab1', 'lab3', 'lab3', 'lab1'):
+                self.gives_up(lambda target=target: self.start(self.home, 'volume', 'move', 'work', target))
                 self.wait_for('nothing has moved', lambda: self.members('work') == {1, 2})
             self.assertEqual((self.primary_of('work'), file.read()), (2, b'old'))
 
@@ -159,6 +199,16 @@ class BetweenCells(Moves):
             self.ldap_has({'work': {'project=apollo'}})
         self.create('work')
         self.assertEqual(self.pactfs(self.home, 'volume', 'list', '--ldif').count(':lab/work'), 1)
+
+    def test_each_move_has_its_own_deadline(self):
+        self.create('work', 'share=session', 'replace=2s')
+        self.join(self.cloud, 'laptop')
+        self.hold_up(*(self.mounted(self.join(self.lab, name), name + '.mount') for name in ('writer', 'reader')))
+        backup = self.lab[self.good(self.lab[0], 'volume-show', volume='work')['view']['primary'] % 2]
+        self.gives_up(lambda: self.start(self.home, 'volume', 'move', 'work', backup.name))
+        said = self.gives_up(lambda: self.begin(self.lab, self.cloud, '--json'))
+        result = json.loads(said[said.index('{'):])
+        self.assertEqual([result.get(key) for key in ('ok', 'code', 'exit_code', 'moved', 'cell')], [False, 'BUSY', 1, False, 'lab'])
 
     def ldap_has(self, entries):
         directory, base = Directory(self.top), f'nisMapName=auto.pactfs,{BASE}'

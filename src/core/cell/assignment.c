@@ -11,7 +11,8 @@
 #include "core/cell/controllers.h"
 #include "core/cell/edit.h"
 
-#define ANNOUNCE_NS INT64_C(70000000000) /* FOLLOW_NS of node/client/location.c, and a margin */
+#define ANNOUNCE_NS INT64_C(70000000000)   /* FOLLOW_NS of node/client/location.c, and a margin */
+#define DEADLINE_NS UINT64_C(600000000000) /* with replace = never */
 
 /* --- replicas that are away --- */
 
@@ -81,6 +82,27 @@ static uint32_t lost_ones(const struct plane *plane, struct cell_volume *volume)
     return lost;
 }
 
+/* --- the deadline of a move --- */
+
+static void note_move(const struct plane *plane, struct cell_volume *volume,
+                      const struct replica_move *move)
+{
+    if (!move->to || move->cancelled)
+        volume->move_seen_ns = 0;
+    else if (!volume->move_seen_ns)
+        volume->move_seen_ns = plane_now(plane);
+}
+
+uint64_t assignment_deadline_ns(const struct contract *contract)
+{
+    return contract->replace_ns ? contract->replace_ns : DEADLINE_NS;
+}
+
+uint64_t assignment_move_age_ns(const struct plane *plane, const struct cell_volume *volume)
+{
+    return volume->move_seen_ns ? plane_now(plane) - volume->move_seen_ns : 0;
+}
+
 /* --- changing the replicas --- */
 
 struct assignment {
@@ -115,6 +137,8 @@ static void assigned(struct edit *edit, enum err err)
     struct cell_volume *volume = catalog_volume(&edit->plane->catalog, assignment->uuid);
     if (volume)
         volume->moving = false;
+    if (volume && err == OK) /* the next move may begin before the next tick */
+        note_move(edit->plane, volume, &assignment->move);
     if (err != OK && err != ERR_CONFLICT && volume)
         plane_log(edit->plane, PLANE_ERROR, "volume %s: cannot change its replicas: %s",
                   volume->record.name, err_text(err));
@@ -234,8 +258,10 @@ static bool is_given_up(struct plane *plane, const struct cell_volume *volume)
 {
     struct store_error what = {""};
     INVARIANT(volume->record.move.to != 0);
-    if (!plane->ops->is_held_up(plane, volume, &what))
+    const uint64_t age_ns = assignment_move_age_ns(plane, volume);
+    if (!plane->ops->is_held_up(plane, volume, age_ns, &what))
         return false;
+    INVARIANT(age_ns >= assignment_deadline_ns(&volume->contract)); /* AS3 */
     plane_log(plane, PLANE_INFO, "volume %s: its move is given up; it has waited too long for %s",
               volume->record.name, what.text);
     return true;
@@ -292,6 +318,7 @@ void assignment_tick(struct plane *plane)
         struct places_view there;
         places_look(plane, v, &there);
         note_away(plane, v, &there);
+        note_move(plane, v, &v->record.move);
         /* The replicas of a Byzantine volume are those of its charter. */
         if (!is_own || !volume_is_live(v) || v->moving || trusts_nobody(v))
             continue;

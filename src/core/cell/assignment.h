@@ -8,11 +8,18 @@
  *        for as long. Only the primary sees progress, so a new primary begins that count anew.
  *   AS2  A step is written only over the record that it was taken from, and adds a node only with
  *        the load that it was chosen for (edit.h, ED5).
+ *   AS3  A move that clients hold up is given up only when it has itself lasted for its deadline.
+ *        The primary counts the wait across all attempts, which include those of earlier moves.
  */
 #ifndef PACTFS_CORE_CELL_ASSIGNMENT_H
 #define PACTFS_CORE_CELL_ASSIGNMENT_H
 
 #include "core/cell/presence.h"
+
+/* For how long clients may hold up a planned move of any kind. */
+uint64_t assignment_deadline_ns(const struct contract *contract);
+/* For how long this node has seen the volume's move under way. */
+uint64_t assignment_move_age_ns(const struct plane *plane, const struct cell_volume *volume);
 
 /* For how long the target of the volume's move must not become the primary yet, in nanoseconds.
  * Mounts ask for the cell's nodes once a minute, and a new primary ends the sessions of those that

@@ -41,7 +41,8 @@ struct cell_node {
      * 1970, 0: not known */
     bool looked_at, gone;
     uint64_t gone_ms;
-    uint64_t silent_ns; /* when it did not answer overview.c's question; 0: it did */
+    uint64_t silent_ns;     /* when it did not answer overview.c's question; 0: it did */
+    uint64_t leave_seen_ns; /* blockers.c: since when its removal is awaited; 0: it is not */
 };
 
 struct node_load {
@@ -67,8 +68,9 @@ struct cell_volume {
     struct placement_on on; /* where its copies shall be */
     struct view view;       /* as the registry has it; number 0: none known */
     uint64_t view_revision;
-    bool gone;   /* the registry has it no more */
-    bool moving; /* this node is changing its replicas, or its primary */
+    bool gone;             /* the registry has it no more */
+    bool moving;           /* this node is changing its replicas, or its primary */
+    uint64_t move_seen_ns; /* when this node first saw record.move; 0: none is under way */
     struct cell_away away[GROUP_MAX];
     uint32_t away_count;
     struct {                      /* balance.c */

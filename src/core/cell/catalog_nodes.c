@@ -139,6 +139,8 @@ void catalog_read_node(struct catalog *catalog, const struct registry_item *item
     } else {
         node->record = record;
         node->revision = item->revision;
+        if (!record.leaving)
+            node->leave_seen_ns = 0;
         node->rack = rack_of(catalog, number);
         if (catalog->events.node_changed)
             catalog->events.node_changed(catalog->events.ctx, node);

@@ -55,8 +55,8 @@ struct plane_ops {
     bool (*status)(struct plane *plane, const struct cell_volume *volume, struct rm_status *out);
     /* The next three are for a replica that runs. */
     uint64_t (*live_bytes)(struct plane *plane, const struct cell_volume *volume);
-    /* Have clients held up the primary's move for too long? `what` then names them. */
-    bool (*is_held_up)(struct plane *plane, const struct cell_volume *volume,
+    /* Have clients held up a move of this age for too long? `what` then names them. */
+    bool (*is_held_up)(struct plane *plane, const struct cell_volume *volume, uint64_t age_ns,
                        struct store_error *what);
     /* Ends with plane_handed_over. */
     void (*hand_over)(struct plane *plane, struct cell_volume *volume, uint32_t to,

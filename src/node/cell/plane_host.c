@@ -56,10 +56,10 @@ static uint64_t live_bytes(struct plane *plane, const struct cell_volume *volume
     return store.live_bytes;
 }
 
-static bool is_held_up(struct plane *plane, const struct cell_volume *volume,
+static bool is_held_up(struct plane *plane, const struct cell_volume *volume, uint64_t age_ns,
                        struct store_error *what)
 {
-    json_t *blocked = blockers_json(plane->cell, volume);
+    json_t *blocked = blockers_json(plane->cell, volume, age_ns);
     bool overdue = json_get_true(blocked, "overdue");
     if (overdue)
         err_say(what, ERR_HELD, "%s", json_get_string(blocked, "text"));

@@ -89,10 +89,10 @@ static struct env_space fullest_disk(struct plane *plane, const struct cell_volu
 }
 
 /* This world has no clients that hold a move up. */
-static bool is_held_up(struct plane *plane, const struct cell_volume *volume,
+static bool is_held_up(struct plane *plane, const struct cell_volume *volume, uint64_t age_ns,
                        struct store_error *what)
 {
-    (void)plane, (void)volume, (void)what;
+    (void)plane, (void)volume, (void)age_ns, (void)what;
     return false;
 }
 

@@ -29,9 +29,16 @@ static json_t *line_of(const struct migration *record, const char *direction, co
                      "replicas", json_number(record->count));
 }
 
+/* Of the record's state. The clock of the node that wrote it may be ahead. */
+static uint64_t age_of(const struct move *move, const struct migration *record)
+{
+    const int64_t age_ns = cell_wall(move->cell) - record->changed;
+    return age_ns > 0 ? (uint64_t)age_ns : 0;
+}
+
 bool move_is_overdue(const struct move *move, const struct migration *record)
 {
-    return cell_wall(move->cell) - record->changed > (int64_t)MIGRATION_STALLED_NS;
+    return age_of(move, record) > MIGRATION_STALLED_NS;
 }
 
 static json_t *copying_json(const struct move *move)
@@ -49,7 +56,7 @@ static json_t *copying_json(const struct move *move)
     departure_progress(move->departure, &now);
     json_t *line = line_of(&move->out, "out", phases[now.phase]);
     json_t *blocked = clearance_blockers(move, volume);
-    blocked = blocked ? blocked : blockers_json(move->cell, volume);
+    blocked = blocked ? blocked : blockers_json(move->cell, volume, age_of(move, &move->out));
     if (blocked) {
         json_object_set_new(line, "blocked", blocked);
         now.obstacle = json_get_string(blocked, "text");

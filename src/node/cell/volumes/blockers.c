@@ -5,11 +5,10 @@
 #include "node/cell/volumes/blockers.h"
 
 #include "core/base/text.h"
+#include "core/cell/assignment.h"
 #include "core/replica/primary_backup/planned.h"
 #include "io/json.h"
 #include "node/cell/cell_private.h"
-
-#define DEADLINE_NS (600000 * CELL_MS) /* with replace = never */
 
 struct gathering {
     const struct cell *cell;
@@ -48,7 +47,7 @@ json_t *blockers_describe(const struct cell_volume *volume, json_t *machines, ui
                           const char *remedy)
 {
     const json_t *first = json_array_get(machines, 0);
-    uint64_t deadline = volume->contract.replace_ns ? volume->contract.replace_ns : DEADLINE_NS;
+    uint64_t deadline = assignment_deadline_ns(&volume->contract);
     struct text text = {0};
     INVARIANT(first != NULL);
     text_add(&text, "%s: %s", json_get_string(first, "machine"), json_get_string(first, "why"));
@@ -60,23 +59,35 @@ json_t *blockers_describe(const struct cell_volume *volume, json_t *machines, ui
     return json;
 }
 
-json_t *blockers_json(const struct cell *cell, const struct cell_volume *volume)
+json_t *blockers_json(const struct cell *cell, const struct cell_volume *volume, uint64_t age_ns)
 {
     struct replica_manager *manager = host_manager(volume);
     struct gathering gathering = {cell, json_array()};
     uint64_t waited_ns = manager ? planned_blockers(manager, add_blocker, &gathering) : 0;
     if (json_array_size(gathering.machines))
-        return blockers_describe(volume, gathering.machines, waited_ns,
+        return blockers_describe(volume, gathering.machines,
+                                 waited_ns < age_ns ? waited_ns : age_ns,
                                  "Close the files or end the programs there.");
     json_decref(gathering.machines);
     return NULL;
 }
 
+static uint64_t leave_age_ns(struct cell *cell)
+{
+    struct cell_node *self = cell_node(cell, cell->file.node);
+    if (!self || !self->record.leaving)
+        return 0;
+    if (!self->leave_seen_ns)
+        self->leave_seen_ns = cell_now(cell);
+    return cell_now(cell) - self->leave_seen_ns;
+}
+
 void request_move_blockers(struct ask *ask)
 {
+    const uint64_t age_ns = leave_age_ns(ask->cell);
     for (const struct cell_volume *v = ask->cell->catalog->volumes; v; v = v->next) {
         bool leads = v->view.primary == ask->cell->file.node;
-        json_t *blocked = leads ? blockers_json(ask->cell, v) : NULL;
+        json_t *blocked = leads ? blockers_json(ask->cell, v, age_ns) : NULL;
         if (blocked) {
             ask_finish(ask, json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", v->record.name,
                                       "blocked", blocked));

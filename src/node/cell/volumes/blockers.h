@@ -11,8 +11,11 @@
 
 #include "node/cell/ask.h"
 
-/* At the primary. NULL: no move waits for a transaction or an open file. */
-json_t *blockers_json(const struct cell *cell, const struct cell_volume *volume);
+#define MOVE_AGE_UNKNOWN UINT64_MAX /* the wait of a move that has just ended then counts too */
+
+/* At the primary, for a move that began `age_ns` ago. NULL: no move waits for a transaction or an
+ * open file. */
+json_t *blockers_json(const struct cell *cell, const struct cell_volume *volume, uint64_t age_ns);
 /* The same form for other causes. Consumes `machines`, which is not empty. */
 json_t *blockers_describe(const struct cell_volume *volume, json_t *machines, uint64_t waited_ns,
                           const char *remedy);

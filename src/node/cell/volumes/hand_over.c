@@ -18,7 +18,7 @@ static void refuse_blocked(struct ask *ask)
     const struct cell_volume *volume = ask_volume(ask);
     if (!volume)
         return;
-    json_t *blocked = blockers_json(ask->cell, volume);
+    json_t *blocked = blockers_json(ask->cell, volume, MOVE_AGE_UNKNOWN);
     if (!blocked) {
         ask_fail(ask, ERR_TIMEOUT,
                  "Requests did not end in time, so the primary stays. Try again.");

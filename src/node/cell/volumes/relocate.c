@@ -70,7 +70,8 @@ void relocate_report(struct cell *cell, const struct places_view *view, json_t *
     const struct cell_volume *volume = view->volume;
     const struct replica_move *move = &volume->record.move;
     json_object_set_new(report, "revision", json_number(volume->revision));
-    json_t *blocked = places_knows(view) ? blockers_json(cell, volume) : NULL;
+    uint64_t age_ns = move->to ? assignment_move_age_ns(&cell->plane, volume) : MOVE_AGE_UNKNOWN;
+    json_t *blocked = places_knows(view) ? blockers_json(cell, volume, age_ns) : NULL;
     const json_t *blocker = json_array_get(json_object_get(blocked, "machines"), 0);
     if (blocked)
         json_object_set_new(report, "blocked", blocked);
