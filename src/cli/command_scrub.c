@@ -181,7 +181,11 @@ static void complain_undone(const json_t *undone, const json_t *chunks)
     for (size_t i = 0; i < json_array_size(undone); i++)
         complain("node %llu: %s", answer_number(json_array_get(undone, i), "node"),
                  answer_text(json_array_get(undone, i), "why"));
-    if (answer_number(chunks, "origin_bytes"))
+    if (json_object_get(chunks, "s3_failure"))
+        complain("the unreadable chunks may be intact in S3, so keep their files until the store "
+                 "works: %s",
+                 answer_text(chunks, "s3_failure"));
+    else if (answer_number(chunks, "origin_bytes"))
         complain("chunks that are still in the volume's old cell were not verified");
     else if (json_is_false(json_object_get(chunks, "complete")))
         complain("not all replicas of chunks were verified: a disk or the primary does not answer");

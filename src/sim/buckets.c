@@ -116,7 +116,8 @@ static void arrive(struct env_timer *timer)
     struct bucket_answer answer = {.why = "a simulated fault"};
     struct text bytes = {0};
     uint64_t chance = f->view->env->ops->random(f->view->env);
-    bool fails = chance / 2 % 1000 < s3->fail_per_mille || (f->token[0] && s3->cuts_listings);
+    bool fails = chance / 2 % 1000 < s3->fail_per_mille || (f->token[0] && s3->cuts_listings) ||
+                 (f->call->op == BUCKET_GET && s3->fails_gets);
     enum err err = fails ? ERR_TIMEOUT : OK;
     if (!fails || chance % 2) /* BK2 */
         change(s3, f->call);

@@ -21,6 +21,7 @@ struct sim_s3 {
     uint32_t count, room;
     uint32_t fail_per_mille; /* of the calls end with TIMEOUT */
     bool cuts_listings;      /* every page but the first does */
+    bool fails_gets;         /* every get does */
     bool forgets;            /* a put is answered OK, and stores nothing */
 };
 

@@ -161,6 +161,22 @@ class InS3(Cold):
         self.assertEqual(self.server.objects, {})
         self.assert_no_key(node.log())
 
+    def test_a_scrub_does_not_conclude_while_the_store_fails(self):
+        self.cell_on_disks(3, 600)
+        self.define(self.server.endpoint)
+        self.create('cold = s3(archive)\ncold-after = 0s\n')
+        write(self.uncached(), 0, 8)
+        self.wait_for('a chunk has moved', lambda: self.chunks() and not self.copies())
+        hidden = {key: self.server.objects.pop(key) for key in self.chunks()}
+        self.assert_fails(self.uncached())
+        self.wait_for('it counts as lost', lambda: self.counted().get('unreadable'))
+        self.server.secret = 'rotated'
+        self.server.objects.update(hidden)
+        self.pactfs('scrub', 'v', code=4, says='may be intact in S3')
+        self.server.secret = s3_server.SECRET
+        self.wait_for('it is found', lambda: self.counted().get('unreadable') == 0)
+        self.assert_holds(self.uncached(), 8)
+
     @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
     def test_a_store_that_makes_faults(self):
         self.cell_on_disks(3, 600)

@@ -155,6 +155,7 @@ void chunk_keeper_tick(struct chunk_keeper *k)
     keeper_follow_reign(k);
     chunk_client_tick(&k->client);
     chunk_client_tick(&k->origin.client);
+    chunk_reader_tick(&k->reader);
     if (!k->reign)
         return;
     placement_tick(k);
@@ -297,6 +298,14 @@ static void object_failed(void *ctx, struct chunk_name name)
         cold_object_lost(k->cold, name);
 }
 
+/* The loss is marked, then counted, and then the search begins. */
+static bool may_find(void *ctx, const struct chunk_record *record)
+{
+    const struct chunk_keeper *k = ctx;
+    return k->reign && k->copies &&
+           (!record->object_lost || !k->repair.census.current || search_is_pending(k));
+}
+
 struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options)
 {
     const struct chunk_limits *limits = &options->site.limits;
@@ -320,6 +329,7 @@ struct chunk_keeper *chunk_keeper_new(const struct chunk_keeper_options *options
                                       .report = report,
                                       .store_failed = store_failed,
                                       .object_failed = object_failed,
+                                      .may_find = may_find,
                                       .ctx = k};
     store_set_chunk_reader(options->store, &k->reader);
     return k;

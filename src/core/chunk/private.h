@@ -218,7 +218,8 @@ bool issued_here(const struct chunk_keeper *k, uint64_t id);
 
 /* Chunks are unreadable, and something has changed: a pass begins without a pause. */
 void search_again(struct chunk_keeper *k);
-/* Has that pass yet to end? */
+void search_store_recovered(struct chunk_keeper *k); /* an S3 store that was failing */
+/* Has that pass yet to end, or to record what it has found? */
 bool search_is_pending(const struct chunk_keeper *k);
 void search_tick(struct chunk_keeper *k);
 void search_end(struct chunk_keeper *k);

@@ -23,6 +23,7 @@
 #define DOUBLINGS   3u /* of the timeout, which begins at a quarter of `failover` */
 #define PATIENCE    15u
 #define PATIENCE_NS UINT64_C(30000000000)
+#define SEARCH_WAIT 4u /* failover times */
 #define SAY_EVERY   30u
 
 /* Bytes that one request brings. */
@@ -36,7 +37,8 @@ struct part {
     uint32_t tried, refused; /* bits of copies: in this round; for good */
     uint64_t listed;         /* a digest of the copies that those places refer to */
     struct chunk_copy asked;
-    uint64_t object; /* that is asked for instead */
+    uint64_t object;  /* that is asked for instead */
+    bool object_lost; /* D5: and nothing is under way for this part */
     uint32_t round;
     struct cold_read *cold; /* in place of `call`, for a chunk that is not replicated */
 };
@@ -209,6 +211,7 @@ static void fail(struct chunk_fetch *f, enum err err)
         chunk_call_cancel(client_of(&f->parts[i]), &f->parts[i].call);
         cold_read_cancel(f->parts[i].cold);
         end_cold(&f->parts[i]);
+        f->parts[i].object_lost = false;
     }
     f->running = 0;
 }
@@ -333,6 +336,7 @@ static void ask(struct part *part)
 {
     struct chunk_record record;
     enum err err = next_copy(part, &record);
+    part->object_lost = false;
     if (err == ERR_SNAPSHOT_GONE && MUTANT(chunk_gone_is_zeros)) {
         fill_with_zeros(&part->span);
         part->fetch->running--;
@@ -444,6 +448,22 @@ static void answered(struct chunk_call *call, enum err err, const struct chunk_p
 
 /* --- cold chunks --- */
 
+static void report_object(struct part *part)
+{
+    const struct chunk_reader *reader = part->fetch->reader;
+    reader->object_failed(reader->ctx, (struct chunk_name){part->span.chunk, part->object});
+    part->object_lost = true;
+}
+
+/* D5. A job that reads the whole chunk would keep the search from recording a find. */
+static bool awaits_search(const struct part *part, const struct chunk_record *record)
+{
+    const struct chunk_fetch *f = part->fetch;
+    const uint64_t waited = chunk_client_now(f->reader->client) - f->progress_ns;
+    return part->object_lost && f->read->count && waited < SEARCH_WAIT * f->reader->failover_ns &&
+           f->reader->may_find(f->reader->ctx, record);
+}
+
 static void cold_failed(void *ctx, const struct chunk_copy *copy, enum err err, const char *why)
 {
     struct part *part = ctx;
@@ -457,7 +477,7 @@ static void cold_failed(void *ctx, const struct chunk_copy *copy, enum err err, 
     else if (err != ERR_NOENT && err != ERR_CORRUPT)
         reader->store_failed(reader->ctx, part->span.chunk, why);
     else if (reader->object_failed)
-        reader->object_failed(reader->ctx, (struct chunk_name){part->span.chunk, part->object});
+        report_object(part);
 }
 
 /* D3. What was read may have been deleted because the chunk has moved. */
@@ -479,7 +499,7 @@ static void cold_done(void *ctx, enum err err, const struct chunk_record *used)
     } else if (err == ERR_TIMEOUT && may_wait(f)) {
         part->round++;
         ask(part);
-    } else {
+    } else if (!awaits_search(part, &now)) {
         fail(f, ERR_CHUNK);
     }
     go_on(f);
@@ -507,6 +527,29 @@ static void ask_cold(struct part *part, const struct chunk_record *record)
         fail(part->fetch, ERR_CORRUPT);
     else
         part->cold = cold_read_begin(&request, record);
+}
+
+/* True: the part waits no longer. If nothing was found, this request fails it. */
+static bool resume(struct part *part)
+{
+    struct chunk_record now;
+    INVARIANT(part->fetch->err == OK && part->fetch->running > 0 && !part->cold);
+    if (look_up(part, &now) == OK && now.object == part->object && awaits_search(part, &now))
+        return false;
+    ask(part);
+    return true;
+}
+
+void chunk_reader_tick(struct chunk_reader *reader)
+{
+    for (struct chunk_fetch *f = LIST_FIRST(&reader->fetches), *next; f; f = next) {
+        bool resumed = false;
+        next = LIST_NEXT(f, link);
+        for (uint32_t i = 0; i < f->started; i++)
+            resumed |= f->parts[i].object_lost && resume(&f->parts[i]);
+        if (resumed)
+            go_on(f);
+    }
 }
 
 /* --- the whole read --- */

@@ -11,6 +11,8 @@
  *       instead, and waits less.
  *   D4  Pieces that lie near each other in a chunk share a request (coalesce.h). Damage between
  *       them fails no read: it is tried again without those bytes.
+ *   D5  A read whose S3 object is lost waits for the search, for at most 4 failover times. A rescue
+ *       may have left another object of the chunk.
  */
 #ifndef PACTFS_CHUNK_READER_H
 #define PACTFS_CHUNK_READER_H
@@ -35,6 +37,8 @@ struct chunk_reader {
     void (*store_failed)(void *ctx, uint64_t chunk, const char *why);
     /* That object is missing or corrupt. May be NULL. */
     void (*object_failed)(void *ctx, struct chunk_name name);
+    /* Has the search yet to look for this chunk? Set together with object_failed. */
+    bool (*may_find)(void *ctx, const struct chunk_record *record);
     void *ctx;
     /* private; zero at first */
     LIST_HEAD(, chunk_fetch) fetches;
@@ -54,6 +58,8 @@ bool chunk_read_all(struct store *store, struct store_read *read, const struct c
 /* Does this read wait for a chunk server? `reader` may be NULL. */
 bool chunk_reader_waits(const struct chunk_reader *reader, const struct store_read *read);
 bool chunk_reader_uses(const struct chunk_reader *reader, uint64_t chunk);
+/* Resumes or fails the reads that wait for the search. */
+void chunk_reader_tick(struct chunk_reader *reader);
 /* Every read ends with MOVED: now, or when the store has done its part. */
 void chunk_reader_interrupt(struct chunk_reader *reader);
 /* Reads that are under way are forgotten; the store must not finish them. */

@@ -8,6 +8,12 @@
  *   SE1  A record gets only copies and objects whose every page has just been verified.
  *   SE2  The search dooms nothing. A copy that it displaces is left to the inventory.
  *   SE3  While the listed copies may return, no copy that this history has dropped displaces them.
+ *   SE4  The search stays pending while a find could not be recorded, as when another job is using
+ *        the chunk. Otherwise `doctor` would advise giving up a file that is intact.
+ *   SE5  A find outdates the census, and the next one starts a pass if chunks are still unreadable.
+ *        An equal count may stand for another chunk, for which nobody has looked.
+ *   SE6  A store that does not answer may have the chunk. It then counts as failing, and the search
+ *        begins anew when it works again.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -28,6 +34,8 @@ struct search {
     struct record_scan scan;
     uint64_t next_ns;
     uint32_t passes; /* that have begun since search_again */
+    bool postponed;  /* SE4: a find of the latest pass */
+    bool unanswered; /* SE6: by a store, since a store last recovered */
     /* of the chunk that is being looked for */
     struct chunk_record record;
     struct chunk_finds finds;
@@ -55,28 +63,39 @@ static bool may_take(const struct search *s, const struct chunk_copy *copy)
     return unmarked < health_needed(&s->record) || !issued_here(s->keeper, copy->id);
 }
 
+/* False: not now. */
+static bool commit_record(struct chunk_keeper *k, const struct chunk_record *before,
+                          const struct chunk_record *after)
+{
+    if (!keeper_acts(k) || keeper_uses(k, before->id))
+        return false;
+    struct chunk_writes writes = keeper_writes(k);
+    chunk_writes_record(&writes, before, after);
+    return k->options.owner->commit(k->options.ctx, &writes.set) == OK;
+}
+
 static void commit_finds(struct search *s)
 {
     struct chunk_keeper *k = s->keeper;
-    struct chunk_writes writes = keeper_writes(k);
     struct chunk_record before, after;
-    if (!keeper_acts(k) || keeper_uses(k, s->record.id) ||
-        chunk_record_get(k->options.store, s->record.id, &before) != OK ||
+    if (chunk_record_get(k->options.store, s->record.id, &before) != OK ||
         before.length != s->record.length || !health_is_unreadable(k, &before))
         return;
     after = before;
     if (!found_apply(k, &s->finds, &after))
         return;
-    chunk_writes_record(&writes, &before, &after);
-    if (k->options.owner->commit(k->options.ctx, &writes.set) != OK)
+    if (!commit_record(k, &before, &after)) {
+        keeper_say(k, "chunk %016" PRIx64 " was found, but is busy; the search goes on", after.id);
+        s->postponed = true;
         return;
+    }
     collect_reprieve(k, after.id);
     cold_reprieve(k->cold, after.id);
     for (uint32_t i = 0; i < before.copy_count; i++) /* SE2 */
         keeper_disk(k, &before.copies[i])->spared++;
     for (uint32_t i = 0; i < after.copy_count; i++) /* which takes them out of quarantine */
         keeper_disk(k, &after.copies[i])->check_due = true;
-    census_now(k);
+    census_again(k, true); /* SE5 */
     keeper_say(k, "chunk %016" PRIx64 " was found %s, and is readable again", after.id,
                after.object ? "in its S3 store" : "on the disks");
 }
@@ -146,6 +165,15 @@ static void store_listed(struct bucket_call *call, enum err err,
                          const struct bucket_answer *answer);
 static void object_read(struct bucket_call *call, enum err err, const struct bucket_answer *answer);
 
+/* SE6. One report is enough, and each further one would postpone the next listing. */
+static void report_failure(struct search *s, const struct bucket_answer *answer)
+{
+    INVARIANT(answer->why != NULL);
+    s->unanswered = true;
+    if (!cold_store_failure(s->keeper->cold))
+        cold_store_failed(s->keeper->cold, s->call.store, answer->why);
+}
+
 /* False: there is no further store. */
 static bool list_store(struct search *s)
 {
@@ -179,6 +207,8 @@ static void object_read(struct bucket_call *call, enum err err, const struct buc
     struct search *s = OWNER(call, struct search, call);
     struct chunk_place place = {s->keeper->client.volume, s->record.id, call->offset / CHUNK_FRAME};
     uint32_t next = place.page + call->length / CHUNK_FRAME;
+    if (err == ERR_TIMEOUT)
+        report_failure(s, answer);
     if (err != OK || !chunk_frames_verify(&place, answer->bytes)) { /* SE1 */
         if (!list_store(s))
             one_has_ended(s);
@@ -209,6 +239,8 @@ static void store_listed(struct bucket_call *call, enum err err, const struct bu
         buckets->begin(buckets, call);
         return;
     }
+    if (err != OK)
+        report_failure(s, answer);
     s->store++;
     s->object = 0;
     if (!list_store(s))
@@ -232,7 +264,7 @@ static void next_chunk(struct search *s)
     INVARIANT(!s->awaited);
     s->record.id = 0;
     if (record_scan_step(k, &s->scan, take_unreadable, s))
-        s->next_ns = keeper_now(k) + (k->options.failover_ns / 2 << s->passes);
+        s->next_ns = keeper_now(k) + (k->options.failover_ns / 2 << (s->postponed ? 0 : s->passes));
     if (!s->record.id)
         return;
     s->finds.count = s->store = 0;
@@ -248,7 +280,8 @@ void search_tick(struct chunk_keeper *k)
         return;
     if (!s->scan.runs && (!s->passes || keeper_now(k) >= s->next_ns)) {
         s->scan.runs = true;
-        s->passes += s->passes <= DOUBLINGS;
+        s->passes = s->postponed ? 1 : s->passes + (s->passes <= DOUBLINGS);
+        s->postponed = false;
     }
     if (s->scan.runs)
         next_chunk(s);
@@ -262,10 +295,18 @@ void search_again(struct chunk_keeper *k)
     k->search->passes = 0;
 }
 
+void search_store_recovered(struct chunk_keeper *k)
+{
+    if (!k->search || !k->search->unanswered)
+        return;
+    k->search->unanswered = false;
+    search_again(k); /* SE6 */
+}
+
 bool search_is_pending(const struct chunk_keeper *k)
 {
     const struct search *s = k->search;
-    return s && (!s->passes || (s->passes == 1 && s->scan.runs));
+    return s && (!s->passes || s->postponed || (s->passes == 1 && s->scan.runs));
 }
 
 void search_end(struct chunk_keeper *k)

@@ -78,7 +78,7 @@ static bool forget_range(void *ctx, const struct object_key *key,
 }
 
 /* A replica takes over that has this record, and knows none of the ids so far. */
-static void go_back_to(const struct chunk_record *record)
+static void take_over_with(const struct chunk_record *record)
 {
     struct chunk_writes writes = {.arena = &w->arena};
     chunk_writes_record(&writes, NULL, record);
@@ -87,6 +87,11 @@ static void go_back_to(const struct chunk_record *record)
                      OK);
     assert_int_equal(replica_commit_exactly(w->replica, &writes.set), OK);
     w->reign++;
+}
+
+static void go_back_to(const struct chunk_record *record)
+{
+    take_over_with(record);
     world_settle(w);
 }
 
@@ -306,7 +311,74 @@ static void enough_fragments_are_found_and_the_others_rebuilt(void **state)
     assert_int_equal(counts().unreadable + counts().missing, 0);
 }
 
+/* A second upload of the chunk waits for the silent server while the search finds the first. */
+static void a_chunk_that_is_busy_when_it_is_found_never_counts_as_lost(void **state)
+{
+    const struct chunk_record old = become(wide);
+    struct chunk_overview overview;
+    (void)state;
+    become(in_s3);
+    w->holds = true;
+    w->servers[old.copies[0].node - 1].deaf = w->servers[old.copies[5].node - 1].deaf = true;
+    take_over_with(&old);
+    for (uint32_t i = 0; i < 800 && !world_chunk(w, ino, 0).object; i++) {
+        if (chunk_keeper_overview(w->keeper, &overview) && overview.counted)
+            assert_true(overview.searches || !overview.counts.unreadable);
+        sim_advance(w->sim, FAILOVER / 50);
+    }
+    assert_true(reads());
+}
+
+static void a_find_outdates_the_count_of_unreadable_chunks(void **state)
+{
+    const struct chunk_record old = become(wide);
+    struct chunk_overview overview;
+    (void)state;
+    become(in_s3);
+    w->holds = true;
+    take_over_with(&old);
+    for (uint32_t i = 0; i < 80000 && !world_chunk(w, ino, 0).object; i++)
+        sim_advance(w->sim, FAILOVER / 5000);
+    assert_true(chunk_keeper_overview(w->keeper, &overview));
+    assert_false(overview.counted && overview.counts.unreadable);
+    assert_true(reads());
+}
+
 /* --- failing stores and disks --- */
+
+static bool counts_as_lost(void)
+{
+    struct chunk_overview overview;
+    return chunk_keeper_overview(w->keeper, &overview) && overview.counted &&
+           overview.counts.unreadable && !overview.searches && !overview.s3_failure;
+}
+
+/* After a takeover with an old record, all gets and some other calls fail from step `from` on. */
+static void search_during_an_outage(uint32_t from, uint32_t per_mille)
+{
+    const struct chunk_record old = become(wide);
+    become(in_s3);
+    w->holds = true;
+    take_over_with(&old);
+    for (uint32_t i = 0; i < 20000 && !world_chunk(w, ino, 0).object; i++) {
+        w->s3.fails_gets = i >= from && i < 1000;
+        w->s3.fail_per_mille = w->s3.fails_gets ? per_mille : 0;
+        assert_false(counts_as_lost());
+        sim_advance(w->sim, FAILOVER / 50);
+    }
+    w->s3.fail_per_mille = 0;
+    w->s3.fails_gets = w->holds = false;
+    assert_true(reads());
+}
+
+static void a_chunk_in_a_failing_store_never_counts_as_lost(void **state)
+{
+    (void)state;
+    for (uint32_t from = 0; from < 200; from += 10) {
+        search_during_an_outage(from, 1000);
+        search_during_an_outage(from, 0);
+    }
+}
 
 static void a_lost_object_is_counted_until_it_is_back(void **state)
 {
@@ -325,6 +397,28 @@ static void a_lost_object_is_counted_until_it_is_back(void **state)
     w->reign++;
     world_settle(w);
     assert_int_equal(counts().unreadable, 1);
+}
+
+/* The second object is what a history that a rescue ended had uploaded. */
+static void a_read_waits_until_the_search_has_found_another_object(void **state)
+{
+    const struct chunk_record record = become(in_s3);
+    const struct chunk_name other = {record.id, record.object - 1};
+    (void)state;
+    bucket_key(store_identity(w->store)->uuid, other, w->s3.objects[0].key);
+    assert_true(reads());
+    assert_int_equal(world_chunk(w, ino, 0).object, other.copy);
+}
+
+static void a_read_of_a_lost_object_waits_for_one_search(void **state)
+{
+    (void)state;
+    become(in_s3);
+    w->s3.objects[0].data[CHUNK_FRAME] ^= 1;
+    const uint64_t began = sim_now(w->sim);
+    for (uint32_t i = 0; i < 10; i++)
+        assert_false(reads());
+    assert_true(sim_now(w->sim) - began < 2 * FAILOVER);
 }
 
 static void a_read_only_disk_gets_no_copy(void **state)
@@ -353,7 +447,12 @@ int main(void)
         TEST(compaction_waits_for_a_replica_that_is_away),
         TEST(an_old_record_finds_its_chunk_in_any_encoding),
         TEST(enough_fragments_are_found_and_the_others_rebuilt),
+        TEST(a_chunk_that_is_busy_when_it_is_found_never_counts_as_lost),
+        TEST(a_find_outdates_the_count_of_unreadable_chunks),
+        TEST(a_chunk_in_a_failing_store_never_counts_as_lost),
         TEST(a_lost_object_is_counted_until_it_is_back),
+        TEST(a_read_waits_until_the_search_has_found_another_object),
+        TEST(a_read_of_a_lost_object_waits_for_one_search),
         TEST(a_read_only_disk_gets_no_copy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -106,6 +106,13 @@ void cold_store_failed(struct cold *cold, const char *name, const char *why)
     store->due_ns = cold->objects.failing.until_ns;
 }
 
+static void note_working(struct cold *cold, struct listed_store *store)
+{
+    if (store->failure[0])
+        search_store_recovered(cold->k);
+    store->failure[0] = '\0';
+}
+
 const char *cold_store_failure(const struct cold *cold)
 {
     const struct objects *o = &cold->objects;
@@ -289,7 +296,7 @@ static void listed(struct bucket_call *call, enum err err, const struct bucket_a
         store_failed(cold, call, answer->why);
         return;
     }
-    store_named(&cold->objects, call->store)->failure[0] = '\0';
+    note_working(cold, store_named(&cold->objects, call->store));
     if (!keeper_acts(cold->k)) {
         store_named(&cold->objects, call->store)->due_ns = 0;
         return;

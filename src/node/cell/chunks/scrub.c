@@ -58,15 +58,18 @@ void chunks_scrub_finish(struct chunks_scrub *scrub, json_t *answer)
         return;
     json_int_t skipped = json_get_integer(state, "skipped");
     json_int_t unimported = json_get_integer(state, "origin_bytes");
-    bool complete = state && !json_get_true(state, "running") && !skipped && !unimported;
+    const char *s3_failure = json_get_string(state, "s3_failure");
+    bool complete =
+        state && !json_get_true(state, "running") && !skipped && !unimported && !s3_failure;
     json_object_set_new(
         answer, "chunks",
-        json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:I, s:I}", "copies",
+        json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:s*}", "copies",
                   json_get_integer(state, "copies"), "bytes", json_get_integer(state, "bytes_done"),
                   "damaged", json_get_integer(state, "damaged") + scrub->earlier, "left",
                   json_get_integer(state, "left"), "unreadable",
                   json_get_integer(state, "unreadable"), "skipped", skipped, "complete", complete,
-                  "s3_bytes", json_get_integer(state, "s3_bytes"), "origin_bytes", unimported));
+                  "s3_bytes", json_get_integer(state, "s3_bytes"), "origin_bytes", unimported,
+                  "s3_failure", s3_failure));
     if (!complete)
         json_object_set_new(answer, "complete", json_false());
     json_decref(scrub->state);
@@ -88,9 +91,10 @@ void request_chunks_scrub(struct ask *ask)
         return;
     }
     struct chunk_scrub s = chunk_keeper_scrubbed(keeper);
+    const bool unsearched = overview.counts.unreadable && overview.s3_failure;
     ask_finish(ask,
-               json_pack("{s:b, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "ok", 1,
-                         "id", json_number(s.id >> 1), "running", s.running, "copies",
+               json_pack("{s:b, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "ok",
+                         1, "id", json_number(s.id >> 1), "running", s.running, "copies",
                          json_number(s.copies), "bytes_done", json_number(s.bytes), "bytes_total",
                          json_number(overview.counts.bytes * volume->contract.replicas), "damaged",
                          json_number(s.damaged + overview.counts.lost_objects), "skipped",
@@ -98,5 +102,6 @@ void request_chunks_scrub(struct ask *ask)
                          json_number(overview.counts.damaged + overview.counts.lost_objects),
                          "unreadable", json_number(overview.counts.unreadable), "s3_bytes",
                          json_number(overview.counts.s3_bytes), "origin_bytes",
-                         json_number(overview.counts.origin_bytes)));
+                         json_number(overview.counts.origin_bytes), "s3_failure",
+                         unsearched ? json_string(overview.s3_failure) : NULL));
 }
