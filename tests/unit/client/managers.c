@@ -132,6 +132,11 @@ static void carry_out(struct manager *node, const struct message *message, struc
     struct message answer = answer_to(node, message, MESSAGE_REPLY);
     struct env_iov payload = {(void *)(uintptr_t)data, message->request.op.length};
     bool read = message->request.op.code != FS_SETATTR && message->request.op.code != FS_WRITE;
+    if (!read && node->full) {
+        answer.err = ERR_NOSPC;
+        say(node, &answer, NULL);
+        return;
+    }
     if (!read && (!kept || !kept->done)) {
         all->effects[message->request.op.ino]++;
         all->clock++;

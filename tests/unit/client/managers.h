@@ -41,6 +41,7 @@ struct manager {
     uint64_t reign;        /* the number of the view with which its primary's time began */
     bool few;              /* takes no changes */
     bool refuses;          /* requests, though it serves */
+    bool full;             /* changes fail with NOSPC */
     bool merges;           /* refuses requests and renewals, and says why */
     bool swallows;         /* takes requests, carries them out, and does not answer */
     uint64_t swallows_ino; /* likewise, of this one only */

@@ -100,6 +100,42 @@ static void another_takes_the_place_of_a_silent_one(void **state)
     managers_free(all);
 }
 
+/* How long it took. */
+static uint64_t change_without_space(struct managers *all)
+{
+    struct ask one = {0};
+    const uint64_t began = sim_now(all->sim);
+    ask(all, &one, FS_SETATTR, 99);
+    ask_wait(all, &one);
+    assert_int_equal(one.request.err, ERR_NOSPC);
+    ask_end(&one);
+    return sim_now(all->sim) - began;
+}
+
+/* NR6, in two detours. */
+static void a_detour_avoids_a_full_replica(void **state)
+{
+    (void)state;
+    struct managers *all = near_of(70, 1, 0, NULL);
+    for (uint64_t ino = 10; ino <= 20; ino += 10) {
+        all->nodes[1].mute = all->nodes[2].mute = true;
+        change(all, ino);
+        all->nodes[2].mute = false;
+        all->nodes[3].full = true;
+        assert_true(change(all, ino + 1) < MOST);
+
+        all->nodes[1].full = all->nodes[2].full = true;
+        assert_in_range(change_without_space(all), MOST, 6 * MOST);
+        assert_true(change_without_space(all) < 2 * MS);
+        all->nodes[1].mute = false;
+        sim_advance(all->sim, 5 * MOST);
+        assert_true(change_without_space(all) < 2 * MS);
+        assert_true(change_without_space(all) < 2 * MS);
+        all->nodes[1].full = all->nodes[2].full = all->nodes[3].full = false;
+    }
+    managers_free(all);
+}
+
 /* It answers, and hears of what the others did only by and by. */
 static void one_that_catches_up_is_seldom_tried(void **state)
 {
@@ -244,6 +280,7 @@ int main(void)
         cmocka_unit_test(one_is_asked),
         cmocka_unit_test(one_that_is_away_keeps_nobody_from_beginning),
         cmocka_unit_test(another_takes_the_place_of_a_silent_one),
+        cmocka_unit_test(a_detour_avoids_a_full_replica),
         cmocka_unit_test(one_that_catches_up_is_seldom_tried),
         cmocka_unit_test(no_wait_is_longer_than_a_failover),
         cmocka_unit_test(nothing_seen_is_missing),

@@ -43,6 +43,8 @@ struct route_ops {
     /* It cannot do it now / does not serve. Without a slot: it refused a question. */
     void (*put_off)(struct remote *remote, struct slot *slot, uint32_t from);
     void (*refused)(struct remote *remote, struct slot *slot, uint32_t from);
+    /* It has no space for a change. True: another replica is asked instead. May be NULL. */
+    bool (*avoids_full)(struct remote *remote, uint32_t from);
     /* There was no answer in time. True: it is sent again; false: slot->due_ns is later now. */
     bool (*late)(struct remote *remote, struct slot *slot);
     /* The connection broke, and what the node was asked is not sent any more. */
@@ -94,6 +96,7 @@ struct route {
     uint64_t behind_ns;
     uint64_t merging_ns; /* a replica said last that it is merging; 0: none has */
     uint64_t moves;      /* route_near.c, NR5 */
+    uint64_t full_ns;    /* route_near.c, NR6: when a remote replica was first full; 0: none was */
     uint32_t credit;     /* for requests that go to one more */
     struct causal_waits causal_waits;
 };

@@ -23,10 +23,16 @@
  *        at a replica that is merging, which renews them meanwhile.
  *   NR5  Where each replica keeps locks alone, they move with this client: it counts its moves, and
  *        reclaims them only at the replica that it asks (ZM1 of replica/clients/stateless.c).
+ *   NR6  A short detour does not make another site's full disk this machine's problem. The client
+ *        leaves a remote replica that has no space, unless locks, transactions or write-back tie it
+ *        there. It does so for FULL_FAILOVERS in each detour, as the volume itself may be full.
  */
 #include <string.h>
 
+#include "core/base/assert.h"
 #include "core/client/routing/locate.h"
+
+#define FULL_FAILOVERS 4u
 
 static bool is_silent(const struct remote *remote)
 {
@@ -140,6 +146,8 @@ static bool answered(struct remote *remote, const struct slot *slot, uint32_t fr
     struct candidate *one = candidate_find(&remote->route, from);
     (void)slot;
     remote->route.behind_ns = 0;
+    if (from == remote->options.near)
+        remote->route.full_ns = 0;
     if (one)
         one->lates = 0;
     return false;
@@ -195,6 +203,27 @@ static void refused(struct remote *remote, struct slot *slot, uint32_t from)
     bool stays = now - route->merging_ns < remote->timing.retry && agent_locks_in_use(remote);
     if (from == route->way && !stays && now - route->behind_ns > remote->timing.retry)
         leave(remote);
+}
+
+/* NR6 */
+static bool avoids_full(struct remote *remote, uint32_t from)
+{
+    struct route *route = &remote->route;
+    const struct remote_options *options = &remote->options;
+    struct candidate *one = candidate_find(route, from);
+    const uint64_t now = remote_now(remote);
+    const bool tied = options->hosted || options->delegations || agent_locks_in_use(remote);
+    if (!one || tied || from == options->near || !candidate_find(route, options->near))
+        return false;
+    if (!route->full_ns)
+        route->full_ns = now;
+    if (now - route->full_ns >= FULL_FAILOVERS * remote->timing.failover)
+        return false;
+    one->again_ns = now + remote->timing.failover;
+    if (from == route->way)
+        leave(remote);
+    INVARIANT(route->way != from);
+    return true;
 }
 
 static bool late(struct remote *remote, struct slot *slot)
@@ -253,6 +282,7 @@ const struct route_ops route_near = {
     .answered = answered,
     .put_off = put_off,
     .refused = refused,
+    .avoids_full = avoids_full,
     .late = late,
     .lost = lost,
     .learned = learned,

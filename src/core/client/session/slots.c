@@ -562,6 +562,9 @@ void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
         put_off(remote, slot, from);
         return;
     }
+    if (message->err == ERR_NOSPC && remote->route.ops->avoids_full &&
+        remote->route.ops->avoids_full(remote, from))
+        return;
     if (policy->delays && policy->delays(remote, slot, message))
         return;
     bool others_may = remote->route.ops->answered(remote, slot, from);
