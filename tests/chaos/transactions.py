@@ -10,6 +10,7 @@ import collections
 import contextlib
 import os
 import random
+import select
 import shutil
 import signal
 import stat
@@ -51,7 +52,19 @@ def describe(path):
         return mode, hash(file.read())
 
 
+@contextlib.contextmanager
+def lifeline():
+    """Yields descriptors for a child to inherit, and then waits until its last descendant has ended."""
+    ours, theirs = os.pipe()
+    yield [theirs]
+    os.close(theirs)
+    assert select.select([ours], [], [], PATIENCE_S)[0], 'a process is left'
+    os.close(ours)
+
+
 class RandomTransactions(site.Case):
+    maxDiff = None
+
     def setUp(self):
         if missing := [tool for tool in ('make', 'git', 'rsync', 'sqlite3') if not shutil.which(tool)]:
             self.skipTest(f'not installed: {missing}')
@@ -74,12 +87,13 @@ class RandomTransactions(site.Case):
             (os.killpg if fault == 'SIGINT' else os.kill)(txn.pid, signal.Signals[fault])
 
     def transact(self, folder, script, fault, delay):
-        """Returns the exit code."""
+        """Returns the exit code. The process that commits outlives a killed `pactfs txn`, so only then is it awaited too."""
         options, ending = {'exit': ([], 'exit 3'), 'timeout': (['--timeout', '1'], 'sh -c "while :; do rm -rf $PWD/*; sleep 0.1; done"; :'),
                            'failover': (['--retry', '3'], '')}.get(fault, ([], ''))
-        with subprocess.Popen(['env', '--default-signal', PACTFS, 'txn', *options, self.here, '--', 'sh', '-ec', f'{script}\n{ending}'],
-                              cwd=f'{self.here}/{folder}', env={**os.environ, **GIT, 'PACTFS_HOME': self.client.home}, text=True,
-                              stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, start_new_session=True) as txn:
+        with (lifeline() if fault == 'SIGKILL' else contextlib.nullcontext(())) as inherited, subprocess.Popen(
+                ['env', '--default-signal', PACTFS, 'txn', *options, self.here, '--', 'sh', '-ec', f'{script}\n{ending}'],
+                cwd=f'{self.here}/{folder}', env={**os.environ, **GIT, 'PACTFS_HOME': self.client.home}, text=True,
+                stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, start_new_session=True, pass_fds=inherited) as txn:
             self.strike(txn, fault, delay)
             said = txn.communicate(timeout=PATIENCE_S)[1]
         number = getattr(signal, fault, 0)
@@ -87,12 +101,8 @@ class RandomTransactions(site.Case):
         return txn.returncode
 
     def run_locally(self, folder, script):
-        """The pipe ends with the last process."""
-        ours, theirs = os.pipe()
-        subprocess.run(['sh', '-ec', script], cwd=self.path('local', folder), env={**os.environ, **GIT}, pass_fds=[theirs], check=True)
-        os.close(theirs)
-        os.read(ours, 1)
-        os.close(ours)
+        with lifeline() as inherited:
+            subprocess.run(['sh', '-ec', script], cwd=self.path('local', folder), env={**os.environ, **GIT}, pass_fds=inherited, check=True)
 
     def trees(self, folder):
         return describe(f'{self.there}/{folder}'), describe(self.path('local', folder))
