@@ -445,30 +445,30 @@ json_t *mounts_stop(const char *home, const struct mount_entry *entry, bool forc
 
 int mounts_report_missing(const struct mount_entry *entry, const json_t *answer)
 {
+    int code = EXIT_DONE;
     if (json_get_true(answer, "lost"))
-        return complain("unmounted, but not all changes reached the volume '%s': the last writes "
+        code = complain("unmounted, but not all changes reached the volume '%s': the last writes "
                         "may be lost. For those that were saved, see: pactfs status",
                         entry->volume);
-    if (answer_number(answer, "unsent"))
-        return complain("unmounted, but the volume '%s' is unreachable, and lacks the last "
+    else if (answer_number(answer, "unsent"))
+        code = complain("unmounted, but the volume '%s' is unreachable, and lacks the last "
                         "changes. They stay in the home, and the next mount sends them",
                         entry->volume);
     if (json_get_true(answer, "superseded"))
-        return complain(
-            "unmounted, but the standby of '%s' was promoted by force, and may lack the "
-            "last writes before that. See `quarantine list` on the old cell's nodes",
-            entry->volume);
+        code =
+            complain("unmounted, but the standby of '%s' was promoted by force, and may lack the "
+                     "last writes before that. See `quarantine list` on the old cell's nodes",
+                     entry->volume);
     if (json_get_true(answer, "unlogged"))
-        return complain(
-            "unmounted, but the changes to open files were not published in '%s'. Some could not "
-            "be logged, which needs 128 MiB free in the home and ends at 1 GiB for a file. Those "
-            "are lost, unless the cache has them; see: pactfs status",
-            entry->volume);
-    if (json_get_true(answer, "unpublished"))
-        return complain("unmounted, but the changes to open files were not published in '%s', "
+        code = complain("unmounted, but the changes to open files were not published in '%s'. "
+                        "Some were too large to be saved in the home, or its disk is full. Those "
+                        "are lost, unless the cache has them. For the others, see: pactfs status",
+                        entry->volume);
+    else if (json_get_true(answer, "unpublished"))
+        code = complain("unmounted, but the changes to open files were not published in '%s', "
                         "because they may be incomplete. To recover them, see: pactfs status",
                         entry->volume);
-    return EXIT_DONE;
+    return code;
 }
 
 /* Not asked of what lies in a mount: the cell may be out of reach. */

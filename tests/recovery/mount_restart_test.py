@@ -220,6 +220,54 @@ class Restart(site.Case):
                 self.assertIn('open when its mount', listed)
                 self.assertEqual((done.returncode, 'not published' in done.stderr), (1, True), done.stderr)
 
+    def test_small_unpublished_changes_are_kept_in_a_nearly_full_home(self):
+        self.begin()
+        self.disk(f'{self.node.home}/unsent', '32m')
+        self.volume('v', 'replicas=2', 'share=session')
+        files = [os.open(f'{self.here}/{name}', os.O_WRONLY | os.O_CREAT) for name in ('small', 'large')]
+        os.write(files[0], data := os.urandom(3 << 20))
+        os.write(files[1], bytes(5 << 20))
+        self.node.release_mount(self.here)
+        done = self.node.run('umount', '--force', self.here, code=1)
+        for file in files:
+            self.assertRaises(OSError, os.close, file)
+        self.assertTrue(self.recover('small') == data)
+        self.assertIn('are lost', done.stderr)
+
+    def test_a_refused_close_keeps_changes_although_the_home_has_filled_up(self):
+        self.begin()
+        disk = self.disk(f'{self.node.home}/unsent', '32m')
+        self.volume('v', 'replicas=2', 'share=session')
+        for size in range(1000, 5000, 1000):  # one of the logs ends near the end of a page
+            draft = os.open(f'{self.here}/draft', os.O_WRONLY | os.O_CREAT)
+            os.write(draft, data := os.urandom(size))
+            self.assertRaises(OSError, pathlib.Path(f'{disk}/ballast').write_bytes, bytes(32 << 20))
+            site.write(f'{self.there}/draft', b'%d' % size)
+            self.assertRaises(OSError, os.close, draft)
+            os.unlink(f'{disk}/ballast')
+            self.assertEqual(self.recover('draft'), data)
+
+    def test_a_mount_that_began_in_a_full_home_keeps_unpublished_changes_once_there_is_room(self):
+        self.begin()
+        disk = self.disk(f'{self.node.home}/unsent', '32m')
+        self.assertRaises(OSError, pathlib.Path(f'{disk}/ballast').write_bytes, bytes(33 << 20))
+        self.volume('v', 'replicas=2', 'share=session', 'grace=1s')
+        os.unlink(f'{disk}/ballast')
+        refused, resumed = (os.open(f'{self.here}/{name}', os.O_WRONLY | os.O_CREAT) for name in ('refused', 'resumed'))
+        site.write(f'{self.there}/refused', b'your version')
+        orphaned = os.open(f'{self.there}/orphaned', os.O_WRONLY | os.O_CREAT)
+        for fd in (refused, resumed, orphaned):
+            os.write(fd, b'mine')
+        self.assertRaises(OSError, os.close, refused)
+        self.assertEqual(self.recover('refused'), b'mine')
+        self.node.crash_mount(self.here)
+        os.close(resumed)
+        self.assertEqual(site.read(f'{self.there}/resumed'), b'mine')
+        self.node.kill_mount(self.there)
+        self.assertRaises(OSError, os.close, orphaned)
+        self.node.mount('v')
+        self.assertEqual(self.recover('orphaned'), b'mine')
+
     def test_a_forced_umount_promises_no_recovery_without_a_log(self):
         self.begin()
         pathlib.Path(f'{self.node.home}/unsent').touch()

@@ -20,6 +20,7 @@
 
 #define PARTS_MOST    3u
 #define NUMBER_DIGITS 16u
+#define CLOSE_BYTES   UINT64_C(8192) /* for the marks that a close appends */
 
 struct log_name {
     char file[NAME_MAX + 1];
@@ -50,17 +51,34 @@ static bool write_parts(int fd, uint64_t at, const struct bytes *parts, uint32_t
            (at > 0 || ftruncate(fd, (off_t)len) == 0);
 }
 
+/* Space is allocated ahead, so that a disk that fills up later does not cost a complete log. */
+static bool make_room(const struct edition_files *files, int fd, uint64_t size)
+{
+    struct stat st;
+    const uint64_t held = fstat(fd, &st) == 0 ? (uint64_t)st.st_blocks * S_BLKSIZE : 0;
+    if (size + CLOSE_BYTES <= held)
+        return true;
+    if (!unsent_file_has_room(files->journal, size))
+        return size <= held;
+    (void)fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)size, 2 * CLOSE_BYTES);
+    return true;
+}
+
 static bool write_log(struct edition_store *store, uint64_t number, uint64_t at,
                       const struct bytes *parts, uint32_t count)
 {
     const struct edition_files *files = OWNER(store, struct edition_files, store);
     const int flags = O_WRONLY | O_NOFOLLOW | O_CLOEXEC | (at ? 0 : O_CREAT);
     char name[NAME_MAX + 1];
+    uint64_t size = at;
+    for (uint32_t i = 0; i < count; i++)
+        size += parts[i].len;
     name_log(files, number, name);
-    int fd = unsent_file_may_grow(files->journal)
+    int fd = at || unsent_file_has_room(files->journal, size)
                  ? openat(files->journal->folder, name, flags, 0600)
                  : -1;
-    const bool written = fd >= 0 && write_parts(fd, at, parts, count);
+    const bool written =
+        fd >= 0 && (!at || make_room(files, fd, size)) && write_parts(fd, at, parts, count);
     if (!written && at)
         journal_error("cannot log the changes to an open file in the home: %s. It will fail if the "
                       "mount's process dies before its close",
@@ -173,7 +191,7 @@ static void settle(const struct edition_files *files, const struct log_name *nam
 struct edition_store *edition_files_open(struct edition_files *files,
                                          const struct unsent_file *journal, struct disk *cache)
 {
-    if (!journal->region.size)
+    if (journal->lock < 0)
         return NULL;
     *files = (struct edition_files){
         .store = {.write = write_log, .end = end_log}, .journal = journal, .cache = cache};

@@ -26,6 +26,7 @@
 /* Left to the replicas and the registry, which may share the disk. */
 #define SPARED         (UINT64_C(8) << 20)
 #define SPARED_TO_GROW (UINT64_C(64) << 20)
+#define SMALL_LOG      (SPARED / 2)
 #define FULL_NS        UINT64_C(1000000000)
 
 #define KEPT_ATTRIBUTE "user.pactfs.volume" /* 16 bytes */
@@ -118,9 +119,10 @@ static bool leaves_free(const struct unsent_file *file, uint64_t bytes)
     return (uint64_t)disk.f_bavail * disk.f_frsize >= bytes;
 }
 
-bool unsent_file_may_grow(const struct unsent_file *file)
+/* A large log gives way early, because a replica on the same disk needs room for the same data. */
+bool unsent_file_has_room(const struct unsent_file *file, uint64_t log_size)
 {
-    return leaves_free(file, 2 * SPARED_TO_GROW);
+    return leaves_free(file, log_size <= SMALL_LOG ? SPARED : 2 * SPARED_TO_GROW);
 }
 
 void unsent_file_keep(const struct unsent_file *file, const char *name)
@@ -323,7 +325,8 @@ static bool map(struct unsent_file *file)
     struct stat st;
     if (fstat(file->lock, &st) != 0)
         return false;
-    if (st.st_size < (off_t)UNSENT_LEAST && (errno = posix_fallocate(file->lock, 0, UNSENT_LEAST)))
+    if (st.st_size < (off_t)UNSENT_LEAST &&
+        (!leaves_free(file, SPARED) || (errno = posix_fallocate(file->lock, 0, UNSENT_LEAST))))
         return false;
     int fd = openat(file->folder, file->name, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
@@ -370,14 +373,15 @@ void unsent_file_open(struct unsent_file *file, const char *home, const struct v
         close(lock);
     if (file->lock >= 0 && !restarts)
         delete_key(file);
-    if (file->folder >= 0 && file->lock < 0 && leaves_free(file, SPARED))
+    if (file->folder >= 0 && file->lock < 0)
         file->lock = create(file, true);
     if (file->lock >= 0 && map(file))
         return;
     journal_error("cannot keep a journal in %.300s: %s. Until the next mount, every change waits "
                   "for the replicas",
                   path, open_error(errno));
-    let_go(file, true);
+    if (file->lock >= 0 && lseek(file->lock, 0, SEEK_END) != 0) /* UF5 */
+        let_go(file, true);
 }
 
 bool unsent_file_has_kept(const struct unsent_file *file)

@@ -12,6 +12,8 @@
  *        is deleted, because it would be out of date, and the mount writes through.
  *   UF3  Otherwise a journal is deleted only when it holds no change.
  *   UF4  A key serves the processes of one mount, and is deleted with its journal.
+ *   UF5  Without room the journal is an empty file. Its name and lock still serve the logs of open
+ *        files (edition_files.h), which begin as soon as there is room.
  */
 #ifndef PACTFS_NODE_MOUNT_UNSENT_FILE_H
 #define PACTFS_NODE_MOUNT_UNSENT_FILE_H
@@ -47,8 +49,8 @@ void unsent_file_open(struct unsent_file *file, const char *home, const struct v
 /* The mount's key for PBFT, made at the first call; the caller's, by signer_free. NULL: there is no
  * journal, or no room for the key. */
 struct signer *unsent_file_key(const struct unsent_file *file);
-/* Has the disk room for more than the journal? False with errno. */
-bool unsent_file_may_grow(const struct unsent_file *file);
+/* May the log of an open file grow to this size beside the journal? False with errno. */
+bool unsent_file_has_room(const struct unsent_file *file, uint64_t log_size);
 /* Makes this file of the folder one of kept changes. */
 void unsent_file_keep(const struct unsent_file *file, const char *name);
 /* Does the home keep changes of this volume? */
