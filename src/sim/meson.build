@@ -22,7 +22,7 @@ sim_sources += files('cluster/append_watch.c', 'cluster/cluster_appenders.c', 'c
 sim_sources += files('cluster/cluster_rescue.c', 'cluster/cluster_tolerance.c')
 sim_sources += files('cluster/cluster_accidents.c', 'cluster/home.c')
 # the machines that mount it
-sim_sources += files('cluster/cluster_absence.c', 'cluster/cluster_agent.c', 'cluster/cluster_grants.c', 'cluster/cluster_receipts.c',
+sim_sources += files('cluster/cluster_absence.c', 'cluster/cluster_agent.c', 'cluster/cluster_grants.c', 'cluster/cluster_lock_files.c', 'cluster/cluster_receipts.c',
   'mount/journal.c', 'mount/kernel.c', 'mount/notifications.c', 'mount/process.c', 'mount/requests.c', 'mount/syscalls.c')
 # several replicated volumes
 sim_sources += files('volumes/system_volumes.c', 'volumes/volumes_client.c')

@@ -92,6 +92,30 @@ class Eviction(site.Case):
             self.signal_laptop(signal.SIGCONT)
         self.assertRaises(OSError, os.mkdir, f'{self.far}/result')
 
+    def test_a_lock_directory_that_another_machine_has_held_meanwhile_is_refused(self):
+        self.begin(2, 'replicas=2', 'failover=6s')
+        node, lock = self.nodes[0], f'{self.far}/lock'
+        for _ in range(3):  # so that the mount has the leases to lock by itself
+            os.mkdir(lock)
+            os.rmdir(lock)
+        with open(f'{self.far}/letter', 'wb') as letter:
+            os.fsync(letter.fileno())
+        self.kill(*self.nodes)
+        os.mkdir(lock)
+        self.signal_laptop(signal.SIGSTOP)
+        try:
+            self.up(*self.nodes)
+            self.await_silence(node)
+            node.run('volume', 'evict', 'v', 'laptop')
+            near = node.mount('v')
+            os.mkdir(f'{near}/lock')
+            site.write(f'{near}/letter', b'newer')
+            os.rmdir(f'{near}/lock')
+        finally:
+            self.signal_laptop(signal.SIGCONT)
+        self.assertRaises(OSError, self.save, b'stale')
+        self.assertEqual((os.listdir(near), site.read(f'{near}/letter')), (['letter'], b'newer'))
+
     def test_a_full_home_still_lists_the_refused_changes(self):
         self.begin(2, 'replicas=2', 'failover=6s')
         self.laptop.umount(self.far)

@@ -86,6 +86,7 @@ PRIMARY = (
     'change_untold',
     'removals_foreseen',
     'session_fenced',
+    'removed_name_recorded',
     'answered_change_failed',
     'replica_broken',
     'room_elsewhere',
@@ -155,6 +156,7 @@ ONLY.update({name: 'nobody' for name in UNREACHED})
 # Marks that few seeds reach, and the scenarios of which more seeds are run when they have not been; for others, of all.
 LIKELY = {
     'election_again': ('quorum-everything3', 'quorum-everything5'),
+    'removed_name_recorded': ('mount-lock-files',),
     'session_fenced': ('primary-fenced',),
     'primary_left': ('quorum-places',),
     'primary_slow': ('quorum-pauses',),

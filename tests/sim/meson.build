@@ -34,7 +34,8 @@ foreach name : ['two-phase-bank', 'two-phase-lists', 'timestamp-bank', 'timestam
 endforeach
 by_hand = is_variable('manager_instrumented') ? ['--manager', manager_instrumented, '--manager', agent_locks_instrumented, '--manager', agent_leases_instrumented, '--manager', commit_instrumented,
   '--manager', quota_instrumented, '--manager', versions_instrumented, '--manager', voting_model_instrumented, '--manager', oral_instrumented,
-  '--manager', departure_instrumented, '--manager', inode_version_instrumented, '--manager', grace_instrumented] : []
+  '--manager', departure_instrumented, '--manager', inode_version_instrumented, '--manager', grace_instrumented,
+  '--manager', late_names_instrumented] : []
 if is_variable('chunk_instrumented')
   by_hand += ['--manager', chunk_instrumented, '--manager', chunk_cold_instrumented, '--manager', chunk_repair_instrumented,
     '--manager', chunk_direct_instrumented, '--manager', agent_direct_instrumented]
@@ -46,11 +47,11 @@ test('mutants_primary', python, suite: mutant_suites, timeout: 1200, priority: 1
   args: [files('mutants.py'), '--limit', '30', '--clean', '0', caught, by_hand, primary])
 # Scripted tests catch these too. Here the programs of simulated mounts have to notice them.
 mounts = []
-foreach name : ['clocks', 'deaths', 'long-outages', 'outages']
+foreach name : ['clocks', 'deaths', 'lock-files', 'long-outages', 'outages']
   mounts += files('../../scenarios/mount-' + name + '.scn')
 endforeach
 test('mutants_mounts', python, suite: mutant_suites, timeout: 600,
-  args: [files('mutants.py'), 'no_grace_period', 'replay_after_refusal', 'version_is_time', 'absent_client_holds_all',
+  args: [files('mutants.py'), 'no_grace_period', 'replay_after_refusal', 'removed_name_ignored', 'version_is_time', 'absent_client_holds_all',
     '--clean', '0', '--known', files('caught_mounts.txt'), '--primary', pactfs_instrumented, '--scenarios', mounts])
 if is_variable('apart_instrumented')
   test('mutants_apart', python, suite: mutant_suites, timeout: 300,
@@ -81,6 +82,9 @@ test('balance_after_failed_join', pactfs, suite: ['sim', 'computing'], timeout: 
 # In this one, clients renew their sessions at a backup whose key for them is damaged.
 test('sessions_with_damaged_backup', pactfs, suite: ['sim', 'computing'], timeout: 300,
   args: ['sim', files('../../scenarios/quorum-places.scn'), '--seed', '33', '--no-shrink'])
+# The editor of a chunked file gets an error when another program's late change is refused.
+test('sim_refusals_with_chunks', pactfs, suite: ['sim', 'computing'], timeout: 120,
+  args: ['sim', files('../../scenarios/mount-lock-files.scn'), '--seeds', '1-10', '--set', 'contract=large,grace=1s', '--jobs', '1'])
 test('scenarios', python, suite: ['sim', 'computing'], timeout: 2400, depends: pactfs, priority: 1,
   args: [files('scenarios_test.py'), pactfs, pactfs_instrumented])
 test('large_cell', python, suite: ['sim', 'computing'], timeout: 300, depends: pactfs, args: [files('large_cell_test.py'), pactfs])

@@ -249,6 +249,7 @@ BY_HAND = (
     'footprint_ignored',
     'lease_released_early',
     'replay_after_refusal',
+    'removed_name_ignored',
     'changes_out_of_turn',
     'owed_after_gap',
     'exclusive_lease_read',

@@ -194,6 +194,7 @@
     X(cache_full, "an agent forgot what it had not used for longest")                             \
     X(answered_change_failed, "a change that had been answered could not be made")                \
     X(session_fenced, "an agent was ended that had not written back")                             \
+    X(removed_name_recorded, "a name was removed that a suspended session may still write")       \
     X(change_owed, "a change had to wait for promises of an earlier primary")                     \
     X(name_kept, "a kernel answered a path by a name that it kept")                               \
     X(session_expired, "a session was not heard of for long")                                     \

@@ -25,6 +25,7 @@
     X(no_grace_period, "others go on at once without a silent client's acknowledged changes")      \
     X(footprint_ignored, "a new primary lets others use the files of a client that is missing")    \
     X(lease_released_early, "an idle lease is released before the changes under it are made")      \
+    X(removed_name_ignored, "a late change creates a name that others have used meanwhile")        \
     X(replay_after_refusal, "a late change is made although an earlier one was refused")           \
     X(header_outdated, "a cached file header is read after it was overwritten")                    \
     X(leased_read_overtakes, "a backup is asked for a file that has unsent changes")               \

@@ -68,6 +68,13 @@ void range_set_cover(struct range_set *set, uint64_t number)
     range_set_cover_range(set, (struct set_range){number, number});
 }
 
+void range_set_cover_set(struct range_set *set, const struct range_set *other)
+{
+    INVARIANT(set != other);
+    for (uint32_t i = 0; i < other->count; i++)
+        range_set_cover_range(set, other->ranges[i]);
+}
+
 void range_set_sample(struct range_set *set, uint64_t number)
 {
     insert(set, (struct set_range){number, number});

@@ -25,6 +25,7 @@ bool range_set_has(const struct range_set *set, uint64_t number);
 /* A full set also gains the numbers of its smallest gap: it never lacks one that was added. */
 void range_set_cover(struct range_set *set, uint64_t number);
 void range_set_cover_range(struct range_set *set, struct set_range range);
+void range_set_cover_set(struct range_set *set, const struct range_set *other);
 /* A full set loses its shortest range: it never has a number that was not added. */
 void range_set_sample(struct range_set *set, uint64_t number);
 void range_set_free(struct range_set *set); /* it is empty then */

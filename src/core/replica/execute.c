@@ -514,9 +514,11 @@ static enum err record(struct request *request, struct write_set *writes)
 {
     bool begun = stamp_compare(request->stamp, STAMP_ZERO) != 0; /* by an earlier step */
     if (request->record && (writes->count || begun)) {
+        const struct stamp executed = store_last_stamp(request->replica->store);
         enum err refused = request->record(request);
         if (refused)
             return refused;
+        INVARIANT(stamp_compare(executed, store_last_stamp(request->replica->store)) == 0); /* R1 */
         *writes = ws_write_set(&request->ws);
     }
     return writes->count && in_past(request) ? ERR_READ_ONLY : OK;

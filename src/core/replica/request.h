@@ -57,7 +57,8 @@ struct request {
     struct chunk_direct *direct; /* its data bypasses the replica: core/chunk/direct.h; or NULL */
     /* For replica control, before each commit of the request: adds by ws_put what is committed with
      * it, or refuses the commit with an error, which ends the request. Also before the last of
-     * several steps, should there be nothing left to change. NULL: nothing to say */
+     * several steps, should there be nothing left to change. If it commits a record of its own, it
+     * answers CONFLICT, and the request runs again. NULL: nothing to say */
     enum err (*record)(struct request *request);
     /* The answer is fixed: what was read is the newest there is, and, when err is OK, what was
      * written is committed at `stamp`. Both are in `ws`. NULL: nothing to say */

@@ -160,6 +160,7 @@ struct cluster {
     struct cluster_past *past;           /* see cluster_past.h, likewise */
     struct cluster_chunks *chunks;       /* see cluster_chunks.h, likewise */
     struct savers *savers;               /* see cluster_savers.h, likewise */
+    struct lock_files *lock_files;       /* see cluster_lock_files.h, likewise */
     struct observers *observers;         /* see cluster_watchers.h, likewise */
     struct cluster_limits *limits;       /* see cluster_limits.c, likewise */
     struct cluster_tolerance *tolerance; /* see cluster_tolerance.h, likewise */

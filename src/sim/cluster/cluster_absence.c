@@ -16,7 +16,8 @@ enum successor { SUCCESSOR_OTHER_MACHINE, SUCCESSOR_REBOOT, SUCCESSOR_REMOUNT, S
 const char *absence_refuses(const struct scenario *scenario)
 {
     static const char *const obstacles[] = {"look-back-ms", "limits-ms",  "appenders",
-                                            "sharing",      "no-journal", "watchers-ms"};
+                                            "sharing",      "no-journal", "watchers-ms",
+                                            "lock-files-ms"};
     const struct contract contract = cluster_contract(scenario, scenario->nodes);
     bool kills = false;
     bool plain = agents_mount(scenario) && contract.share == SHARE_UNIX && !contract.apart &&
@@ -32,7 +33,8 @@ const char *absence_refuses(const struct scenario *scenario)
                ? NULL
                : "client-kill and client-death need share = unix and offline = no, a "
                  "workload without transactions and locks, and none of the options "
-                 "look-back-ms, limits-ms, appenders, sharing, no-journal and watchers-ms";
+                 "look-back-ms, limits-ms, appenders, sharing, no-journal, watchers-ms and "
+                 "lock-files-ms";
 }
 
 /* --- how long it is away --- */

@@ -7,6 +7,7 @@
 
 #include "core/base/assert.h"
 #include "sim/cluster/cluster.h"
+#include "sim/cluster/cluster_lock_files.h"
 
 #define BEGIN_NS UINT64_C(86400000000000) /* a mount that restarts waits out any outage */
 
@@ -133,7 +134,7 @@ static bool stays_fenced(void *ctx, struct program_id program)
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++)
         if (agent->cluster->clients[i].program == program.group)
             return true;
-    return false;
+    return lock_files_runs(agent->cluster->lock_files, program.group);
 }
 
 static void on_begun(void *ctx, enum err err)

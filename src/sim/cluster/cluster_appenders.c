@@ -56,7 +56,7 @@ static void later(struct appender *a)
 static void answered(struct request *request)
 {
     struct appender *a = OWNER(request, struct appender, request);
-    struct cluster_client stranger = {.cluster = a->all->cluster};
+    struct cluster_client stranger = {.cluster = a->all->cluster, .agent = a->agent};
     enum err err = request->err;
     /* Where sessions may be ended, write-back loses what it has acknowledged. */
     a->all->records[a->record].acknowledged = err == OK && !stranger.cluster->fences;

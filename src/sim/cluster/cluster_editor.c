@@ -89,7 +89,7 @@ static void note_change(struct editor *e)
 static void note_answer(struct editor *e)
 {
     const struct request *request = &e->request;
-    struct cluster_client stranger = {.cluster = e->cluster};
+    struct cluster_client stranger = {.cluster = e->cluster, .agent = e->cluster->agents};
     enum err err = request->err;
     if (err == OK && request->op.code == FS_READ)
         judge_read(e);

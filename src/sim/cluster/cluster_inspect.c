@@ -17,11 +17,14 @@
 
 #include "core/base/assert.h"
 #include "core/chunk/blocks.h"
+#include "core/contract/grace.h"
+#include "core/replica/clients/suspension.h"
 #include "core/replica/reconcile/trace.h"
 #include "core/store/snapshots.h"
 #include "sim/acts/look.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_lazy.h"
+#include "sim/cluster/cluster_lock_files.h"
 #include "sim/cluster/cluster_savers.h"
 #include "sim/cluster/cluster_watchers.h"
 
@@ -143,9 +146,21 @@ static bool no_orphans(struct cluster *cluster)
     return none;
 }
 
+/* How long the session of an offline client holds every inode if its CLOSE was lost: HG5 of
+ * core/replica/clients/holdings.c. */
+static uint64_t abandoned_hold_ns(const struct contract *contract)
+{
+    const uint64_t grace_ns = contract_grace_ns(contract);
+    if (!contract->apart)
+        return 0;
+    return (grace_ns > GRACE_DEFAULT_NS ? grace_ns : GRACE_DEFAULT_NS) +
+           SUSPENDED_HOLDS * contract->failover_ns;
+}
+
 static bool let_go(struct cluster *cluster)
 {
-    if (cluster_wait(cluster, no_orphans, cluster_run(cluster)->scenario->heal_ns))
+    const uint64_t heal_ns = cluster_run(cluster)->scenario->heal_ns;
+    if (cluster_wait(cluster, no_orphans, abandoned_hold_ns(&cluster->contract) + heal_ns))
         return true;
     run_broken(cluster_run(cluster), "structure", "inodes without a name are never reclaimed");
     return false;
@@ -355,6 +370,7 @@ void cluster_inspect(struct system *system)
     receipts_inspect(cluster);
     granted_inspect(cluster);
     accidents_inspect(cluster);
+    lock_files_inspect(cluster->lock_files);
     savers_inspect(cluster->savers);
     observers_stop(cluster->observers);
     if (!last_change(cluster) || ((inspect & INSPECT_STRUCTURE) && !let_go(cluster)) ||

@@ -62,6 +62,7 @@
  *          tolerance       1: nodes fail as far as the volume's health allows: cluster_tolerance.h
  *          savers-ms       programs write many times the volume's size: cluster_savers.h
  *          watchers-ms, feed-events   watchers follow the change feed: cluster_watchers.h
+ *          lock-files-ms   programs lock with mkdir: cluster_lock_files.h
  *          size-bytes      the volume's size, which may be less than a contract allows
  *          rescues         1: nodes are lost, and the volume is rescued: cluster_rescue.h
  *          messages        1: each message is in the transcript; 2: heartbeats, too
@@ -79,6 +80,7 @@
 #include "sim/cluster/cluster_contract.h"
 #include "sim/cluster/cluster_guests.h"
 #include "sim/cluster/cluster_lazy.h"
+#include "sim/cluster/cluster_lock_files.h"
 #include "sim/cluster/cluster_past.h"
 #include "sim/cluster/cluster_rescue.h"
 #include "sim/cluster/cluster_savers.h"
@@ -101,22 +103,22 @@ static uint64_t option(const struct scenario *s, const char *key, uint64_t other
 }
 
 static const char *const option_keys[] = {
-    "least",           "failover-ms",   "agents",       "slots",           "patience-ms",
-    "turns-ms",        "away-ms",       "hoards",       "repair-kib",      "registry-loss",
-    "segment-bytes",   "overlay-bytes", "replay-bytes", "pending-bytes",   "clean-percent",
-    "spare-segments",  "unsynced-ms",   "pad",          "messages",        "registry-inside",
-    "again",           "atime",         "lockers",      "lock-bursts",     "near",
-    "stateless",       "answers",       "write-back",   "synced",          "record-bytes",
-    "volumes",         "three-phase",   "mixed",        "lost-clients",    "die-in",
-    "first-away-ms",   "look-back-ms",  "sole",         "votes",           "witnesses",
-    "places-ms",       "remote",        "limits-ms",    "snapshots",       "forced",
-    "leases",          "rules",         "detour",       "latency-ms",      "mean-latency-ms",
-    "cells",           "moves-ms",      "step-faults",  "standby-ms",      "rescued",
-    "appenders",       "sharing",       "chunks",       "chunks-after-ms", "chunks-least",
-    "chunk-faults-ms", "cold-data",     "cold-s3",      "data-nodes",      "racks",
-    "distance-ms",     "restricted",    "grace-ms",     "no-journal",      "tolerance",
-    "guarded",         "rescues",       "guests",       "savers-ms",       "size-bytes",
-    "watchers-ms",     "feed-events",
+    "least",           "failover-ms",   "agents",        "slots",           "patience-ms",
+    "turns-ms",        "away-ms",       "hoards",        "repair-kib",      "registry-loss",
+    "segment-bytes",   "overlay-bytes", "replay-bytes",  "pending-bytes",   "clean-percent",
+    "spare-segments",  "unsynced-ms",   "pad",           "messages",        "registry-inside",
+    "again",           "atime",         "lockers",       "lock-bursts",     "near",
+    "stateless",       "answers",       "write-back",    "synced",          "record-bytes",
+    "volumes",         "three-phase",   "mixed",         "lost-clients",    "die-in",
+    "first-away-ms",   "look-back-ms",  "sole",          "votes",           "witnesses",
+    "places-ms",       "remote",        "limits-ms",     "snapshots",       "forced",
+    "leases",          "rules",         "detour",        "latency-ms",      "mean-latency-ms",
+    "cells",           "moves-ms",      "step-faults",   "standby-ms",      "rescued",
+    "appenders",       "sharing",       "chunks",        "chunks-after-ms", "chunks-least",
+    "chunk-faults-ms", "cold-data",     "cold-s3",       "data-nodes",      "racks",
+    "distance-ms",     "restricted",    "grace-ms",      "no-journal",      "tolerance",
+    "guarded",         "rescues",       "guests",        "savers-ms",       "size-bytes",
+    "watchers-ms",     "feed-events",   "lock-files-ms",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -140,6 +142,13 @@ static bool has_feed(const struct scenario *s)
 {
     struct contract contract = cluster_contract(s, s->nodes);
     return contract_offers(&contract, FEATURE_WATCH, "", NULL) == OK && !option(s, "sole", 0);
+}
+
+static bool has_one_order(const struct scenario *s)
+{
+    const struct contract contract = cluster_contract(s, s->nodes);
+    return !contract.apart && !contract_traits(&contract)->independent &&
+           !contract_traits(&contract)->optimistic;
 }
 
 static const char *refuses(const struct scenario *s)
@@ -166,6 +175,9 @@ static const char *refuses(const struct scenario *s)
                "gossip or bayou";
     if (option(s, "watchers-ms", 0) && (!has_feed(s) || s->workload == WORKLOAD_TREE))
         return "watchers need a volume with a change feed, and another workload than tree";
+    if (option(s, "lock-files-ms", 0) && (!has_one_order(s) || s->workload == WORKLOAD_TREE))
+        return "lock files need a volume that only one side of a partition changes, and another "
+               "workload than tree";
     if (s->acts > 1 && s->workload == WORKLOAD_TREE)
         return "in a tree each operation stands alone: acts = 1";
     if (segment < SEGMENT_MIN || segment > SEGMENT_MAX)
@@ -343,6 +355,8 @@ static bool begin(struct cluster *cluster)
         cluster->savers = savers_new(cluster);
     if (good)
         cluster->observers = observers_new(cluster);
+    if (good)
+        cluster->lock_files = lock_files_new(cluster);
     return good;
 }
 
@@ -369,6 +383,7 @@ static void cluster_free(struct system *system)
             agent_end(&cluster->agents[i]);
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++)
         deed_free(&cluster->clients[i].deed);
+    lock_files_free(cluster->lock_files);
     observers_free(cluster->observers);
     homes_end(&cluster->homes);
     text_free(&cluster->mounts.scopes);

@@ -37,25 +37,6 @@ static int writing_through(void **state)
     return 0;
 }
 
-static void pass(uint64_t ns)
-{
-    for (uint64_t passed = 0; passed < ns; passed += 10 * MS)
-        step(NULL);
-}
-
-static void set_outage(bool on)
-{
-    w.mute = w.deaf = on;
-}
-
-/* The client must be dead meanwhile, because it shares the primary's clock. */
-static void fail_over(void)
-{
-    kill_client();
-    manager_restart(&w.m);
-    w.options.env = w.m.env;
-}
-
 /* A call of the other client that may wait, beside its further calls. */
 static struct asked beside(uint32_t slot, struct fs_op op)
 {

@@ -219,6 +219,30 @@ static void nor_after_an_unlock_under_a_delegation(void **state)
     expect_fenced(f);
 }
 
+/* The primary has parked a lock request of a dead process until its delegation is returned. That
+ * return waits for the changes in the journal, and one of them has the request's slot. */
+static void a_request_of_a_dead_process_gives_up_its_slot(void **state)
+{
+    const struct files f = leave_unsent(9);
+    (void)state;
+    restart();
+    pass(FAILOVER / 4);
+    w.loses_claims = true;
+    w.token++;
+    start_call(locking(f.one, LOCK_NONE));
+    pass(FAILOVER / 4);
+    assert_false(w.done);
+    restart();
+    append(f.two, "c");
+    append(f.two, "d");
+    restart();
+    assert_int_equal(sync_file(f.two), OK);
+    w.loses_claims = false;
+    assert_int_equal(call(locking(f.one, LOCK_NONE)), OK);
+    expect_text(f.dir, "two", "bcd");
+    assert_int_equal(w.suspensions, 0);
+}
+
 /* --- the record of errors --- */
 
 static void each_open_file_hears_of_a_failure_once(void **state)
@@ -260,6 +284,7 @@ int main(void)
         TEST(a_file_that_others_changed_is_left_alone),
         TEST(nothing_is_made_under_a_lost_lock),
         TEST(nor_after_an_unlock_under_a_delegation),
+        TEST(a_request_of_a_dead_process_gives_up_its_slot),
         cmocka_unit_test(each_open_file_hears_of_a_failure_once),
         CRASHES(writing_back),
         CRASHES(writing_through),

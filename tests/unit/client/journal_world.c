@@ -66,7 +66,8 @@ static void deliver_letters(void)
         arena_reset(&w.m.arena);
         const struct bytes letter = {w.letters[i].data, w.letters[i].len};
         assert_int_equal(wire_decode(letter, &w.m.arena, &message), OK);
-        if (message.kind != MESSAGE_REQUEST || !w.loses_requests)
+        if ((message.kind != MESSAGE_REQUEST || !w.loses_requests) &&
+            (message.kind != MESSAGE_CLAIMED || !w.loses_claims))
             manager_give(&w.m, AGENT, &message);
         free(w.letters[i].data);
     }
@@ -105,6 +106,24 @@ void kill_client(void)
     remote_abandon(w.remote);
     request_abandon(&w.request);
     w.remote = NULL;
+}
+
+void pass(uint64_t ns)
+{
+    for (uint64_t passed = 0; passed < ns; passed += 10 * MS)
+        step(NULL);
+}
+
+void set_outage(bool on)
+{
+    w.mute = w.deaf = on;
+}
+
+void fail_over(void)
+{
+    kill_client();
+    manager_restart(&w.m);
+    w.options.env = w.m.env;
 }
 
 void start_client(bool restarts, uint32_t calls)

@@ -32,7 +32,7 @@ extern struct world {
     struct env_iov letters[LETTERS]; /* to the primary */
     uint32_t letter_count;
     uint64_t writes_left; /* 0: the process is dead */
-    bool mute, deaf, loses_requests, restarts_late;
+    bool mute, deaf, loses_requests, loses_claims, restarts_late;
     struct request request;
     struct program_id program; /* that makes the calls */
     bool done;
@@ -49,6 +49,10 @@ void step(const struct asked *of_other);
 /* What a second client asks. The reply lasts until the next step. */
 struct message other(struct fs_op op);
 void kill_client(void);
+void pass(uint64_t ns);
+void set_outage(bool on);
+/* Kills the client too, because it shares the primary's clock. */
+void fail_over(void);
 void start_client(bool restarts, uint32_t calls);
 struct fs_op named(enum fs_code code, uint64_t dir, const char *name);
 /* Every second time the next process dies, too, while it takes over. */

@@ -34,11 +34,13 @@ test('agent kernel', executable('agent_kernel_test', 'kernel_test.c', 'kernel_mo
   c_args: '-DPACTFS_KERNEL_MUTANTS', dependencies: core_dep), suite: ['unit', 'computing'], timeout: 300)
 journal_world_dep = declare_dependency(sources: files('journal_world.c', '../replica/manager.c'),
   include_directories: include_directories('../replica'), dependencies: cmocka)
-foreach name : ['journal', 'grace']
+foreach name : ['journal', 'grace', 'late_names']
   test('agent ' + name, executable(f'agent_@name@_test', name + '_test.c', dependencies: [sim_dep, journal_world_dep]),
     suite: ['unit', 'computing'], timeout: 120)
 endforeach
 grace_instrumented = executable('agent_grace_instrumented', 'grace_test.c', build_by_default: false,
+  dependencies: [sim_instrumented_dep, journal_world_dep])
+late_names_instrumented = executable('agent_late_names_instrumented', 'late_names_test.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, journal_world_dep])
 test('round trips', executable('round_trips_test', 'round_trips_test.c', 'distant.c', '../replica/manager.c',
   include_directories: include_directories('../replica'), dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 300)

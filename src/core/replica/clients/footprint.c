@@ -84,14 +84,24 @@ static void cover_lock(void *ctx, const struct lock *lock)
     range_set_cover(ctx, lock->ino);
 }
 
+struct range_set footprint_leases(struct session *session)
+{
+    struct range_set leases = {0};
+    if (session->write_back.presence == PRESENT)
+        grants_each_exclusive(session, cover_lease, &leases);
+    else if (session->footprint.is_kept)
+        range_set_cover_set(&leases, &session->footprint.inodes[FOOTPRINT_LEASES]);
+    else
+        range_set_cover_range(&leases, (struct set_range){0, UINT64_MAX});
+    return leases;
+}
+
 static void shrink(struct clients *c, struct session *session)
 {
-    struct range_set leases = {0}, locks = {0};
+    struct range_set locks = {0};
     session->footprint.shrunk_ns = now_ns(c);
-    if (session->write_back.presence == PRESENT) {
-        grants_each_exclusive(session, cover_lease, &leases);
-        replace(&session->footprint, FOOTPRINT_LEASES, leases);
-    }
+    if (session->write_back.presence == PRESENT)
+        replace(&session->footprint, FOOTPRINT_LEASES, footprint_leases(session));
     if (!locks_unclaimed(session)) {
         lock_each(c->locks.table, session->id, cover_lock, &locks);
         delegated_cover(c, session->id, &locks);

@@ -41,6 +41,9 @@ void footprint_load(struct session *session, uint64_t slot, struct bytes value);
 void footprint_free(struct session *session);
 bool footprint_has(const struct session *session, enum footprint_part part, uint64_t ino);
 bool footprint_is_empty(const struct session *session, enum footprint_part part);
+/* The inodes on which it may hold exclusive leases now, as exactly as this primary knows them. The
+ * caller frees the set. */
+struct range_set footprint_leases(struct session *session);
 
 /* Makes the lease exclusive, during the call. footprint_record must follow. */
 void footprint_add_lease(const struct call *call, struct grant *grant);

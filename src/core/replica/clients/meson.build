@@ -32,6 +32,7 @@ core_sources += files(
   'paths.c',
   'prepared.c',
   'relay.c',
+  'removed_names.c',
   'schedule.c',
   'serve.c',
   'session.c',

@@ -5,7 +5,8 @@
  *   requests           serve.c: one in its five phases; call.h: its states; near.c: at any replica
  *   who asks           session.c; server.h: what is remembered, by stateful.c or by stateless.c
  *                      with answers.c and relay.c
- *   silent clients     grace_period.c, footprint.c, then suspension.c and lock_takeover.c
+ *   silent clients     grace_period.c, footprint.c, then suspension.c, lock_takeover.c and
+ *                      removed_names.c
  *   guests             guests.c: machines of which nothing is remembered, and that only read
  *   bound clients      paths.c: the directories above an inode
  *   restricted ones    confinement.c: the directories that they were granted
@@ -67,6 +68,7 @@ struct clients {
 
     struct sessions sessions;
     uint32_t session_count;
+    struct session *tracked; /* removed_names.h */
     struct call *calls, *free_calls;
     uint32_t call_count, executing;
     struct call_list waiting;          /* for `need` to be committed, in its order */

@@ -267,11 +267,20 @@ static enum before answered_before(struct clients *c, struct slot *slot,
     return BEFORE_DONE;
 }
 
+/* session.c, I5. A transaction ends its own calls. */
+static bool is_superseded(const struct call *call, uint64_t serial)
+{
+    return call->serial < serial && call->list == &call->clients->parked && !call->stepped &&
+           !call->transaction;
+}
+
 /* session.c, I2 */
 enum before serve_asked_before(struct clients *c, struct slot *slot, struct object_key key,
                                uint32_t from, const struct message *m)
 {
     struct object_version kept = slot->quiet;
+    if (slot->call && is_superseded(slot->call, m->serial))
+        call_free(slot->call);
     if (slot->call) {
         if (slot->call->serial == m->serial) {
             slot->call->from = from;
@@ -373,6 +382,7 @@ static enum err record(struct request *request)
 {
     struct call *call = request->ctx;
     struct clients *c = call->clients;
+    const struct stamp executed = store_last_stamp(c->store);
     c->author.node = 0;
     if (call_is_near(call) || !leads(c) || c->group->yielded ||
         (call->reign != c->group->reign && !MUTANT(commit_of_old_reign)))
@@ -398,6 +408,14 @@ static enum err record(struct request *request)
     enum err err = call->stateless.fence ? visitor_may(call) : suspension_permits(call);
     if (err != OK)
         return err;
+    if (!removed_names_record(call)) {
+        call->reason = REASON_LEASES; /* as if the suspension could not be recorded */
+        return ERR_BUSY;
+    }
+    /* Its traces name the record before it (reconcile/replay.h). A hoard that has only a record in
+     * between would count as having seen the change. */
+    if (!stamp_equal(executed, store_last_stamp(c->store)))
+        return ERR_CONFLICT;
     call->stepped |= request->result.again;
     request->answered = call->sequence != 0;
     watchers_committing(call);

@@ -13,6 +13,7 @@
 #include "core/replica/clients/footprint.h"
 #include "core/replica/clients/grace_period.h"
 #include "core/replica/clients/holdings.h"
+#include "core/replica/clients/removed_names.h"
 #include "core/replica/clients/schedule.h"
 #include "core/replica/clients/suspension.h"
 #include "core/replica/clients/write_back.h"
@@ -70,6 +71,7 @@ struct session {
     struct absence absence;
     struct footprint footprint;
     struct suspension suspension;
+    struct removed_names removed_names;
     struct prefetching prefetching;
     struct holdings holdings;
 };

@@ -16,6 +16,9 @@
  *       (core/client/session/slots.c): what changed nothing then may do so when it is carried out
  *       by the next primary.
  *   I4  A session that was not heard of for timing.session is closed: its objects go.
+ *   I5  A parked request ends without effect when its slot is used again, as after a restart of
+ *       the client. It may be waiting for a lease or a delegation, which the client returns only
+ *       after the new request.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -87,6 +90,7 @@ void session_drop(struct clients *c, struct session *session)
     write_back_set_presence(c, session, PRESENT);
     footprint_free(session);
     suspension_free(session);
+    removed_names_forget(c, session);
     RB_REMOVE(sessions, &c->sessions, session);
     c->session_count--;
     range_set_free(&session->holdings.inodes);
@@ -123,6 +127,7 @@ static bool load_one(void *ctx, const struct object_key *key, const struct objec
     locks_loaded(session, key->sub);
     holdings_load(ctx, session, key->sub, version->value);
     suspension_load(session, key->sub, version);
+    removed_names_load(ctx, session, key->sub, version->value);
     footprint_load(session, key->sub, version->value);
     write_back_load(ctx, session, key->sub, version->value);
     return true;

@@ -189,6 +189,7 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
     } else if (session) {
         if (m->renew.caches)
             client_leases_answer(c, session, m->scopes, &answer.terms.lease);
+        removed_names_renewed(c, session, &m->renew.behind);
         write_back_heard(c, session, m);
     }
     send_message(c->group, from, &answer);

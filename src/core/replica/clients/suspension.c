@@ -12,7 +12,8 @@
  *        them until the client is back. Release 0.4 cannot read that list, and takes all for lost.
  *   SN3  The client learns the generation when the record is committed and revoked locks are gone.
  *   SN4  A change that was answered in an earlier generation is committed only if its precondition
- *        holds. It waits for others' leases like any change, and gets none.
+ *        holds, and no other session has removed one of its names (removed_names.h). It waits for
+ *        others' leases like any change, and gets none.
  *   SN5  Nobody waits for a suspended session, except for its locks.
  *   SN6  The record deletes an object of the session, as its end would: a hoard stops following
  *        there (P8 of core/client/offline/apart.h). So two slots take turns.
@@ -107,7 +108,7 @@ void suspension_prepare(struct clients *c, struct session *session)
 static bool record_suspension(struct clients *c, struct session *session, enum revocation what,
                               struct bytes taken)
 {
-    uint8_t mark[MARK_BYTES] = {0}, exists[WRITE_BACK_MARK] = {0};
+    uint8_t mark[MARK_BYTES] = {0}, exists[WRITE_BACK_MARK] = {0}, scope[NAME_SCOPE_BYTES] = {0};
     const uint64_t id = session->id;
     struct suspension next = session->suspension;
     struct write_back level = session->write_back;
@@ -117,7 +118,9 @@ static bool record_suspension(struct clients *c, struct session *session, enum r
     next.taken = what == REVOKE_LOCKS_TOO ? (struct bytes){NULL, 0} : taken;
     if (what == REVOKE_LOCKS_TOO)
         next.locks_lost = next.generation;
+    const struct write tracking = removed_names_begin(session, next.generation, scope);
     struct write writes[] = {
+        tracking,
         {.action = WRITE_PUT,
          .key = session_key(id, slot_of(next.generation)),
          .value = encode(&next, mark)},
@@ -127,9 +130,10 @@ static bool record_suspension(struct clients *c, struct session *session, enum r
          .value = write_back_mark(&level, exists)},
         {.action = WRITE_DELETE, .key = session_key(id, LOCKS_MARK)},
     };
-    uint32_t count = what == REVOKE_LOCKS_TOO && session->marked ? 4 : 3;
+    uint32_t count = what == REVOKE_LOCKS_TOO && session->marked ? 5 : 4;
     if (replica_commit(c->replica, &(struct write_set){writes, count}, true) != OK)
         return false;
+    removed_names_load(c, session, tracking.key.sub, tracking.value);
     next.recorded = store_last_stamp(c->store);
     replace(session, next);
     return true;
@@ -285,6 +289,6 @@ enum err suspension_permits(struct call *call)
     if (call->replay == REPLAY_NONE || call->stepped)
         return OK;
     INVARIANT(!call->caches);
-    return fs_precondition(&call->request.ws, call->versioned) == call->precondition ? OK
-                                                                                     : ERR_ABORTED;
+    const bool holds = fs_precondition(&call->request.ws, call->versioned) == call->precondition;
+    return holds && !removed_names_conflict(call) ? OK : ERR_ABORTED;
 }
