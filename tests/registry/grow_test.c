@@ -202,6 +202,14 @@ static void promote(struct growing *g, uint64_t id)
     assert_int_equal(call.err, OK);
 }
 
+/* etcd never answers a change of members that it gets before it has finished the previous one, as
+ * its log says ("ignoring conf change"). Only the list tells the outcome (E1 of etcd.h). */
+static bool was_dropped(struct growing *g, enum err err, size_t members)
+{
+    struct etcd_members list = {.what = ETCD_MEMBERS_LIST};
+    return err == ERR_TIMEOUT && ask_members(g, &list) == OK && list.count == members;
+}
+
 static void add_member(struct growing *g, unsigned i)
 {
     struct world *w = &g->c->w;
@@ -210,7 +218,7 @@ static void add_member(struct growing *g, unsigned i)
     struct etcd_members call = {.what = ETCD_MEMBERS_ADD, .peer_url = url};
     enum err err = ask_members(g, &call);
     uint64_t until = uv_hrtime() + PATIENCE_NS;
-    while (err == ERR_AGAIN && uv_hrtime() < until) {
+    while ((err == ERR_AGAIN || was_dropped(g, err, i)) && uv_hrtime() < until) {
         run_for(w, 100); /* etcd wants all members to have been connected for a while */
         err = ask_members(g, &call);
     }
