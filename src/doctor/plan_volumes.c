@@ -227,6 +227,16 @@ static json_t *without_replica(const json_t *facts, const json_t *volume)
     return step_loses(step, "the changes since that backup");
 }
 
+/* An object that counts as lost may be intact in a store that does not answer. */
+static json_t *repair_store(const json_t *facts, const json_t *volume)
+{
+    const json_t *chunks = json_object_get(volume, "chunks");
+    json_t *step = step_new("repair-store", "Repair the S3 store of %s, or its definition: %s",
+                            name_of(volume), answer_text(chunks, "s3_failure"));
+    return answer_number(chunks, "lost_objects") ? step_or(step, restore_files(facts, volume))
+                                                 : step;
+}
+
 json_t *plan_lost_data(const json_t *facts)
 {
     EACH (volume, facts, "volumes") {
@@ -235,9 +245,8 @@ json_t *plan_lost_data(const json_t *facts)
             return without_replica(facts, volume);
         if (json_is_false(json_object_get(volume, "writes")))
             continue; /* it counts its chunks only when the lost replicas are replaced */
-        if (json_object_get(chunks, "s3_failure") && !answer_number(chunks, "lost_objects"))
-            return step_new("repair-store", "Repair the S3 store of %s, or its definition: %s",
-                            name_of(volume), answer_text(chunks, "s3_failure"));
+        if (json_object_get(chunks, "s3_failure"))
+            return repair_store(facts, volume);
         if (json_get_true(chunks, "searching") || json_is_false(json_object_get(chunks, "counted")))
             return step_new("wait", "Wait: %s is looking for its chunks.", name_of(volume));
         const json_t *move = json_object_get(volume, "migration");

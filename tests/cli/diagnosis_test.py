@@ -101,6 +101,7 @@ FAULTS = [
     (damage, ['scrub v --home /1']),
     (lambda c: damage(c, scrub_failed=True), [FILES]),
     (lambda c: c.volume.update(health='unavailable', chunks={'unreadable': 1}, chunks_held=True), [FILES]),
+    (lambda c: c.volume.update(health='unavailable', chunks={'unreadable': 1, 'lost_objects': 1, 's3_failure': 'denied'}), ['repair-store', FILES]),
     (lambda c: c.volume.update(health='degraded', chunks={}, chunks_held=True), ['volume rescue v --release --yes --home /1']),
     (lambda c: c.homes[1].update(quarantine=[{'kind': 'replica', 'id': 'q'}]),
      ['quarantine mount q DIR --home /1', 'quarantine purge q --yes --home /1']),
