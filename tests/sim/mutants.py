@@ -40,6 +40,8 @@ REPLICA = (
 PRIMARY = (
     'old_home_unnoticed',
     'old_member_trusted',
+    'members_not_awaited',
+    'correction_not_awaited',
     'incarnation_not_durable',
     'fenced_serves_alone',
     'overwritten_unpreserved',

@@ -18,6 +18,7 @@
 #define SOON_NS     SECOND       /* between two advances */
 #define PER_NODE_NS (2 * SECOND) /* likewise, for records alone */
 #define HOLD_NS     (2 * SECOND) /* IC4: a fenced primary learns that it is none */
+#define SETTLE_NS   (4 * SECOND) /* IC6: AHEAD_TICKS of guard.c, and its questions */
 
 enum need { NEED_NONE, NEED_LATER, NEED_SOON };
 
@@ -44,6 +45,9 @@ struct incarnation {
     struct incarnation_id newer;
     uint64_t outdated_ns;
     bool suspects; /* IC5 */
+    /* IC6 */
+    uint32_t met;
+    uint64_t unsettled_ns; /* when it last lacked members, or met a further one; 0: never */
     /* the job's */
     struct env_job job;
     struct text directory, path, fresh_path;
@@ -147,20 +151,34 @@ static void step_soon(struct incarnation *i)
 
 /* --- the replicas --- */
 
+static void judge_registry(struct incarnation *i)
+{
+    const struct incarnation_cell cell = i->options.look(i->options.ctx);
+    const bool lacks = cell.met < cell.connected || (cell.members && 2 * cell.met <= cell.members);
+    INVARIANT(cell.has_member <= cell.met && cell.met <= cell.connected &&
+              cell.connected <= cell.members);
+    if (lacks || (cell.met > i->met && cell.members > cell.has_member))
+        i->unsettled_ns = now_ns(i);
+    i->met = cell.met;
+    i->suspects &= cell.met < cell.members;
+    i->standing.doubts_views = i->suspects; /* IC5 */
+    i->standing.unverified =                /* IC6 */
+        lacks || (!has_passed(i, i->unsettled_ns, SETTLE_NS) && !MUTANT(correction_not_awaited));
+}
+
 /* True: IC3 holds. */
 static bool tell_users(struct incarnation *i)
 {
-    struct incarnation_cell cell = i->options.look(i->options.ctx);
     struct rm_standing was = i->standing;
     bool all = true;
-    i->suspects &= cell.member_absent;
-    i->standing.doubts_views = i->suspects;
+    judge_registry(i);
     if (i->known && (i->claimed || i->unwritable || is_outdated(i))) { /* IC2 */
         i->standing.compared = true;
         i->standing.revision = i->revision;
     }
     bool news = was.compared != i->standing.compared || was.revision != i->standing.revision ||
-                was.doubts_views != i->standing.doubts_views;
+                was.doubts_views != i->standing.doubts_views ||
+                was.unverified != i->standing.unverified;
     for (struct incarnation_user *user = i->users; user; user = user->next) {
         if ((news || user->owed) && user->tell(user, &i->standing, user->owed))
             user->owed = FENCE_NONE;
@@ -202,9 +220,9 @@ void incarnation_hear(struct incarnation *i, struct incarnation_id registered)
 void incarnation_meet_member(struct incarnation *i, const struct incarnation_home *home,
                              struct incarnation_id registered)
 {
-    if (i->stopped || !incarnation_outdates(registered, home) || MUTANT(old_member_trusted))
+    if (i->stopped)
         return;
-    i->suspects = true;
+    i->suspects |= incarnation_outdates(registered, home) && !MUTANT(old_member_trusted);
     tell_users(i);
 }
 

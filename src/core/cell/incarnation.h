@@ -17,6 +17,9 @@
  *        replace it, and is not outdated itself.
  *   IC5  The registry member of an outdated home went back with it. While another member is absent,
  *        its vote may have made an old registry current, so replicas doubt their views.
+ *   IC6  The registry may answer before the nodes of its members do. It is *unverified* until this
+ *        node has met a majority of them, and each that is connected. After each new meeting it
+ *        stays so until that node's replicas could have corrected an old view (guard.h).
  *
  * An image that was taken since the last advance is not detected, nor a home that has taken the
  * whole registry back with it. The lineages then preserve the newer replicas (guard.h).
@@ -54,8 +57,10 @@ struct incarnation;
 
 struct incarnation_cell {
     uint32_t nodes;
-    bool has_member;    /* of the registry, in this home */
-    bool member_absent; /* the node of another one does not answer */
+    uint32_t members;   /* of the registry; 0: it runs in no node's home */
+    uint32_t connected; /* of those: their node is this one, or has a connection with it */
+    uint32_t met;       /* of those: their home is this one, or has been compared */
+    bool has_member;    /* in this home */
 };
 
 struct incarnation_options {
@@ -97,7 +102,8 @@ void incarnation_relied_on(struct incarnation *incarnation);
 struct incarnation_home incarnation_home(const struct incarnation *incarnation);
 /* Another node has seen this incarnation of this node in the registry. */
 void incarnation_hear(struct incarnation *incarnation, struct incarnation_id registered);
-/* IC5: the node of a registry member runs from `home`; `registered` was known before it said so. */
+/* IC5: the node of a registry member runs from `home`; `registered` was known before it said so.
+ * `look` counts that member as met from this turn of the loop on. */
 void incarnation_meet_member(struct incarnation *incarnation, const struct incarnation_home *home,
                              struct incarnation_id registered);
 

@@ -19,6 +19,7 @@ struct rm_standing {
     bool compared;     /* with the registry; if it is outdated, the replica has been fenced */
     uint64_t revision; /* of incarnation/N, then */
     bool doubts_views; /* the registry may have gone back */
+    bool unverified;   /* it is too early to tell that */
 };
 
 struct rm_guard {

@@ -17,6 +17,9 @@
 #define COPY_NS   (20 * MS)
 #define FLAG      "/fenced" /* its byte is the cause */
 
+#define HELLOS_LOST 5u   /* in a row, one at each tick */
+#define STREAM      397u /* of random numbers; no machine has this number */
+
 static void say(void *ctx, const char *line)
 {
     const struct sim_home *home = ctx;
@@ -190,33 +193,46 @@ static struct incarnation_cell look_at_cell(void *ctx)
 {
     const struct sim_home *home = ctx;
     const struct sim_homes *homes = home->homes;
-    struct incarnation_cell cell = {homes->count, has_member(homes, home->number), false};
-    for (uint32_t i = 0; i < homes->count; i++)
-        cell.member_absent |= has_member(homes, homes->first + i) &&
-                              homes->first + i != home->number && !reaches(home, homes->of[i]);
+    struct incarnation_cell cell = {.nodes = homes->count,
+                                    .has_member = has_member(homes, home->number)};
+    for (uint32_t i = 0; i < homes->count && has_member(homes, homes->first + i); i++) {
+        const bool is_own = homes->first + i == home->number;
+        const bool connected = is_own || reaches(home, homes->of[i]);
+        cell.members++;
+        cell.connected += connected;
+        cell.met += is_own || (connected && home->hellos[i].answered);
+    }
     return cell;
 }
 
-/* As node/cell/machines/hello.h */
-static void hear_hello(struct sim_home *home, const struct sim_home *other)
+/* As node/cell/machines/hello.h. A hello is lost if it was sent before the connection stood, so
+ * each node of a pair may have to repeat its own. */
+static void send_hello(struct sim_home *home, const struct sim_home *other)
 {
-    const struct sim_homes *homes = home->homes;
+    struct sim_homes *homes = home->homes;
+    const uint32_t index = other->number - homes->first;
+    struct home_hello *hello = &home->hellos[index];
+    if (!reaches(home, other))
+        *hello = (struct home_hello){.answered = false};
+    if (!reaches(home, other) || hello->answered)
+        return;
+    if (hello->lost < HELLOS_LOST && chance_below(&homes->chance, 2)) {
+        hello->lost++;
+        return;
+    }
     const struct incarnation_home theirs = incarnation_home(other->incarnation);
+    hello->answered = true;
     incarnation_hear(home->incarnation, other->saved[home->number - homes->first]);
     if (has_member(homes, other->number))
-        incarnation_meet_member(home->incarnation, &theirs,
-                                home->saved[other->number - homes->first]);
+        incarnation_meet_member(home->incarnation, &theirs, home->saved[index]);
 }
 
-static void greet(struct sim_home *home)
+static void forget_hellos(struct sim_home *home)
 {
-    for (uint32_t i = 0; i < home->homes->count; i++) {
-        struct sim_home *other = home->homes->of[i];
-        if (other->number != home->number && reaches(home, other)) {
-            hear_hello(home, other);
-            hear_hello(other, home);
-        }
-    }
+    memset(home->hellos, 0, sizeof home->hellos);
+    for (uint32_t i = 0; i < home->homes->count; i++)
+        home->homes->of[i]->hellos[home->number - home->homes->first] =
+            (struct home_hello){.answered = false};
 }
 
 /* --- the registry --- */
@@ -273,9 +289,9 @@ static void tick(struct env_timer *timer)
     struct sim_home *home = OWNER(timer, struct sim_home, tick);
     struct sim_homes *homes = home->homes;
     home->env->ops->timer_start(home->env, timer, TICK_NS);
-    if (!home->has_greeted)
-        greet(home);
-    home->has_greeted = true;
+    for (uint32_t i = 0; i < homes->count; i++)
+        if (homes->first + i != home->number)
+            send_hello(home, homes->of[i]);
     for (uint32_t i = 0; i < homes->count; i++)
         home->saved[i] = home_registered(homes, homes->first + i);
     enum replica_fate fate = guard_tick(home->guard);
@@ -300,7 +316,8 @@ struct rm_guard *home_start(struct sim_home *home, struct env *env, struct store
     home->record = homes->record;
     home->view = (struct view){.number = 0};
     home->revision = home->view_revision = 0;
-    home->knows_view = home->knows_volume = home->has_greeted = false;
+    home->knows_view = home->knows_volume = false;
+    forget_hellos(home);
     home->contents = CONTENTS_UNKNOWN;
     home->incarnation = incarnation_new(&(struct incarnation_options){.env = env,
                                                                       .registry = home->registry,
@@ -380,6 +397,7 @@ void homes_assign(struct sim_homes *homes, uint32_t without)
 
 void homes_begin(struct sim_homes *homes, const struct store_identity *identity)
 {
+    homes->chance = run_stream(homes->run, STREAM);
     homes->record = (struct record_volume){.name = "volume",
                                            .identity = *identity,
                                            .contract = bytes_from("strong"),

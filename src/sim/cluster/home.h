@@ -35,6 +35,7 @@ struct sim_homes {
     struct view charter;            /* the view, where the registry has none */
     struct sim_home *of[GROUP_MAX]; /* as record.replicas at first */
     uint32_t first, count;
+    struct chance chance;
     bool have_members;
     bool may_be_outdated; /* a disk was replaced; else a fence breaks the promise `current` */
     struct quarantined_disk {
@@ -61,7 +62,11 @@ struct sim_home {
     struct record_volume record;
     struct view view;
     uint64_t revision, view_revision;
-    bool knows_volume, knows_view, has_greeted;
+    bool knows_volume, knows_view;
+    struct home_hello {
+        uint32_t lost;
+        bool answered; /* by that node's present process */
+    } hellos[GROUP_MAX];
     struct home_question {
         struct env_timer timer;
         struct sim_home *home;

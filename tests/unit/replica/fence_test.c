@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "core/replica/primary_backup/fence.h"
 #include "manager.h"
 
 #define ALL       (1u << SELF | 1u << 2 | 1u << 3)
@@ -160,6 +161,76 @@ static void fenced_replicas_form_no_view_together(void **state)
     assert_false(takes_over(m));
 }
 
+/* GN3. The other member may have been down during its first turn. */
+static void fenced_candidate_keeps_yielding_to_a_longer_log(void **state)
+{
+    struct manager *m = *state;
+    const struct stamp longer = {store_last_stamp(m->store).time + 1, 2};
+    become_backup(m);
+    manager_incarnation(m, FENCE_OLD_HOME);
+    for (uint32_t turn = 0; turn < 2; turn++) {
+        assert_false(takes_over(m));
+        assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+        manager_give(m, 3, &(struct message){.kind = MESSAGE_FLUSHED, .flush.last = longer});
+        assert_int_equal(primary_part(m->manager), PART_BACKUP);
+    }
+}
+
+/* Restarts as the primary of three. Node 2 has restarted too, and node 3 is silent. */
+static void restart_among_unmet_members(struct manager *m)
+{
+    manager_view(m, m->view.number + 1, SELF, ALL);
+    m->guard.face.standing.unverified = true;
+    manager_restart(m);
+    manager_pass(m, HEARTBEAT);
+    manager_give(m, 2,
+                 &(struct message){.kind = MESSAGE_FLUSHED,
+                                   .flush.gapless = true,
+                                   .flush.last = store_last_stamp(m->store)});
+    const uint64_t number = m->view.number;
+    manager_pass(m, FENCE_MEETING_NS / 2);
+    assert_int_equal(m->view.number, number);
+}
+
+/* FC5 */
+static void restarted_replica_waits_for_the_registry_members(void **state)
+{
+    struct manager *m = *state;
+    restart_among_unmet_members(m);
+    m->guard.face.standing.unverified = false;
+    manager_incarnation(m, FENCE_NONE);
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(m->view.count, 2);
+}
+
+/* FC5, then M8 */
+static void late_news_of_a_restored_member_still_counts(void **state)
+{
+    struct manager *m = *state;
+    restart_among_unmet_members(m);
+    m->guard.face.standing.unverified = false;
+    m->guard.face.standing.doubts_views = true;
+    manager_incarnation(m, FENCE_NONE);
+    assert_false(takes_over(m));
+}
+
+static void silent_registry_members_delay_a_restart_only_for_a_while(void **state)
+{
+    struct manager *m = *state;
+    restart_among_unmet_members(m);
+    assert_true(takes_over(m));
+}
+
+static void current_backup_does_not_wait_for_the_registry_members(void **state)
+{
+    struct manager *m = *state;
+    m->guard.face.standing.unverified = true;
+    become_backup(m);
+    hear_primary(m, 0, store_last_stamp(m->store));
+    manager_pass(m, 2 * FAILOVER);
+    assert_int_equal(m->view.primary, SELF);
+}
+
 static void primary_serves_until_the_clone_has_a_view(void **state)
 {
     struct manager *m = *state;
@@ -230,6 +301,11 @@ int fence_run(void)
         TEST(late_watch_lets_no_proposal_through),
         TEST(own_incarnations_fence_nothing),
         TEST(fenced_replicas_form_no_view_together),
+        TEST(fenced_candidate_keeps_yielding_to_a_longer_log),
+        TEST(restarted_replica_waits_for_the_registry_members),
+        TEST(late_news_of_a_restored_member_still_counts),
+        TEST(silent_registry_members_delay_a_restart_only_for_a_while),
+        TEST(current_backup_does_not_wait_for_the_registry_members),
         TEST(primary_serves_until_the_clone_has_a_view),
         TEST(deposed_primary_is_still_fenced),
         TEST(backup_does_not_serve_in_the_view_of_its_clone),

@@ -182,6 +182,7 @@ bool durability_suffices(struct primary *p, struct view *next)
         (p->durability.doubts && next->count < p->group.view.count)) { /* M7, M8 */
         MARK(view_withheld);
         durability_tell_waiting(p);
+        p->deferred_in = 0; /* generation.c, GN3 */
         return false;
     }
     if (remembers || (p->durability.doubts && !by_memory(p)) || MUTANT(proposed_without_memory))

@@ -48,6 +48,14 @@ struct registry_condition fence_condition(const struct primary *p)
     return (struct registry_condition){p->fence.key, p->fence.standing.revision};
 }
 
+bool fence_defers(const struct primary *p, const struct view *next)
+{
+    INVARIANT(p->part == PART_CANDIDATE && p->registry_fresh);
+    return p->fence.standing.unverified && !p->lineage->current &&
+           next->count < p->group.view.count &&
+           now_ns(p) - p->proposal.answered < FENCE_MEETING_NS && !MUTANT(members_not_awaited);
+}
+
 bool fence_admits_primary(const struct primary *p, uint64_t view)
 {
     return p->part != PART_PRIMARY && view == p->fence.appointed_in;

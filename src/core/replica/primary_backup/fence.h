@@ -14,6 +14,9 @@
  *        restarted.
  *   FC4  A fenced replica that is not the primary stays fenced across restarts, until its disk has
  *        the records with which it caught up, or a rescue gives up the others.
+ *   FC5  A candidate that is not current leaves no member out while its node has not verified the
+ *        registry, whose view may be an old one. That wait is bounded, because a member of the
+ *        registry can work although its node is paused.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H
@@ -22,7 +25,11 @@
 #include "core/registry/registry.h"
 #include "core/replica/guarded.h"
 
+/* FC5, from the registry's answer. A node repeats an unanswered hello twice in this time. */
+#define FENCE_MEETING_NS UINT64_C(10000000000)
+
 struct primary;
+struct view;
 
 struct fence {
     struct rm_standing standing;
@@ -40,6 +47,8 @@ void fence_stands(struct primary *p, enum fence_cause cause);
 void fence_keep(struct primary *p);
 /* FC3, for a view that the replica has not proposed. */
 bool fence_admits_primary(const struct primary *p, uint64_t view);
+/* FC5. True: the candidate must not propose `next` yet. */
+bool fence_defers(const struct primary *p, const struct view *next);
 /* FC1 */
 struct registry_condition fence_condition(const struct primary *p);
 

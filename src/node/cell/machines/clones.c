@@ -114,13 +114,16 @@ static struct incarnation_cell look_at_cell(void *ctx)
 {
     const struct cell *cell = ctx;
     struct incarnation_cell seen = {.nodes = cell->catalog->node_count};
-    for (const struct cell_node *n = cell->catalog->nodes;
-         n < cell->catalog->nodes + cell->catalog->node_count; n++)
-        if (n->record.number == cell->file.node)
-            seen.has_member = catalog_is_member(cell->catalog, n->record.number);
-        else if (!hello_address(cell, n->record.number) &&
-                 catalog_is_member(cell->catalog, n->record.number))
-            seen.member_absent = true;
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        const struct record_node *node = &cell->catalog->nodes[i].record;
+        const bool is_own = node->number == cell->file.node;
+        if (!node->registry)
+            continue;
+        seen.members++;
+        seen.connected += is_own || transport_who(cell->transport, node->number);
+        seen.met += is_own || hello_address(cell, node->number);
+        seen.has_member |= is_own;
+    }
     return seen;
 }
 

@@ -171,8 +171,9 @@ void hello_tick(struct cell *cell)
         struct neighbour *entry = node == cell->file.node ? NULL : find_or_add(cell, node);
         if (!entry)
             continue;
+        bool sought = at < OBSERVERS || catalog_is_member(cell->catalog, node); /* HE3 */
         bool due = transport_who(cell->transport, node) ? !entry->answered
-                                                        : at < OBSERVERS && node_alive(cell, node);
+                                                        : sought && node_alive(cell, node);
         if (due || !registry_in_reach(cell)) {
             send_hello(entry);
             sent++;

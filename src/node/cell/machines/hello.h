@@ -10,6 +10,7 @@
  *   HE1  At most one hello to each node is under way, so its answers are ordered in time.
  *   HE2  Addresses are taken only while the registry is unreachable. A node is believed about its
  *        own address, and about another's only if this node has no connection there.
+ *   HE3  Every node meets the running members of the registry (core/cell/incarnation.h, IC6).
  */
 #ifndef PACTFS_NODE_CELL_MACHINES_HELLO_H
 #define PACTFS_NODE_CELL_MACHINES_HELLO_H
