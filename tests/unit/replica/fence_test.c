@@ -278,6 +278,18 @@ static void backup_does_not_serve_in_the_view_of_its_clone(void **state)
     assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
 }
 
+/* FC3. The registry does not order the changes of two watches. */
+static void appointed_primary_steps_down_when_it_is_fenced(void **state)
+{
+    struct manager *m = *state;
+    become_backup(m);
+    manager_view(m, m->view.number + 1, SELF, ALL);
+    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    manager_incarnation(m, FENCE_CLONE);
+    assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+    assert_false(takes_over(m));
+}
+
 static void handover_needs_no_second_view(void **state)
 {
     struct manager *m = *state;
@@ -309,6 +321,7 @@ int fence_run(void)
         TEST(primary_serves_until_the_clone_has_a_view),
         TEST(deposed_primary_is_still_fenced),
         TEST(backup_does_not_serve_in_the_view_of_its_clone),
+        TEST(appointed_primary_steps_down_when_it_is_fenced),
         TEST(handover_needs_no_second_view),
         TEST(primary_does_not_serve_in_the_view_of_its_clone),
     };

@@ -10,8 +10,7 @@
  *        whose node lags cannot propose before it has been fenced.
  *   FC3  A view that names this node as the primary may be its clone's. Unless the replica proposed
  *        it, it serves there only if it is not the primary yet, and has the view from the former
- *        primary or from the watch, which reports incarnation/N first. Otherwise it acts as if
- *        restarted.
+ *        primary or from the watch, and only until it is fenced. Otherwise it acts as if restarted.
  *   FC4  A fenced replica that is not the primary stays fenced across restarts, until its disk has
  *        the records with which it caught up, or a rescue gives up the others.
  *   FC5  A candidate that is not current leaves no member out while its node has not verified the
@@ -36,6 +35,7 @@ struct fence {
     enum fence_cause cause; /* of the last time */
     bool kept;              /* a restart would find the replica fenced */
     uint64_t appointed_in;  /* the last view from one of the sources in FC3 */
+    uint64_t proposed;      /* the last view that came from its own proposal */
     struct stamp caught_up; /* its last record when it ceased to be fenced */
     char key[REGISTRY_KEY_MAX + 1];
 };

@@ -136,6 +136,8 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
         looking && ((p->found.made && view->number == 1) || view->number == p->export.founded);
     /* Whom an earlier life of this node proposed, it does not know any more (durability.c, M4). */
     bool own = p->proposal.active && view_equal(view, &p->proposal.view);
+    if (own || founds)
+        p->fence.proposed = view->number;
     if (own && (reigns || p->part == PART_CANDIDATE))
         durability_recovered(p);
     if (view->primary == p->self && !own && !looking && !fence_admits_primary(p, view->number)) {
@@ -169,14 +171,21 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     }
 }
 
-/* A primary goes on: a clone serves only in a view of its own (L6), and then FC3 applies. */
+/* A primary goes on in a view of its own: a clone serves only in a later one (L6), and then FC3
+ * applies. */
 static void fenced(struct primary *p)
 {
+    const bool appointed = p->part == PART_PRIMARY && p->group.view.number != p->fence.proposed;
     p->durability.fenced = true;
     if (p->part != PART_PRIMARY)
         durability_forget(p);
-    if (p->part == PART_CANDIDATE)
+    if (p->part == PART_CANDIDATE || appointed)
         p->proposal.active = false; /* if it was accepted, L6 applies as after a restart */
+    if (appointed) {                /* FC3 */
+        become_follower(p, true);
+        candidate_begin(p);
+    }
+    INVARIANT(p->part == PART_PRIMARY || p->durability.forgot); /* M7 */
 }
 
 /* --- the registry --- */
