@@ -394,6 +394,8 @@ static bool due(const struct store *store)
 void checkpoint_kick(struct store *store)
 {
     struct checkpoint *cp = &store->checkpoint;
+    if (store->failed && !cp->running) /* it may have been waiting for room */
+        answer_all(cp, store->failed);
     if (cp->running || store->failed || store->opening || store->read_only)
         return;
     if (store->frozen && store->env->ops->mono_ns(store->env) < cp->retry_at)

@@ -213,6 +213,32 @@ static void full_disk_refuses_and_recovers(void **state)
     world_free(&w);
 }
 
+static void never_succeeds(struct store_sync *sync, enum err err)
+{
+    (void)sync;
+    assert_int_not_equal(err, OK);
+}
+
+static void a_disk_error_ends_a_close_that_waits_for_room(void **state)
+{
+    (void)state;
+    struct world w;
+    struct store_sync checkpoint = {.done = never_succeeds};
+    world_new(&w, 8);
+    must_open(&w);
+    some_commits(&w, 20);
+    sim_run_idle(w.sim, UINT64_C(5000000000));
+    sim_disk_full(w.disk, true);
+    store_checkpoint(w.store, &checkpoint);
+    while (!w.store->checkpoint.retry_at)
+        assert_true(sim_step(w.sim));
+    assert_int_equal(world_commit(&w), OK);
+    sim_io_error_at(w.env, 1);
+    store_sync(w.store, &(struct store_sync){.done = never_succeeds});
+    assert_int_equal(world_close(&w), ERR_FAILED);
+    world_free(&w);
+}
+
 /* --- rot --- */
 
 struct files {
@@ -471,6 +497,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(power_cuts_leave_a_prefix),
         cmocka_unit_test(cleaner_gives_space_back),
         cmocka_unit_test(full_disk_refuses_and_recovers),
+        cmocka_unit_test(a_disk_error_ends_a_close_that_waits_for_room),
         cmocka_unit_test(rot_is_never_served),
         cmocka_unit_test(scrub_passes_a_half_written_record),
         cmocka_unit_test(scrub_finds_rot_in_records),
