@@ -46,7 +46,7 @@ struct incarnation {
     uint64_t outdated_ns;
     bool suspects; /* IC5 */
     /* IC6 */
-    uint32_t met;
+    uint32_t met;          /* members; a meeting counts only once the registry has answered */
     uint64_t unsettled_ns; /* when it last lacked members, or met a further one; 0: never */
     /* the job's */
     struct env_job job;
@@ -151,18 +151,20 @@ static void step_soon(struct incarnation *i)
 
 /* --- the replicas --- */
 
+/* IC5, IC6 */
 static void judge_registry(struct incarnation *i)
 {
     const struct incarnation_cell cell = i->options.look(i->options.ctx);
-    const bool lacks = cell.met < cell.connected || (cell.members && 2 * cell.met <= cell.members);
+    const bool has_others = cell.members > cell.has_member;
+    const bool lacks = has_others && (cell.met < cell.connected || 2 * cell.met <= cell.members);
     INVARIANT(cell.has_member <= cell.met && cell.met <= cell.connected &&
               cell.connected <= cell.members);
-    if (lacks || (cell.met > i->met && cell.members > cell.has_member))
+    if (lacks || (has_others && cell.met > i->met))
         i->unsettled_ns = now_ns(i);
-    i->met = cell.met;
+    i->met = i->known ? cell.met : 0;
     i->suspects &= cell.met < cell.members;
-    i->standing.doubts_views = i->suspects; /* IC5 */
-    i->standing.unverified =                /* IC6 */
+    i->standing.doubts_views = i->suspects;
+    i->standing.unverified =
         lacks || (!has_passed(i, i->unsettled_ns, SETTLE_NS) && !MUTANT(correction_not_awaited));
 }
 

@@ -18,8 +18,8 @@
  *   IC5  The registry member of an outdated home went back with it. While another member is absent,
  *        its vote may have made an old registry current, so replicas doubt their views.
  *   IC6  The registry may answer before the nodes of its members do. It is *unverified* until this
- *        node has met a majority of them, and each that is connected. After each new meeting it
- *        stays so until that node's replicas could have corrected an old view (guard.h).
+ *        node has met a majority of them, and each that is connected. After a meeting, and after
+ *        its first answer, it stays so until a replica could have corrected an old view (guard.h).
  *
  * An image that was taken since the last advance is not detected, nor a home that has taken the
  * whole registry back with it. The lineages then preserve the newer replicas (guard.h).

@@ -6,7 +6,7 @@
  *   GN1  The generation enters the log before the sync that acknowledges a record of its view.
  *   GN2  A replica that starts follows no view of the registry that it is ahead of.
  *   GN3  A candidate that is not current lets a member with a longer log go first, once in a view,
- *        and again whenever it may form no view itself. Its flushes would hold that member for ever.
+ *        and again while it may form no view itself. Its flushes would hold that member for ever.
  */
 #include "core/replica/lineage.h"
 #include "core/replica/primary_backup/private.h"

@@ -171,8 +171,7 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     }
 }
 
-/* A primary goes on in a view of its own: a clone serves only in a later one (L6), and then FC3
- * applies. */
+/* FC3. A primary goes on in a view that it proposed: a clone serves only in a later one (L6). */
 static void fenced(struct primary *p)
 {
     const bool appointed = p->part == PART_PRIMARY && p->group.view.number != p->fence.proposed;
@@ -181,7 +180,7 @@ static void fenced(struct primary *p)
         durability_forget(p);
     if (p->part == PART_CANDIDATE || appointed)
         p->proposal.active = false; /* if it was accepted, L6 applies as after a restart */
-    if (appointed) {                /* FC3 */
+    if (appointed) {
         become_follower(p, true);
         candidate_begin(p);
     }
