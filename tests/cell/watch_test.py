@@ -13,7 +13,7 @@ import unittest
 
 import harness
 from harness import site, watching
-from harness.processes import is_mounted, run, until, wait_gone
+from harness.processes import is_mounted, run, signal_all, until, wait_gone
 
 # A command, its lines of pactfs watch, and its inotify events.
 STEPS = [
@@ -104,6 +104,22 @@ class Watch(site.Case):
         said = self.node.execute([os.environ['WATCH_LIBRARY'], self.node.home, 'work']).stdout
         self.assertEqual(joined(said.splitlines()), f'watch 0|cancelled {errno.ECANCELED}|file {errno.ENOTDIR}|create >a|modify >a|close >a|'
                                                     f'rename a>b|remove >b|remove >|end {errno.ESTALE}')
+
+    def test_a_node_without_the_registry_does_not_end_it(self):
+        other = self.nodes[1]
+        client = self.machine('client').join(self.node, role='client')
+        self.node.create('work', 'replicas=2', 'least=1')
+        other.kill()
+        until('it is out', lambda: self.node.json('volume', 'show', 'work', code=None)['view']['members'] == [1])
+        signal_all(set(self.node.processes()) - {self.node.pid}, signal.SIGSTOP)  # its etcd
+        os.remove(f'{other.home}/registry.saved')
+        shutil.rmtree(f'{other.home}/volumes')
+        other.up()
+        lines = self.started(watching.feed(client, 'work'))
+        self.node.kill()
+        lines.through('still waiting')
+        self.node.up()
+        lines.through('rescan')
 
     def test_refusals(self):
         top = self.volume('work')

@@ -436,7 +436,7 @@ void connection_give_up(struct connection *connection)
 
 enum err connection_refusal(const struct connection *connection, struct store_error *why)
 {
-    if (connection->deletion.deleted || connection->vanished)
+    if (connection->deletion.deleted)
         return err_say(
             why, ERR_STALE,
             connection->restricted

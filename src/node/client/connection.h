@@ -127,7 +127,8 @@ struct connection {
     struct forward forward;
     uint32_t transports; /* that have not ended: the current one, and those of earlier cells */
     uint64_t seen_sum, seen_ns; /* of seen_file.c: what was written last; not before: the next */
-    bool vanished, refused, closing;
+    bool unresolved;            /* the last node that was asked gave an error, which the log has */
+    bool refused, closing;
     uint32_t connected; /* nodes with an open connection */
     bool node_lost;     /* one has ended since the nodes were last asked: that node may have left */
     bool awaited;       /* `ready` comes with the session */

@@ -435,12 +435,12 @@ static void found_again(struct connection *connection, const json_t *answer)
     memcpy(uuid, connection->uuid, sizeof uuid);
     if (!json_get_true(answer, "ok")) {
         const char *error = json_get_string(answer, "error");
-        if (error && !connection->vanished && !connection->forward.away_ns)
+        if (error && !connection->unresolved && !connection->forward.away_ns)
             connection_say(connection, "%s", error);
-        connection->vanished = error != NULL;
+        connection->unresolved = error != NULL;
         return;
     }
-    connection->vanished = false;
+    connection->unresolved = false;
     certificate_accepted(connection);
     if (!location_take(connection, answer) || memcmp(uuid, connection->uuid, sizeof uuid) != 0) {
         memcpy(connection->uuid, uuid, sizeof uuid);
