@@ -10,6 +10,7 @@ import unittest
 
 import harness
 from harness import site, until
+from harness.processes import signal_all
 
 soak = unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'in the soak tier')
 
@@ -39,6 +40,14 @@ def files(node, volume):
 
 def members(node, volume):
     return (node.json('volume', 'show', volume, code=None).get('view') or {}).get('members')
+
+
+def parts(nodes, volume):
+    """Of a mirror in which all take part: its primary, backup and witness."""
+    def look():
+        rows = {row['part']: nodes[row['node'] - 1] for row in nodes[0].json('volume', 'show', volume)['replicas']}
+        return set(rows) == {'primary', 'backup', 'witness'} and (rows['primary'], rows['backup'], rows['witness'])
+    return until('all take part', look)
 
 
 def quarantined(node, volume):
@@ -116,6 +125,25 @@ class OldRegistry(Case):
         for node in nodes:
             until('one registry', lambda: 'after=rescue' in node.run('volume', 'label', 'v', code=None).stdout)
         self.assertEqual(files(lost[0], 'v'), {'file'})
+
+    def test_rescue_after_an_election_that_the_registry_has_missed(self):
+        nodes = self.cell(3)
+        until('three members', lambda: len(nodes[0].json('status')['registry']['members']) == 3)
+        nodes[0].create('v', '--contract', 'mirror')
+        primary, backup, witness = parts(nodes, 'v')
+        where = backup.mount('v')
+        site.write(f'{where}/old', contents('old'))
+        for node in nodes:
+            signal_all(set(node.processes()) - {node.pid}, signal.SIGSTOP)  # its etcd member
+        primary.kill()
+        site.write(f'{where}/new', contents('new'))
+        backup.umount(where)
+        self.kill(backup, witness)
+        for node in (primary, witness):
+            shutil.rmtree(f'{node.home}/volumes')
+        self.up(*nodes)
+        until('it is rescued', lambda: backup.succeeds('volume', 'rescue', 'v', '--yes'))
+        self.assertEqual(files(backup, 'v'), {'old', 'new'})
 
     def test_only_node_loses_registry_and_its_copy(self):
         node, = self.cell(1)

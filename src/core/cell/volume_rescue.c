@@ -152,7 +152,6 @@ enum err volume_rescue_make(struct edit *edit)
     const struct survey *survey = rescue->survey;
     const struct cell_volume *volume = edit_read_volume(edit, survey->uuid);
     const uint32_t node = rescue->chosen->node;
-    const uint64_t number = survey->view.number + 1;
     char key[REGISTRY_KEY_MAX + 1];
     INVARIANT(copy_is_complete(rescue->chosen) && !rescue->chosen->witness); /* VR3 */
     INVARIANT(!rescue->wished || rescue->wished == node);
@@ -162,6 +161,8 @@ enum err volume_rescue_make(struct edit *edit)
         (volume->view_revision != survey->view_revision && !MUTANT(rescue_ignores_view)))
         return err_say(&rescue->why, ERR_CONFLICT,
                        "The state of '%s' has changed meanwhile; try again.", rescue->name);
+    const uint64_t unseen = places_vote(volume) ? MIGRATION_VIEWS_UNSEEN : 0; /* VR5 */
+    const uint64_t number = survey->view.number + unseen + 1;
     rescue->next = (struct view){
         .number = number, .lapse = number, .primary = node, .count = 1, .members = {node}};
     transfer_rescue(edit, volume, &rescue->next, rescue->chosen->last);

@@ -11,6 +11,8 @@
  *        others join it as any replica does.
  *   VR4  If that replica is fenced, only a request to its node lifts the fence. A view cannot: the
  *        original would take its clone's rescue for its own.
+ *   VR5  Where replicas vote, the registry may lack their last views. The new view's number is far
+ *        beyond those, or its member would take the rescue for one that it has finished.
  */
 #ifndef PACTFS_CORE_CELL_VOLUME_RESCUE_H
 #define PACTFS_CORE_CELL_VOLUME_RESCUE_H
