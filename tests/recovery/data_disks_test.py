@@ -119,6 +119,33 @@ class DataDisks(site.Case):
         until('the last owner drops the disk', lambda: 'adopted by another node' in lost.log())
         self.assert_reads(node, name)
 
+    def test_an_adopted_disk_gives_back_its_quarantine(self):
+        node, other, lost = nodes = self.cell(3, disk='500m')
+        olds = [self.machine(f'old-{one.name}', disk='500m') for one in nodes]
+        disk, second = self.add_disk(lost, 'disk'), self.add_disk(other, 'second')
+        node.create('v', 'replicas=2', 'data=chunks', '--on', f'{node.name},{other.name}')
+        node.run('volume', 'set', 'v', '--on', 'any')
+        self.write(node, disk, second, disks=5)
+        self.kill(*nodes)
+        for one, copy in zip(nodes, olds):
+            run('cp', '-a', f'{one.home}/.', copy.home)
+        self.restart(nodes)
+        before = stored(disk)
+        name = self.write(node, disk, second, disks=5)
+        until('the disks are checked', lambda: list(states(node).values()) == ['ok'] * 5)
+        self.kill(*nodes)
+        unknown = stored(disk) - before
+        self.restart(olds)
+        self.write(olds[0], disk, second, disks=5)
+        until('the unknown chunks are in quarantine', lambda: unknown and not unknown & stored(disk))
+        self.kill(*olds)
+
+        run('umount', '--lazy', second)
+        self.up(node, other)
+        until('the disk is adopted', lambda: node.succeeds('disk', 'add', disk))
+        until('all chunks are back', lambda: (now := chunks(node)).get('counted') and not now['unreadable'] and unknown <= stored(disk))
+        self.assert_reads(node, name)
+
     def test_a_failed_disk_is_replaced(self):
         node, _ = self.cell(2, disk='500m')
         disk = self.add_disk(node, 'disk')

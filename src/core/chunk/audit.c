@@ -104,8 +104,8 @@ bool audit_follows_disk(struct chunk_keeper *k, const struct chunk_record *recor
         const struct chunk_copy *listed = &record->copies[i];
         if (listed->disk != found->disk || listed->id != found->id)
             continue;
-        if (keeper_disk(k, listed)->reach == DISK_UP || keeper_uses(k, record->id) ||
-            !move_to_node(k, record, i, found->node))
+        if (keeper_disk(k, listed)->reach == DISK_UP || !keeper_acts(k) ||
+            keeper_uses(k, record->id) || !move_to_node(k, record, i, found->node))
             keeper_disk(k, found)->inventory_ns = keeper_now(k) + k->options.failover_ns;
         return true;
     }

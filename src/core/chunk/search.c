@@ -47,7 +47,21 @@ struct search {
     uint64_t object; /* the last that it has named */
 };
 
-/* SE3. A copy whose disk another node has adopted is for the inventory (Q7). */
+/* Q7. True: the record lists the copy at the node that had its disk before. The inventory would
+ * miss it in quarantine. */
+static bool follow_disk(struct search *s, const struct chunk_copy *copy)
+{
+    struct chunk_keeper *k = s->keeper;
+    struct chunk_record now;
+    if (chunk_record_get(k->options.store, s->record.id, &now) != OK || health_bit(&now, copy) ||
+        !audit_follows_disk(k, &now, copy))
+        return false;
+    s->postponed |= !keeper_acts(k) || keeper_uses(k, now.id); /* SE4 */
+    keeper_disk(k, copy)->check_due = true;
+    return true;
+}
+
+/* SE3 */
 static bool may_take(const struct search *s, const struct chunk_copy *copy)
 {
     uint32_t unmarked = 0;
@@ -55,8 +69,6 @@ static bool may_take(const struct search *s, const struct chunk_copy *copy)
         return true;
     for (uint32_t i = 0; i < s->record.copy_count; i++) {
         const struct chunk_copy *listed = &s->record.copies[i];
-        if (copy->disk && listed->disk == copy->disk && listed->id == copy->id)
-            return false;
         unmarked +=
             !listed->damaged && !listed->pending && keeper_disk(s->keeper, listed)->eligible;
     }
@@ -134,7 +146,7 @@ static void disk_answered(struct chunk_call *call, enum err err, const struct ch
         return;
     }
     struct chunk_copy copy = {.id = answer->name.copy, .node = call->node, .disk = call->disk};
-    if (may_take(s, &copy))
+    if (!follow_disk(s, &copy) && may_take(s, &copy))
         s->finds.copies[s->finds.count++] = (struct found_copy){copy, answer->form};
     finder->after = copy.id;
     ask_disk(finder, call->disk);
