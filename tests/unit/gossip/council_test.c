@@ -478,3 +478,27 @@ void who_has_lost_its_seat_listens_first(void **state)
     council_end(c);
     drop(&w.all[0].unkept);
 }
+
+/* The acceptor that has reported the value may lose it before this one takes part again. */
+void a_reported_value_is_carried(void **state)
+{
+    static struct court w;
+    struct council *c = &w.all[0].council;
+    const uint32_t nodes[] = {1, 2, 3};
+    const struct council_message report = {.says = COUNCIL_SITS,
+                                           .seated = true,
+                                           .accepted = {1, 2},
+                                           .value = {(const uint8_t *)"value", 5}};
+    (void)state;
+    w.all[0].court = &w;
+    *c = (struct council){.ops = &ops, .self = 1, .retry_ns = MS};
+    council_assign(c, nodes, 3);
+    council_begin(c, &(struct council_seat){.node = 2}, 0);
+    assert_false(council_carries_value(c));
+    council_hear(c, MS, 2, &report);
+    assert_false(council_is_seated(c));
+    assert_true(council_carries_value(c));
+    council_learned(c, 9);
+    assert_false(council_carries_value(c));
+    council_end(c);
+}

@@ -774,6 +774,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(what_was_removed_is_forgotten),
         cmocka_unit_test(what_found_no_room_is_not_there),
         cmocka_unit_test(who_has_lost_its_seat_listens_first),
+        cmocka_unit_test(a_reported_value_is_carried),
         cmocka_unit_test(the_log_is_cut_behind_all),
         /* These take seconds: what others notice too is noticed before. */
         cmocka_unit_test(there_is_one_decision_for_each_place),

@@ -79,6 +79,7 @@ void world_converge(struct world *w);
 bool replica_is_plain(const struct replica *r);
 void there_is_one_decision_for_each_place(void **state); /* council_test.c */
 void who_has_lost_its_seat_listens_first(void **state);  /* likewise */
+void a_reported_value_is_carried(void **state);          /* likewise */
 void verdicts_by_example(void **state);                  /* judge_test.c */
 void what_stays_fits_into_one_order(void **state);       /* likewise */
 /* ruled_test.c: a rule on the files of a directory, with one word; some rule. */

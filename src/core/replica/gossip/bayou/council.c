@@ -56,6 +56,14 @@ bool council_is_open(const struct council *c)
     return !is_zero(c->seat.accepted) && c->seat.place == c->decided;
 }
 
+bool council_carries_value(const struct council *c)
+{
+    const bool collects = c->turn == TURN_ASKS || !council_is_seated(c); /* LD2, LD5 */
+    const bool reported = collects && !is_zero(c->best) && c->best_place >= c->decided;
+    INVARIANT(!reported || c->value.len);
+    return reported || c->turn == TURN_PROPOSES;
+}
+
 uint32_t council_heard(const struct council *c)
 {
     uint32_t count = 0;

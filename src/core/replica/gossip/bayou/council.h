@@ -148,6 +148,9 @@ void council_repeat(struct council *c);
 bool council_is_seated(const struct council *c);
 /* Something was accepted here, and it is not known what became of it. */
 bool council_is_open(const struct council *c);
+/* council->value may yet be decided: it is proposed, or another acceptor has reported it. That
+ * acceptor can lose its state, so this replica must keep the value's time open too. */
+bool council_carries_value(const struct council *c);
 /* TURN_DECIDED: it is council->value. */
 static inline bool council_has_decided(const struct council *c)
 {

@@ -177,7 +177,7 @@ static uint64_t floor_of(const struct council *c, uint64_t time, bool orders_cou
 {
     if (council_is_open(c))
         time = time_before(c->seat.value, time, orders_count);
-    return c->turn == TURN_PROPOSES ? time_before(c->value, time, orders_count) : time;
+    return council_carries_value(c) ? time_before(c->value, time, orders_count) : time;
 }
 
 uint64_t decide_floor(const struct lazy *l, uint64_t time)
