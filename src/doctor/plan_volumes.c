@@ -208,6 +208,27 @@ static json_t *repair_snapshots(const json_t *facts, const json_t *volume)
     return step_run_in_cell(step, facts, WORDS("scrub", name));
 }
 
+/* A node keeps the store of a replica that went elsewhere until the others have shown that they
+ * cover it. No rescue can choose that store, and deleting the volume would erase it. */
+static json_t *salvage_former(const json_t *facts, const json_t *volume)
+{
+    EACH (node, facts, "nodes") {
+        if (names_node(volume, "replicas", node) ||
+            !row_of_volume(status_of(node), "volumes", volume))
+            continue;
+        const char *home = answer_text(status_of(node), "home");
+        json_t *step = step_new("salvage-former",
+                                "%s still has a former replica of %s, with older files. Stop the "
+                                "node, mount that replica read-only, and copy its files out. Then "
+                                "unmount it, and start the node again.",
+                                name_of(node), name_of(volume));
+        step_run(step, name_of(node), WORDS("down", home));
+        return step_run(step, name_of(node),
+                        WORDS("salvage", home, "DIR", "--volume", answer_text(volume, "uuid")));
+    }
+    return NULL;
+}
+
 static json_t *without_replica(const json_t *facts, const json_t *volume)
 {
     const json_t *refusal = json_object_get(volume, "rescue");
@@ -224,7 +245,9 @@ static json_t *without_replica(const json_t *facts, const json_t *volume)
                     "nodes from leaving, and restore a backup later.",
                     name_of(volume));
     step_run_in_cell(step, facts, WORDS("volume", "delete", name_of(volume))); /* it asks first */
-    return step_loses(step, "the changes since that backup");
+    step_loses(step, "the changes since that backup");
+    json_t *former = salvage_former(facts, volume);
+    return former ? step_or(former, step) : step;
 }
 
 /* An object that counts as lost may be intact in a store that does not answer. */

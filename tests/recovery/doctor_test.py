@@ -4,6 +4,8 @@
 import os
 import pathlib
 import re
+import shlex
+import shutil
 import socket
 
 import harness
@@ -38,6 +40,32 @@ class Doctor(site.Case):
         self.assertRegex(said, r'loses +nothing')
         client.shell('\n'.join(re.findall(r'^ +(pactfs .*)', said.partition('\notherwise')[0], re.M)))
         until('the cell is healthy', lambda: client.succeeds('doctor', *homes))
+
+    def test_a_former_replica_is_read_before_the_volume_is_deleted(self):
+        n1, n2, n3 = self.cell(3)
+        n1.create('v', 'replicas=2', '--on', 'n1,n2')
+        where = n1.mount('v')
+        site.write(f'{where}/file', b'kept')
+        n1.umount(where)
+        n1.run('volume', 'set', 'v', '--on', 'n1,n3')
+        until('the replica has moved', lambda: {row['name'] for row in n1.json('volume', 'show', 'v')['replicas']} == {'n1', 'n3'})
+        n1.wait_healthy('v')
+        uuid = n1.json('volume', 'show', 'v')['uuid']
+        self.kill(n1, n3)
+        for node in n1, n3:
+            shutil.rmtree(f'{node.home}/volumes/{uuid}')
+            node.up()
+
+        def advice():
+            step = n2.json('doctor', code=None)['next']
+            return step and step['code'] in ('salvage-former', 'restore-backup') and step
+        step = until('the loss is known', advice)
+        self.assertEqual((step['code'], step['otherwise']['code']), ('salvage-former', 'restore-backup'))
+        for command in step['commands']:
+            self.assertEqual(command['machine'], 'n2')
+            n2.shell(shlex.join(where if word == 'DIR' else word for word in command['argv']))
+        self.assertEqual(site.read(f'{where}/file'), b'kept')
+        n2.umount(where)
 
     def lose_a_chunk(self, *keys):
         """Returns a node, and the path of the file whose chunk is lost."""

@@ -89,8 +89,9 @@ class ReplicasLost(Accident, name='replicas-lost'):
         world.write_files()
 
     def strike(self, world):
-        current = world.holders()
-        current.pop(world.rng.randrange(len(current))).down()
+        outdated = world.rng.choice(world.replicas())
+        current = [node for node in world.holders() if node is not outdated]
+        outdated.down()
         self.meanwhile(world)
         world.power_off(*current)
         with world.oracle.destroying():

@@ -124,8 +124,13 @@ class World(site.Site):
         return f'{node.home}/volumes/{self.uuid}/store'
 
     def holders(self):
-        """The nodes with a replica that has files, unlike a witness."""
+        """The nodes with a store that has files, unlike a witness. A former replica's store stays for some minutes."""
         return [node for node in self.nodes if any(b'synced-file' in raw for raw in raw_bytes(self.store(node)))]
+
+    def replicas(self):
+        """The holders that the running cell counts on."""
+        named = {row['name'] for row in self.any_node().json('volume', 'show', self.volume)['replicas']}
+        return [node for node in self.holders() if node.name in named]
 
     def survivors(self):
         """The directories that an administrator would show to `doctor`."""
