@@ -514,7 +514,9 @@ json_t *plan_await_volumes(const json_t *facts)
         const json_t *chunks = json_object_get(volume, "chunks");
         if (!needs_care(volume))
             continue;
-        if (volume_damage(volume) && json_get_true(volume, "serves"))
+        /* Replacing a file is a change. New replicas copy the volume around the damage. */
+        if (volume_damage(volume) && json_get_true(volume, "serves") &&
+            !json_is_false(json_object_get(volume, "writes")))
             return restore_files(facts, volume);
         if (volume_snapshot_losses(volume).most && volume_whole(volume))
             return repair_snapshots(facts, volume);

@@ -100,6 +100,7 @@ FAULTS = [
     (lambda c: damage(c, unrepaired=0, trouble='It cannot start.'), ['repair-replica']),
     (damage, ['scrub v --home /1']),
     (lambda c: damage(c, scrub_failed=True), [FILES]),
+    (lambda c: (damage(c, scrub_failed=True), c.volume.update(writes=False)), ['wait']),
     (lambda c: c.volume.update(health='unavailable', chunks={'unreadable': 1}, chunks_held=True), [FILES]),
     (lambda c: c.volume.update(health='unavailable', chunks={'unreadable': 1, 'lost_objects': 1, 's3_failure': 'denied'}), ['repair-store', FILES]),
     (lambda c: c.volume.update(health='degraded', chunks={}, chunks_held=True), ['volume rescue v --release --yes --home /1']),
