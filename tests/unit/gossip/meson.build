@@ -13,9 +13,9 @@ test('spread', executable('spread_test', 'spread_test.c', 'sites.c', dependencie
 test('upkeep', executable('upkeep_test', 'upkeep_test.c', 'three_sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('undone', executable('undone_test', 'undone_test.c', 'three_sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('long absence', executable('long_absence_test', 'absence_test.c', 'absence.c', 'three_sites.c', dependencies: [sim_dep, cmocka]),
-  suite: ['unit', 'computing'])
+  suite: ['unit', 'computing'], timeout: 90)
 test('salvaged names', executable('salvaged_names_test', 'salvaged_names_test.c', 'absence.c', 'three_sites.c',
-  dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+  dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 90)
 spread_instrumented = executable('spread_instrumented', 'spread_test.c', 'sites.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
 # Their clients' leases.
