@@ -16,7 +16,10 @@
 #include <cmocka.h>
 
 #include "../mutants.h"
+#include "core/fs/dir.h"
+#include "core/fs/snapshots.h"
 #include "core/replica/repair/repair.h"
+#include "core/store/snapshots.h"
 #include "manager.h"
 #include "manager_locks.h"
 
@@ -496,6 +499,41 @@ static void mended_by_another_version(void **state)
     store_export_free(&export);
 }
 
+/* A donor that meets damage repairs all objects that it was asked for, also the intact ones. */
+static void mending_keeps_the_snapshots(void **state)
+{
+    struct manager *m = *state;
+    struct object_version version;
+    assert_int_equal(other(m, FS_MKDIR, FS_SNAPSHOTS_INO, "kept"), OK);
+    const struct fs_volume volume = {.salt = store_identity(m->store)->salt};
+    const struct object_key key =
+        snapshot_key(name_hash(&volume, (struct bytes){(const uint8_t *)"kept", 4}));
+    assert_int_equal(store_get(m->store, key, STAMP_MAX, &version), OK);
+    assert_true(version.present);
+    struct message_name name = {key, version.stamp, 0};
+    struct store_export export = {
+        .keys = &key, .count = 1, .at = last_of(m), .most_bytes = 1 << 20, .done = on_exported};
+    assert_true(store_export(m->store, &export));
+    follow(m);
+    manager_forget(m);
+    repair_mend(primary_repairs(m->manager), &key, 1, on_mended, NULL);
+    const struct message *fetch = manager_got(m, 2, MESSAGE_FETCH);
+    assert_non_null(fetch);
+    struct message objects = {.kind = MESSAGE_OBJECTS,
+                              .serial = fetch->serial,
+                              .objects.taken = 1,
+                              .objects.names = &name,
+                              .objects.name_count = 1,
+                              .objects.head = export.head,
+                              .payload = export.payload};
+    manager_give(m, 2, &objects);
+    struct rm_status status;
+    rm_status(m->manager, &status);
+    assert_int_equal(store_snapshots_incomplete(m->store), 0);
+    assert_int_equal(status.mended, 1);
+    store_export_free(&export);
+}
+
 /* --- files without a name --- */
 
 #define FILES 14
@@ -740,6 +778,7 @@ int main(int argc, char **argv)
         TEST(view_that_another_has_replaced),
         TEST(what_was_copied_is_not_committed),
         TEST(mended_by_another_version),
+        TEST(mending_keeps_the_snapshots),
         TEST(asked_for_before_all_can_know),
         TEST(held_by_one_that_is_silent),
         TEST(change_waits_for_a_lease),

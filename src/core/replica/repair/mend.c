@@ -132,23 +132,25 @@ static bool expected(const struct repair *r, uint32_t from, const struct message
            !r->copy.active;
 }
 
-/* Of an object in doubt, whoever gives it has said so; a damaged one is the same here. */
+/* Of an object in doubt, whoever gives it has said so. */
 static bool is_present(struct repair *r, const struct message_name *name)
 {
     const struct doubts *d = &r->doubts;
     struct object_version version;
-    for (uint32_t i = 0; r->mending.from && i < d->wrong_count; i++)
+    INVARIANT(r->mending.from);
+    for (uint32_t i = 0; i < d->wrong_count; i++)
         if (object_key_equal(&d->wrongs[i].key, &name->key))
             return d->wrongs[i].there.hash != 0;
     return store_get(r->store, name->key, STAMP_MAX, &version) == OK && version.present;
 }
 
 /* Snapshots up to this one are not whole any more when that is adopted: some of it did not fit the
- * message, or one is listed that was not, and what only that had may have been forgotten. */
+ * message, or one is listed that was not, and what only that had may have been forgotten. A repair
+ * of damage brings only versions that are here, so it lists no new snapshot. */
 static struct stamp lost_with(struct repair *r, const struct message *m)
 {
     struct stamp lost = m->objects.left_out;
-    for (uint32_t i = 0; i < m->objects.taken; i++)
+    for (uint32_t i = 0; r->mending.from && i < m->objects.taken; i++)
         if (object_is_snapshot(&m->objects.names[i].key) &&
             stamp_less(lost, m->objects.names[i].stamp) && is_present(r, &m->objects.names[i]))
             lost = m->objects.names[i].stamp;
@@ -200,7 +202,7 @@ static enum err take(struct repair *r, const struct message *m)
     r->mending.adopted = true;
     if (m->objects.left_out.time)
         r->lacks_snapshots |= store_snapshots_seek(r->store, STAMP_ZERO);
-    for (uint32_t i = 0; i < m->objects.taken; i++)
+    for (uint32_t i = 0; r->mending.from && i < m->objects.taken; i++)
         r->lacks_snapshots |= store_snapshots_mended(r->store, &m->objects.names[i].key);
     return OK;
 }
