@@ -33,6 +33,16 @@ class Eviction(site.Case):
     def await_silence(self, node):
         until('status names the client', lambda: 'client laptop is SILENT' in node.run('status', code=None).stdout)
 
+    def test_a_mount_that_ends_during_a_failover_is_not_waited_for(self):
+        self.begin(3)
+        number = self.nodes[0].json('volume', 'show', 'v')['view']['primary']
+        primary, node = self.nodes[number - 1], self.nodes[number % 3]
+        until('the registry survives a node', lambda: len(node.json('status')['registry'].get('members', ())) == 3)
+        site.write(f'{self.far}/file', b'data')
+        primary.kill()
+        self.laptop.umount(self.far)
+        self.assertEqual(site.read(f'{node.mount("v")}/file', PATIENCE_S), b'data')
+
     def test_locks_outlast_a_failover_until_the_eviction(self):
         self.begin(3)
         number = self.nodes[0].json('volume', 'show', 'v')['view']['primary']

@@ -4,7 +4,7 @@
  *
  *   remote.c     the law; making, ending, what arrives, the turn of the timer
  *   slots.c      requests: waiting for a slot, in one, sent, sent again, finished
- *   session.c    the session, and the inodes that it holds
+ *   session.c    the session, and the inodes that it holds; leaving.c: its end
  *   locks.c      locks of the programs here
  *   position.c   how much of the history it has seen, and whether the volume has lost that
  *   unstable.c   unsynced changes of locked files, which are sent again after a lapse
@@ -33,6 +33,7 @@
 #include "core/client/routing/seen.h"
 #include "core/client/session/closes.h"
 #include "core/client/session/drain.h"
+#include "core/client/session/leaving.h"
 #include "core/client/session/locks.h"
 #include "core/client/session/position.h"
 #include "core/client/session/remote.h"
@@ -136,6 +137,7 @@ struct remote {
     void (*begun)(void *ctx, enum err err);
     void *begun_ctx;
     uint64_t begin_until;
+    struct leaving leaving;
     /* requests */
     struct slot *slots;
     uint32_t slot_count, busy;

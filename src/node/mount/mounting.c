@@ -22,6 +22,7 @@
 #include "core/client/direct/direct.h"
 #include "core/client/journal/restart.h"
 #include "core/client/routing/relocate.h"
+#include "core/client/session/leaving.h"
 #include "core/contract/lock_gap.h"
 #include "core/contract/traits.h"
 #include "io/os/heap.h"
@@ -139,9 +140,26 @@ static void close_connection(struct mounting *mounting)
     connection_close(&mounting->connection, let_loose, mounting);
 }
 
+static void close_later(uv_timer_t *timer)
+{
+    close_connection(timer->data);
+}
+
+static void session_ended(void *ctx)
+{
+    uv_timer_start(&((struct mounting *)ctx)->later, close_later, 0, 0);
+}
+
+static void end_session(struct mounting *mounting)
+{
+    struct remote *remote = mounting->connection.stack.remote;
+    if (!remote || remote_leave(remote, session_ended, mounting))
+        close_connection(mounting);
+}
+
 static void close_copy(struct mounting *mounting)
 {
-    copy_host_close(mounting, close_connection);
+    copy_host_close(mounting, end_session);
 }
 
 static void close_cache(struct mounting *mounting)

@@ -3,6 +3,7 @@ core_sources += files(
   'closes.c',
   'delegations.c',
   'drain.c',
+  'leaving.c',
   'locks.c',
   'position.c',
   'remote.c',

@@ -187,6 +187,8 @@ bool remote_space(struct remote *remote, struct env_space *out)
 
 void session_lost(struct remote *remote)
 {
+    if (leaving_confirmed(remote)) /* LV1 of leaving.h */
+        return;
     write_back_lose(remote);
     remote->session = remote->opening = 0;
     remote->write_back.able = false;
@@ -224,6 +226,7 @@ void session_tick(struct remote *remote, uint64_t now)
 {
     if (remote->begun && now >= remote->begin_until)
         tell_begun(remote, ERR_TIMEOUT);
+    leaving_tick(remote, now);
     if (remote->session && now >= remote->renewed_ns + session_pause(remote))
         session_probe(remote, now);
 }
