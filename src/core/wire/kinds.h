@@ -325,12 +325,13 @@ struct message_record {
 struct message_flush {
     struct stamp last; /* the sender's newest record */
     bool forgot;       /* it may lack what it had acknowledged */
-    bool fenced;       /* FLUSHED: also what it had on its disk */
+    bool fenced;       /* also what it had on its disk */
     bool gapless;      /* FLUSHED: it has sent all that the candidate lacks */
     bool pre_vote;
     uint64_t newest_view; /* voting: that of `last`; in a refusal, the one that it has promised */
     uint64_t life;        /* of a voter's store */
     uint64_t leases_ns;   /* so long client leases may last, for all that a voter knows */
+    struct message_seen position; /* of `last`, if the candidate has forgotten */
 };
 
 struct message_resign {

@@ -4,6 +4,7 @@
  */
 #include "core/replica/primary_backup/fence.h"
 
+#include "core/replica/ancestry.h"
 #include "core/replica/lineage.h"
 #include "core/replica/primary_backup/private.h"
 
@@ -56,6 +57,32 @@ bool fence_defers(const struct primary *p, const struct view *next)
     return p->fence.standing.unverified && !p->lineage->current &&
            next->count < p->group.view.count &&
            now_ns(p) - p->proposal.answered < FENCE_MEETING_NS && !MUTANT(members_not_awaited);
+}
+
+/* 0: it is not known. */
+static uint64_t timeline_at(const struct primary *p, uint64_t offset)
+{
+    struct ancestry ancestry;
+    INVARIANT(offset <= store_last_stamp(p->store).time);
+    ancestry_of_store(p->store, &ancestry);
+    return timeline_of((struct timeline_position){&ancestry, offset});
+}
+
+struct message_seen fence_position(const struct primary *p)
+{
+    const uint64_t offset = store_last_stamp(p->store).time;
+    return (struct message_seen){.timeline = timeline_at(p, offset), .offset = offset};
+}
+
+/* A member with a later record sends it only behind this replica's last one, or not at all. */
+bool fence_has_forked(const struct primary *p, const struct message_flush *flush)
+{
+    const struct message_seen *theirs = &flush->position;
+    if (!p->durability.fenced || flush->fenced || !theirs->timeline ||
+        theirs->offset > store_last_stamp(p->store).time)
+        return false;
+    const uint64_t own = timeline_at(p, theirs->offset);
+    return own && own != theirs->timeline;
 }
 
 bool fence_admits_primary(const struct primary *p, uint64_t view)

@@ -18,6 +18,8 @@
  *        registry can work although its node is paused.
  *   FC6  A fenced primary stops if its node's registry is displaced. Its proposal there proves
  *        nothing: a node that was restored from the time when it was alone has its own registry.
+ *   FC7  A fenced replica whose log has forked from an unfenced member's takes no part in the next
+ *        view. Its clone earned its place, so a later stamp does not mean that it has more.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H
@@ -29,6 +31,8 @@
 /* FC5, from the registry's answer. A node repeats an unanswered hello twice in this time. */
 #define FENCE_MEETING_NS UINT64_C(10000000000)
 
+struct message_flush;
+struct message_seen;
 struct primary;
 struct view;
 
@@ -51,6 +55,9 @@ void fence_keep(struct primary *p);
 bool fence_admits_primary(const struct primary *p, uint64_t view);
 /* FC5. True: the candidate must not propose `next` yet. */
 bool fence_defers(const struct primary *p, const struct view *next);
+/* FC7: the position of the last record here, and whether a FLUSH or FLUSHED shows a fork. */
+struct message_seen fence_position(const struct primary *p);
+bool fence_has_forked(const struct primary *p, const struct message_flush *flush);
 /* FC1 */
 struct registry_condition fence_condition(const struct primary *p);
 

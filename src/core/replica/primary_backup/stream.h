@@ -54,7 +54,7 @@ struct peer {
     bool joining;       /* it asked to join */
     bool resigned;      /* it said so */
     bool flushed;       /* to a candidate: it gave all it has */
-    bool storeless;     /* to a candidate: it has no whole store, and so nothing to give */
+    bool is_unfit;      /* to a candidate: it has no whole store, or a forked log */
     bool witness;       /* it has no data: core/replica/primary_backup/quorum/witness.c */
     uint64_t told;      /* when it was last told how far the log goes */
     uint32_t answer_us; /* so long others took to answer it, as primary */

@@ -373,6 +373,9 @@ static void ask_flush(struct primary *p)
     struct message m = message_new(&p->group, MESSAGE_FLUSH);
     m.flush.last = store_last_stamp(p->store);
     m.flush.forgot = p->durability.forgot;
+    m.flush.fenced = p->durability.fenced;
+    if (m.flush.forgot)
+        m.flush.position = fence_position(p);
     for (uint32_t i = 0; i < p->group.view.count; i++) {
         uint32_t node = p->group.view.members[i];
         if (node != p->self && (node != p->group.view.primary || p->durability.forgot))
@@ -388,7 +391,7 @@ void candidate_begin(struct primary *p)
     p->next_heartbeat = 0;
     p->registry_fresh = false;
     for (uint32_t i = 0; i < p->peer_count; i++)
-        p->peers[i].flushed = p->peers[i].storeless = false;
+        p->peers[i].flushed = p->peers[i].is_unfit = false;
     if (p->group.view.primary == p->self)
         tell(&p->group, "this node was the primary: starting a new view");
     else
@@ -495,9 +498,10 @@ void candidate_flush(struct primary *p, uint32_t from, const struct message *m)
     struct record *record;
     if (m->number != p->group.view.number || !view_has(&p->group.view, from))
         return;
-    if (!p->group.whole) { /* durability.c, M8. Release 0.5 ignores it, as it is not gapless. */
+    /* durability.c, M8. Release 0.5 ignores the refusal, as it is not gapless. */
+    if (!p->group.whole || fence_has_forked(p, &m->flush)) {
         struct message refusal = message_new(&p->group, MESSAGE_FLUSHED);
-        refusal.err = ERR_NOENT;
+        refusal.err = p->group.whole ? ERR_FORKED : ERR_NOENT;
         send_message(&p->group, from, &refusal);
         return;
     }
@@ -520,6 +524,8 @@ void candidate_flush(struct primary *p, uint32_t from, const struct message *m)
     answer.flush.fenced = p->durability.fenced;
     send_behind(p, from, m->flush.last, &answer.flush.gapless);
     answer.flush.last = store_last_stamp(p->store);
+    if (m->flush.forgot)
+        answer.flush.position = fence_position(p);
     send_message(&p->group, from, &answer);
 }
 
@@ -528,9 +534,13 @@ void candidate_flushed(struct primary *p, uint32_t from, const struct message *m
     struct peer *peer = peer_find(p, from);
     if (p->part != PART_CANDIDATE || m->number != p->group.view.number || !peer)
         return;
-    peer->storeless = m->err == ERR_NOENT;
+    peer->is_unfit = m->err == ERR_NOENT || m->err == ERR_FORKED;
     if (m->err)
         return;
+    if (fence_has_forked(p, &m->flush) && !p->proposal.active) {
+        stand_back(p, "this replica's records are of another history than those of the view");
+        return;
+    }
     bool lacks = stamp_less(store_last_stamp(p->store), m->flush.last);
     if (!m->flush.gapless && lacks && generation_defers(p))
         stand_back(p, "another member has more records");
