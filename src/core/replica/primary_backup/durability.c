@@ -29,9 +29,9 @@
  *       its term ends. No view is proposed of fenced replicas alone, however long they have
  *       waited, because they may lack synced records.
  *   M8  A replica that is not current when its node doubts the registry has forgotten, too. It
- *       waits for every member: an absent one may know a later view. A member without a whole store,
- *       or with a forked log (FC7), can never take part. So its answer suffices once the node has
- *       verified the registry.
+ *       waits for every member: an absent one may know a later view. A member without a whole
+ *       store, or with a forked log (FC7), can never take part. So its answer suffices once the
+ *       node has verified the registry.
  *
  * With `answered` a life has number 0 and nothing is forgotten, except by M7 and M8.
  *
