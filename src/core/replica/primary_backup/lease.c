@@ -22,7 +22,7 @@ bool lease_held(const struct primary *p)
 bool lease_serves(const struct primary *p)
 {
     return p->part == PART_PRIMARY && p->settled && !p->group.yielded && !p->broken &&
-           lease_held(p);
+           now_ns(p) >= p->serves_from && lease_held(p);
 }
 
 static struct message heartbeat(struct primary *p)

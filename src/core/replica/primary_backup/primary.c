@@ -34,6 +34,8 @@
  *   L8  Others are judged by their silence up to the last tick but one: what had come by then has
  *       been read. Who has stood still, or was busy for long, gives them two heartbeats more: they
  *       may have stood still with it. Where that recurs, timeouts grow (detector.c).
+ *   L9  A primary from outside the last view answers nothing, not even reads, until that view's
+ *       client leases have ended. Its log may have records that their holders have not seen.
  *
  * Transitions
  *   looking --registry--> backup | joining | candidate (it was the primary: L6)

@@ -94,6 +94,7 @@ struct primary {
     uint64_t revision; /* of the view's key; 0: not known */
     char view_key[REGISTRY_KEY_MAX + 1];
     struct registry_watch watch;
+    uint64_t serves_from;     /* L9 */
     bool rescued;             /* its next reign will be: see struct group */
     bool watching, view_read; /* the registry has been read once */
     bool registry_fresh;      /* by this candidate */

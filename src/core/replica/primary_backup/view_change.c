@@ -122,6 +122,14 @@ static void go_on(struct primary *p)
     stream_commit(p);
 }
 
+/* L9 */
+static void outwait_leases(struct primary *p)
+{
+    INVARIANT(p->part != PART_PRIMARY);
+    clients_inherit_leases(p->clients);
+    p->serves_from = now_ns(p) + p->timing.suspect + p->contract.lease_ns / 4 * 5; /* H3, HL1 */
+}
+
 void view_learn(struct primary *p, const struct view *view, uint64_t revision)
 {
     char text[256];
@@ -146,6 +154,8 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     }
     bool rescues = view->lapse == view->number && !own && p->lineage->view.number < view->number;
     p->rescued = view->primary == p->self && (p->rescued || rescues);
+    if (view->primary == p->self && !looking && !founds && !view_has(&p->group.view, p->self))
+        outwait_leases(p);
     p->group.view = *view;
     p->revision = revision;
     p->proposal.active = false;
