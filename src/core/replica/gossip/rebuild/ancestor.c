@@ -4,9 +4,13 @@
  * the file has arrived as a copy: SV9, SV11 and SV12 of salvage.h.
  */
 #include "core/fs/dir.h"
+#include "core/replica/gossip/describe.h"
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/rebuild/inode_clock.h"
 #include "core/replica/gossip/rebuild/salvage_private.h"
+#include "core/replica/reconcile/trace.h"
+
+#define SUCCESSORS_MOST 16u
 
 /* This replica's floor may be of another history than the peer's updates are. */
 static bool has_seen(const struct salvage *v, const struct past *clock)
@@ -36,6 +40,23 @@ uint64_t salvage_original_of(struct salvage *v, enum side side, uint64_t ino)
     const struct past clock = get_past(&c, &v->scratch);
     const bool is_seen = side == SIDE_MINE ? past_covers(&v->shared, &clock) : has_seen(v, &clock);
     return !c.bad && is_seen ? original : 0;
+}
+
+bool salvage_succeeds(const struct salvage *v, uint64_t mine, uint64_t earlier)
+{
+    INVARIANT(mine != 0);
+    for (uint32_t i = 0; i < SUCCESSORS_MOST && earlier && earlier != mine; i++) {
+        struct object_version version;
+        struct trace successor;
+        if (store_get(v->l->store, trace_key(earlier, TRACE_SUCCESSOR), STAMP_MAX, &version) !=
+                OK ||
+            !version.present || trace_decode(version.value, &successor) != OK)
+            return false;
+        if (successor.ino == mine)
+            return true;
+        earlier = successor.ino;
+    }
+    return false;
 }
 
 bool salvage_is_unchanged(struct salvage *v, const struct fs_attr *theirs)

@@ -214,8 +214,9 @@ struct spot {
     struct name name;
     uint64_t found; /* the file is there already, with this number */
     bool replaces, conflicts;
-    bool returns;  /* the peer has removed it: SV4 */
-    int64_t ctime; /* of the file that it replaces */
+    bool returns;    /* the peer has removed it: SV4 */
+    uint64_t holder; /* of the name, if that is replaced; */
+    int64_t ctime;   /* and its change time */
 };
 
 /* The peer's file has lost this name here. It steps aside until its own turn comes. */
@@ -281,6 +282,7 @@ static struct spot find_spot(struct salvage *v, uint64_t dir, const struct item 
             return spot;
         }
         spot.replaces = attempt == 1 && may_replace(v, &item->mine, &there);
+        spot.holder = there.ino;
         spot.ctime = there.ctime;
         if (spot.replaces)
             note_edit(v, &there);
@@ -395,19 +397,32 @@ static struct stamp head_of(struct salvage *v, enum side side, uint64_t ino)
     return (struct stamp){time, get_u32(&c)};
 }
 
+static void send_reroute(struct salvage *v, struct reroute_notice notice)
+{
+    notice.unshared = v->shared.floor + 1;
+    for (uint32_t i = 0; i < v->shared.count; i++)
+        if (v->shared.last[i].node == notice.head.node)
+            notice.unshared = v->shared.last[i].time + 1;
+    if (notice.head.time)
+        script_do(v->script, SIDE_THEIRS, reroute_notice_encode(&notice, &v->scratch));
+}
+
 /* SV6. A notice leaves a trace for good, so there is none for a file that can only become stale. */
 static void reroute(struct salvage *v, const struct fs_attr *mine, uint64_t copy, bool replaces)
 {
     if (!v->revised || !v->base || type_of(mine) != FS_REG || mine->ino == copy ||
         (mine->ctime < v->recent && !stat_at(v, SIDE_BASE, mine->ino).ino))
         return;
-    struct reroute_notice notice = {mine->ino, copy, head_of(v, SIDE_MINE, mine->ino),
-                                    v->shared.floor + 1, replaces};
-    for (uint32_t i = 0; i < v->shared.count; i++)
-        if (v->shared.last[i].node == notice.head.node)
-            notice.unshared = v->shared.last[i].time + 1;
-    if (notice.head.time)
-        script_do(v->script, SIDE_THEIRS, reroute_notice_encode(&notice, &v->scratch));
+    send_reroute(
+        v, (struct reroute_notice){mine->ino, copy, head_of(v, SIDE_MINE, mine->ino), 0, replaces});
+}
+
+/* SV6. The peer has the file under an earlier number, as it has missed a salvage of it. */
+static void reroute_holder(struct salvage *v, const struct spot *spot, uint64_t mine, uint64_t copy)
+{
+    if (v->revised && spot->replaces && salvage_succeeds(v, mine, spot->holder))
+        send_reroute(v, (struct reroute_notice){spot->holder, copy,
+                                                head_of(v, SIDE_THEIRS, spot->holder), 0, true});
 }
 
 /* SV11 */
@@ -436,6 +451,7 @@ static uint64_t put_file(struct salvage *v, const struct spot *spot, const struc
     if (!ino) {
         merge_attributes(v, &copy);
         reroute(v, mine, copy.theirs.ino, spot->replaces);
+        reroute_holder(v, spot, mine->ino, copy.theirs.ino);
         name_original(v, spot, mine->ino, copy.theirs.ino);
     }
     if (spot->returns) /* first, because a repeated salvage skips a file that has its name */

@@ -147,6 +147,8 @@ static inline struct fs_op next_entry_op(uint64_t dir, uint64_t cookie)
 
 /* SV11: the original of this side's file, if the other side has seen the copied version; or 0. */
 uint64_t salvage_original_of(struct salvage *v, enum side side, uint64_t ino);
+/* Have earlier salvages put this replica's file in the place of the inode `earlier`? */
+bool salvage_succeeds(const struct salvage *v, uint64_t mine, uint64_t earlier);
 /* SV2. Every change of an inode sets its ctime. */
 bool salvage_is_unchanged(struct salvage *v, const struct fs_attr *theirs);
 /* SV12: the peer has seen the item and lacks it, so it is not sent. */
