@@ -256,6 +256,27 @@ static void an_open_file_keeps_its_version(void **state)
     }
 }
 
+/* Its program opened the file before the merge, and has no token yet. */
+static void a_first_write_does_not_miss_a_branch(void **state)
+{
+    uint32_t refused = 0;
+    (void)state;
+    for (uint32_t variant = 0; variant < 2 * SHIFTS; variant++) {
+        diverge(&(struct row){.before = "w f old", .a = "", .b = ""}, variant);
+        struct fs_op op = {.code = FS_WRITE, .ino = scripted_find(&w, 1, "f"), .value = text("2")};
+        scripted_idle(&w, 1 + variant / 2 % 2, 3);
+        play(&w, 1, "w f AAA");
+        play(&w, 2, "w f BBB;s f CCC");
+        scripted_meet(&w);
+        const enum err err = machine_do(&w, 1, &op);
+        scripted_meet(&w);
+        refused += err == ERR_STALE;
+        assert_true(err == ERR_STALE || holds("f", "2AA") || holds(copy_name(""), "2AA"));
+        world_end(&w);
+    }
+    assert_true(refused > 0);
+}
+
 static void an_appender_follows_its_own_overwrite(void **state)
 {
     (void)state;
@@ -427,6 +448,7 @@ int main(void)
         cmocka_unit_test(large_versions_are_whole),
         cmocka_unit_test(equal_versions_are_one),
         cmocka_unit_test(an_open_file_keeps_its_version),
+        cmocka_unit_test(a_first_write_does_not_miss_a_branch),
         cmocka_unit_test(an_appender_follows_its_own_overwrite),
         cmocka_unit_test(a_resent_write_is_no_conflict),
         cmocka_unit_test(the_ancestor_stays_until_the_merge),

@@ -313,7 +313,8 @@ static enum err find_successor(struct author *a, uint64_t *ino)
 }
 
 /* SV6 of rebuild/salvage.h: STALE if the inode has no name here, and a salvage has copied another
- * version of it. The caller may have opened that one, unless its token shows otherwise. */
+ * version of it. The caller may have opened that one, unless its token shows otherwise. Without a
+ * token, the same holds for a version that a replay has branched off. */
 static enum err check_left_behind(struct author *a, uint64_t ino, struct stamp token)
 {
     struct trace_list reroutes = {0};
@@ -327,9 +328,14 @@ static enum err check_left_behind(struct author *a, uint64_t ino, struct stamp t
         return err;
     while (supplied(a->j, a->ws, err = trace_each(a->ws, ino, TRACE_REROUTED, &reroutes)))
         continue;
-    for (uint32_t i = 0; err == OK && i < reroutes.count; i++)
-        if (!reroutes.traces[i].name.len) /* those of a replay name their base */
+    for (uint32_t i = 0; err == OK && i < reroutes.count; i++) {
+        const struct trace *reroute = &reroutes.traces[i];
+        const bool by_salvage = !reroute->name.len; /* those of a replay name their base */
+        if (!by_salvage && !token.time)
+            err = get_inode(a, reroute->ino, &inode);
+        if (by_salvage || (err == OK && !token.time && inode.nlink))
             return ERR_STALE;
+    }
     return err;
 }
 
