@@ -242,6 +242,7 @@ static void begin_serving(struct lazy *l)
     past_copy(&l->durable_past, journal_past(l->journal)); /* what a start has found is durable */
     l->durable_time = journal_time(l->journal);
     l->durable_numbered = journal_numbered(l->journal);
+    l->space.untrimmed = journal_bytes(l->journal); /* a restart or a state transfer brings it */
     warn_of_absence(l);
 }
 
