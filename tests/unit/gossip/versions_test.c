@@ -277,6 +277,26 @@ static void a_first_write_does_not_miss_a_branch(void **state)
     assert_true(refused > 0);
 }
 
+/* Likewise, where both sides have saved the same, and the merge hides one of the two files. */
+static void a_first_write_does_not_miss_an_equal_file(void **state)
+{
+    (void)state;
+    for (uint32_t variant = 0; variant < 4 * SHIFTS; variant++) {
+        const uint32_t opener = 1 + variant % 2;
+        diverge(&(struct row){.before = "w f old", .a = "", .b = ""}, variant / 2);
+        play(&w, 1, "s f new");
+        play(&w, 2, "s f new");
+        struct fs_op op = {
+            .code = FS_WRITE, .ino = scripted_find(&w, opener, "f"), .value = text("f")};
+        scripted_meet(&w);
+        assert_int_equal(machine_do(&w, opener, &op), OK);
+        scripted_meet(&w);
+        assert_true(holds("f", "few"));
+        assert_string_equal(copy_name(""), "");
+        world_end(&w);
+    }
+}
+
 static void an_appender_follows_its_own_overwrite(void **state)
 {
     (void)state;
@@ -449,6 +469,7 @@ int main(void)
         cmocka_unit_test(equal_versions_are_one),
         cmocka_unit_test(an_open_file_keeps_its_version),
         cmocka_unit_test(a_first_write_does_not_miss_a_branch),
+        cmocka_unit_test(a_first_write_does_not_miss_an_equal_file),
         cmocka_unit_test(an_appender_follows_its_own_overwrite),
         cmocka_unit_test(a_resent_write_is_no_conflict),
         cmocka_unit_test(the_ancestor_stays_until_the_merge),

@@ -361,6 +361,19 @@ static enum err follow_token(struct author *a, struct fs_op *op, uint32_t client
     return err;
 }
 
+/* A merge may have hidden the file behind an equal one since it was opened: AV3 of versions.h. */
+static enum err follow_alias(struct author *a, struct fs_op *op)
+{
+    uint64_t ino;
+    enum err err;
+    do {
+        ino = op->ino;
+        err = version_shown(a->ws, &ino);
+    } while (supplied(a->j, a->ws, err));
+    op->ino = ino;
+    return err;
+}
+
 enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op, uint32_t client)
 {
     struct author a = {.j = j, .ws = ws};
@@ -369,6 +382,10 @@ enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op
     enum err err = writes ? find_successor(&a, &op->ino) : OK;
     if (err == OK && token.time)
         err = follow_token(&a, op, client);
+    else if (err == OK && writes)
+        err = follow_alias(&a, op);
+    if (err == OK && writes)
+        err = find_successor(&a, &op->ino);
     return err == OK && writes ? check_left_behind(&a, op->ino, token) : err;
 }
 
