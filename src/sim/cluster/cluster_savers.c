@@ -53,6 +53,7 @@ struct savers {
     struct request request;
     uint64_t dir;
     uint32_t pause_ms, count, action_count;
+    uint32_t open_ms; /* at most, between opening a file and its first write */
     struct action actions[ACTIONS_MAX]; /* from 1 on */
     uint32_t words[FILE_WORDS];
     struct saver list[];
@@ -95,6 +96,7 @@ static void answered(struct request *request)
     struct action *action = &s->all->actions[s->action];
     struct run *run = cluster_run(s->all->cluster);
     enum err err = request->err;
+    const bool opened = request->op.code == FS_LOOKUP;
     if (request->op.code != FS_WRITE)
         s->ino = request->result.attr.ino;
     if (err == OK && request->op.code == FS_RENAME)
@@ -113,7 +115,8 @@ static void answered(struct request *request)
                 err_name(err));
         s->action = 0;
     }
-    pause_for(s, s->action ? 0 : run_below(run, s->all->pause_ms));
+    const uint32_t most_ms = !s->action ? s->all->pause_ms : opened ? s->all->open_ms : 0;
+    pause_for(s, most_ms ? run_below(run, most_ms) : 0);
 }
 
 static bool begin_action(struct saver *s)
@@ -184,6 +187,7 @@ struct savers *savers_new(struct cluster *cluster)
     struct savers *all = zalloc(sizeof *all + cluster->agent_count * sizeof *all->list);
     all->cluster = cluster;
     all->pause_ms = pause_ms;
+    all->open_ms = (uint32_t)scenario_option_number(scenario, "savers-open-ms", 0);
     all->dir = make(all, FS_ROOT_INO, "saved", FS_MKDIR);
     make(all, all->dir, "log", FS_MKNOD);
     make(all, all->dir, "shared", FS_MKNOD);

@@ -5,7 +5,8 @@
  * files. The volume must never be full. In the end each file is one whole version, each program's
  * last version is there under some name, no record is lost or doubled, and no removed file is back.
  *
- * Options  savers-ms   each pauses for up to so long between two actions; 0: there are none
+ * Options  savers-ms       each pauses for up to so long between two actions; 0: there are none
+ *          savers-open-ms  and between opening a file and its first write
  */
 #ifndef PACTFS_SIM_CLUSTER_SAVERS_H
 #define PACTFS_SIM_CLUSTER_SAVERS_H

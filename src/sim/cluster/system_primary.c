@@ -63,6 +63,7 @@
  *          chunks, chunks-after-ms   see cluster_chunks.h
  *          tolerance       1: nodes fail as far as the volume's health allows: cluster_tolerance.h
  *          savers-ms       programs write many times the volume's size: cluster_savers.h
+ *          savers-open-ms  and hold their files open before they write
  *          watchers-ms, feed-events   watchers follow the change feed: cluster_watchers.h
  *          lock-files-ms   programs lock with mkdir: cluster_lock_files.h
  *          size-bytes      the volume's size, which may be less than a contract allows
@@ -122,7 +123,7 @@ static const char *const option_keys[] = {
     "distance-ms",     "restricted",    "grace-ms",      "no-journal",      "tolerance",
     "guarded",         "rescues",       "guests",        "savers-ms",       "size-bytes",
     "watchers-ms",     "feed-events",   "lock-files-ms", "unseen-view",     "obstacles",
-    "deleted",
+    "deleted",         "savers-open-ms",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
