@@ -425,10 +425,23 @@ static void reroute_holder(struct salvage *v, const struct spot *spot, uint64_t 
                                                 head_of(v, SIDE_THEIRS, spot->holder), 0, true});
 }
 
+/* False for a conflict copy, and for a file in the copy of a set. */
+static bool keeps_its_place(struct salvage *v, const struct spot *spot, uint64_t original)
+{
+    const struct frame *top = &v->frames[v->depth - 1];
+    const struct fs_op op = {
+        .code = FS_LOOKUP, .ino = top->attr.ino, .name = bytes_of(&spot->name)};
+    struct fs_result here;
+    script_try(v->script, SIDE_MINE, op, &here);
+    return !top->is_copy && here.attr.ino == original;
+}
+
 /* SV11 */
 static void name_original(struct salvage *v, const struct spot *spot, uint64_t original,
                           uint64_t copy)
 {
+    if (!keeps_its_place(v, spot, original))
+        return;
     const struct value clock = get_xattr(v, SIDE_MINE, original, bytes_from(INODE_CLOCK_ATTRIBUTE));
     const struct bytes name = bytes_of(&spot->name);
     const struct copy_notice notice = {copy, original, trace_linked(&name, spot->dir), clock.bytes};

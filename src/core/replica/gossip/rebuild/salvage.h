@@ -30,6 +30,7 @@
  *        stand for an equal new one only if it has no other name.
  *   SV11 A copy remembers its original and that one's clock. A third replica that has seen that
  *        version treats the copy as the unchanged original, so its removal or new version holds.
+ *        A conflict copy does not: the file that has the name may replace the original there.
  *   SV12 A replica that has absorbed a file has it under another inode. So the peer's file is not
  *        removed if it may be the twin of one that SV9 or SV11 has left out.
  *
