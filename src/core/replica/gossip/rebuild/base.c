@@ -302,6 +302,7 @@ static enum err supply(const struct base *base, struct workspace *ws)
 enum err base_read(const struct base *base, struct workspace *ws, const struct fs_op *op,
                    struct fs_result *result)
 {
+    INVARIANT(op->code == FS_GETATTR || op->code == FS_GETXATTR);
     if (base->is_empty)
         return ERR_NOENT;
     for (;;) {
@@ -309,6 +310,22 @@ enum err base_read(const struct base *base, struct workspace *ws, const struct f
         if (err != ERR_NEED || (err = supply(base, ws)) != OK)
             return err;
     }
+}
+
+uint64_t base_holder_of(struct base *base, uint64_t dir, struct bytes name)
+{
+    const struct object_key key = {OBJECT_DIRENT, dir, name_hash(base->j->options.volume, name)};
+    const struct former *image = image_of(base, key);
+    struct object_version version = image ? image->version : (struct object_version){0};
+    struct dir_bucket bucket;
+    arena_reset(&base->scratch);
+    if (base->is_empty || (!image && store_get(base->store, key, STAMP_MAX, &version) != OK) ||
+        bucket_of(base, &version, &bucket) != OK)
+        return 0;
+    for (uint32_t i = 0; i < bucket.count; i++)
+        if (same_bytes(bucket.entries[i].name, name))
+            return bucket.entries[i].ino;
+    return 0;
 }
 
 bool base_has_entry(struct base *base, uint64_t dir, const struct fs_entry *entry)

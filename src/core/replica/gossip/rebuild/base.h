@@ -40,9 +40,12 @@ enum err base_load(struct base *base, struct workspace *ws, struct fs_result *re
  * later ones. */
 bool base_may_be_older(const struct base *base);
 
-/* GETATTR or GETXATTR, at once. BUSY: the value is too long to be in the base. */
+/* GETATTR or GETXATTR, at once. BUSY: the value is too long to be in the base. Each object has its
+ * own oldest image, so the base need not be a whole tree: it may lack the inode of an entry. */
 enum err base_read(const struct base *base, struct workspace *ws, const struct fs_op *op,
                    struct fs_result *result);
+/* The inode that has the name in the base, or 0. */
+uint64_t base_holder_of(struct base *base, uint64_t dir, struct bytes name);
 /* Does the base have this entry of the replica's directory too? */
 bool base_has_entry(struct base *base, uint64_t dir, const struct fs_entry *entry);
 

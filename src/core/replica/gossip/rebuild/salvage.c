@@ -477,11 +477,8 @@ static uint64_t put_file(struct salvage *v, const struct spot *spot, const struc
 static uint64_t former_file(struct salvage *v, struct bytes name)
 {
     const struct frame *top = &v->frames[v->depth - 1];
-    const struct fs_op op = {.code = FS_LOOKUP, .ino = top->attr.ino, .name = name};
-    struct fs_result result = {0};
-    if (!top->all_new)
-        script_try(v->script, SIDE_BASE, op, &result);
-    return result.attr.ino;
+    const uint64_t holder = top->all_new ? 0 : base_holder_of(v->base, top->attr.ino, name);
+    return holder ? stat_at(v, SIDE_BASE, holder).ino : 0;
 }
 
 /* SV4: has the peer removed this file, or the one that it was saved over? */
