@@ -53,7 +53,7 @@ struct savers {
     struct request request;
     uint64_t dir;
     uint32_t pause_ms, count, action_count;
-    uint32_t open_ms; /* at most, between opening a file and its first write */
+    uint32_t open_ms;                   /* at most, between opening a file and its first write */
     struct action actions[ACTIONS_MAX]; /* from 1 on */
     uint32_t words[FILE_WORDS];
     struct saver list[];
