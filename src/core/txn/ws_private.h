@@ -51,14 +51,9 @@ struct ws_object {
     struct ws_object *next; /* in order of appearance */
 };
 
-struct ws_relative {
-    const struct ws_object *object;
-    const struct ws_relative *next;
-};
-
 struct ws_scan_entry {
-    const struct ws_relative *relatives; /* the objects of its kind and inode, up to `examined` */
-    const struct ws_object *examined;
+    struct ws_families *families;  /* ws_scan.c; the same in all entries of a workspace */
+    struct ws_scan_entry *sibling; /* the last one before it of its kind and inode */
     struct ws_scan_entry *next;
     struct ws_need range;
     struct ws_scan found; /* as supplied */

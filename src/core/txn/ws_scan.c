@@ -5,21 +5,91 @@
  * A supplied scan covers a stretch of subs: all of its range, or up to the last object found when
  * the limit was reached. A scan is answered by walking stretches from its start; where none goes
  * on, the rest becomes a need.
+ *
+ * Stretches and objects are indexed by kind and inode, so that a scan costs the same in a workspace
+ * of any size. The index exists from the first supplied scan on.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/txn/ws_private.h"
 
+#define BUCKETS_FIRST 16u
+
+struct relative {
+    const struct ws_object *object;
+    const struct relative *next;
+};
+
+/* What the workspace has of one kind and inode. */
+struct family {
+    struct object_key key;            /* `sub` is unused */
+    struct ws_scan_entry *stretches;  /* the newest first */
+    const struct relative *relatives; /* up to ws_families.examined */
+    struct family *next;              /* in its bucket */
+};
+
+struct ws_families {
+    struct family **buckets;
+    uint32_t size, count;
+    const struct ws_object *examined;
+};
+
+static struct family **bucket_of(const struct ws_families *all, struct object_key key)
+{
+    const uint64_t hash = (key.ino ^ key.ino >> 32 ^ key.kind) * UINT64_C(0x9e3779b97f4a7c15);
+    return &all->buckets[(hash >> 32) & (all->size - 1)];
+}
+
+static struct family *family_find(const struct ws_families *all, struct object_key key)
+{
+    struct family *family = all && all->size ? *bucket_of(all, key) : NULL;
+    while (family && (family->key.kind != key.kind || family->key.ino != key.ino))
+        family = family->next;
+    return family;
+}
+
+static void insert(struct ws_families *all, struct family *family)
+{
+    struct family **bucket = bucket_of(all, family->key);
+    family->next = *bucket;
+    *bucket = family;
+}
+
+static void grow_buckets(struct workspace *ws, struct ws_families *all)
+{
+    const struct ws_families old = *all;
+    all->size = old.size ? 2 * old.size : BUCKETS_FIRST;
+    all->buckets = ARENA_ARRAY(&ws->arena, struct family *, all->size);
+    for (uint32_t i = 0; i < old.size; i++)
+        for (struct family *family = old.buckets[i], *next; family; family = next) {
+            next = family->next;
+            insert(all, family);
+        }
+}
+
+static struct family *family_at(struct workspace *ws, struct ws_families *all,
+                                struct object_key key)
+{
+    struct family *family = family_find(all, key);
+    if (family)
+        return family;
+    if (all->count++ == all->size)
+        grow_buckets(ws, all);
+    family = ARENA_NEW(&ws->arena, struct family);
+    family->key = key;
+    insert(all, family);
+    return family;
+}
+
 /* The supplied stretch that holds `at`, or NULL. */
 static struct ws_scan_entry *stretch_at(const struct workspace *ws, const struct ws_need *range,
                                         uint64_t at)
 {
-    for (struct ws_scan_entry *e = ws->scans; e; e = e->next) {
-        if (e->range.key.kind == range->key.kind && e->range.key.ino == range->key.ino &&
-            e->range.from <= at && at <= e->covered)
+    const struct family *family = family_find(ws->scans ? ws->scans->families : NULL, range->key);
+    for (struct ws_scan_entry *e = family ? family->stretches : NULL; e; e = e->sibling)
+        if (e->range.from <= at && at <= e->covered)
             return e;
-    }
     return NULL;
 }
 
@@ -117,17 +187,20 @@ static int by_sub(const void *a, const void *b)
     return x->key.sub < y->key.sub ? -1 : x->key.sub > y->key.sub;
 }
 
-/* Each object of the workspace is looked at once for a stretch, however often that is scanned. */
-static void find_relatives(struct workspace *ws, struct ws_scan_entry *e)
+/* Of a range that has been supplied. Each object of the workspace is indexed once. */
+static const struct relative *relatives_of(struct workspace *ws, const struct ws_need *range)
 {
-    for (const struct ws_object *o = e->examined ? e->examined->next : ws->first; o; o = o->next) {
-        e->examined = o;
-        if (o->key.kind != e->range.key.kind || o->key.ino != e->range.key.ino)
-            continue;
-        struct ws_relative *relative = ARENA_NEW(&ws->arena, struct ws_relative);
-        *relative = (struct ws_relative){o, e->relatives};
-        e->relatives = relative;
+    INVARIANT(ws->scans != NULL);
+    struct ws_families *all = ws->scans->families;
+    for (const struct ws_object *o = all->examined ? all->examined->next : ws->first; o;
+         o = o->next) {
+        struct family *family = family_at(ws, all, o->key);
+        struct relative *relative = ARENA_NEW(&ws->arena, struct relative);
+        *relative = (struct relative){o, family->relatives};
+        family->relatives = relative;
+        all->examined = o;
     }
+    return family_at(ws, all, range->key)->relatives;
 }
 
 /* Objects that exist only through own writes, in order. */
@@ -136,10 +209,8 @@ static void gather_own(struct workspace *ws, const struct ws_need *range, uint64
 {
     if (!ws->writes)
         return;
-    struct ws_scan_entry *e = stretch_at(ws, range, range->from);
-    INVARIANT(e != NULL);
-    find_relatives(ws, e);
-    for (const struct ws_relative *relative = e->relatives; relative; relative = relative->next) {
+    for (const struct relative *relative = relatives_of(ws, range); relative;
+         relative = relative->next) {
         const struct ws_object *o = relative->object;
         bool in = o->key.sub >= range->from && o->key.sub <= covered;
         if (in && o->write && !(o->supplied && o->base.present))
@@ -214,6 +285,10 @@ void ws_supply_scan(struct workspace *ws, const struct ws_need *need, const stru
     e->range = *need;
     e->found = (struct ws_scan){copy, count, more};
     e->covered = more ? found[count - 1].key.sub : need->to;
+    e->families = ws->scans ? ws->scans->families : ARENA_NEW(&ws->arena, struct ws_families);
+    struct family *family = family_at(ws, e->families, need->key);
+    e->sibling = family->stretches;
+    family->stretches = e;
     e->next = ws->scans;
     ws->scans = e;
 }
