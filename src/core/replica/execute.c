@@ -24,6 +24,8 @@
  *   R6  A request that is alone meets no new rival, so it finishes. While it waits for space it is
  *       not: a deletion may have to go first. Nor while it waits for a chunk server, which may be
  *       silent; its next attempt finds the pages in the reader's cache.
+ *   R7  An operation gets the local store's objects while it runs, so it runs again only for pages.
+ *       One that needs more after it has spent its budget (budget.h) ends with LIMIT.
  */
 #include "core/base/assert.h"
 #include "core/base/mark.h"
@@ -33,6 +35,7 @@
 #include "core/chunk/reader.h"
 #include "core/chunk/share.h"
 #include "core/fs/snapshots.h"
+#include "core/replica/budget.h"
 #include "core/replica/execute_private.h"
 #include "core/replica/growth.h"
 #include "core/replica/reconcile/take.h"
@@ -190,6 +193,26 @@ static enum fetch_outcome fetch_here(void *ctx, struct request *request)
     return fetch_needs(needy(request), request->replica->store, &request->read);
 }
 
+static bool needs_pages(const struct workspace *ws)
+{
+    for (uint32_t i = 0; i < ws->need_count; i++)
+        if (ws->needs[i].type == WS_NEED_PAGES)
+            return true;
+    return false;
+}
+
+/* R7. After a failure the needs stay, and `execution` meets the error again. */
+static bool supply(struct workspace *ws)
+{
+    struct request *request = OWNER(ws, struct request, ws);
+    struct store_read read = {.at = in_past(request) ? request->at : STAMP_MAX};
+    if (!budget_is_spent(request) && !needs_pages(ws) &&
+        fetch_needs(ws, request->replica->store, &read) == FETCH_DONE)
+        return true;
+    ws->supplier = NULL;
+    return false;
+}
+
 static void fetched(struct store_read *read)
 {
     struct request *request = OWNER(read, struct request, read);
@@ -260,7 +283,14 @@ static bool execution(struct request *request)
     if (!request->awaited)
         request->began = store_last_stamp(replica->store);
     for (;;) {
+        request->ws.supplier = replica->asks || replica->rules ? NULL : supply;
         request->err = apply(request);
+        request->ws.supplier = NULL;
+        if (request->err == ERR_NEED && !replica->rules && budget_is_spent(request)) {
+            request->err = ERR_LIMIT; /* R7 */
+            request->stage = STAGE_END;
+            return true;
+        }
         if (request->err != ERR_NEED) {
             request->stage = replica->asks ? STAGE_GATHER : STAGE_AGREE;
             return true;

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "core/replica/budget.h"
 #include "core/replica/reconcile/take.h"
 
 #define MACHINE 7u
@@ -41,6 +42,22 @@ static struct sent file_made(uint64_t number, uint64_t seen, struct arena *arena
     return (struct sent){.number = number, .bytes = change_encode(&change, arena)};
 }
 
+static enum err send_changes(struct fixture *f, struct sent *changes, uint32_t count,
+                             struct request *request)
+{
+    struct arena arena;
+    const struct batch batch = {
+        .node = MACHINE, .name = text_bytes("alpha"), .count = count, .changes = changes};
+    arena_init(&arena);
+    request_for(request, FS_WRITE, FS_ROOT_INO);
+    request->op.flags = FS_WRITE_CHANGES;
+    request->op.value = batch_encode(&batch, &arena);
+    request->durable = true;
+    const enum err err = fixture_run(f, request, NULL);
+    arena_free(&arena);
+    return err;
+}
+
 /* So many files, by a machine that has all that is there now. */
 static enum err send(struct fixture *f, uint64_t from, uint32_t count, struct request *request)
 {
@@ -50,13 +67,7 @@ static enum err send(struct fixture *f, uint64_t from, uint32_t count, struct re
     arena_init(&arena);
     for (uint32_t i = 0; i < count; i++)
         changes[i] = file_made(from + i, seen, &arena);
-    struct batch batch = {
-        .node = MACHINE, .name = text_bytes("alpha"), .count = count, .changes = changes};
-    request_for(request, FS_WRITE, FS_ROOT_INO);
-    request->op.flags = FS_WRITE_CHANGES;
-    request->op.value = batch_encode(&batch, &arena);
-    request->durable = true;
-    enum err err = fixture_run(f, request, NULL);
+    enum err err = send_changes(f, changes, count, request);
     arena_free(&arena);
     return err;
 }
@@ -99,6 +110,100 @@ static void each_once(void **state)
     fixture_free(&f);
 }
 
+/* --- the budget --- */
+
+#define TREES      8u
+#define TREE_FILES 999u
+
+struct removals {
+    struct fixture f;
+    struct arena arena;
+    struct request request;
+    struct sent changes[TREES];
+};
+
+/* A directory with so many files, and the change that removes all of it. */
+static struct sent tree_removed(struct removals *r, uint32_t number, uint32_t files)
+{
+    char *name = arena_alloc(&r->arena, 32), file[32];
+    snprintf(name, 32, "tree%u", number);
+    request_for(&r->request, FS_MKDIR, FS_ROOT_INO);
+    r->request.op.name = text_bytes(name);
+    r->request.op.new_ino = replica_new_ino(r->f.replica);
+    assert_int_equal(fixture_run(&r->f, &r->request, NULL), OK);
+    const uint64_t dir = r->request.result.attr.ino;
+    request_end(&r->request);
+    for (uint32_t i = 0; i < files; i++) {
+        snprintf(file, sizeof file, "%u", i);
+        fixture_make(&r->f, dir, file);
+        if (i % 256 == 0)
+            fixture_sync(&r->f);
+    }
+    const struct apart_change change = {
+        .when = {UINT64_C(1) << 62 | number, MACHINE},
+        .seen = store_last_stamp(r->f.store).time,
+        .spare = 1000000 + number * 4 + 1,
+        .subject = dir,
+        .tree = true,
+        .op = {.code = FS_RMDIR, .now = 1, .ino = FS_ROOT_INO, .name = text_bytes(name)}};
+    return (struct sent){.number = number, .bytes = change_encode(&change, &r->arena)};
+}
+
+static void begin_removals(struct removals *r, uint32_t trees, uint32_t files)
+{
+    const struct store_limits limits = store_limits_default();
+    fixture_new(&r->f, &limits);
+    arena_init(&r->arena);
+    replica_allow_apart(r->f.replica);
+    assert_int_equal(send(&r->f, 1, 0, &r->request), OK);
+    request_end(&r->request);
+    for (uint32_t i = 0; i < trees; i++)
+        r->changes[i] = tree_removed(r, i + 1, files);
+}
+
+static void end_removals(struct removals *r)
+{
+    request_free(&r->request);
+    arena_free(&r->arena);
+    fixture_free(&r->f);
+}
+
+/* Release 0.5 sends many trees in one batch, and halves a batch that is refused. */
+static void trees_are_removed_in_bounded_batches(void **state)
+{
+    struct removals r = {0};
+    struct replica_status before, after;
+    (void)state;
+    begin_removals(&r, TREES, TREE_FILES);
+    const uint64_t names = count_names(&r.f);
+    replica_status(r.f.replica, &before);
+    assert_int_equal(send_changes(&r.f, r.changes, TREES, &r.request), ERR_LIMIT);
+    assert_false(budget_is_spent(&r.request));
+    assert_int_equal(count_names(&r.f), names);
+    for (uint32_t i = 0; i < TREES; i++) {
+        request_end(&r.request);
+        assert_int_equal(send_changes(&r.f, &r.changes[i], 1, &r.request), OK);
+        assert_in_range(r.request.ws.arena.held, 0, 16u << 20);
+    }
+    replica_status(r.f.replica, &after);
+    assert_int_equal(after.reruns, before.reruns);
+    assert_int_equal(count_names(&r.f), names - TREES);
+    end_removals(&r);
+}
+
+/* No client folds so many names into one change. */
+static void a_change_beyond_the_budget_is_refused(void **state)
+{
+    struct removals r = {0};
+    (void)state;
+    begin_removals(&r, 1, 20000);
+    const uint64_t names = count_names(&r.f);
+    assert_int_equal(send_changes(&r.f, r.changes, 1, &r.request), ERR_LIMIT);
+    assert_in_range(r.request.ws.arena.held, BUDGET_MIB << 20, 2 * BUDGET_MIB << 20);
+    assert_int_equal(count_names(&r.f), names);
+    end_removals(&r);
+}
+
 /* To a volume that nobody can take along they are no changes. */
 static void not_everywhere(void **state)
 {
@@ -115,6 +220,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_once),
+        cmocka_unit_test(trees_are_removed_in_bounded_batches),
+        cmocka_unit_test(a_change_beyond_the_budget_is_refused),
         cmocka_unit_test(not_everywhere),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -90,7 +90,7 @@ static void begin_round(struct apart_agent *a)
     store_pin(a->options.store, store_last_stamp(a->options.store), &round->pin);
     arena_reset(&round->sending);
     round->at = round->batch_count = 0;
-    round->batch_bytes = 0;
+    round->batch_bytes = round->batch_below = 0;
     round->batch_most = round->window = BATCH_MOST;
     round->part = (struct apart_part){0};
     round->active = round->syncing = true;
@@ -223,7 +223,7 @@ static void sent(struct request *request)
     request_end(request);
     arena_reset(&round->sending);
     round->batch_count = 0;
-    round->batch_bytes = 0;
+    round->batch_bytes = round->batch_below = 0;
     if (err != OK || a->stopped || a->state == APART_ALONE) {
         put_off(a, err);
         return;
@@ -267,6 +267,7 @@ static void add(struct apart_round *round, const struct apart_change *change, bo
         .number = number, .more = more, .bytes = change_encode(change, &round->sending)};
     round->batch_from[round->batch_count++] = round->at;
     round->batch_bytes += sent->bytes.len;
+    round->batch_below += round->entries[round->at].below;
 }
 
 static uint64_t number_at(const struct apart_round *round)
@@ -418,7 +419,8 @@ static bool read_part(struct apart_agent *a)
 static bool is_full(const struct apart_round *round)
 {
     return round->batch_count + 2 > round->batch_most || round->batch_count >= round->window ||
-           round->batch_bytes >= BATCH_BYTES - PART_BYTES;
+           round->batch_bytes >= BATCH_BYTES - PART_BYTES ||
+           round->batch_count + round->batch_below + round->entries[round->at].below >= BATCH_MOST;
 }
 
 static void go_on(struct apart_agent *a)

@@ -500,6 +500,7 @@ static void absorb(struct folding *f, struct known *dir, uint32_t place)
         return;
     f->weight[place - 1] = weight;
     entry_at(f, place)->change.tree = true;
+    entry_at(f, place)->below = weight - 1;
 }
 
 /* Has something else got the name since, which its removal there would take? */

@@ -27,6 +27,7 @@ enum err change_decode(struct bytes bytes, struct arena *arena, struct apart_cha
 struct entry {
     struct apart_change change;
     uint64_t source; /* the contents are those of this inode of the copy; 0: it has none */
+    uint32_t below;  /* names that it removes besides its own: AF4 */
     bool dropped;    /* by folding: nobody needs to hear of it */
     bool follows;    /* the next entry is a part of the same change */
 };

@@ -20,6 +20,7 @@
 /* A connected machine says what it has seen each minute: it may know what was made until then. */
 #define TELLS_EVERY   stamp_time(UINT64_C(180000000000))
 #define NAME_MOST     60u
+#define OBJECTS_MOST  32768u /* in the workspace, before the last change of a batch */
 #define CLOCKS_DIFFER stamp_time(UINT64_C(10000000000)) /* by less nobody notices */
 
 /* --- a batch as bytes --- */
@@ -239,6 +240,11 @@ enum err take_changes(const struct apart *apart, const struct fs_op *op, struct 
     for (enum apart_fate fate = APART_DONE; count < batch.count && !is_asked(fate); count++) {
         const struct sent *sent = &batch.changes[count];
         bool again = sent->number <= taken && !MUTANT(changes_taken_twice);
+        if (count && apart->ws->object_count > OBJECTS_MOST) {
+            ws_rollback(apart->ws, mark);
+            ws_clear_needs(apart->ws);
+            return ERR_LIMIT;
+        }
         fate = APART_NOTHING;
         err = again ? OK : take_one(&taking, &batch, count, &fate);
         needs |= err == ERR_NEED;
