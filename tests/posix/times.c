@@ -135,6 +135,19 @@ static void truncate_changes_mtime(void)
     CHECK(stat_of("f").st_mtime > 1000000);
 }
 
+/* Build tools mark a step as done with `: > FILE`. */
+static void emptying_an_empty_file_changes_mtime(void)
+{
+    make_file("f", "");
+    set_times("f", 100, 200);
+    int fd = OPEN("f", O_WRONLY | O_TRUNC);
+    CHECK(stat_of("f").st_mtime > 1000000);
+    set_times("f", 100, 200);
+    OK(ftruncate(fd, 0));
+    CHECK(stat_of("f").st_mtime > 1000000);
+    close(fd);
+}
+
 static void chmod_changes_ctime(void)
 {
     struct stat before, after;
@@ -279,6 +292,7 @@ static const struct test_case cases[] = {
     {"mtime survives write-back", mtime_survives_writeback},
     {"times set after a write stay", set_after_write},
     {"truncate changes mtime", truncate_changes_mtime},
+    {"emptying an empty file changes mtime", emptying_an_empty_file_changes_mtime},
     {"chmod changes ctime only", chmod_changes_ctime},
     {"relatime", relatime},
     {"relatime of directories and links", relatime_of_others},

@@ -150,6 +150,10 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
     struct fs_op *op = &call->request.op;
     const struct fuse_setattr_in *in = wire_arguments(call->mount);
     op->set = set_from_fuse(to_set);
+    /* Without its write-back cache the kernel leaves a truncation's time to us, also if the size
+     * stays. */
+    if (call->mount->options.shared && (op->set & FS_SET_SIZE) && !(op->set & FS_SET_MTIME))
+        op->set |= FS_SET_MTIME_NOW;
     op->attr.mode = st->st_mode;
     op->attr.uid = st->st_uid;
     op->attr.gid = st->st_gid;

@@ -151,7 +151,7 @@ static uint32_t right_for(const struct fs_op *op)
     case FS_FALLOCATE:
         return 2;
     case FS_SETATTR:
-        return op->set == FS_SET_SIZE ? 2 : 0;
+        return (op->set & ~(uint32_t)FS_SET_MTIME_NOW) == FS_SET_SIZE ? 2 : 0;
     default:
         return 0;
     }
