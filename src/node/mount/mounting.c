@@ -178,22 +178,23 @@ static void let_go(uv_timer_t *timer)
     other_volumes_close(mounting, close_cache);
 }
 
-/* Once the cell refuses a mount, each sync fails, also with nothing to write. The losses of an
- * earlier process are not known here. */
-static bool was_refused_clean(const struct mounting *mounting)
+/* Once the cell refuses a mount or is out of reach, each sync fails, also with nothing to write.
+ * The losses of an earlier process are not known here. */
+static bool has_lost_nothing(const struct mounting *mounting)
 {
     const struct connection *connection = &mounting->connection;
-    const bool has_left = connection->stack.remote && remote_is_away(connection->stack.remote);
-    return (connection->refused || connection->deletion.deleted || has_left) &&
+    const struct remote *remote = connection->stack.remote;
+    const bool is_gone =
+        connection->refused || connection->deletion.deleted || remote_is_away(remote);
+    return (is_gone ? !remote_owes(remote) : remote_is_clean(remote)) &&
            !copy_host_alone(mounting) && !mounting->journal.region.restarts &&
-           !mounting->attributes.failures && !mounting->pages_lost &&
-           !remote_owes(connection->stack.remote);
+           !mounting->attributes.failures && !mounting->pages_lost;
 }
 
 static void written_back(struct request *request)
 {
     struct mounting *mounting = request->ctx;
-    const bool lost = request->err != OK && !was_refused_clean(mounting);
+    const bool lost = request->err != OK && !has_lost_nothing(mounting);
     if (lost)
         journal_error("not everything could be written back: %s", err_text(request->err));
     mounting->lost |= lost;

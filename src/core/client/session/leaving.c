@@ -39,6 +39,13 @@ bool remote_leave(struct remote *remote, void (*done)(void *ctx), void *ctx)
     return false;
 }
 
+bool remote_is_clean(const struct remote *remote)
+{
+    const struct write_errors *errors = remote->write_back.errors;
+    return !remote_owes(remote) && remote->changes == remote->synced &&
+           !(errors && (errors->unreported || errors->unreported_fenced));
+}
+
 static void finish(struct remote *remote)
 {
     INVARIANT(remote->leaving.state == LEAVING_WAITS);

@@ -28,6 +28,10 @@ struct leaving {
  * `done` runs once, later, and must not free the remote itself. */
 bool remote_leave(struct remote *remote, void (*done)(void *ctx), void *ctx);
 
+/* Does the volume have every change that was answered here, as durably as the contract promises?
+ * Then nothing is lost if it cannot be reached for a last sync. */
+bool remote_is_clean(const struct remote *remote);
+
 /* --- for the files of the session --- */
 
 void leaving_tick(struct remote *remote, uint64_t now);
