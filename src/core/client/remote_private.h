@@ -220,6 +220,8 @@ void slots_release(struct remote *remote, struct slot *slot);
 void slots_serve(struct remote *remote);
 /* The session was suspended: everything is to be sent again. */
 void slots_resume(struct remote *remote, bool locks_lost);
+/* The answered changes behind this one are to be refused from now on. */
+void slots_fence_after(struct remote *remote, uint64_t sequence);
 /* Each request whose caller still waits. */
 void slots_each_unanswered(struct remote *remote, void (*each)(void *ctx, struct asked *asked),
                            void *ctx);

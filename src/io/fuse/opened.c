@@ -117,6 +117,7 @@ static void sync_published(struct call *call)
     sync->request.target =
         opened_sync_target(call->mount, op->code == FS_COPY ? op->ino2 : call->node, call->file);
     sync->request.token = call->unique;
+    sync->request.program = call->request.program;
     if (agent_sync(call->mount->agent, &sync->request))
         synced(&sync->request);
 }

@@ -104,8 +104,8 @@ static size_t size_of(const struct fs_op *op)
            op->value.len;
 }
 
-/* Where little is left, a change may be refused, and what follows it must not be answered before: a
- * file that could not be written would replace another. */
+/* Where little is left, a change may be refused. Its program should get that error itself, instead
+ * of being fenced later. */
 static bool is_nearly_full(const struct remote *remote)
 {
     return remote->space.total && remote->space.left < 4 * DIRTY_MOST;
@@ -583,6 +583,8 @@ static void owed_failed(struct remote *remote, struct owed *owed)
         err = ERR_IO;
     if (err != ERR_FORKED && is_for_heir(remote, owed->sequence) && bequeath(remote, owed))
         return;
+    if (remote->write_back.heir.loses && (err == ERR_NOSPC || err == ERR_DQUOT))
+        replay_refused(remote, owed->entry);
     recording_failed(remote, owed->entry, err);
     if (restart_has_caller(remote, owed->sequence) && err != ERR_FORKED)
         note_failure(remote, owed, err);
@@ -629,6 +631,8 @@ enum err write_back_error(struct remote *remote, const struct request *sync)
     enum err err = errors ? write_errors_report(errors, &sync->target) : OK;
     if (err != OK) /* a sync that is executed again must fail again */
         remote->journal.reporting = sync->token;
+    if (err != OK)
+        fencing_told(remote, sync->program, sync->target.ino);
     return err == OK && fencing_bars(remote, sync->program) ? ERR_IO : err;
 }
 

@@ -24,6 +24,7 @@ void fencing_load(struct fencing *fencing, struct bytes note)
 
 void fencing_free(struct fencing *fencing)
 {
+    hash_free(&fencing->losses);
     hash_free(&fencing->lockers);
 }
 
@@ -38,14 +39,70 @@ bool fencing_has(const struct remote *remote, struct program_id program)
     return fenced->count == FENCED_MAX;
 }
 
+/* FG6 */
+struct loss {
+    struct program_id program;
+    uint64_t ino; /* NO_ERROR_TELLS, or a file */
+    bool is_told;
+};
+static const struct hash_shape loss_shape = {offsetof(struct loss, is_told), sizeof(struct loss)};
+#define NO_ERROR_TELLS 0u
+
+static bool is_same_program(struct program_id a, struct program_id b)
+{
+    return a.group == b.group && a.uid == b.uid;
+}
+
+static uint32_t count_losses(const struct fencing *fencing, struct program_id program, bool untold)
+{
+    const struct loss *all = fencing->losses.entries;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < fencing->losses.count; i++)
+        count += is_same_program(all[i].program, program) && !(untold && all[i].is_told);
+    return count;
+}
+
+/* The losses of a program that the last process has fenced are not known. */
+static bool knows_its_losses(const struct fencing *fencing, struct program_id program)
+{
+    return count_losses(fencing, program, false) && !count_losses(fencing, program, true);
+}
+
+static void forget_losses(struct fencing *fencing, struct program_id program)
+{
+    for (uint32_t i = fencing->losses.count; i-- > 0;) {
+        const struct loss loss = ((const struct loss *)fencing->losses.entries)[i];
+        if (is_same_program(loss.program, program))
+            hash_remove(&fencing->losses, loss_shape, &loss);
+    }
+}
+
 void fencing_add(struct remote *remote, struct program_id program)
 {
-    struct fenced_programs *fenced = &remote->journal.fencing.fenced;
-    if (!program.group || fencing_has(remote, program))
+    fencing_add_until_told(remote, program, NO_ERROR_TELLS);
+}
+
+void fencing_add_until_told(struct remote *remote, struct program_id program, uint64_t ino)
+{
+    struct fencing *fencing = &remote->journal.fencing;
+    struct fenced_programs *fenced = &fencing->fenced;
+    const bool was_fenced = fencing_has(remote, program);
+    if (!program.group || (was_fenced && !count_losses(fencing, program, false)))
+        return;
+    hash_add(&fencing->losses, loss_shape, &(struct loss){.program = program, .ino = ino}, NULL);
+    if (was_fenced)
         return;
     INVARIANT(fenced->count < FENCED_MAX);
     fenced->programs[fenced->count++] = program;
     recording_save_fenced(remote); /* FG2 */
+}
+
+void fencing_told(struct remote *remote, struct program_id program, uint64_t ino)
+{
+    const struct loss key = {.program = program, .ino = ino};
+    struct loss *loss = hash_find(&remote->journal.fencing.losses, loss_shape, &key);
+    if (loss && ino != NO_ERROR_TELLS)
+        loss->is_told = true;
 }
 
 /* A refused change stays in the journal while the home has no space to keep it. */
@@ -57,16 +114,22 @@ static bool is_still_refusing(const struct remote *remote)
     return replay_is_pending(remote);
 }
 
-/* FG3 */
+/* FG3, FG6 */
 static void lift_fences(struct remote *remote)
 {
-    struct fenced_programs *fenced = &remote->journal.fencing.fenced;
+    struct fencing *fencing = &remote->journal.fencing;
+    struct fenced_programs *fenced = &fencing->fenced;
     const uint64_t before = fenced->count;
     if (!before || !remote->options.stays_fenced || is_still_refusing(remote))
         return;
-    for (uint64_t i = before; i-- > 0;)
-        if (!remote->options.stays_fenced(remote->options.ctx, fenced->programs[i]))
-            fenced->programs[i] = fenced->programs[--fenced->count];
+    for (uint64_t i = before; i-- > 0;) {
+        const struct program_id program = fenced->programs[i];
+        if (!knows_its_losses(fencing, program) &&
+            remote->options.stays_fenced(remote->options.ctx, program))
+            continue;
+        forget_losses(fencing, program);
+        fenced->programs[i] = fenced->programs[--fenced->count];
+    }
     if (fenced->count < before)
         recording_save_fenced(remote);
 }
@@ -82,6 +145,14 @@ bool fencing_bars(struct remote *remote, struct program_id program)
     if (fencing_has(remote, program))
         lift_fences(remote);
     return fencing_has(remote, program);
+}
+
+void fencing_fail(struct remote *remote, struct request *request)
+{
+    const struct fs_op *op = &request->op;
+    request->err = remote->journal.shortage != OK ? remote->journal.shortage : ERR_IO;
+    if (op->code == FS_WRITE || op->code == FS_COPY)
+        fencing_told(remote, request->program, op->code == FS_COPY ? op->ino2 : op->ino);
 }
 
 bool fencing_refuses(struct remote *remote, const struct request *request)

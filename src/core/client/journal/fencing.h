@@ -13,6 +13,8 @@
  *   FG4  A lock may protect any change of the user who took it. Root may act for every user, and
  *        stands for one that is unknown.
  *   FG5  Only a job's lock protects a job's call. Its worker's locks merely detect failures.
+ *   FG6  A program that has lost only writes, for lack of space, is also free again when a sync or
+ *        write of each of those files has reported that. So it can clean up, as on a local disk.
  */
 #ifndef PACTFS_CLIENT_JOURNAL_FENCING_H
 #define PACTFS_CLIENT_JOURNAL_FENCING_H
@@ -34,6 +36,7 @@ struct fenced_programs {
 struct fencing {
     struct fenced_programs fenced;
     uint64_t looked_ns;
+    struct hash_table losses;  /* FG6: of each fenced program, by file */
     struct hash_table lockers; /* by inode: the user who has locked it lately */
 };
 
@@ -42,11 +45,16 @@ void fencing_load(struct fencing *fencing, struct bytes note); /* any bytes */
 void fencing_free(struct fencing *fencing);
 
 void fencing_add(struct remote *remote, struct program_id program);
+/* FG6: its write to `ino` is refused for lack of space; it has got an error for `ino`. */
+void fencing_add_until_told(struct remote *remote, struct program_id program, uint64_t ino);
+void fencing_told(struct remote *remote, struct program_id program, uint64_t ino);
 bool fencing_has(const struct remote *remote, struct program_id program);
 /* As fencing_has, after FG3. */
 bool fencing_bars(struct remote *remote, struct program_id program);
 /* Likewise, if the request is a change. */
 bool fencing_refuses(struct remote *remote, const struct request *request);
+/* Gives the change of a fenced program its error: NOSPC or DQUOT if that was the cause, else IO. */
+void fencing_fail(struct remote *remote, struct request *request);
 /* Have all refused changes been recovered or discarded? Needs a journal. */
 bool fencing_is_settled(const struct remote *remote);
 void fencing_tick(struct remote *remote, uint64_t now);

@@ -6,7 +6,7 @@
  *   held_locks.c  likewise of locks
  *   restart.c     the next process goes on from there
  *   hoarded.c     likewise while it is disconnected
- *   replay.c      the primary has suspended the session
+ *   replay.c      the primary has suspended the session, or refused an answered change
  *   fencing.c     the programs that have lost changes by that
  */
 #ifndef PACTFS_CLIENT_JOURNAL_JOURNALING_H
@@ -62,6 +62,7 @@ struct journaling {
     uint64_t reporting;   /* the call that last reported a write-back error */
     uint64_t last_locked; /* the last change that was answered while a lock was held */
     uint64_t last_replayed;
+    enum err shortage; /* NOSPC or DQUOT, if the last refusal was for that; else OK */
     struct fencing fencing;
     /* restart.c */
     enum restart_phase phase;
@@ -124,11 +125,13 @@ void restart_go_on(struct remote *remote); /* after a message, or some time */
 /* False: the renewal says nothing else. */
 bool replay_renewed(struct remote *remote, const struct message *renewed);
 void replay_describe(const struct remote *remote, const struct slot *slot, struct message *request);
-/* May changes that the last generation answered still be made? */
+/* Are changes under way that were answered before a suspension or a refusal? */
 bool replay_is_pending(const struct remote *remote);
 /* Must the slot's request wait for those before it is sent? */
 bool replay_delays(const struct remote *remote, const struct slot *slot);
 /* The slot's request has its answer. True: requests that were delayed may be sent. */
 bool replay_answered(struct remote *remote, const struct slot *slot);
+/* The primary has refused an answered change, and the hoard has not taken it. NULL: nothing. */
+void replay_refused(struct remote *remote, const struct unsent_entry *refused);
 
 #endif

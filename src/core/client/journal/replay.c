@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * replay.c: the primary has suspended the session while this client was paused, partitioned or
- * dead. Its half is replica/clients/suspension.c.
+ * dead. Its half is replica/clients/suspension.c. JP6 and JP7 also hold when it refuses an answered
+ * change for any other reason, such as a full volume; its half of that is J7 of write_back.c there.
  *
  * Invariants
  *   JP1  Every change keeps its slot and serial, so one that was made gets its first reply.
@@ -201,9 +202,11 @@ static void fence_if_unknown(void *ctx, struct asked *asked)
 }
 
 /* JP6, JP7 */
-static void refuse_the_rest(struct remote *remote, const struct unsent_entry *refused)
+void replay_refused(struct remote *remote, const struct unsent_entry *refused)
 {
     struct unsent *file = remote->journal.file;
+    if (!refused)
+        return;
     for (uint32_t i = 0; i < UNSENT_ENTRIES; i++) {
         struct unsent_entry *entry = &file->entries[i];
         if (entry == refused || entry->state != UNSENT_OWED || entry->replay >= REPLAY_NEVER ||
@@ -213,21 +216,45 @@ static void refuse_the_rest(struct remote *remote, const struct unsent_entry *re
     }
     if (!restart_has_caller(remote, refused->kept.change.sequence))
         return;
-    fencing_add(remote, refused->result.owed.program); /* FG1 */
+    const struct unsent_change *change = &refused->kept.change;
+    if (remote->journal.shortage != OK && change->code == FS_WRITE) /* FG1 */
+        fencing_add_until_told(remote, refused->result.owed.program, change->ino);
+    else
+        fencing_add(remote, refused->result.owed.program);
     slots_each_unanswered(remote, fence_if_unknown, remote);
+}
+
+/* JP6. A hoard may still take the changes, and then no program is fenced. */
+static void stop_dependents(struct remote *remote, const struct asked *refused)
+{
+    const struct unsent_entry *entry = refused->entry;
+    const bool is_replayed = entry && entry->replay != REPLAY_NONE;
+    INVARIANT(refused->sequence && refused->sequence <= remote->write_back.last);
+    slots_fence_after(remote, refused->sequence);
+    remote->journal.last_replayed = remote->write_back.last;
+    if (is_replayed || !remote->write_back.heir.loses)
+        replay_refused(remote, entry);
 }
 
 bool replay_answered(struct remote *remote, const struct slot *slot)
 {
-    const struct unsent_entry *entry = slot->asked.entry;
-    enum err *err = &slot->asked.request->err;
-    if (!slot->asked.sequence || !entry || entry->replay == REPLAY_NONE)
+    struct journaling *journal = &remote->journal;
+    const struct asked *asked = &slot->asked;
+    enum err *err = &asked->request->err;
+    if (!asked->sequence && journal->shortage != OK &&
+        fencing_has(remote, asked->request->program) &&
+        (*err == ERR_LOCK_LOST || *err == journal->shortage))
+        fencing_fail(remote, asked->request);
+    if (!asked->sequence || (*err == OK && !journal->last_replayed))
         return false;
-    if (*err == ERR_LOCK_LOST && entry->replay == REPLAY_DEPENDS)
-        *err = ERR_ABORTED;
+    const bool depends = asked->entry ? asked->entry->replay == REPLAY_DEPENDS : asked->fenced;
+    if (*err == ERR_LOCK_LOST && depends)
+        *err = journal->shortage != OK ? journal->shortage : ERR_ABORTED;
+    else if (*err != OK)
+        journal->shortage = *err == ERR_NOSPC || *err == ERR_DQUOT ? *err : OK;
     if (*err != OK && !MUTANT(replay_after_refusal))
-        refuse_the_rest(remote, entry);
-    if (remote->write_back.count == 1)
-        remote->journal.last_replayed = 0;
+        stop_dependents(remote, asked);
+    if (remote->write_back.count == 1 || asked->sequence > journal->last_replayed)
+        journal->last_replayed = 0;
     return true;
 }

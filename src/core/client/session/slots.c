@@ -346,8 +346,12 @@ bool slots_execute(struct executor *executor, struct request *request)
     if (repeats != REPEATS_NOTHING)
         return repeats == REPEATS_FINISHED;
     if (fencing_refuses(remote, request)) {
-        request->err = ERR_IO;
-        return true;
+        const bool waits = remote->journal.shortage != OK && replay_is_pending(remote);
+        if (waits) /* FG6: the fence can end only when all losses are known */
+            slots_ask(remote, request, 0, NULL);
+        else
+            fencing_fail(remote, request);
+        return !waits;
     }
     if (causal_wait_applies(&request->op))
         return causal_wait_execute(remote, request);
@@ -472,6 +476,15 @@ void slots_serve(struct remote *remote)
         serve_waiting(remote);
     }
     tell_room(remote);
+}
+
+void slots_fence_after(struct remote *remote, uint64_t sequence)
+{
+    for (uint32_t i = 0; i < remote->waiting_count; i++)
+        waiting_at(remote, i)->fenced |= waiting_at(remote, i)->sequence > sequence;
+    for (struct slot *slot = remote->slots; slot < remote->slots + remote->slot_count; slot++)
+        if (slot->asked.request && slot->asked.sequence > sequence)
+            slot->asked.fenced = slot->outdated = true;
 }
 
 void slots_each_unanswered(struct remote *remote, void (*each)(void *ctx, struct asked *asked),

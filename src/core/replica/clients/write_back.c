@@ -25,8 +25,9 @@
  *   J6  A transaction begins when there are no exclusive leases, and none are given while there are
  *       transactions: what has been answered is in their snapshots, and what they validate against.
  *       Only that of an open file does not wait for a silent session.
- *   J7  Where the machine has a copy of the volume, that makes what could not be made here, and all
- *       that was answered behind it. So no change behind it is made here, answered or not.
+ *   J7  When an answered change cannot be made, no change is made that its client sent behind it
+ *       before it knew of that, answered or not: any may depend on it. The client keeps them, in
+ *       its hoard or as unsent changes (core/client/journal/replay.c, JP6).
  *   J8  J3 and J4 end no session that is heard and has made progress within 2 F. It does when a
  *       change that it has answered is made, or waits for the replicas or for chunk servers, and,
  *       while it owes changes, when data moves on its connection. That ends: it is promised nothing
@@ -269,10 +270,12 @@ enum err write_back_refuses(const struct call *call)
 void write_back_failed(struct session *session, const struct call *call, enum err err)
 {
     struct write_back *w = &session->write_back;
-    if (err == OK || !call->request.op.life || call->first <= w->failed)
+    if (err == OK || call->first <= w->failed)
         return;
     w->failed = call->sequence;
-    w->failed_err = err;
+    /* An error such as EXIST would be a false answer to a later call, unless a hoard repeats it. */
+    const bool explains_all = err == ERR_NOSPC || err == ERR_DQUOT || call->request.op.life;
+    w->failed_err = explains_all ? err : ERR_LOCK_LOST;
 }
 
 void write_back_done(struct clients *c, struct session *session, uint64_t sequence)

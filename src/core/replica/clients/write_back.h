@@ -31,7 +31,7 @@ struct write_back {
     bool able;    /* it answers changes before they are made */
     bool ahead;   /* it may have; recorded */
     bool cut_off; /* J3: its end has begun */
-    bool hoards;  /* J7 */
+    bool hoards;  /* its machine has a copy of the volume */
     enum presence presence;
     bool back;             /* J4: it has said what it has answered */
     uint64_t turn;         /* the sequence of the next change */
