@@ -216,6 +216,7 @@ void call_run(struct call *call, void (*reply)(struct call *call))
         return;
     caller_complete(call);
     restricted_name_caller(call);
+    replay_mark_read(call->mount, call->who, &call->request.op);
     if (call->mount->options.shared && order_delays(call))
         return;
     if (!call->mount->options.shared || !kernel_delay(&call->kernel))

@@ -3,6 +3,7 @@
  * op_dir.c: listing directories, with or without the attributes of what is in them.
  */
 #include "core/base/assert.h"
+#include "core/replica/lax_reads.h"
 #include "io/fuse/private.h"
 #include "io/fuse/restricted.h"
 
@@ -131,7 +132,7 @@ static struct call *listing(fuse_req_t req, fuse_ino_t ino, size_t size, off_t c
     const struct fuse_read_in *in = wire_arguments(call->mount);
     call->room = size < FS_IO_MAX ? size : FS_IO_MAX;
     call->request.op.offset = (uint64_t)cookie;
-    call->request.op.flags = accessed_flag(call, in->flags);
+    call->request.op.flags = accessed_flag(call, in->flags) | FS_READDIR_NAMES_SUFFICE;
     return call;
 }
 

@@ -43,6 +43,7 @@
 
 #include "core/fs/snapshots.h"
 #include "core/replica/clients/private.h"
+#include "core/replica/lax_reads.h"
 #include "core/txn/repeatable.h"
 
 #define TABLE_LEAST 1024u /* leases, however small the memory budget is */
@@ -361,13 +362,35 @@ static bool reads_snapshot(const struct call *call)
     return (request->op.txn & FS_TXN_SNAPSHOT) && stamp_less(STAMP_ZERO, request->at);
 }
 
+/* Only a grace period keeps the call waiting for one of its inodes. */
+static bool waits_for_silent(const struct call *call)
+{
+    const struct clients *c = call->clients;
+    for (uint32_t i = 0; i < call->want_count; i++)
+        for (const struct grant *g = call->wants[i]->first; g; g = g->next)
+            if (!is_own(call, g) && may_answer_from(c, g) && !is_returning(c, g))
+                return true;
+    return write_back_misses(call, call->missing_ino);
+}
+
+/* The kernel holds a directory's lock during a listing, so other programs would wait too. */
+static bool does_without_attributes(const struct call *call)
+{
+    return fs_names_suffice(&call->request.op) && waits_for_silent(call);
+}
+
 bool client_leases_delay_read(struct call *call)
 {
     struct clients *c = call->clients;
     struct writing w = {.call = call, .asks = true};
     client_leases_unwant(call);
-    if ((c->leases.grants.exclusive || c->missing_count) && !reads_snapshot(call))
+    if ((c->leases.grants.exclusive || c->missing_count) && !reads_snapshot(call) &&
+        !fs_is_unleased(&call->request.op))
         look_at_others(&w, false);
+    if (w.waits && does_without_attributes(call)) { /* it is executed again at the next tick */
+        call->request.op.flags &= ~(uint32_t)FS_READDIR_PLUS;
+        client_leases_unwant(call);
+    }
     return w.waits;
 }
 
@@ -472,6 +495,8 @@ bool client_leases_block(const struct call *call)
 {
     const struct clients *c = call->clients;
     INVARIANT(call->phase == CALL_BLOCKED);
+    if (does_without_attributes(call))
+        return false;
     if ((is_inherited(call) && call->change) || write_back_misses(call, call->missing_ino))
         return true;
     for (uint32_t i = 0; i < call->want_count; i++)

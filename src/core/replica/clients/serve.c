@@ -20,9 +20,11 @@
 #include "core/base/shared_copy.h"
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
+#include "core/replica/budget.h"
 #include "core/replica/changes.h"
 #include "core/replica/clients/direct.h"
 #include "core/replica/clients/private.h"
+#include "core/replica/lax_reads.h"
 #include "core/store/salvage.h"
 
 #define SHARED_READ (128u << 10) /* bytes; the transport takes such a buffer over */
@@ -454,7 +456,8 @@ static void agreed(struct request *request)
     }
     struct session *session = lessee_find(c, call->session);
     if (!call->reason && call->caches && session && !call->stepped &&
-        confined_leases_supply(call, session) && (!call->stateless.irregular || call->sequence))
+        !fs_is_unleased(&request->op) && confined_leases_supply(call, session) &&
+        (!call->stateless.irregular || call->sequence))
         client_leases_supply(call, session);
 }
 
@@ -522,12 +525,28 @@ static struct stamp leader_need(struct call *call)
     return locks_execute(call, need);
 }
 
+static void tell_overrun(const struct call *call)
+{
+    const struct request *request = &call->request;
+    if (request->err != ERR_LIMIT || !budget_is_spent(request))
+        return;
+    const struct session *session = session_find(call->clients, call->session);
+    const bool reintegrates =
+        request->op.code == FS_WRITE && (request->op.flags & FS_WRITE_CHANGES);
+    tell(call->clients->group,
+         "a request (%s) of the client '%s' needs over %u MiB, and is refused",
+         reintegrates ? "reintegration" : fs_code_name(request->op.code),
+         session && session->footprint.machine[0] ? session->footprint.machine : "unknown",
+         BUDGET_MIB);
+}
+
 void call_executed(struct call *call)
 {
     struct clients *c = call->clients;
     enum err err = call->request.err;
     call_enter(call, CALL_EXECUTED);
     watchers_executed(call);
+    tell_overrun(call);
     bool near = call_is_near(call);
     bool ours = near ? near_executed(call) : call->reign == c->group->reign && leads(c);
     if (!ours || call->revoked || err == ERR_MOVED || store_index_is_damaged(c->store)) {

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "core/client/refs.h"
+#include "core/replica/lax_reads.h"
 #include "io/fuse/replay/private.h"
 
 #define GHOSTS      255u
@@ -147,8 +148,7 @@ static void judge(struct call *call)
     call_end(call);
 }
 
-/* The volume is asked only if the kernel may have an entry: that would take a lease from the
- * writer. */
+/* The volume is asked only if the kernel may have an entry. */
 static void consider_lie(struct replay *replay, const struct site *site)
 {
     struct mount *mount = replay->mount;
@@ -357,6 +357,13 @@ static bool is_from_replayer(struct replay *replay, const struct fuse_in_header 
         return false;
     gate_identify(replay);
     return in->pid == (uint32_t)replay->replayer;
+}
+
+void replay_mark_read(const struct mount *mount, uint32_t pid, struct fs_op *op)
+{
+    const bool is_replayer = mount->replay && pid && pid == (uint32_t)mount->replay->replayer;
+    if (is_replayer && mount->cache.options.leases && fs_may_be_unleased(op))
+        op->flags |= FS_READ_UNLEASED;
 }
 
 /* The kernel closes files in the background, without a process ID. */

@@ -27,6 +27,9 @@ void replay_free(struct mount *mount);
 /* Sees each request before anything else does. True: it has taken this one. */
 bool replay_gate(struct mount *mount);
 
+/* Before a request is executed. The replayer's reads must not take leases from the writer. */
+void replay_mark_read(const struct mount *mount, uint32_t pid, struct fs_op *op);
+
 /* The volume has lost changes, so files can have become older: RC5 of rescan.c. */
 void replay_lose_history(struct mount *mount);
 
