@@ -175,6 +175,17 @@ class Watch(site.Case):
         one.through('DELETE_SELF')
         self.assertEqual(self.after(f'{top}/box', 'mkfifo moved/lost/found', events), ['CREATE moved/lost/found'])
 
+    def test_a_renamed_file_that_was_found_early_is_closed(self):
+        top = self.volume('work')
+        there = self.nodes[1].mount('work', '--notify')
+        events = self.started(watching.inotifywait(f'{there}/box'))
+        replayer = watching.replayer(self.nodes[1], there)
+        os.kill(replayer, signal.SIGSTOP)
+        shell(top, 'mv outside/x box/job')
+        os.stat(f'{there}/box/job')
+        os.kill(replayer, signal.SIGCONT)
+        self.assertRegex(self.after(f'{top}/box', 'true', events)[0], 'CLOSE_WRITE,CLOSE job$')
+
     def test_name_vanishes_during_a_scan(self):
         """inotifywait gives up on a new directory then, so it needs another event. This test scans as inotifywait does."""
         top = self.volume('work')

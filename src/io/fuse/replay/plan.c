@@ -11,6 +11,8 @@
  *        stays as it was, and a rescan finds the difference.
  *   RL4  Each name whose entry was moved aside is looked up before the plan ends, or else by the
  *        next process. That gives the entry its name back, which getcwd(2) shows.
+ *   RL5  A file whose rename cannot be replayed gets a close under its new name, because watchers
+ *        take either for the arrival of a whole file.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -88,8 +90,11 @@ static void push_aside(struct replay *replay, struct step step, const struct sit
     push_on(replay, REPLAY_ASIDE, &site, &directory);
 }
 
+/* RL5 */
 static void push_in_halves(struct replay *replay, const struct step *rename)
 {
+    if (rename->at.dir && !rename->is_dir)
+        push_on(replay, REPLAY_CLOSE, &rename->at, rename);
     if (rename->at.dir)
         push_on(replay, REPLAY_CREATE, &rename->at, rename);
     if (rename->from.dir)
@@ -268,8 +273,14 @@ static void go_around(struct replay *replay, struct step step, const struct fs_a
 {
     const struct step other = {.ino = blocker->ino, .is_dir = S_ISDIR(blocker->mode)};
     const bool at_target = step.at.dir && gate_is_cached(replay, &step.at, blocker->ino);
-    if (step.call != REPLAY_CREATE && step.call != REPLAY_REMOVE && step.call != REPLAY_RENAME)
-        return; /* the name has another inode by now, whose own events follow */
+    if (step.call != REPLAY_CREATE && step.call != REPLAY_REMOVE && step.call != REPLAY_RENAME) {
+        /* A program has just found the file. Else the name has another, whose own events follow. */
+        if (step.on_ghost && blocker->ino == step.ino && step.tries < TRIES_MOST) {
+            step.on_ghost = false;
+            push(replay, step);
+        }
+        return;
+    }
     if (other.is_dir && step.tries < TRIES_MOST)
         push_aside(replay, step, at_target ? &step.at : &step.from, other.ino);
     else if (step.call == REPLAY_RENAME)
