@@ -4,6 +4,7 @@
  */
 #include "admin/snapshot.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,14 +13,41 @@
 #include "core/base/grow.h"
 #include "core/contract/nearest.h"
 #include "core/registry/records.h"
+#include "io/json.h"
 #include "node/mount/time_text.h"
+
+#define EXPLAIN_MS 1000
+
+static void name_silent_clients(const struct errand *errand)
+{
+    const char *name = errand_volume(errand);
+    struct store_error ignored;
+    struct cell_home *home;
+    if (cell_home_load(errand_home(errand), &home, &ignored) != OK)
+        return;
+    json_t *volume = cell_ask(home, cell_request("volume-show", "volume", name), EXPLAIN_MS);
+    const json_t *clients = json_object_get(volume, "silent_clients");
+    for (size_t i = 0; i < json_array_size(clients); i++) {
+        const json_t *client = json_array_get(clients, i);
+        const char *machine = answer_text(client, "machine");
+        char hint[512];
+        hint_print(hint, sizeof hint, "pactfs volume evict %s %s", name, machine);
+        (void)fprintf(stderr,
+                      "waiting up to %llu s for the silent client %s. If it is switched off: %s\n",
+                      answer_number(client, "left_ms") / 1000 + 1, machine, hint);
+    }
+    json_decref(volume);
+    free(home);
+}
 
 struct errand *volume_errand(const struct volume_ref *volume)
 {
     struct store_error error = {""};
     struct errand *errand =
         errand_reach(volume->cell->path, &volume->id, ERRAND_PATIENCE_MS, &error);
-    if (!errand)
+    if (errand)
+        errand_explain_waits(errand, name_silent_clients);
+    else
         complain("%s", error.text);
     return errand;
 }

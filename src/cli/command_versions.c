@@ -545,6 +545,7 @@ static int not_brought(const struct past_file *file, const char *text, enum err 
                         "versions %s --show %s > FILE",
                         file->path, err_text(err), path, text);
     case ERR_IO:
+    case ERR_UNSURE:
         complain("it is not known whether %s was restored. Check with: pactfs version list %s",
                  file->path, path);
         return EXIT_UNKNOWN;

@@ -9,12 +9,14 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/contract/grace.h"
 #include "io/uv/env_uv.h"
 #include "node/cell/machines/renewal.h"
 #include "node/client/connection.h"
 
 #define TICK_MS     100u
 #define GROUPS_MOST 1024
+#define EXPLAIN_NS  UINT64_C(4000000000) /* a client counts as silent by then */
 
 struct errand {
     uv_loop_t loop;
@@ -22,10 +24,30 @@ struct errand {
     struct connection connection;
     struct request request;
     gid_t groups[GROUPS_MOST];
-    uint64_t asked_ns; /* 0: nothing */
-    bool ready, closed;
+    uint64_t asked_ns;                            /* 0: nothing */
+    void (*explain)(const struct errand *errand); /* or NULL */
+    bool ready, closed, gave_up;
     enum err begun;
 };
+
+static uint64_t waited_ns(const struct errand *errand)
+{
+    struct env *env = errand->connection.env;
+    return errand->asked_ns ? env->ops->mono_ns(env) - errand->asked_ns : 0;
+}
+
+/* The session is renewed once in each `failover`, also while a request waits. */
+static bool is_reachable(const struct connection *connection)
+{
+    const struct remote *remote = connection->stack.remote;
+    return remote && remote_unheard(remote) < 3 * connection->contract.failover_ns;
+}
+
+static uint64_t patience_ns(const struct connection *connection)
+{
+    const uint64_t grace = is_reachable(connection) ? contract_grace_ns(&connection->contract) : 0;
+    return ERRAND_PATIENCE_MS * UINT64_C(1000000) + grace;
+}
 
 static void on_tick(uv_timer_t *timer)
 {
@@ -35,8 +57,10 @@ static void on_tick(uv_timer_t *timer)
     location_tick(connection, now);
     if (connection->stack.remote && errand->ready)
         connection_tick(connection, now);
-    if (errand->asked_ns && now - errand->asked_ns > ERRAND_PATIENCE_MS * UINT64_C(1000000))
+    if (errand->asked_ns && waited_ns(errand) > patience_ns(connection)) {
+        errand->gave_up = true;
         connection_give_up(connection);
+    }
 }
 
 static void ready(void *ctx, enum err err)
@@ -100,14 +124,25 @@ static enum err run(struct errand *errand, bool (*what)(struct executor *, struc
     errand->request.ctx = &done;
     errand->asked_ns = env->ops->mono_ns(env);
     done = what(remote_executor(errand->connection.stack.remote), &errand->request);
+    while (!done && waited_ns(errand) < EXPLAIN_NS)
+        uv_run(&errand->loop, UV_RUN_ONCE);
+    if (!done && errand->explain && is_reachable(&errand->connection))
+        errand->explain(errand);
     wait_for(errand, &done);
     errand->asked_ns = 0;
+    if (errand->gave_up && errand->request.err == ERR_IO) /* no disk has failed */
+        errand->request.err = ERR_UNSURE;
     return errand->request.err;
 }
 
 enum err errand_do(struct errand *errand)
 {
     return run(errand, remote_executor(errand->connection.stack.remote)->ops->execute);
+}
+
+void errand_explain_waits(struct errand *errand, void (*say)(const struct errand *errand))
+{
+    errand->explain = say;
 }
 
 bool errand_is_guest(const struct errand *errand)

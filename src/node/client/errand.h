@@ -32,9 +32,11 @@ const char *errand_home(const struct errand *errand);
 enum err errand_offers(const struct errand *errand, enum feature feature, struct store_error *why);
 /* To be filled with an operation; its cred is set. Until the next one, or the end. */
 struct request *errand_request(struct errand *errand);
-/* Carries it out. A volume that stays out of reach is the request's error, after half a minute. The
- * result can be read until the next call. */
+/* Carries it out. It waits half a minute, and besides for a silent client's grace period. It then
+ * fails: with UNSURE, if a change was sent. The result can be read until the next call. */
 enum err errand_do(struct errand *errand);
+/* `say` runs once for each request that a reachable volume has not answered within seconds. */
+void errand_explain_waits(struct errand *errand, void (*say)(const struct errand *errand));
 const struct fs_result *errand_result(const struct errand *errand);
 bool errand_is_guest(const struct errand *errand);
 bool errand_is_restricted(const struct errand *errand);
