@@ -2,7 +2,8 @@
  *
  * salvage_private.h: what the files of a salvage share.
  *
- *   salvage.c   the walk, and what it does with each name
+ *   salvage.c   the walk
+ *   entries.c   what it does at the peer for each name
  *   ancestor.c  which versions both replicas have seen, where the base does not tell
  */
 #ifndef PACTFS_REPLICA_GOSSIP_SALVAGE_PRIVATE_H
@@ -10,6 +11,7 @@
 
 #include "core/base/hash_table.h"
 #include "core/base/same_bytes.h"
+#include "core/fs/inode.h"
 #include "core/replica/gossip/rebuild/base.h"
 #include "core/replica/gossip/rebuild/salvage.h"
 
@@ -90,6 +92,18 @@ struct value {
     struct bytes bytes;
 };
 
+static inline struct bytes bytes_of(const struct name *name)
+{
+    return (struct bytes){name->data, name->len};
+}
+
+static inline struct name name_of(struct bytes bytes)
+{
+    struct name name = {.len = bytes.len};
+    memcpy(name.data, bytes.data, bytes.len);
+    return name;
+}
+
 /* --- looking --- */
 
 static inline uint32_t type_of(const struct fs_attr *attr)
@@ -142,6 +156,33 @@ static inline struct fs_op next_entry_op(uint64_t dir, uint64_t cookie)
     return (struct fs_op){
         .code = FS_READDIR, .ino = dir, .offset = cookie, .length = 1, .flags = FS_READDIR_PLUS};
 }
+
+/* --- entries.c --- */
+
+struct fs_attr salvage_look_up(struct salvage *v, uint64_t dir, struct bytes name);
+void salvage_note_edit(struct salvage *v, const struct fs_attr *theirs);
+/* SV2, also if the file is changed before the operation arrives. */
+void salvage_only_if_unchanged(const struct salvage *v, struct fs_op *op, int64_t ctime);
+/* SV4 */
+void salvage_list_kept(struct salvage *v, uint64_t dir, struct bytes name, uint64_t ino);
+/* In the root, where the next salvage finds what an interrupted one has left. */
+struct name salvage_draft_name(const struct salvage *v);
+bool salvage_is_draft(uint64_t dir, struct bytes name);
+/* The peer has the inode, and it needs no other contents. */
+void salvage_merge_in_place(struct salvage *v, const struct item *item);
+void salvage_merge_file(struct salvage *v, const struct item *item);
+/* Returns the peer's directory, or 0 if that is not needed yet. */
+uint64_t salvage_merge_directory(struct salvage *v, const struct item *item);
+struct bytes salvage_set_mark(struct salvage *v);
+/* Has an update that the clock lacks changed the set? False also if the directory is none. */
+bool salvage_set_has_changed(struct salvage *v, enum side side, uint64_t dir,
+                             const struct past *clock);
+/* A set that only this replica has changed is merged file by file. It is marked meanwhile, so that
+ * a repeated salvage does not take its own changes for the peer's. Sets frame->theirs if the set
+ * becomes a copy, and returns the directory that it has marked, or 0. */
+uint64_t salvage_enter_set(struct salvage *v, const struct item *item, struct frame *frame);
+/* False: the file is merged by itself. */
+bool salvage_merge_database(struct salvage *v, const struct item *item);
 
 /* --- ancestor.c --- */
 
