@@ -2,9 +2,11 @@
 # SPDX-License-Identifier: MIT
 """A client that is partitioned or watches delays no other one without need, and its write-back changes no result."""
 import errno
+import functools
 import itertools
 import os
 import re
+import select
 import subprocess
 import sys
 import unittest
@@ -44,14 +46,20 @@ class Isolation(unittest.TestCase):
         (cls.node,), (cls.laptop,) = cls.machines.cell(1, clients=1)
 
     def begin(self, *contract, options=()):
-        """Mounts a new volume: `desk` on the node, and `far` on the laptop."""
+        """Mounts a new volume on the laptop, as `far`. Its leases last in proportion to `failover`."""
         self.volume = f'v{next(self.numbers)}'
-        self.node.run('volume', 'create', self.volume, 'replicas=2', 'failover=1s', *contract, '--home', self.node.home)
-        self.desk = self.node.mount(self.volume, f'{self.volume}-desk')
+        self.node.run('volume', 'create', self.volume, 'replicas=2', *contract, '--home', self.node.home)
         self.far = self.laptop.mount(self.volume, f'{self.volume}-far', *options)
-        self.addCleanup(self.node.umount, self.desk)
         self.addCleanup(lambda: self.laptop.agents(self.far) and self.laptop.run('umount', self.far, '--home', self.laptop.home, code=None))
         self.addCleanup(self.laptop.heal_network)
+
+    @functools.cached_property
+    def desk(self):
+        """The node's mount. Nobody gets a lease on a directory that both have just used, so the laptop makes its own."""
+        where = self.node.mount(self.volume, f'{self.volume}-desk')
+        self.addCleanup(self.node.umount, where)
+        self.addCleanup(self.laptop.heal_network)
+        return where
 
     def fall_silent(self, folder):
         """The laptop is partitioned while it may have unsent changes in that folder."""
@@ -60,18 +68,22 @@ class Isolation(unittest.TestCase):
         until('the laptop is silent', lambda: 'SILENT' in self.node.run('volume', 'show', self.volume, '--home', self.node.home, code=None))
 
     def test_a_refused_write_stops_its_rename(self):
-        self.begin('size=128M')
-        for folder in 'docs', 'films':
-            os.mkdir(f'{self.desk}/{folder}')
+        self.begin('size=128M', 'failover=10s')
+        os.mkdir(f'{self.far}/docs')
+        os.mkdir(f'{self.desk}/films')
         with subprocess.Popen([sys.executable, '-c', SAVER], cwd=f'{self.far}/docs', stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
                               bufsize=1, start_new_session=True) as saver:
             def save():
                 print(file=saver.stdin)
+                if not select.select([saver.stdout], [], [], mm.TIMEOUT)[0]:
+                    self.laptop.heal_network()
+                    self.fail('the mount has not answered the save itself')
                 return saver.stdout.readline().strip()
             self.assertEqual(saver.stdout.readline(), 'ready\n')
             self.laptop.cut()
             self.assertEqual(save(), 'saved')
-            filled = subprocess.run(['dd', 'if=/dev/zero', f'of={self.desk}/films/big', 'bs=128k'], capture_output=True, text=True, check=False)
+            fill = ['dd', 'if=/dev/zero', f'of={self.desk}/films/big', 'bs=128k', 'oflag=sync']
+            filled = subprocess.run(fill, capture_output=True, text=True, check=False)
             self.assertIn('No space', filled.stderr)
             self.laptop.heal_network()
             self.assertEqual(site.read(f'{self.desk}/docs/thesis'), b'old\n' * 1000)
@@ -86,18 +98,19 @@ class Isolation(unittest.TestCase):
         site.write(f'{self.desk}/file', b'text')
         self.assertEqual(site.read(f'{self.far}/file'), b'text')
         self.laptop.cut()
-        until('the lease has ended', lambda: subprocess.run(['timeout', '-s', 'KILL', '1', 'test', '-e', f'{self.far}/file'], check=False).returncode)
+        look = ['timeout', '--foreground', '-s', 'KILL', '1', 'test', '-e', f'{self.far}/file']
+        until('the lease has ended', lambda: subprocess.run(look, check=False).returncode)
         self.laptop.umount(self.far, timeout=60)
 
     def test_a_listing_does_not_wait_for_a_child(self):
-        self.begin('grace=5m')
-        for folder in 'anna', 'bob':
-            os.mkdir(f'{self.desk}/{folder}')
+        self.begin('grace=5m', 'failover=4s')
+        os.mkdir(f'{self.far}/anna')
+        os.mkdir(f'{self.desk}/bob')
         self.fall_silent('anna')
         self.assertEqual(site.file_command(['ls', self.desk], b'', mm.TIMEOUT).split(), [b'anna', b'bob'])
 
     def test_a_snapshot_names_the_client_that_it_waits_for(self):
-        self.begin('grace=5m')
+        self.begin('grace=5m', 'failover=4s')
         self.fall_silent('.')
         with self.node.popen(mm.BINARY, 'snapshot', 'create', self.volume, 'nightly', '--home', self.node.home, stdout=subprocess.DEVNULL,
                              stderr=subprocess.PIPE, text=True) as command:
