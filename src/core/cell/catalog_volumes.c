@@ -208,8 +208,9 @@ static void adopt(const struct catalog *catalog, struct cell_volume *volume,
                    trusted_epoch(record->charter) >= trusted_epoch(volume->record.charter);
     struct bytes charter = current ? record->charter : volume->record.charter;
     char *text = zalloc(record->contract.len + 1 + charter.len);
-    uint8_t *behind = (uint8_t *)text + record->contract.len + 1;
-    memcpy(text, record->contract.data, record->contract.len);
+    uint8_t *behind = (uint8_t *)text;
+    bytes_copy(&behind, record->contract);
+    behind++; /* the text ends with a NUL */
     charter = bytes_copy(&behind, charter);
     INVARIANT(trusted_epoch(charter) >= trusted_epoch(volume->record.charter));
     free(volume->text);
