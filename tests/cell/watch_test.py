@@ -105,6 +105,28 @@ class Watch(site.Case):
         self.assertEqual(joined(said.splitlines()), f'watch 0|cancelled {errno.ECANCELED}|file {errno.ENOTDIR}|create >a|modify >a|close >a|'
                                                     f'rename a>b|remove >b|remove >|end {errno.ESTALE}')
 
+    def test_a_large_transaction_has_the_events_of_one_commit(self):
+        """It writes its new files ahead, and takes effect in several steps."""
+        top = self.volume('large')
+        old = [f'{"o" * 240}{number}' for number in range(3000)]
+        shell(top, 'mkdir -p box/gone/sub; touch box/deep/first box/deep/last')
+        for name in old:
+            os.mknod(f'{top}/box/gone/sub/{name}')
+        shell(top, 'sync .')
+        lines, other = (self.started(watching.feed(self.node, f'large/{path}')) for path in ('box', 'outside'))
+        unpack = 'for n in $(seq 40); do head -c 400k /dev/zero >site/d/tmp; mv site/d/tmp site/d/$n; done'
+        change = f'cd {top}/box; mkdir -p site/d; {unpack}; rm site/d/1; mv deep site; rm site/deep/first; mv gone aside; rm -r aside; echo >>old'
+        self.node.run('txn', top, '--', 'sh', '-ec', f'{change}; exit 1', code=1)
+        self.node.run('txn', top, '--', 'sh', '-ec', change)
+        said = self.after(f'{top}/box', 'true', lines)[0].split('|')
+        self.assertCountEqual(said[:3000], [f'remove gone/sub/{name}' for name in old])
+        self.assertCountEqual(said[3000:3002], ['remove gone/sub/', 'remove deep/first'])
+        self.assertCountEqual(said[3002:3004], ['remove gone/', 'move-out deep/'])
+        self.assertEqual(said[3004], 'create site/')
+        self.assertCountEqual(said[3005:3007], ['create site/d/', 'move-in site/deep/'])
+        self.assertCountEqual(said[3007:], [*(f'{event} site/d/{n}' for n in range(2, 41) for event in ('create', 'close')), 'modify old', 'close old'])
+        self.assertEqual(self.after(f'{top}/outside', 'true', other), [''])
+
     def test_a_node_without_the_registry_does_not_end_it(self):
         other = self.nodes[1]
         client = self.machine('client').join(self.node, role='client')

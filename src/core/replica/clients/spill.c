@@ -83,6 +83,15 @@ static enum err commit_list(struct transaction *t)
 
 /* --- the objects --- */
 
+static enum err commit_ahead(struct transaction *t, struct write *writes, uint32_t count)
+{
+    watchers_writing_ahead(t->clients, t->id);
+    const enum err err =
+        replica_commit(t->clients->replica, &(struct write_set){writes, count}, false);
+    watchers_writing_ahead(t->clients, 0);
+    return err;
+}
+
 static enum err commit_own(struct transaction *t, struct write_set all)
 {
     struct write *run = calloc(all.count + 1, sizeof *run);
@@ -97,11 +106,11 @@ static enum err commit_own(struct transaction *t, struct write_set all)
         bytes += all.items[i].value.len + STAGED_CHANGE;
         if (bytes < AHEAD_BYTES)
             continue;
-        err = replica_commit(t->clients->replica, &(struct write_set){run, count}, false);
+        err = commit_ahead(t, run, count);
         bytes = count = 0;
     }
     if (!err && count)
-        err = replica_commit(t->clients->replica, &(struct write_set){run, count}, false);
+        err = commit_ahead(t, run, count);
     free(run);
     return err;
 }

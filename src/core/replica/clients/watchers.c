@@ -156,7 +156,7 @@ void watchers_closes(struct clients *c, uint32_t from, const struct message *m)
 /* --- calls --- */
 
 /* A transaction's files are finished, unless it is that of an open file, which fsync also commits.
- * A later step of a large one does not know which it is. */
+ * One that another primary has begun is not known here. */
 static bool finishes_files(const struct call *call)
 {
     const enum contract_share share = call->clients->contract.share;
@@ -176,6 +176,12 @@ void watchers_committing(const struct call *call)
                                                           .sequence = call->sequence,
                                                           .changes = true,
                                                           .finishes = finishes_files(call)});
+}
+
+void watchers_writing_ahead(struct clients *c, uint64_t txn)
+{
+    if (c->watchers.feed)
+        feed_attribute(c->watchers.feed, (struct feed_author){.writes_ahead = txn});
 }
 
 void watchers_executed(const struct call *call)

@@ -33,6 +33,8 @@ void watchers_asked(struct clients *c, uint32_t from, const struct message *m); 
 void watchers_closes(struct clients *c, uint32_t from, const struct message *m); /* CLOSES */
 /* The call's change is about to be committed. */
 void watchers_committing(const struct call *call);
+/* The next commit writes new inodes of this transaction ahead; 0: it does not. */
+void watchers_writing_ahead(struct clients *c, uint64_t txn);
 /* The call has been executed, with or without success. */
 void watchers_executed(const struct call *call);
 void watchers_tick(struct clients *c);

@@ -26,13 +26,13 @@ static bool same_bytes(struct bytes a, struct bytes b)
     return a.len == b.len && (!a.len || memcmp(a.data, b.data, a.len) == 0);
 }
 
-static void note_change(struct feed *feed, enum event_kind kind, struct feed_entry entry)
+struct feed_change *commits_note(struct feed *feed, enum event_kind kind, struct feed_entry entry)
 {
     feed->changes =
         grow(feed->changes, feed->change_count, &feed->change_room, sizeof *feed->changes);
     feed->changes[feed->change_count] =
         (struct feed_change){.kind = kind, .entry = entry, .index = feed->change_count};
-    feed->change_count++;
+    return &feed->changes[feed->change_count++];
 }
 
 /* --- differences --- */
@@ -48,7 +48,7 @@ static void note_entries(struct feed *feed, enum event_kind kind, const struct d
             kept |=
                 other->entries[i].ino == one->ino && same_bytes(other->entries[i].name, one->name);
         if (!kept)
-            note_change(feed, kind, (struct feed_entry){bucket->key.ino, bucket->key.sub, *one});
+            commits_note(feed, kind, (struct feed_entry){bucket->key.ino, bucket->key.sub, *one});
     }
 }
 
@@ -84,13 +84,18 @@ static void compare_inodes(struct feed *feed, const struct write *write)
     const bool permissions = old.mode != new.mode || old.uid != new.uid || old.gid != new.gid ||
                              !same_bytes(old.acl_access, new.acl_access);
     feed->forgets_directories |= permissions && inode_is_dir(&new);
+    if (feed->step.phase == PHASE_APPLIES && inode_is_dir(&new) && old.nlink &&
+        old.parent != new.parent) { /* FS2 of steps.c */
+        name_unref(feed_name_of_inode(&feed->names, &old));
+        feed->forgets_directories = true;
+    }
     if (!feed->author.changes || !old.nlink)
         return; /* DF4 */
     if (data && inode_is_file(&new))
-        note_change(feed, EVENT_MODIFY, subject);
+        commits_note(feed, EVENT_MODIFY, subject);
     if (permissions || (old.mtime != new.mtime && !data) ||
         !same_bytes(old.acl_default, new.acl_default))
-        note_change(feed, EVENT_ATTRIB, subject);
+        commits_note(feed, EVENT_ATTRIB, subject);
 }
 
 /* --- order --- */
@@ -128,8 +133,7 @@ static int by_effect(const void *left, const void *right)
                                    : compare_numbers(a->depth, b->depth);
 }
 
-/* Returns whether a directory moves. */
-static bool mark_moves(struct feed *feed)
+bool commits_mark_moves(struct feed *feed)
 {
     bool directory = false;
     qsort(feed->changes, feed->change_count, sizeof *feed->changes, by_inode);
@@ -144,16 +148,28 @@ static bool mark_moves(struct feed *feed)
     return directory;
 }
 
+void commits_name(struct feed *feed, struct feed_change *change)
+{
+    change->name = feed_name_of_entry(&feed->names, &change->entry);
+    for (const struct feed_name *dir = change->name->dir; dir; dir = dir->dir)
+        change->depth++;
+}
+
 static void name_changes(struct feed *feed, enum event_kind kind)
 {
-    for (uint32_t i = 0; i < feed->change_count; i++) {
-        struct feed_change *change = &feed->changes[i];
-        if (change->kind != kind)
-            continue;
-        change->name = feed_name_of_entry(&feed->names, &change->entry);
-        for (const struct feed_name *dir = change->name->dir; dir; dir = dir->dir)
-            change->depth++;
-    }
+    for (uint32_t i = 0; i < feed->change_count; i++)
+        if (feed->changes[i].kind == kind)
+            commits_name(feed, &feed->changes[i]);
+}
+
+/* DF2 */
+static void name_removals(struct feed *feed)
+{
+    const bool moves_directory = commits_mark_moves(feed);
+    name_changes(feed, EVENT_REMOVE);
+    if (moves_directory)
+        names_directory_moves(&feed->names);
+    feed->forgets_directories |= moves_directory && !MUTANT(feed_keeps_old_paths);
 }
 
 void commits_before(struct store_observer *observer, const struct write_set *writes)
@@ -161,20 +177,18 @@ void commits_before(struct store_observer *observer, const struct write_set *wri
     struct feed *feed = feed_of(observer);
     INVARIANT(feed->change_count == 0);
     arena_reset(&feed->scratch);
+    steps_recognise(feed, writes);
     for (const struct write *write = writes->items; write < writes->items + writes->count; write++)
         if (write->key.kind == OBJECT_DIRENT)
             compare_buckets(feed, write);
         else if (write->key.kind == OBJECT_INODE)
             compare_inodes(feed, write);
         else if (write->key.kind == OBJECT_XATTR && feed->author.changes)
-            note_change(feed, EVENT_ATTRIB, (struct feed_entry){.entry.ino = write->key.ino});
-    if (!feed->change_count)
-        return;
-    const bool moves_directory = mark_moves(feed);
-    name_changes(feed, EVENT_REMOVE); /* DF2 */
-    if (moves_directory)
-        names_directory_moves(&feed->names);
-    feed->forgets_directories |= moves_directory && !MUTANT(feed_keeps_old_paths);
+            commits_note(feed, EVENT_ATTRIB, (struct feed_entry){.entry.ino = write->key.ino});
+    if (feed->step.phase != PHASE_NONE)
+        steps_hold(feed);
+    else if (feed->change_count)
+        name_removals(feed);
     for (uint32_t i = 0; i < feed->change_count; i++)
         if (feed->changes[i].kind == EVENT_REMOVE)
             names_removing(&feed->names, &feed->changes[i].entry);
@@ -249,9 +263,6 @@ static void append_changes(struct feed *feed)
 {
     const struct feed_change *changes = feed->changes;
     uint32_t names = 0;
-    for (uint32_t i = 0; i < feed->change_count; i++)
-        if (changes[i].kind == EVENT_CREATE)
-            names_added(&feed->names, &changes[i].entry);
     name_changes(feed, EVENT_CREATE); /* DF2 */
     qsort(feed->changes, feed->change_count, sizeof *changes, by_effect);
     while (names < feed->change_count && changes[names].name)
@@ -266,11 +277,24 @@ static void append_changes(struct feed *feed)
         name_unref(changes[i].name);
 }
 
+static void forget_directories(struct feed *feed)
+{
+    if (feed->forgets_directories || feed->unreadable)
+        names_forget_directories(&feed->names);
+}
+
 void commits_after(struct store_observer *observer)
 {
     struct feed *feed = feed_of(observer);
-    if (feed->forgets_directories || feed->unreadable)
-        names_forget_directories(&feed->names);
+    if (feed->step.phase == PHASE_NONE)
+        forget_directories(feed);
+    for (uint32_t i = 0; i < feed->change_count && feed->step.phase != PHASE_HIDDEN; i++)
+        if (feed->changes[i].kind == EVENT_CREATE)
+            names_added(&feed->names, &feed->changes[i].entry);
+    if (feed->step.phase != PHASE_NONE) {
+        steps_end(feed);
+        forget_directories(feed);
+    }
     if (feed->change_count)
         append_changes(feed);
     if (feed->unreadable)

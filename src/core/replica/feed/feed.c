@@ -210,14 +210,17 @@ void feed_read(struct feed *feed, const struct feed_reader *reader, struct feed_
             reading_add_rescan(events, 0, position->time_ns);
         *position = feed_end(feed);
     }
+    size_t behind_rescan = SIZE_MAX; /* a reader scans after all of these, so one suffices */
     for (; position->next < feed->released && events->len < most; position->next++) {
         const struct feed_event *event = feed_event_at(feed, position->next);
         const enum name_state state = state_of(event);
         INVARIANT(state != NAME_WANTED); /* FE1 */
-        if (state == NAME_LOST || !event->at)
-            reading_add_rescan(events, position->next, stamp_wall_ns(event->stamp));
-        else if (state == NAME_KNOWN)
+        if (event->at && state == NAME_KNOWN) {
             reading_add(feed, reader, position->next, events);
+        } else if (state != NAME_NONE && events->len != behind_rescan) {
+            reading_add_rescan(events, position->next, stamp_wall_ns(event->stamp));
+            behind_rescan = events->len;
+        }
     }
     position->time_ns = position->next < feed->next
                             ? stamp_wall_ns(feed_event_at(feed, position->next)->stamp)
@@ -248,6 +251,7 @@ void feed_free(struct feed *feed)
         return;
     store_observe(feed->options.store, NULL);
     feed_names_free(&feed->names);
+    steps_free(feed);
     while (feed->first < feed->next)
         drop_oldest(feed);
     hash_free(&feed->writers);

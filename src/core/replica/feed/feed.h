@@ -27,10 +27,11 @@ struct feed_options {
 
 /* Who makes a commit. */
 struct feed_author {
-    uint64_t session;  /* 0: the replica itself */
-    uint64_t sequence; /* as in message_behind */
-    bool changes;      /* it is an operation of the file service, and no upkeep */
-    bool finishes;     /* it is a transaction, so the files that it writes are closed */
+    uint64_t session;      /* 0: the replica itself */
+    uint64_t sequence;     /* as in message_behind */
+    uint64_t writes_ahead; /* the transaction whose new inodes it writes (clients/spill.c); or 0 */
+    bool changes;          /* it is an operation of the file service, and no upkeep */
+    bool finishes;         /* it is a transaction, so the files that it writes are closed */
 };
 
 /* Who reads the feed. */

@@ -1,1 +1,1 @@
-core_sources += files('commits.c', 'feed.c', 'names.c', 'reading.c')
+core_sources += files('commits.c', 'feed.c', 'names.c', 'reading.c', 'steps.c')

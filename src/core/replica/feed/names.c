@@ -255,9 +255,19 @@ static struct inode *permissions_of(const struct inode *inode)
     return copy;
 }
 
+/* Takes over the reference. */
+static void remember_directory(struct feed_names *names, struct feed_name *name)
+{
+    if (names->directories.count >= DIRECTORIES_MAX)
+        names_forget_directories(names);
+    struct directory *known = hash_add(&names->directories, directory_shape, &name->ino, NULL);
+    name_unref(known->name);
+    known->name = name;
+}
+
 static struct feed_name *directory_of(struct feed_names *names, uint64_t ino, uint32_t depth)
 {
-    struct directory *known = hash_find(&names->directories, directory_shape, &ino);
+    const struct directory *known = hash_find(&names->directories, directory_shape, &ino);
     struct inode inode;
     if (known)
         return name_ref(known->name);
@@ -269,12 +279,18 @@ static struct feed_name *directory_of(struct feed_names *names, uint64_t ino, ui
         name->dir = directory_of(names, inode.parent, depth + 1);
         want(names, name, 1);
     }
-    if (names->directories.count >= DIRECTORIES_MAX)
-        names_forget_directories(names);
-    known = hash_add(&names->directories, directory_shape, &ino, NULL);
-    name_unref(known->name); /* only in a damaged tree, which has a cycle */
-    known->name = name_ref(name);
+    remember_directory(names, name_ref(name));
     return name;
+}
+
+void names_keep_directory(struct feed_names *names, const struct feed_entry *entry)
+{
+    struct inode inode;
+    if (!names_read_inode(names, entry->entry.ino, &inode))
+        return;
+    struct feed_name *name = feed_name_of_entry(names, entry);
+    name->inode = permissions_of(&inode);
+    remember_directory(names, name);
 }
 
 struct feed_name *feed_name_of_entry(struct feed_names *names, const struct feed_entry *entry)
@@ -324,10 +340,7 @@ void names_removing(struct feed_names *names, const struct feed_entry *entry)
 void names_added(struct feed_names *names, const struct feed_entry *entry)
 {
     struct wanted *wanted = hash_find(&names->wanted, wanted_shape, &entry->entry.ino);
-    struct inode inode;
-    if (wanted && names_read_inode(names, wanted->ino, &inode) && inode.nlink == 1) {
-        settle(names, wanted, NAME_NONE); /* a large transaction has written it ahead */
-    } else if (wanted) {
+    if (wanted) {
         pass(wanted, entry); /* FN2 */
         stop_sharing(names, entry->entry.ino);
     }
@@ -349,6 +362,7 @@ void names_forget_directories(struct feed_names *names)
     for (uint32_t i = 0; i < names->directories.count; i++)
         name_unref(((struct directory *)names->directories.entries)[i].name);
     hash_free(&names->directories);
+    names->forgotten++;
 }
 
 /* --- FN5: the search --- */

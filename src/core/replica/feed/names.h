@@ -45,6 +45,7 @@ struct feed_names {
     struct store *store;
     struct arena *scratch; /* the caller resets it between calls */
     struct hash_table directories, wanted;
+    uint64_t forgotten; /* counts names_forget_directories */
     struct name_hints hints;
     struct {
         uint64_t ino; /* 0: none is under way */
@@ -73,6 +74,8 @@ void names_hint(struct feed_names *names, const struct feed_entry *entry);
  * directory's permissions. */
 void names_directory_moves(struct feed_names *names);
 void names_forget_directories(struct feed_names *names);
+/* Until they are forgotten, paths lead through this entry of a directory, even if it goes. */
+void names_keep_directory(struct feed_names *names, const struct feed_entry *entry);
 
 /* One bounded step of the search. False: no name is wanted any more. */
 bool feed_names_search(struct feed_names *names);

@@ -4,6 +4,7 @@
  *
  *   feed.c      the list of events, their release, and closes
  *   commits.c   the events of a commit
+ *   steps.c     those of a transaction that takes several commits
  *   names.c     their paths
  *   reading.c   the part of an event that one reader may see
  */
@@ -33,7 +34,22 @@ struct feed_change {
     struct feed_entry entry; /* of the last two, only entry.ino */
     struct feed_name *name;
     uint32_t depth, index;
-    bool moved; /* the same inode has both a REMOVE and a CREATE */
+    uint32_t step; /* of its transaction, if that has several; 0: it was written ahead */
+    bool moved;    /* the same inode has both a REMOVE and a CREATE */
+};
+
+/* What a commit is to a transaction that takes several. */
+enum feed_phase {
+    PHASE_NONE,
+    PHASE_HIDDEN,  /* it changes only what no name leads to */
+    PHASE_APPLIES, /* a part takes effect */
+    PHASE_LAST,    /* the rest does */
+    PHASE_ABORTED, /* nothing of it is left */
+};
+
+struct feed_step {
+    uint64_t txn;
+    enum feed_phase phase;
 };
 
 struct feed {
@@ -44,10 +60,13 @@ struct feed {
     /* Event n is events[n % options.events], for first <= n < next. */
     struct feed_event *events;
     uint64_t first, released, next;
-    uint64_t merges_from;      /* FE4 */
-    struct hash_table writers; /* the last writer of each file */
+    uint64_t merges_from;        /* FE4 */
+    struct hash_table writers;   /* the last writer of each file */
+    struct hash_table steppings; /* transactions between two of their commits */
+    uint32_t held_count;         /* of all their changes */
     /* The commit that is being made. */
     struct feed_author author;
+    struct feed_step step;
     struct feed_change *changes;
     uint32_t change_count, change_room;
     bool forgets_directories, unreadable;
@@ -69,6 +88,20 @@ void feed_append_inode(struct feed *feed, enum event_kind kind, uint64_t ino, ui
 /* commits.c: the functions of `observer`. */
 void commits_before(struct store_observer *observer, const struct write_set *writes);
 void commits_after(struct store_observer *observer);
+/* Appends to `changes`. */
+struct feed_change *commits_note(struct feed *feed, enum event_kind kind, struct feed_entry entry);
+/* Gives a change the present path of its entry. */
+void commits_name(struct feed *feed, struct feed_change *change);
+/* Sorts `changes` by inode, and pairs removals with creations. Returns whether a directory moves. */
+bool commits_mark_moves(struct feed *feed);
+
+/* steps.c. Before the differences of a commit are noted: sets `step`, and then `author`. */
+void steps_recognise(struct feed *feed, const struct write_set *writes);
+/* Of a commit that is a step. Before it, its changes are held. After it, they are replaced by none,
+ * or by all of the transaction's. */
+void steps_hold(struct feed *feed);
+void steps_end(struct feed *feed);
+void steps_free(struct feed *feed);
 
 /* reading.c. Appends the event as the reader sees it, which may be nothing. */
 void reading_add(struct feed *feed, const struct feed_reader *reader, uint64_t number,
