@@ -13,6 +13,14 @@
 /* Of a LOOKUP, GETATTR or GETXATTR: the committed state suffices. It recalls no lease and gets
  * none, so its answer must not be kept. */
 #define FS_READ_UNLEASED 1024u
+/* Of a LOOKUP: if only the attributes would wait for a silent client, it is answered as with
+ * FS_READ_UNLEASED. The kernel then asks for them again, without the directory's lock. */
+#define FS_LOOKUP_ENTRY_SUFFICES 2048u
+
+static inline bool fs_entry_suffices(const struct fs_op *op)
+{
+    return op->code == FS_LOOKUP && (op->flags & FS_LOOKUP_ENTRY_SUFFICES);
+}
 
 static inline bool fs_names_suffice(const struct fs_op *op)
 {

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "core/fs/quota.h"
+#include "core/replica/lax_reads.h"
 #include "io/fuse/handles.h"
 #include "io/fuse/private.h"
 
@@ -67,6 +68,8 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
         return;
     struct call *call = call_new(req, FS_LOOKUP, parent);
     call_name(call, name);
+    if (call->mount->cache.options.leases && !call->mount->options.editions)
+        call->request.op.flags |= FS_LOOKUP_ENTRY_SUFFICES;
     overlay_look_up(call, looked_up);
 }
 

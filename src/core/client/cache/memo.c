@@ -78,7 +78,7 @@ static size_t key_of(const struct fs_op *op, uint8_t out[KEY_MAX])
     put_u32(&cur, op->version.node);
     put_u64(&cur, op->length);
     put_u32(&cur, op->mask);
-    put_u32(&cur, op->flags);
+    put_u32(&cur, op->code == FS_LOOKUP ? 0 : op->flags); /* ME6: its flags change no answer */
     put_u8(&cur, cred->checked);
     put_u32(&cur, op->handle.rights);
     put_u32(&cur, cred->uid);

@@ -163,6 +163,7 @@ void client_leases_returned(struct clients *c, uint32_t from, const struct messa
 struct writing {
     struct call *call;
     uint64_t last;
+    uint64_t ignored;     /* an inode whose leases do not count; or 0 */
     struct session *lost; /* J3 of write_back.c: is to be ended */
     bool asks, waits;     /* asks: others give back what they have; else it is only looked at */
     bool writes;          /* the objects at hand; else it reads them */
@@ -269,7 +270,7 @@ static bool read_of(void *ctx, const struct ws_found *object)
 {
     struct writing *w = ctx;
     const struct granted *inode = grants_find(&w->call->clients->leases.grants, object->key.ino);
-    if (inode && inode->first && inode->first->exclusive)
+    if (inode && inode->first && inode->first->exclusive && object->key.ino != w->ignored)
         write_of(ctx, object);
     return true;
 }
@@ -278,7 +279,8 @@ static bool read_of(void *ctx, const struct ws_found *object)
 static bool note_missing(void *ctx, const struct ws_found *object)
 {
     struct writing *w = ctx;
-    if (object->key.kind == OBJECT_SESSION || !write_back_misses(w->call, object->key.ino))
+    if (object->key.kind == OBJECT_SESSION || (w->ignored && object->key.ino == w->ignored) ||
+        !write_back_misses(w->call, object->key.ino))
         return true;
     w->call->missing_ino = object->key.ino;
     w->waits = true;
@@ -379,6 +381,27 @@ static bool does_without_attributes(const struct call *call)
     return fs_names_suffice(&call->request.op) && waits_for_silent(call);
 }
 
+/* Likewise during a lookup. Nobody can have changed the entry without a lease on its directory. */
+static bool may_do_with_entry(const struct call *call)
+{
+    const struct fs_op *op = &call->request.op;
+    for (uint32_t i = 0; i < call->want_count; i++)
+        if (call->wants[i]->ino == op->ino)
+            return false;
+    return fs_entry_suffices(op) && !write_back_misses(call, op->ino) && waits_for_silent(call);
+}
+
+static bool waits_only_for_child(struct call *call)
+{
+    struct request *request = &call->request;
+    struct writing w = {.call = call, .asks = true, .ignored = request->result.attr.ino};
+    request->op.flags &= ~(uint32_t)FS_LOOKUP_ENTRY_SUFFICES; /* one attempt */
+    if (request->err != OK || w.ignored == request->op.ino)
+        return false;
+    look_at_others(&w, false);
+    return !w.waits;
+}
+
 bool client_leases_delay_read(struct call *call)
 {
     struct clients *c = call->clients;
@@ -390,6 +413,11 @@ bool client_leases_delay_read(struct call *call)
     if (w.waits && does_without_attributes(call)) { /* it is executed again at the next tick */
         call->request.op.flags &= ~(uint32_t)FS_READDIR_PLUS;
         client_leases_unwant(call);
+    }
+    if (w.waits && may_do_with_entry(call) && waits_only_for_child(call)) {
+        call->request.op.flags |= FS_READ_UNLEASED;
+        client_leases_unwant(call);
+        return false;
     }
     return w.waits;
 }
@@ -495,7 +523,7 @@ bool client_leases_block(const struct call *call)
 {
     const struct clients *c = call->clients;
     INVARIANT(call->phase == CALL_BLOCKED);
-    if (does_without_attributes(call))
+    if (does_without_attributes(call) || may_do_with_entry(call))
         return false;
     if ((is_inherited(call) && call->change) || write_back_misses(call, call->missing_ino))
         return true;
