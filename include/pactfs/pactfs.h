@@ -78,7 +78,8 @@ enum pactfs_op {
     PACTFS_UNLINK,   /* path */
     PACTFS_RMDIR,    /* path */
     PACTFS_RENAME,   /* path, path2: the new one; what is there is replaced */
-    PACTFS_SYNC,     /* all that was answered before is durable, as the contract says */
+    PACTFS_SYNC,     /* all that was answered before is durable, as the contract says. If some of
+                        it was refused, further changes fail until this call has reported it */
     PACTFS_BEGIN,    /* flags PACTFS_LOST, PACTFS_ALL -> txn. Flag PACTFS_AT, offset -> txn, offset:
                        see there */
     PACTFS_COMMIT,   /* txn; it is not valid any more, but after -EBUSY. 0: all of it has happened.

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/journal/fencing.h"
 #include "core/contract/traits.h"
 #include "core/replica/gossip/journal.h"
 #include "lib/job.h"
@@ -75,8 +76,13 @@ struct fs_op *job_op(struct job *job, enum fs_code code, uint64_t ino)
 void job_ask(struct job *job, void (*then)(struct job *job))
 {
     struct executor *executor = executor_of(job);
+    const struct remote *remote = job->volume->connection.stack.remote;
+    const enum err fenced =
+        remote && !job->call->txn ? fencing_of_library(remote, &job->request.op) : OK;
     job->then = then;
-    if (executor->ops->execute(executor, &job->request))
+    if (fenced != OK)
+        job->request.err = fenced;
+    if (fenced != OK || executor->ops->execute(executor, &job->request))
         then(job);
 }
 

@@ -2,7 +2,7 @@
  *
  * library.c: a program that uses libpactfs as others would: only its header, and what it promises.
  *
- *   library HOME VOLUME [immutable | dies | decided | undecided | parted | beside OTHER]
+ *   library HOME VOLUME [immutable | dies | decided | undecided | parted | refused | beside OTHER]
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -578,6 +578,29 @@ static void parted(void)
     holds(NULL, "count", "3");
 }
 
+static int save(const void *text, size_t size)
+{
+    const int err = pactfs_write(volume, NULL, "docs/thesis.new", text, size);
+    return err ? err : pactfs_rename(volume, NULL, "docs/thesis.new", "docs/thesis");
+}
+
+/* A write is acknowledged, and then refused. */
+static void refused(void)
+{
+    static const char text[400000];
+    for (int i = 0; i < 3; i++) {
+        IS(save("old", 3), 0);
+        IS(do_op(PACTFS_SYNC, NULL, NULL, 0), 0);
+    }
+    say("a partition, please");
+    IS(pactfs_write(volume, NULL, "docs/thesis.new", text, sizeof text), 0);
+    say("a full volume, please");
+    IS(pactfs_rename(volume, NULL, "docs/thesis.new", "docs/thesis"), -ENOSPC);
+    holds(NULL, "docs/thesis", "old");
+    IS(do_op(PACTFS_SYNC, NULL, NULL, 0), -ENOSPC);
+    IS(save("new", 3), 0);
+}
+
 struct mode {
     const char *word;
     void (*run)(void);
@@ -588,6 +611,7 @@ static const struct mode modes[] = {
     {"decided", decided},
     {"undecided", undecided},
     {"parted", parted},
+    {"refused", refused},
 };
 
 static const struct mode *mode_of(const char *word)

@@ -67,6 +67,31 @@ class Isolation(unittest.TestCase):
         self.laptop.cut()
         until('the laptop is silent', lambda: 'SILENT' in self.node.run('volume', 'show', self.volume, '--home', self.node.home, code=None))
 
+    def fill_and_heal(self):
+        fill = ['dd', 'if=/dev/zero', f'of={self.desk}/films/big', 'bs=128k', 'oflag=sync']
+        filled = subprocess.run(fill, capture_output=True, text=True, check=False)
+        self.assertIn('No space', filled.stderr)
+        self.laptop.heal_network()
+
+    def test_a_refused_write_fences_the_library(self):
+        self.begin('size=128M', 'failover=10s')
+        for folder in 'docs', 'films':
+            os.mkdir(f'{self.far}/{folder}')
+        self.laptop.umount(self.far)
+        with self.laptop.popen(os.environ['LIBRARY_TOOL'], self.laptop.home, self.volume, 'refused', stdin=subprocess.PIPE,
+                               stdout=subprocess.PIPE, text=True) as program:
+            try:
+                self.assertEqual(program.stdout.readline(), 'a partition, please\n')
+                self.laptop.cut()
+                print('done', file=program.stdin, flush=True)
+                self.assertTrue(select.select([program.stdout], [], [], mm.TIMEOUT)[0], 'the library has not answered the write itself')
+                self.fill_and_heal()
+                self.assertLess(len(site.read(f'{self.desk}/docs/thesis.new')), 400000)
+                os.unlink(f'{self.desk}/films/big')
+                self.assertEqual(program.communicate('done\n', mm.TIMEOUT)[0], 'a full volume, please\nall as promised\n')
+            finally:
+                program.kill()
+
     def test_a_refused_write_stops_its_rename(self):
         self.begin('size=128M', 'failover=10s')
         os.mkdir(f'{self.far}/docs')
@@ -82,10 +107,7 @@ class Isolation(unittest.TestCase):
             self.assertEqual(saver.stdout.readline(), 'ready\n')
             self.laptop.cut()
             self.assertEqual(save(), 'saved')
-            fill = ['dd', 'if=/dev/zero', f'of={self.desk}/films/big', 'bs=128k', 'oflag=sync']
-            filled = subprocess.run(fill, capture_output=True, text=True, check=False)
-            self.assertIn('No space', filled.stderr)
-            self.laptop.heal_network()
+            self.fill_and_heal()
             self.assertEqual(site.read(f'{self.desk}/docs/thesis'), b'old\n' * 1000)
             until('the changes are kept', lambda: 'thesis' in self.laptop.run('unsent', 'list', '--home', self.laptop.home, code=None))
             os.unlink(f'{self.desk}/films/big')
@@ -108,6 +130,20 @@ class Isolation(unittest.TestCase):
         os.mkdir(f'{self.desk}/bob')
         self.fall_silent('anna')
         self.assertEqual(site.file_command(['ls', self.desk], b'', mm.TIMEOUT).split(), [b'anna', b'bob'])
+
+    def test_a_lookup_does_not_lock_the_directory_for_a_child(self):
+        self.begin('grace=5m', 'failover=4s')
+        os.mkdir(f'{self.far}/anna')
+        os.mkdir(f'{self.desk}/bob')
+        self.fall_silent('anna')
+        with subprocess.Popen(['stat', '-c', '%Y', f'{self.desk}/anna/draft'], stdout=subprocess.DEVNULL) as waiter:
+            try:
+                until('stat waits', lambda: site.read(f'/proc/{waiter.pid}/wchan') == b'request_wait_answer')
+                site.file_command(['touch', f'{self.desk}/note'], b'', mm.TIMEOUT)
+                self.assertIsNone(waiter.poll())
+            finally:
+                self.laptop.heal_network()
+        self.assertEqual(waiter.returncode, 0)
 
     def test_a_snapshot_names_the_client_that_it_waits_for(self):
         self.begin('grace=5m', 'failover=4s')

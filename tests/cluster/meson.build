@@ -2,8 +2,8 @@
 if is_variable('pactfs')
   foreach name : ['three_machines', 'failover', 'sequences', 'stateless', 'take', 'merge', 'gossip', 'where', 'slow_link', 'whole_file', 'isolation']
     alone = name in ['where', 'slow_link']
-    test('cluster_' + name, python, suite: ['cluster', 'heavy'], args: files(name + '_test.py'), depends: pactfs,
-      env: environment({'PACTFS': pactfs.full_path()}), timeout: 300, is_parallel: not alone, priority: alone ? -1 : 0)
+    test('cluster_' + name, python, suite: ['cluster', 'heavy'], args: files(name + '_test.py'), depends: [pactfs, library_tool],
+      env: environment({'PACTFS': pactfs.full_path(), 'LIBRARY_TOOL': library_tool.full_path()}), timeout: 300, is_parallel: not alone, priority: alone ? -1 : 0)
   endforeach
   test('cluster_quick_failover', python, suite: ['cluster', 'quick'], args: files('quick_failover_test.py'), depends: pactfs,
     env: environment({'PACTFS': pactfs.full_path()}), timeout: 120, is_parallel: false, priority: -1)

@@ -30,11 +30,16 @@ void fencing_free(struct fencing *fencing)
 
 /* --- fences --- */
 
+static bool is_same_program(struct program_id a, struct program_id b)
+{
+    return a.group == b.group && a.uid == b.uid;
+}
+
 bool fencing_has(const struct remote *remote, struct program_id program)
 {
     const struct fenced_programs *fenced = &remote->journal.fencing.fenced;
     for (uint64_t i = 0; i < fenced->count; i++)
-        if (fenced->programs[i].group == program.group && fenced->programs[i].uid == program.uid)
+        if (is_same_program(fenced->programs[i], program))
             return true;
     return fenced->count == FENCED_MAX;
 }
@@ -47,11 +52,6 @@ struct loss {
 };
 static const struct hash_shape loss_shape = {offsetof(struct loss, is_told), sizeof(struct loss)};
 #define NO_ERROR_TELLS 0u
-
-static bool is_same_program(struct program_id a, struct program_id b)
-{
-    return a.group == b.group && a.uid == b.uid;
-}
 
 static uint32_t count_losses(const struct fencing *fencing, struct program_id program, bool untold)
 {
@@ -159,6 +159,15 @@ bool fencing_refuses(struct remote *remote, const struct request *request)
 {
     return remote->journal.fencing.fenced.count && !fs_only_reads(&request->op) &&
            fencing_bars(remote, request->program);
+}
+
+enum err fencing_of_library(const struct remote *remote, const struct fs_op *op)
+{
+    struct write_errors *errors = remote->write_back.errors;
+    INVARIANT(!remote->journal.file);
+    if (!errors || fs_only_reads(op))
+        return OK;
+    return write_errors_report(errors, &(struct sync_target){.peeks = true});
 }
 
 /* Before the number of a process group is used again. */
