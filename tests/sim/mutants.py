@@ -354,6 +354,7 @@ JOURNEY = (
     'part_without_rest',
     'part_hears_no_names',
     'part_forgets_owed',
+    'hoard_takes_own_bare',
     'two_numbers_of_a_file',
     'trim_waits_for_nobody',
     'trim_says_nothing',

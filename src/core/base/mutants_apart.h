@@ -73,6 +73,7 @@
     X(elsewhere_reads_zeros, "contents that are not on this machine read as zeros")             \
     X(part_without_rest, "a part of a file is changed whose rest is not on this machine")       \
     X(part_hears_no_names, "what others make in a kept directory comes without contents")       \
+    X(hoard_takes_own_bare, "a machine gets its own changes back without their contents")       \
     X(part_forgets_owed, "contents go that a machine needs for what it has answered")           \
     X(two_numbers_of_a_file, "what was done to a file under two numbers is folded as two")      \
     X(apart_late_as_others, "who was away for too long overwrites what it does not know")       \

@@ -5,6 +5,7 @@
  * An adopted record stands in the log beside the commits. It replaces its objects whole, whatever
  * stamps they had: apply.c (A5) says how that stays so when the log is read again.
  */
+#include "core/store/elsewhere.h"
 #include "core/store/recent.h"
 #include "core/store/ship.h"
 
@@ -87,7 +88,7 @@ static enum err open_merged(struct store *store, const struct store_shipped *shi
     enum err err = shipment_open_lossy(store, shipped, flags, s);
     const uint8_t **payloads = ARENA_ARRAY(&store->arena, const uint8_t *, s->count + 1);
     size_t at = 0;
-    for (uint32_t i = 0; i < s->count && !err && store->identity.format != FORMAT_PARTIAL; i++) {
+    for (uint32_t i = 0; i < s->count && !err && !store_is_hoard(store); i++) {
         struct entry *entry = &s->entries[i];
         payloads[i] = entry->action == WRITE_PAGES ? shipped->payload.data + at : NULL;
         at += entry_payload(entry);
@@ -110,7 +111,7 @@ static enum err put_shipment(struct store *store, const struct store_shipped *sh
         return ERR_DECODE;
     if (!s->count)
         return OK;
-    for (uint32_t i = 0; i < s->count && store->identity.format != FORMAT_PARTIAL; i++)
+    for (uint32_t i = 0; i < s->count && !store_is_hoard(store); i++)
         store->counters.unrepaired += s->entries[i].action == WRITE_ELSEWHERE;
     shipment_thin(store, shipped, s);
     struct append append = shipment_append(shipped, s);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/store/elsewhere.h"
 #include "core/store/equal_pages.h"
 #include "core/store/own.h"
 #include "core/store/space.h"
@@ -147,6 +148,16 @@ void dedup_noted(struct store *store, const struct entry *entry)
         go_on_in(d, BUSY_NS);
 }
 
+void dedup_filled(struct store *store, const struct object_key *block)
+{
+    struct member *m = store->dedup ? member_of(store->dedup, block->ino) : NULL;
+    if (!m || block->sub < m->next)
+        return;
+    m->pending = true;
+    if (!store->dedup->waits)
+        go_on_in(store->dedup, BUSY_NS);
+}
+
 static void save(struct dedup *d)
 {
     uint8_t value[MEMBER_BYTES * DEDUP_FILES] = {0};
@@ -188,11 +199,19 @@ static struct member *first_pending(struct dedup *d)
     return NULL;
 }
 
+/* DD6 */
+static bool awaits_fetch(struct store *store, struct object_key block)
+{
+    uint32_t pages;
+    return store_is_hoard(store) &&
+           store_search_elsewhere(store, &(struct block_range){block, block}, 1, &pages) == OK;
+}
+
 /* The member's next block, with those of its family, the latest first. False: nothing to merge. */
 static bool gather(struct dedup *d, struct member *m)
 {
     struct object_key key = {OBJECT_BLOCK, m->ino, m->next};
-    m->pending = next_block(d->store, &key);
+    m->pending = next_block(d->store, &key) && !awaits_fetch(d->store, key);
     if (!m->pending)
         return false;
     m->next = key.sub + 1;

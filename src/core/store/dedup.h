@@ -18,7 +18,8 @@
  *        its file's newest version. A wrong family therefore costs time and nothing else.
  *   DD4  Each file counts a shared page in full, as live and as appended (segments.h, S2).
  *   DD5  The file `format` says FORMAT_DEDUPLICATED before the first such record is written.
- *   DD6  A block is compared once for each time that it is added to a file of a family.
+ *   DD6  A block is compared once for each time that it is added to a file of a family. A hoard
+ *        waits until it has fetched the block.
  */
 #ifndef PACTFS_STORE_DEDUP_H
 #define PACTFS_STORE_DEDUP_H
@@ -40,6 +41,8 @@ void store_deduplicate(struct store *store, store_kinship *related);
 struct entry;
 /* The entry has been applied. */
 void dedup_noted(struct store *store, const struct entry *entry);
+/* A hoard has fetched pages of this block. */
+void dedup_filled(struct store *store, const struct object_key *block);
 /* May the file have pages in common with another? Of forgotten files that is not known. */
 bool dedup_may_share(const struct store *store, uint64_t ino);
 /* DD5 */

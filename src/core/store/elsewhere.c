@@ -5,11 +5,33 @@
  */
 #include "core/store/elsewhere.h"
 
+#include "core/store/dedup.h"
+#include "core/store/identity.h"
 #include "core/store/ship.h"
+
+bool store_is_hoard(const struct store *store)
+{
+    return store->identity.format == FORMAT_PARTIAL || store->identity.format == FORMAT_FULL_HOARD;
+}
+
+enum err store_make_hoard(struct store *store)
+{
+    struct store_identity identity = store->identity;
+    if (store_is_hoard(store))
+        return OK;
+    if (store->read_only || store->chunked.used)
+        return ERR_NOTSUP;
+    identity.format = FORMAT_FULL_HOARD;
+    enum err err =
+        store_identity_write(store->env, store->path, &identity, store->limits.segment_bytes);
+    if (err == OK)
+        store->identity = identity;
+    return err;
+}
 
 void store_set_keeper(struct store *store, const struct store_keeper *keeper)
 {
-    INVARIANT(!keeper || store->identity.format == FORMAT_PARTIAL);
+    INVARIANT(!keeper || store_is_hoard(store));
     store->keeper = keeper;
 }
 
@@ -19,26 +41,38 @@ bool store_wants_bytes(const struct store *store, const struct object_key *key)
            store->keeper->keeps(store->keeper->ctx, key->ino);
 }
 
-static bool is_elsewhere(const struct version *version)
+static uint32_t pages_elsewhere(const struct version *version)
 {
-    bool some = false;
-    for (uint32_t i = 0; i < BLOCK_PAGES && !some; i++)
-        some = version->pages[i].state == PAGE_ELSEWHERE;
-    return some;
+    uint32_t pages = 0;
+    for (uint32_t i = 0; i < BLOCK_PAGES; i++)
+        pages |= (uint32_t)(version->pages[i].state == PAGE_ELSEWHERE) << i;
+    return pages;
+}
+
+enum err store_search_elsewhere(struct store *store, struct block_range *range, uint32_t most,
+                                uint32_t *pages)
+{
+    struct walk walk;
+    struct version version;
+    INVARIANT(range->first.kind == OBJECT_BLOCK && range->last.kind == OBJECT_BLOCK);
+    enum err err = walk_begin(&walk, store, range->first, range->last);
+    while (!err && (err = walk_next(&walk, &range->first)) == OK) {
+        if (most-- == 0)
+            return ERR_AGAIN;
+        err = lookup(store, &range->first, STAMP_MAX, &version);
+        if (!err && (*pages = pages_elsewhere(&version)) != 0)
+            return OK;
+        err = err == ERR_NOENT ? OK : err;
+    }
+    return err;
 }
 
 enum err store_find_elsewhere(struct store *store, struct object_key *block)
 {
-    struct walk walk;
-    struct version version;
-    struct object_key last = {OBJECT_BLOCK, block->ino, UINT64_MAX};
-    enum err err = walk_begin(&walk, store, *block, last);
-    while (!err && (err = walk_next(&walk, block)) == OK) {
-        err = lookup(store, block, STAMP_MAX, &version);
-        if (!err && is_elsewhere(&version))
-            return OK;
-        err = err == ERR_NOENT ? OK : err;
-    }
+    struct block_range range = {*block, blocks_of(block->ino).last};
+    uint32_t pages;
+    const enum err err = store_search_elsewhere(store, &range, UINT32_MAX, &pages);
+    *block = range.first;
     return err;
 }
 
@@ -146,6 +180,7 @@ enum err store_fill(struct store *store, const struct store_filling *filling)
                                               .sums = from.pages[i].sum,
                                               .stamp = version.pages[i].stamp};
     }
+    dedup_filled(store, &filling->block);
     return move(store, &m, CLAIM_NEW);
 }
 

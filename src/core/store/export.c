@@ -18,6 +18,7 @@
 
 #include "core/base/grow.h"
 #include "core/store/delta.h"
+#include "core/store/elsewhere.h"
 #include "core/store/store_private.h"
 
 #define ENTRY_COST    64u        /* of an encoded entry beyond value and checksums, at most */
@@ -318,6 +319,13 @@ static enum err add_overflowing(struct exporting *e, const struct version *newes
                : ERR_LIMIT;
 }
 
+static void keep_pages(struct version *version, uint32_t pages)
+{
+    for (uint32_t i = 0; version->block && i < BLOCK_PAGES; i++)
+        if (!(pages >> i & 1))
+            version->pages[i].state = PAGE_ABSENT;
+}
+
 /* Takes as many of the keys as go into one record. */
 static enum err add_objects(struct store *store, struct exporting *e)
 {
@@ -329,7 +337,9 @@ static enum err add_objects(struct store *store, struct exporting *e)
         if (!object_kind_is_shared(key->kind))
             return ERR_DECODE;
         enum err err = version_of(store, export, key, &version);
-        if (!err && snapshots_history(store, key, version.stamp))
+        if (!err && export->pages)
+            keep_pages(&version, export->pages);
+        else if (!err && snapshots_history(store, key, version.stamp))
             err = measure_past(store, key, &version, &history);
         if (err && err != ERR_NOENT)
             return err;
@@ -471,7 +481,7 @@ static bool has_lost_pages(const struct exporting *e)
 {
     for (uint32_t i = 0; i < e->count && !e->export->bare; i++)
         if (e->entries[i].action == WRITE_ELSEWHERE)
-            return e->store->identity.format != FORMAT_PARTIAL;
+            return !store_is_hoard(e->store);
     return false;
 }
 

@@ -31,7 +31,7 @@ static enum err decode(const uint8_t *data, size_t len, struct store_identity *o
     ProtobufCAllocator allocator = arena_allocator(&arena);
     Pactfs__Format *message = pactfs__format__unpack(&allocator, len, data);
     enum err err = ERR_NOT_A_STORE;
-    if (message && message->version > FORMAT_SHARED_CHUNKS) {
+    if (message && message->version > FORMAT_FULL_HOARD) {
         err = ERR_NEWER_FORMAT;
     } else if (message && message->uuid.len == 16 &&
                message->checksum == format_checksum(message) && message->segment_bytes >= 65536 &&

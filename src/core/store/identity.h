@@ -11,6 +11,8 @@
 #define FORMAT_DEDUPLICATED 6u
 /* As DEDUPLICATED, and files share chunks (chunked.h). */
 #define FORMAT_SHARED_CHUNKS 7u
+/* As DEDUPLICATED, without chunks, and pages may be elsewhere until they are fetched. */
+#define FORMAT_FULL_HOARD 8u
 
 enum err store_identity_read(struct env *env, const char *path, struct store_identity *out,
                              uint32_t *segment_bytes, struct store_error *error);

@@ -149,7 +149,8 @@ struct store_export {
     struct stamp at;
     struct stamp gone_by; /* what was deleted behind `at`, up to this stamp, is not present */
     uint32_t most_bytes;
-    bool bare; /* of files only which pages hold data, and not the bytes (elsewhere.h) */
+    bool bare;      /* of files only which pages hold data, and not the bytes (elsewhere.h) */
+    uint32_t pages; /* not 0: of blocks only these pages, and no older versions (store_fill) */
     /* NULL, or for each key the stamp of the receiver's version (ZERO: it has none): delta.h */
     const struct stamp *has;
     enum export_overflow overflow;

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "core/store/elsewhere.h"
 #include "core/store/store_private.h"
 
 struct store_losses store_losses(const struct store *store)
@@ -50,7 +51,7 @@ bool version_has_lost_pages(const struct store *store, const struct version *ver
 {
     for (uint32_t i = 0; version->block && i < BLOCK_PAGES; i++)
         if (version->pages[i].state == PAGE_ELSEWHERE)
-            return store->identity.format != FORMAT_PARTIAL;
+            return !store_is_hoard(store);
     return false;
 }
 

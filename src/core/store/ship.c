@@ -77,9 +77,42 @@ enum err shipment_open(struct store *store, const struct store_shipped *shipped,
 {
     enum err err = shipment_open_lossy(store, shipped, flags, out);
     for (uint32_t i = 0; i < out->count && !err; i++)
-        if (out->entries[i].action == WRITE_ELSEWHERE && store->identity.format != FORMAT_PARTIAL)
+        if (out->entries[i].action == WRITE_ELSEWHERE && !store_is_hoard(store))
             err = ERR_DECODE;
     return err;
+}
+
+static void entry_leave_elsewhere(struct entry *entry)
+{
+    INVARIANT(entry->action == WRITE_PAGES && entry->key.kind == OBJECT_BLOCK);
+    entry->length = entry_pages(entry);
+    entry->action = WRITE_ELSEWHERE;
+    entry->sums = NULL;
+}
+
+bool store_omit_contents(struct bytes *head, uint32_t payload_len, struct arena *arena)
+{
+    const struct record_in in = {
+        .frame = {.head_len = (uint32_t)head->len, .payload_len = payload_len}, .head = head->data};
+    struct shipment s = {.count = 0};
+    struct parsing parsing = {.shipment = &s, .arena = arena};
+    if (record_stamp(*head, &s.stamp) != OK || record_scan(&in, arena, keep_entry, &parsing) != OK)
+        return false;
+    for (uint32_t i = 0; i < s.count; i++) {
+        if (s.entries[i].action != WRITE_PAGES)
+            continue;
+        if (s.entries[i].key.kind != OBJECT_BLOCK)
+            return false;
+        entry_leave_elsewhere(&s.entries[i]);
+    }
+    const struct record_out out = {.entries = s.entries, .count = s.count, .stamp = s.stamp};
+    void *packed;
+    const size_t len =
+        record_measure(&out, arena, ARENA_ARRAY(arena, uint32_t, s.count + 1), &packed);
+    uint8_t *bytes = arena_alloc(arena, len + 1);
+    record_encode(packed, bytes);
+    *head = (struct bytes){bytes, len};
+    return true;
 }
 
 static void tell_names(const struct store *store, const struct shipment *s)
@@ -101,14 +134,14 @@ void shipment_thin(struct store *store, const struct store_shipped *shipped, str
     for (uint32_t i = 0; i < s->count; i++) {
         struct entry *entry = &s->entries[i];
         payloads[i] = at;
+        if (entry->action == WRITE_ELSEWHERE)
+            store->keeper->lacks(store->keeper->ctx, &entry->key);
         if (entry->action != WRITE_PAGES)
             continue;
         at += entry->length;
         if (store_wants_bytes(store, &entry->key))
             continue;
-        entry->length = entry_pages(entry);
-        entry->action = WRITE_ELSEWHERE;
-        entry->sums = NULL;
+        entry_leave_elsewhere(entry);
         thins = true;
     }
     s->payloads = thins ? payloads : NULL;
@@ -197,6 +230,30 @@ bool store_shipped_deletes(const struct store_shipped *shipped, enum object_kind
     enum err err = record_scan(&record, &arena, look_for_deletion, &deletion);
     arena_free(&arena);
     return err == OK && deletion.found;
+}
+
+struct omission_search {
+    bool (*matches)(void *ctx, uint64_t ino);
+    void *ctx;
+    bool found;
+};
+
+static void look_for_omission(void *ctx, const struct entry *entry)
+{
+    struct omission_search *search = ctx;
+    search->found = search->found || (entry->action == WRITE_ELSEWHERE &&
+                                      search->matches(search->ctx, entry->key.ino));
+}
+
+bool store_head_omits(struct bytes head, bool (*matches)(void *ctx, uint64_t ino), void *ctx)
+{
+    const struct record_in record = {.frame = {.head_len = (uint32_t)head.len}, .head = head.data};
+    struct omission_search search = {.matches = matches, .ctx = ctx};
+    struct arena arena;
+    arena_init(&arena);
+    enum err err = record_scan(&record, &arena, look_for_omission, &search);
+    arena_free(&arena);
+    return err != OK || search.found;
 }
 
 struct key_search {

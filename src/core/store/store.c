@@ -3,6 +3,7 @@
  * store.c: opening, closing, pinning. The law of the store is in store_private.h.
  */
 #include "core/store/store.h"
+#include "core/store/elsewhere.h"
 #include "core/store/recent.h"
 
 #include <stdio.h>
@@ -240,9 +241,8 @@ static enum err load(struct store *store, const struct store_options *options, s
         store->identity.format = FORMAT_DEDUPLICATED; /* which includes the others of a replica */
         err = OK;
     }
-    if (err == OK && store->identity.format == FORMAT_PARTIAL && !options->partial) /* E4 */
-        err = err_say(error, ERR_NOT_A_STORE,
-                      "%s is a partial hoard: it lacks the contents of the other files.",
+    if (err == OK && store_is_hoard(store) && !options->partial) /* E4 */
+        err = err_say(error, ERR_NOT_A_STORE, "%s is a hoard: it may lack the contents of files.",
                       options->path);
     if (err == OK && options->resize)
         err = resize(store, options->limits.segment_bytes, error);

@@ -105,6 +105,8 @@ static bool unpack_common(const Pactfs__Wire__Message *head, struct wire_head *o
     out->watched = head->watched != 0;
     out->fenced = head->fenced != 0;
     out->overflow = head->overflow;
+    out->contents = head->contents;
+    out->pages = head->pages;
     out->has_versions = head->has_versions != 0;
     out->omitted =
         (struct omitted_pages){wire_bytes(head->omitted), head->omitted_bytes, head->payload_hash};

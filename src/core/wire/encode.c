@@ -104,6 +104,8 @@ static void pack_common(const struct wire_head *message, struct packing *p)
     head->watched = message->watched;
     head->fenced = message->fenced;
     head->overflow = message->overflow;
+    head->contents = message->contents;
+    head->pages = message->pages;
     head->has_versions = message->has_versions;
     head->omitted = wire_binary(message->omitted.map);
     head->omitted_bytes = message->omitted.bytes;

@@ -77,10 +77,11 @@ LAYOUT(position, AS(position.durable, stamp), AS(position.last, last), AS(positi
        AS(position.whole, whole), AS(position.keeps_data, caches),
        AS(position.space.total, space.total), AS(position.space.left, space.left),
        AS(position.space.state, space.state), AS(position.space.counts_quotas, space.limits),
-       AS(position.sent_ns, serial), AS(position.clock_ns, lease.epoch));
+       AS(position.sent_ns, serial), AS(position.clock_ns, lease.epoch),
+       AS(position.contents, contents));
 LAYOUT(record, SAME(session), SAME(slot), SAME(serial), SAME(payload), AS(record.before, before),
        AS(record.stamp, stamp), AS(record.committed, last), AS(record.head, head),
-       AS(record.durable, durable), AS(record.later, end));
+       AS(record.durable, durable), AS(record.later, end), AS(record.omitted_bytes, omitted.bytes));
 LAYOUT(flush, AS(flush.last, last), AS(flush.forgot, forgot), AS(flush.gapless, whole),
        AS(flush.pre_vote, end), AS(flush.newest_view, serial), AS(flush.life, life),
        AS(flush.leases_ns, lease.left_ns), AS(flush.fenced, fenced), AS(flush.position, position));
@@ -100,7 +101,7 @@ LAYOUT(names, SAME(serial), AS(names.at, stamp), AS(names.last, last), AS(names.
        AS(names.to, to), AS(names.items, names), AS(names.count, name_count));
 LAYOUT(fetch, SAME(serial), AS(fetch.at, stamp), AS(fetch.bare, end), AS(fetch.names, names),
        AS(fetch.name_count, name_count), AS(fetch.overflow, overflow), AS(fetch.after, after),
-       AS(fetch.has_versions, has_versions));
+       AS(fetch.has_versions, has_versions), AS(fetch.pages, pages));
 LAYOUT(objects, SAME(serial), SAME(payload), AS(objects.at, stamp), AS(objects.last, last),
        AS(objects.left_out, before), AS(objects.taken, count), AS(objects.names, names),
        AS(objects.name_count, name_count), AS(objects.head, head), AS(objects.after, after),

@@ -302,12 +302,20 @@ struct message_heartbeat {
     bool must_join;     /* voting */
 };
 
+/* Which file contents of other clients a hoard wants within the records. It fetches the rest. */
+enum wire_contents {
+    CONTENTS_ALL = 0,
+    CONTENTS_IF_IDLE = 1, /* small ones, while the link keeps up */
+    CONTENTS_NONE = 2,
+};
+
 /* HEARD, ACK, JOIN */
 struct message_position {
     struct stamp durable, last; /* the newest records that are synced, and received */
     uint64_t life;              /* the sender's incarnation: replica/primary_backup/durability.c */
     bool whole;                 /* its store is not torn */
     bool keeps_data;            /* an offline client keeps a request's data until the reply */
+    uint32_t contents;          /* enum wire_contents */
     struct message_space space; /* not in JOIN */
     uint64_t sent_ns;           /* HEARD: echoed */
     uint64_t clock_ns;          /* HEARD: the sender's, if it wants to answer reads */
@@ -316,9 +324,10 @@ struct message_position {
 /* If the envelope names a request of the receiver, the payload is left out: it is that data. */
 struct message_record {
     struct stamp before, stamp, committed;
-    struct bytes head; /* an encoded Record */
-    bool durable;      /* a client waits for the sync */
-    bool later;        /* nobody waits for it yet */
+    struct bytes head;      /* an encoded Record */
+    bool durable;           /* a client waits for the sync */
+    bool later;             /* nobody waits for it yet */
+    uint32_t omitted_bytes; /* of the payload; the head says that these pages are elsewhere */
 };
 
 /* FLUSH, FLUSHED. With voting the envelope's `number` is the proposed view. */
@@ -395,6 +404,7 @@ struct message_fetch {
     bool has_versions;  /* the names have the stamps of the sender's own versions, or ZERO */
     uint32_t overflow;  /* as in store_export, */
     struct stamp after; /* likewise */
+    uint32_t pages;     /* likewise */
     const struct message_name *names;
     uint32_t name_count;
 };

@@ -40,7 +40,7 @@ struct wire_head {
     uint8_t volume[16];
     enum err err;
     uint64_t number, session, serial, life;
-    uint32_t slot, count, overflow;
+    uint32_t slot, count, overflow, contents, pages;
     bool whole, end, durable, parted, caches, forgot, fenced, has_versions, watched;
     struct omitted_pages omitted;
     struct view view;

@@ -16,6 +16,7 @@
 
 #include "core/base/hex.h"
 #include "core/replica/offline/follower.h"
+#include "core/store/elsewhere.h"
 #include "core/store/start.h"
 #include "io/json.h"
 #include "io/whole_file.h"
@@ -215,7 +216,10 @@ enum err copy_home_open(const struct copy_home *copy, struct env *env, struct st
                                     .node = FOLLOWER_NODE,
                                     .limits = copy_limits(),
                                     .partial = true};
-    return store_load(env, &options, out, error);
+    const enum err err = store_load(env, &options, out, error);
+    if (err == OK) /* if this fails, contents keep coming within the records */
+        (void)store_make_hoard(*out);
+    return err;
 }
 
 /* Takes over `value`. */

@@ -170,7 +170,7 @@ bool copy_part_tells(const struct copy_host *host, struct request *request)
     static const char name[] = "user.pactfs.contents";
     const struct fs_op *op = &request->op;
     if (op->code != FS_GETXATTR || op->txn || op->name.len != sizeof name - 1 ||
-        memcmp(op->name.data, name, sizeof name - 1) != 0 || !follower_has_part(host->follower))
+        memcmp(op->name.data, name, sizeof name - 1) != 0)
         return false;
     request->result = (struct fs_result){
         .value = bytes_from(follower_lacks(host->follower, op->ino) ? "elsewhere" : "here")};

@@ -10,6 +10,7 @@
 
 #include "core/base/hex.h"
 #include "core/store/chunked.h"
+#include "core/store/elsewhere.h"
 #include "core/store/snapshots.h"
 #include "io/json.h"
 #include "io/json_name.h"
@@ -77,6 +78,13 @@ static void check_chunks(struct report *r, struct store *store)
             r->missing, r->chunks);
 }
 
+static bool has_pages_elsewhere(struct store *store)
+{
+    struct block_range all = all_blocks();
+    uint32_t pages;
+    return store_search_elsewhere(store, &all, UINT32_MAX, &pages) == OK;
+}
+
 static void check_chosen(struct report *r, const struct salvaged_replica *best)
 {
     const struct stopped_replica *about = &best->about;
@@ -95,6 +103,8 @@ static void check_chosen(struct report *r, const struct salvaged_replica *best)
             about->losses.segments);
     if (store_identity(best->store)->format == FORMAT_PARTIAL)
         add(r->problems, "This is a partial hoard: only the hoarded files have their contents.");
+    else if (store_is_hoard(best->store) && has_pages_elsewhere(best->store))
+        add(r->problems, "This hoard had not yet fetched the latest contents of some files.");
     if (about->index_rebuilt)
         add(r->notes, "The index was rebuilt in a temporary file.%s",
             store_has_snapshots(best->store)

@@ -6,6 +6,7 @@
 
 #include "core/base/assert.h"
 #include "core/client/offline/hoard_read.h"
+#include "core/store/elsewhere.h"
 #include "sim/cluster/cluster.h"
 
 #define CLIENTS (RECORD_NODE_LAST + 1)
@@ -114,6 +115,7 @@ void hoard_begin(struct cluster_agent *agent)
     enum err err = agent->env->ops->dir_make(agent->env, CLUSTER_PATH);
     err = err ? err : store_format(agent->env, &options, &error);
     err = err ? err : store_open(agent->env, &options, &agent->hoard.store, &error);
+    err = err ? err : store_make_hoard(agent->hoard.store);
     INVARIANT(err == OK); /* no fault touches its disk */
     snprintf(name, sizeof name, "agent%u", agent->number);
     stack_attach_hoard(&agent->stack, &(struct hoard_options){.net = agent->net,

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "core/replica/reconcile/take.h"
+#include "core/store/elsewhere.h"
 #include "core/store/replicate.h"
 
 #define PATH          "/volume"
@@ -53,7 +54,12 @@ static void far_listen(struct net *net,
     far->inner->ops->listen(far->inner, far_hear, far);
 }
 
-static const struct net_ops far_ops = {.send = far_send, .listen = far_listen};
+static struct net_flow far_flow(struct net *net, uint32_t peer)
+{
+    return net_flow_of(((struct far_net *)(void *)net)->inner, peer >= FAR ? peer - FAR : peer);
+}
+
+static const struct net_ops far_ops = {.send = far_send, .listen = far_listen, .flow = far_flow};
 
 /* --- nodes --- */
 
@@ -257,13 +263,14 @@ void machine_turn_on(struct machine *m)
     m->env = sim_env_add(m->j->sim, m->disk);
     if (m->travels) {
         struct store_options options = options_of(m->j, FOLLOWER_NODE);
-        options.partial = m->j->parts;
+        options.partial = m->j->parts || m->formatted;
         m->store = open_store(m->env, &options, &m->formatted);
         if (!m->store) { /* its disk is full */
             sim_stop(m->env);
             m->env = NULL;
             return;
         }
+        (void)store_make_hoard(m->store); /* as a mount does */
     }
     m->net = sim_net(m->env, m->number);
     struct remote_options options = {.env = m->env,

@@ -229,6 +229,12 @@ void sets_in_part(void **state);
 void answered_early_in_part(void **state);
 void part_from_earlier_versions(void **state);
 
+/* --- journey_fetch.c: contents come apart from the log --- */
+
+void saves_overtake_contents(void **state);
+void unkept_contents_are_not_sent(void **state);
+void own_contents_stay(void **state);
+
 /* --- journey_far.c: anything is done to such files --- */
 
 void anything_elsewhere(void **state);

@@ -49,11 +49,17 @@ static void named(void *ctx, uint64_t dir, struct bytes bucket)
     g->named++;
 }
 
+static void lacks(void *ctx, const struct object_key *block)
+{
+    (void)ctx;
+    assert_int_equal(block->kind, OBJECT_BLOCK);
+}
+
 static void begin(struct game *g, uint64_t seed)
 {
     *g = (struct game){.kept = {true, false}};
     pair_new_partial(&g->pair, seed);
-    g->keeper = (struct store_keeper){keeps, named, g};
+    g->keeper = (struct store_keeper){.keeps = keeps, .named = named, .lacks = lacks, .ctx = g};
     store_set_keeper(g->pair.to.store, &g->keeper);
 }
 
@@ -325,7 +331,7 @@ static void no_copy_for_others(void **state)
     to->options.partial = false;
     to->sim = sim_new(1, to->disk);
     assert_int_equal(store_open(sim_env(to->sim), &to->options, &store, &error), ERR_NOT_A_STORE);
-    assert_non_null(strstr(error.text, "a partial hoard"));
+    assert_non_null(strstr(error.text, "is a hoard"));
     sim_free(to->sim);
     to->sim = NULL;
     pair_free(&g.pair);

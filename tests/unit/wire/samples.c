@@ -95,6 +95,8 @@ static const struct wire_head whole = {
     .fenced = true,
     .watched = true,
     .overflow = 1,
+    .contents = 2,
+    .pages = 0x80000001,
     .has_versions = true,
     .omitted = {{(const uint8_t *)"map", 3}, 4096, UINT64_MAX - 1},
     .last = {UINT64_MAX, UINT32_MAX},
@@ -377,12 +379,12 @@ static bool same_head(const struct wire_head *a, const struct wire_head *b)
            same_stamp(a->stamp, b->stamp) && same_stamp(a->before, b->before) &&
            same_stamp(a->after, b->after) && same_stamp(a->reached, b->reached) &&
            same_stamp(a->stops_with, b->stops_with) && a->fenced == b->fenced &&
-           a->watched == b->watched && a->overflow == b->overflow &&
-           a->has_versions == b->has_versions && same_bytes(a->omitted.map, b->omitted.map) &&
-           a->omitted.bytes == b->omitted.bytes && a->omitted.hash == b->omitted.hash &&
-           same_stamp(a->last, b->last) && object_key_equal(&a->from, &b->from) &&
-           object_key_equal(&a->to, &b->to) && a->caches == b->caches &&
-           same_lease(&a->lease, &b->lease) &&
+           a->watched == b->watched && a->overflow == b->overflow && a->contents == b->contents &&
+           a->pages == b->pages && a->has_versions == b->has_versions &&
+           same_bytes(a->omitted.map, b->omitted.map) && a->omitted.bytes == b->omitted.bytes &&
+           a->omitted.hash == b->omitted.hash && same_stamp(a->last, b->last) &&
+           object_key_equal(&a->from, &b->from) && object_key_equal(&a->to, &b->to) &&
+           a->caches == b->caches && same_lease(&a->lease, &b->lease) &&
            ((a->kind != MESSAGE_REQUEST && a->kind != MESSAGE_WATCH) || same_op(&a->op, &b->op)) &&
            same_behind(&a->behind, &b->behind) && same_visit(&a->visit, &b->visit) &&
            (a->kind != MESSAGE_REPLY || same_result(&a->result, &b->result)) &&

@@ -408,6 +408,8 @@ static void tick(struct env_timer *timer)
         stay_together(a);
         return;
     }
+    if (a->state == APART_RETURNING)
+        log_forget(a);
     if (a->state == APART_ALONE) {
         spare_room(a);
         if (!a->forked)

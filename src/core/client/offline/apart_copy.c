@@ -220,13 +220,15 @@ static void find_numbers(const struct apart_agent *a, struct fs_op *op)
 }
 
 /* What a file holds is sent whole where others have changed it, too: so where some of it is not
- * here, it can only be replaced. */
+ * here, it can only be replaced. Nor can it be read: SQLite would log changes to a database that
+ * the conflict copy lacks. */
 bool copy_lacks(const struct apart_agent *a, const struct fs_op *op)
 {
-    bool some = op->code == FS_WRITE || op->code == FS_FALLOCATE || op->code == FS_COPY ||
+    bool some = op->code == FS_READ || op->code == FS_WRITE || op->code == FS_FALLOCATE ||
+                op->code == FS_COPY ||
                 (op->code == FS_SETATTR && (op->set & FS_SET_SIZE) && op->attr.size > 0);
     uint64_t ino = op->code == FS_COPY ? op->ino2 : op->ino;
-    return some && follower_has_part(a->options.follower) && !MUTANT(part_without_rest) &&
+    return some && !MUTANT(part_without_rest) &&
            follower_lacks(a->options.follower, copy_number(a, ino));
 }
 

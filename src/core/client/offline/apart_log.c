@@ -230,6 +230,7 @@ enum err log_read(struct apart_agent *a)
 struct forgetting {
     struct write writes[FORGET_MOST];
     uint32_t count;
+    uint64_t last; /* the number of the last change */
 };
 
 static bool forget_one(void *ctx, const struct object_key *key,
@@ -237,23 +238,22 @@ static bool forget_one(void *ctx, const struct object_key *key,
 {
     struct forgetting *f = ctx;
     (void)version;
+    f->last = key->sub - log_key(0).sub;
     f->writes[f->count++] = (struct write){.action = WRITE_DELETE, .key = *key};
     return f->count < FORGET_MOST;
 }
 
-/* What stays, because the disk is full, goes when the copy is compared with the volume. */
+/* What stays goes when the copy's own changes are undone, or it is compared with the volume. */
 void log_forget(struct apart_agent *a)
 {
-    struct forgetting *f = malloc(sizeof *f);
-    INVARIANT(f != NULL);
-    enum err err;
-    tentative_forget(a);
-    do {
-        f->count = 0;
-        err = scan(a, 0, a->kept.done, forget_one, f);
-        if (err == OK && f->count)
-            err = replica_commit(a->replica, &(struct write_set){f->writes, f->count}, true);
-    } while (err == OK && f->count == FORGET_MOST);
+    if (a->forgotten >= a->kept.done)
+        return;
+    struct forgetting *f = zalloc(sizeof *f);
+    enum err err = scan(a, a->forgotten, a->kept.done, forget_one, f);
+    if (err == OK && f->count)
+        err = replica_commit(a->replica, &(struct write_set){f->writes, f->count}, true);
+    if (err == OK)
+        a->forgotten = f->count < FORGET_MOST ? a->kept.done : f->last;
     free(f);
     if (err == ERR_FAILED || err == ERR_IO)
         a->options.failed(a->options.ctx, err);

@@ -14,7 +14,7 @@ void log_load(struct apart_agent *a); /* what the note and the log say */
 void log_keep(struct apart_agent *a); /* the note */
 /* Reads the changes behind kept.done up to kept.round_end into the round. */
 enum err log_read(struct apart_agent *a);
-/* Forgets those up to kept.done. */
+/* Forgets some of those up to kept.done: one bounded step. */
 void log_forget(struct apart_agent *a);
 uint64_t log_last(const struct apart_agent *a);
 /* All up to this one are in the log, or never will be. */

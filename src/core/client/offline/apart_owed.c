@@ -14,6 +14,7 @@
 #include "core/base/mark.h"
 #include "core/client/journal/restart.h"
 #include "core/client/offline/apart_private.h"
+#include "core/fs/inode.h"
 #include "core/replica/reconcile/trace.h"
 #include "core/store/replicate.h"
 
@@ -169,6 +170,21 @@ static bool may_follow(void *ctx, const struct store_shipped *record)
     return false;
 }
 
+static bool was_changed_offline(const struct apart_agent *a, uint64_t ino)
+{
+    struct object_version version;
+    return store_get(a->options.store, key_inode(ino), STAMP_MAX, &version) == OK &&
+           follower_has_own(version.stamp);
+}
+
+/* AC6 of follower.h. A conflict copy has one of the three numbers behind that of its original. */
+static bool needs_contents(void *ctx, uint64_t ino)
+{
+    const struct apart_agent *a = ctx;
+    return remote_owes_inode(a->options.remote, ino) || was_changed_offline(a, ino) ||
+           (ino >= APART_INO && was_changed_offline(a, ino & ~UINT64_C(3)));
+}
+
 static void loses(void *ctx)
 {
     if (may_part(ctx))
@@ -179,8 +195,10 @@ void owed_begin(struct apart_agent *a)
 {
     const struct remote_heir heir = {
         .ready = is_ready, .takes = takes, .loses = loses, .forks = fork_happened, .ctx = a};
-    const struct follower_guard guard = {
-        .may_take = may_follow, .may_undo = fork_allows_overwriting, .ctx = a};
+    const struct follower_guard guard = {.may_take = may_follow,
+                                         .may_undo = fork_allows_overwriting,
+                                         .needs_contents = needs_contents,
+                                         .ctx = a};
     a->owed_end = &a->owed;
     look_at_room(a); /* P9 holds as soon as the copy suffices, which may be before a tick */
     remote_set_heir(a->options.remote, &heir);

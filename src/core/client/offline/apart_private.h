@@ -98,6 +98,7 @@ struct apart_agent {
     uint32_t life; /* fs_op.life */
     struct apart_note_kept kept;
     uint64_t next;       /* number for the next change */
+    uint64_t forgotten;  /* the log has no changes before this one */
     uint64_t *unwritten; /* log_promise, in order */
     uint32_t unwritten_count, unwritten_room;
     uint64_t taken;  /* by the primary, as it said last: a number of `sent` */
@@ -171,7 +172,7 @@ static inline bool apart_unanswered(enum err err)
 bool copy_ask(struct apart_agent *a, struct request *request);
 /* By which the copy knows what programs know by this number. */
 uint64_t copy_number(const struct apart_agent *a, uint64_t ino);
-/* Would it change a part of what a file holds, of which some is not here? */
+/* Would it read or change a part of what a file holds, of which some is not here? */
 bool copy_lacks(const struct apart_agent *a, const struct fs_op *op);
 /* The same for a change that was answered already, and sent as this; or never (serial 0). */
 bool copy_make(struct apart_agent *a, struct request *request, const struct remote_identity *sent);

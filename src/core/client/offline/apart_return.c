@@ -67,8 +67,6 @@ static bool is_elsewhere(const struct apart_agent *a, uint64_t ino)
 static void drop_unfinished(struct apart_agent *a)
 {
     struct apart_round *round = &a->round;
-    if (!follower_has_part(a->options.follower))
-        return;
     for (uint32_t i = 0; i < round->count; i++) {
         struct entry *entry = &round->entries[i];
         const struct fs_op *op = &entry->change.op;
@@ -122,6 +120,7 @@ static void finish_round(struct apart_agent *a)
     if (a->kept.level < a->answered.time)
         a->kept.level = a->answered.time;
     log_keep(a);
+    tentative_forget(a);
     log_forget(a);
     if (a->state == APART_RETURNING && log_last(a) - a->kept.done <= FEW && a->weight <= LITTLE)
         apart_turn(a, APART_JOINING);

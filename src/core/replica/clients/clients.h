@@ -81,13 +81,13 @@ void clients_inherit_leases_until(struct clients *c, uint64_t until_ns);
 /* How often leases were extended before they had expired, since start: clients are at work. */
 uint64_t clients_leases_extended(const struct clients *c);
 
-/* Whose bytes are being committed: a write, as its client has it under way. */
+/* Whose request is being committed. `value`: of a write, as its client has it under way. */
 struct author {
     uint32_t node, slot;
     uint64_t session, serial;
     struct bytes value;
 };
-/* Inside store_on_record, once for each record; false: nobody's, or not only those. */
+/* Inside store_on_record, once for each record; false: nobody's. */
 bool clients_author(struct clients *c, struct author *out);
 
 /* A transaction is prepared, or its commit is remembered for other volumes. */

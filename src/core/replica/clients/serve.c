@@ -382,10 +382,12 @@ bool clients_author(struct clients *c, struct author *out)
 static void name_author(const struct call *call)
 {
     const struct fs_op *op = &call->request.op;
-    if (op->code == FS_WRITE && !(op->flags & FS_WRITE_CHANGES) && !call->asker &&
-        !call->request.direct)
-        call->clients->author =
-            (struct author){call->from, call->slot, call->session, call->serial, op->value};
+    if (call->asker || call->request.direct)
+        return;
+    call->clients->author =
+        (struct author){call->from, call->slot, call->session, call->serial, {0}};
+    if (op->code == FS_WRITE && !(op->flags & FS_WRITE_CHANGES))
+        call->clients->author.value = op->value;
 }
 
 /* Before each commit: is it still ours to make, and what is kept of the answer. */

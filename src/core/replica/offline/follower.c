@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/base/mark.h"
 #include "core/replica/group.h"
 #include "core/replica/offline/kept.h"
 #include "core/replica/offline/rejoin.h"
@@ -24,7 +25,9 @@ struct follower {
     struct timing timing;
     struct repair *repair;
     struct rejoin *rejoin; /* NULL: the copy has no changes of its own, or is compared */
-    struct kept *kept;     /* NULL: the copy has everything */
+    struct kept *kept;     /* NULL: the store is no hoard, and needs all contents in the records */
+    bool is_partial;
+    struct stamp contents_until; /* AC6: records up to this one are wanted whole */
     struct stamp answered;
     struct env_timer tick;
     struct bytes (*sent)(void *ctx, uint64_t session, uint32_t slot, uint64_t serial);
@@ -209,6 +212,14 @@ static bool is_level(const struct follower *f)
     return !stamp_less(last_of(f), f->primary);
 }
 
+/* AC6 */
+static enum wire_contents contents_wanted(const struct follower *f)
+{
+    if (!f->kept || stamp_less(last_of(f), f->contents_until))
+        return CONTENTS_ALL;
+    return f->is_partial ? CONTENTS_NONE : CONTENTS_IF_IDLE;
+}
+
 static void say(struct follower *f, enum message_kind kind, uint64_t sent_ns)
 {
     struct message m = message_new(&f->group, kind);
@@ -218,6 +229,7 @@ static void say(struct follower *f, enum message_kind kind, uint64_t sent_ns)
     m.position.sent_ns = sent_ns;
     m.position.whole = whole;
     m.position.keeps_data = f->sent != NULL;
+    m.position.contents = contents_wanted(f);
     if (whole)
         m.position.last = m.position.durable = last;
     f->unsaid = 0;
@@ -321,7 +333,7 @@ static bool take(struct follower *f, const struct message *m)
         shipped.payload = f->sent(f->group.ctx, m->session, m->slot, m->serial);
     if (m->session && !shipped.payload.len) /* what waits to be taken later has to be whole now */
         return false;
-    f->unsaid += shipped.head.len + shipped.payload.len; /* as the primary counts them */
+    f->unsaid += shipped.head.len + shipped.payload.len + m->record.omitted_bytes;
     if (f->rejoin) {
         rejoin_take(f->rejoin, m->record.stamp, &shipped);
         settle(f);
@@ -352,6 +364,17 @@ static bool can_take(struct follower *f)
     return listens(f) && room && (f->group.whole || f->rejoin) && !repair_copies(f->repair);
 }
 
+/* AC6. Each refusal costs a retransmission, so it covers all that is committed. */
+static bool refuses_omission(struct follower *f, const struct message_record *record)
+{
+    if (!record->omitted_bytes || !f->guard.needs_contents || MUTANT(hoard_takes_own_bare) ||
+        !store_head_omits(record->head, f->guard.needs_contents, f->guard.ctx))
+        return false;
+    f->contents_until =
+        stamp_less(record->stamp, record->committed) ? record->committed : record->stamp;
+    return true;
+}
+
 /* AC2 */
 static void record(struct follower *f, uint32_t from, const struct message *m)
 {
@@ -359,7 +382,7 @@ static void record(struct follower *f, uint32_t from, const struct message *m)
     if (from != f->group.view.primary || m->number != f->group.view.number || !can_take(f) ||
         !may_go_on(f, &shipped))
         return;
-    if (!stamp_equal(m->record.before, last_of(f))) {
+    if (!stamp_equal(m->record.before, last_of(f)) || refuses_omission(f, &m->record)) {
         tell_gap(f, mono_now(f));
         return;
     }
@@ -477,7 +500,7 @@ bool follower_was_chosen(const struct follower *f, uint64_t ino)
 
 bool follower_has_part(const struct follower *f)
 {
-    return f->kept != NULL;
+    return f->is_partial;
 }
 
 void follower_set_debtor(struct follower *f, bool (*owes)(void *ctx), void *ctx)
@@ -496,7 +519,8 @@ bool follower_lacks(const struct follower *f, uint64_t ino)
 
 static struct kept *keep(struct follower *f, const struct follower_part *part)
 {
-    if (!part)
+    INVARIANT(!part || store_is_hoard(f->store));
+    if (!store_is_hoard(f->store))
         return NULL;
     struct kept *kept = kept_new(&(struct kept_options){.env = f->env,
                                                         .group = &f->group,
@@ -532,6 +556,7 @@ struct follower *follower_new(const struct follower_options *options)
                                                     .timing = &f->timing,
                                                     .hoards = !options->becomes_replica});
     f->kept = keep(f, options->part);
+    f->is_partial = options->part != NULL;
     f->tick.fire = tick;
     f->env->ops->timer_start(f->env, &f->tick, 0);
     return f;

@@ -16,6 +16,9 @@
  *   AC5  Where the machine's programs have answers to changes that the primary has not made, the
  *        machine says which record the copy may take (P8 of client/offline/apart.h). What it did
  *        not take comes again.
+ *   AC6  A hoard takes other clients' records without their contents, and fetches these apart
+ *        (kept.h). It refuses such a record for a file with changes of this machine, and asks for
+ *        the whole: reintegration never makes those unreadable, and owed changes can be applied.
  */
 #ifndef PACTFS_REPLICA_APART_FOLLOWER_H
 #define PACTFS_REPLICA_APART_FOLLOWER_H
@@ -80,6 +83,7 @@ struct follower_guard {
     bool (*may_take)(void *ctx, const struct store_shipped *record);
     /* RJ5 of rejoin.h. It is asked again until it consents. */
     bool (*may_undo)(void *ctx);
+    bool (*needs_contents)(void *ctx, uint64_t ino); /* AC6 */
     void *ctx;
 };
 /* Copied. NULL: it may do all of that. */

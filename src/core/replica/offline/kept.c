@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * kept.c: see kept.h. Every inode that is kept is looked at once, since its name was heard of or
- * this began: names in it are kept, too; and when all names are known, blocks that are elsewhere
- * are asked for. So what is not kept is known before all is here, and goes also when the disk is
- * full.
+ * this began: names in it are kept, too, and its blocks go to the fetcher. So what is not kept is
+ * known before all is here, and goes also when the disk is full.
  */
 #include "core/replica/offline/kept.h"
 
@@ -13,23 +12,15 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/base/mark.h"
-#include "core/env/transfer.h"
 #include "core/fs/dir.h"
+#include "core/replica/offline/fetcher.h"
 #include "core/replica/reconcile/ino_set.h"
 
-#define FETCHES 16u   /* blocks asked for at once */
 #define LOOKED  256u  /* inodes in one turn of the loop */
 #define NAMES   1024u /* buckets of names in one */
 #define LET_GO  64u   /* blocks in one */
 #define REST_NS UINT64_C(5000000)
 #define WHOLE   1024u
-#define SPARE   (UINT64_C(192) << 20) /* of the disk: for what is changed while apart */
-
-struct fetch {
-    struct transfer transfer;
-    struct object_key block;
-    uint64_t serial, asked; /* serial 0: it is free */
-};
 
 struct kept {
     struct kept_options options;
@@ -40,26 +31,20 @@ struct kept {
     uint32_t queued, queue_room;
     uint32_t looked;         /* the names in so many of them are known */
     struct object_key names; /* KIND NONE, or where the names of the next one go on */
-    struct object_key block; /* KIND NONE, or where the blocks of the last one go on */
-    struct fetch fetches[FETCHES];
-    uint64_t serial;
-    bool lets_go; /* of all that is not kept */
+    struct fetcher *fetcher;
+    bool keeps_all; /* no part was chosen */
+    bool lets_go;   /* of all that is not kept */
     struct object_key let_go;
     struct ino_set loose, going; /* KP4: files that are not kept; and those that are let go now */
     uint32_t gone;               /* so many of `going` */
     struct object_key go;
     bool (*owes)(void *ctx);
     void *owes_ctx;
-    bool may, full;
+    bool may;
     uint64_t whole[WHOLE]; /* files of which nothing is elsewhere */
     struct arena arena;
     struct env_timer timer;
 };
-
-static uint64_t now_ns(const struct kept *k)
-{
-    return k->options.env->ops->mono_ns(k->options.env);
-}
 
 static void go_on(struct kept *k, uint64_t after_ns)
 {
@@ -104,7 +89,7 @@ static void keep_names(struct kept *k, uint64_t dir, struct bytes value)
 static void named(void *ctx, uint64_t dir, struct bytes bucket)
 {
     struct kept *k = ctx;
-    if (k->may && MUTANT(part_hears_no_names))
+    if (k->keeps_all || (k->may && MUTANT(part_hears_no_names)))
         return;
     keep_names(k, dir, bucket);
     if (k->queued && k->may)
@@ -123,7 +108,21 @@ static uint64_t *whole_at(struct kept *k, uint64_t ino)
 
 static bool is_kept(const struct kept *k, uint64_t ino)
 {
-    return ino_set_has(&k->set, ino) || ino_set_has(&k->also, ino);
+    return k->keeps_all || ino_set_has(&k->set, ino) || ino_set_has(&k->also, ino);
+}
+
+static bool wants(void *ctx, uint64_t ino)
+{
+    return is_kept(ctx, ino);
+}
+
+static void lacks(void *ctx, const struct object_key *block)
+{
+    struct kept *k = ctx;
+    if (*whole_at(k, block->ino) == block->ino)
+        *whole_at(k, block->ino) = 0;
+    if (is_kept(k, block->ino))
+        fetcher_add(k->fetcher, (struct block_range){*block, *block});
 }
 
 static bool keeps(void *ctx, uint64_t ino)
@@ -145,10 +144,14 @@ void kept_choose(struct kept *k, const struct follower_part *part)
     ino_set_free(&k->set);
     ino_set_free(&k->dirs);
     ino_set_free(&k->names_in);
-    memset(k->fetches, 0, sizeof k->fetches); /* of files that may not be kept any more */
     k->queued = k->looked = 0;
-    k->names = k->block = k->let_go = (struct object_key){0};
-    k->lets_go = true;
+    k->names = k->let_go = (struct object_key){0};
+    k->keeps_all = !part;
+    k->lets_go = !k->keeps_all;
+    if (k->keeps_all) {
+        fetcher_add(k->fetcher, all_blocks());
+        return;
+    }
     for (uint32_t i = 0; i < part->count; i++)
         keep(k, part->roots[i]);
     for (uint32_t i = 0; i < part->name_count; i++) {
@@ -174,9 +177,6 @@ void kept_also(struct kept *k, const uint64_t *inos, uint32_t count)
     for (uint32_t i = 0; i < before.table.count; i++)
         if (!is_kept(k, ino_set_at(&before, i)))
             ino_set_add(&k->loose, ino_set_at(&before, i));
-    for (uint32_t i = 0; i < FETCHES; i++)
-        if (!is_kept(k, k->fetches[i].block.ino))
-            k->fetches[i] = (struct fetch){0};
     ino_set_free(&before);
 }
 
@@ -210,49 +210,6 @@ static enum err look_at_dir(struct kept *k)
     return err;
 }
 
-static void ask(struct kept *k, struct fetch *fetch)
-{
-    struct group *group = k->options.group;
-    struct message m = message_new(group, MESSAGE_FETCH);
-    const struct message_name name = {.key = fetch->block};
-    fetch->asked = now_ns(k);
-    m.serial = fetch->serial;
-    m.fetch.names = &name;
-    m.fetch.name_count = 1;
-    send_message(group, group->view.primary, &m);
-    fetch->transfer = transfer_begin(group->net, group->view.primary);
-}
-
-static struct fetch *free_fetch(struct kept *k)
-{
-    for (uint32_t i = 0; i < FETCHES; i++)
-        if (!k->fetches[i].serial)
-            return &k->fetches[i];
-    return NULL;
-}
-
-/* False: all are under way, or the store has failed. */
-static bool look_at_blocks(struct kept *k)
-{
-    struct fetch *fetch = free_fetch(k);
-    bool wanted = is_kept(k, k->block.ino); /* it may have waited for long */
-    if (wanted && (!fetch || k->full))
-        return false;
-    enum err err = wanted ? store_find_elsewhere(k->options.store, &k->block) : ERR_NOENT;
-    if (err == ERR_NOENT) {
-        k->block.kind = OBJECT_NONE;
-        return true;
-    }
-    if (err != OK) {
-        k->options.failed(k->options.group, err);
-        return false;
-    }
-    *fetch = (struct fetch){.block = k->block, .serial = ++k->serial};
-    ask(k, fetch);
-    k->block.sub++;
-    return true;
-}
-
 /* False: there is nothing to look at, or it has to wait. */
 static bool look_on(struct kept *k)
 {
@@ -264,15 +221,11 @@ static bool look_on(struct kept *k)
     }
     if (k->looked < k->queued) {
         k->names = (struct object_key){OBJECT_DIRENT, k->queue[k->looked++], 0};
+        fetcher_add(k->fetcher, blocks_of(k->names.ino));
         return true;
     }
-    if (k->block.kind)
-        return look_at_blocks(k);
-    if (!k->queued)
-        return false;
-    k->block = (struct object_key){OBJECT_BLOCK, k->queue[--k->queued], 0};
-    k->looked = k->queued;
-    return true;
+    k->looked = k->queued = 0;
+    return false;
 }
 
 /* Whatever is kept is in the set. */
@@ -283,10 +236,7 @@ static bool knows_all(const struct kept *k)
 
 static bool has_all(const struct kept *k)
 {
-    bool under_way = false;
-    for (uint32_t i = 0; i < FETCHES; i++)
-        under_way |= k->fetches[i].serial != 0;
-    return !under_way && !k->queued && !k->names.kind && !k->block.kind;
+    return knows_all(k) && fetcher_is_done(k->fetcher);
 }
 
 static enum err let_go(struct kept *k, struct object_key *at)
@@ -351,70 +301,29 @@ static void fire(struct env_timer *timer)
 
 /* --- what comes --- */
 
-static struct fetch *fetch_of(struct kept *k, const struct message *m)
-{
-    for (uint32_t i = 0; i < FETCHES; i++)
-        if (m->serial && k->fetches[i].serial == m->serial)
-            return &k->fetches[i];
-    return NULL;
-}
-
 void kept_deliver(struct kept *k, uint32_t from, const struct message *m)
 {
-    struct fetch *fetch = fetch_of(k, m);
-    if (!k->may || !fetch || from != k->options.group->view.primary || m->err != OK ||
-        m->objects.name_count != 1 || !object_key_equal(&m->objects.names[0].key, &fetch->block))
-        return; /* it is asked for again */
-    const struct store_filling filling = {
-        .block = fetch->block,
-        .object = {.head = m->objects.head, .payload = m->payload},
-        .last = m->objects.last};
-    enum err err = store_fill(k->options.store, &filling);
-    if (err == ERR_FAILED || err == ERR_IO)
-        k->options.failed(k->options.group, err);
-    if (err != OK)
-        return;
-    *fetch = (struct fetch){0};
-    go_on(k, 0);
+    fetcher_deliver(k->fetcher, from, m);
 }
 
 /* --- from time to time --- */
 
-/* It may have been overwritten or removed meanwhile. */
-static void ask_again(struct kept *k, struct fetch *fetch)
-{
-    struct object_key block = fetch->block;
-    enum err err = store_find_elsewhere(k->options.store, &block);
-    if (err == OK && object_key_equal(&block, &fetch->block))
-        ask(k, fetch);
-    else
-        *fetch = (struct fetch){0};
-}
-
 void kept_hold(struct kept *k)
 {
     k->may = false;
+    fetcher_pause(k->fetcher);
     memset(k->whole, 0, sizeof k->whole);
 }
 
 void kept_tick(struct kept *k, bool may)
 {
-    struct env_space left;
     if (may != k->may)
         kept_hold(k);
     k->may = may;
     if (!may)
         return;
-    store_left(k->options.store, &left);
-    k->full = left.available < SPARE;
-    for (uint32_t i = 0; i < FETCHES && !k->full; i++) {
-        struct fetch *fetch = &k->fetches[i];
-        if (fetch->serial && transfer_progressed(&fetch->transfer, k->options.group->net))
-            fetch->asked = now_ns(k);
-        if (fetch->serial && now_ns(k) - fetch->asked > k->options.retry_ns)
-            ask_again(k, fetch);
-    }
-    if (!has_all(k) || k->lets_go || k->loose.table.count || k->going.table.count)
+    fetcher_tick(k->fetcher);
+    if (!knows_all(k) || k->lets_go || k->loose.table.count || k->going.table.count)
         go_on(k, 0);
 }
 
@@ -424,7 +333,7 @@ bool kept_lacks(struct kept *k, uint64_t ino)
 {
     uint64_t *known = whole_at(k, ino);
     struct object_key block = {OBJECT_BLOCK, ino, 0};
-    if (*known == ino)
+    if (*known == ino || (k->keeps_all && has_all(k)))
         return false;
     if (store_find_elsewhere(k->options.store, &block) != ERR_NOENT)
         return true;
@@ -435,7 +344,7 @@ bool kept_lacks(struct kept *k, uint64_t ino)
 void kept_status(const struct kept *k, bool *all, bool *full)
 {
     *all = has_all(k);
-    *full = k->full && !*all;
+    *full = fetcher_lacks_space(k->fetcher) && !*all;
 }
 
 void kept_set_debtor(struct kept *k, bool (*owes_any)(void *ctx), void *ctx)
@@ -450,7 +359,14 @@ struct kept *kept_new(const struct kept_options *options)
 {
     struct kept *k = zalloc(sizeof *k);
     k->options = *options;
-    k->keeper = (struct store_keeper){.keeps = keeps, .named = named, .ctx = k};
+    k->keeper = (struct store_keeper){.keeps = keeps, .named = named, .lacks = lacks, .ctx = k};
+    k->fetcher = fetcher_new(&(struct fetcher_options){.env = options->env,
+                                                       .group = options->group,
+                                                       .store = options->store,
+                                                       .retry_ns = options->retry_ns,
+                                                       .wants = wants,
+                                                       .failed = options->failed,
+                                                       .ctx = k});
     k->timer.fire = fire;
     arena_init(&k->arena);
     store_set_keeper(options->store, &k->keeper);
@@ -462,6 +378,7 @@ void kept_free(struct kept *k)
     if (!k)
         return;
     k->options.env->ops->timer_stop(k->options.env, &k->timer);
+    fetcher_stop(k->fetcher);
     kept_abandon(k);
 }
 
@@ -470,6 +387,7 @@ void kept_abandon(struct kept *k)
     if (!k)
         return;
     store_set_keeper(k->options.store, NULL);
+    fetcher_free(k->fetcher);
     arena_free(&k->arena);
     ino_set_free(&k->set);
     ino_set_free(&k->dirs);

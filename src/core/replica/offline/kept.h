@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: MIT
  *
- * kept.h: of which files a machine's copy has the contents, when it does not have all of them
- * (store/elsewhere.h).
+ * kept.h: of which files a hoard keeps the contents (store/elsewhere.h).
  *
  * Words
  *   roots  files and directories that somebody chose, by their inodes; and what has their names
- *   kept   they, and what is below them; and some files besides, which come and go
+ *   kept   they, and what is below them; and some files besides, which come and go. A full hoard
+ *          keeps every file
  *
  * Law
- *   KP1  What is kept and is elsewhere is fetched from the primary. All the while the copy is the
- *        same volume at the same stamp.
+ *   KP1  What is kept and is elsewhere is fetched from the primary (fetcher.h). All the while the
+ *        copy is the same volume at the same stamp.
  *   KP2  Names tell what is kept before its contents come. So what others write in a directory that
- *        is kept comes whole, and what they move there is fetched.
+ *        is kept, or move there, is fetched or stays.
  *   KP3  While the machine has changes of its own nothing is fetched, and nothing let go.
  *   KP4  While programs have answers to changes that the primary has not made, all that comes
  *        stays, and nothing is let go: what these are about is here when the copy has to make them.
@@ -28,7 +28,7 @@ struct kept;
 struct kept_options {
     struct env *env;
     struct group *group; /* all of these outlive it */
-    struct store *store; /* that was made `partial` */
+    struct store *store; /* a hoard */
     uint64_t retry_ns;   /* what was asked for and did not come is asked for again */
     void (*failed)(struct group *group, enum err err); /* the store has */
 };
@@ -37,7 +37,7 @@ struct kept_options {
 struct kept *kept_new(const struct kept_options *options);
 void kept_free(struct kept *k);
 void kept_abandon(struct kept *k); /* as if the process had died; for tests */
-/* From now on these count; copied. */
+/* From now on these count; copied. NULL: every file. */
 void kept_choose(struct kept *k, const struct follower_part *part);
 /* From now on these files are kept besides, and no longer those that were; copied. */
 void kept_also(struct kept *k, const uint64_t *inos, uint32_t count);

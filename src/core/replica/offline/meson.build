@@ -1,4 +1,5 @@
 core_sources += files(
+  'fetcher.c',
   'follower.c',
   'kept.c',
   'rejoin.c',

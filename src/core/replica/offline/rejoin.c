@@ -19,7 +19,7 @@
 #define WALKED        4096u       /* objects looked at in one turn of the loop */
 #define UNDONE        256u        /* of them undone in one */
 #define EXPORT_BYTES  (1u << 20)
-#define FOLLOWED      (1u << 20)          /* bytes of records taken in one turn */
+#define FOLLOWED      (256u << 10)        /* bytes of records taken in one turn */
 #define AGAIN_NS      UINT64_C(100000000) /* when the store has no room just now */
 #define ROOM_NS       UINT64_C(5000000)
 #define FULL_MOST     100u /* so often in a row: what the point holds is in the way */

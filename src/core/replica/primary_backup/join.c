@@ -74,6 +74,7 @@ void join_asked(struct primary *p, uint32_t from, const struct message *m)
         p->next_heartbeat = 0; /* it becomes a member only when it has answered one */
     begin_joining(p, peer);
     peer->outrun &= m->position.whole;
+    peer->contents = m->position.contents;
     if (peer->witness) {
         stream_pump(p, peer);
         return;

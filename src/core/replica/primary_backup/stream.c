@@ -17,12 +17,19 @@
  *   S6  A node with which data moves is alive, though the network delays its heartbeats. The data
  *       may be another volume's, so this excuses silence for EXCUSED_BYTES, and EXCUSED times
  *       F, at most.
+ *   S7  A hoard gets other clients' file contents only as it asks (enum wire_contents), so that its
+ *       own answers do not queue behind them. A replica always gets everything.
  */
 #include <stdlib.h>
+#include <string.h>
 
+#include "core/base/grow.h"
 #include "core/replica/primary_backup/private.h"
+#include "core/store/elsewhere.h"
 
 #define UNACKED_LEAST (256u << 10)
+#define IDLE_BYTES    (128u << 10) /* S7: unacknowledged, with which a link still keeps up */
+#define READS_AHEAD   16u          /* batches of the log whose contents are omitted */
 #define EXCUSED       2u
 #define EXCUSED_BYTES (3u << 20) /* more than a heartbeat queues behind */
 
@@ -32,6 +39,13 @@ void stream_init(struct primary *p, struct peer *peer)
     INVARIANT(peer->stream != NULL);
     peer->stream->primary = p;
     peer->stream->node = peer->node;
+}
+
+static void forget_unacked(struct stream *stream, struct record *next)
+{
+    stream->next = stream->unacked = next;
+    stream->unacked_bytes = 0;
+    stream->sizes.head = stream->sizes.count = stream->reads_ahead = 0;
 }
 
 static void drop_tail(struct stream *stream)
@@ -51,8 +65,7 @@ void stream_stop(struct peer *peer)
     struct stream *stream = peer->stream;
     drop_tail(stream);
     stream->mode = STREAM_NONE;
-    stream->next = stream->unacked = NULL;
-    stream->unacked_bytes = 0;
+    forget_unacked(stream, NULL);
 }
 
 /* As if the process had died: a read under way is never heard of again. */
@@ -60,21 +73,30 @@ void stream_free(struct peer *peer)
 {
     if (peer->stream->tail && !peer->stream->reading)
         store_tail_close(peer->stream->tail);
+    free(peer->stream->sizes.bytes);
     free(peer->stream);
     peer->stream = NULL;
 }
 
-static uint64_t record_bytes(const struct record *record)
+bool stream_omits_contents(struct primary *p, uint32_t node, struct message *m,
+                           uint32_t payload_len)
 {
-    return (uint64_t)record->head_len + record->payload_len;
+    const struct peer *peer = payload_len && follows_along(p, node) ? peer_find(p, node) : NULL;
+    if (!peer || peer->contents == CONTENTS_ALL ||
+        (peer->contents == CONTENTS_IF_IDLE &&
+         peer->stream->unacked_bytes + payload_len <= IDLE_BYTES) ||
+        !store_omit_contents(&m->record.head, payload_len, &p->group.arena))
+        return false;
+    INVARIANT(!peer->member); /* S7 */
+    m->record.omitted_bytes = payload_len;
+    return true;
 }
 
 static void begin_window(struct stream *stream, struct record *next)
 {
     drop_tail(stream);
     stream->mode = STREAM_WINDOW;
-    stream->next = stream->unacked = next;
-    stream->unacked_bytes = 0;
+    forget_unacked(stream, next);
 }
 
 bool stream_start(struct primary *p, struct peer *peer, struct stamp last)
@@ -100,7 +122,7 @@ bool stream_start(struct primary *p, struct peer *peer, struct stamp last)
     MARK(stream_from_log);
     stream->mode = STREAM_LOG;
     stream->read_end = last;
-    stream->next = stream->unacked = NULL;
+    forget_unacked(stream, NULL);
     stream_pump(p, peer);
     return true;
 }
@@ -127,15 +149,25 @@ static void read_each(struct store_tail_read *read, const struct store_record *r
     m.record.committed = p->group.committed;
     m.record.head = record->head;
     arena_reset(&p->group.arena);
-    wire_send(p->group.net, stream->node, &m, record->payload, record->payload_count,
+    const bool omits = stream_omits_contents(p, stream->node, &m, (uint32_t)record->payload_len);
+    const uint64_t bytes = record->head.len + record->payload_len - m.record.omitted_bytes;
+    wire_send(p->group.net, stream->node, &m, record->payload, omits ? 0 : record->payload_count,
               &p->group.arena);
+    stream->unacked_bytes += bytes;
     p->status.records_sent++;
     stream->read_end = record->stamp;
     stream->newest = transfer_begin(p->group.net, stream->node);
     if (peer) {
-        peer->repaired_bytes += record->head.len + record->payload_len;
+        peer->repaired_bytes += bytes;
         peer->repaired_objects++;
     }
+}
+
+/* S7: without its contents a batch is small, and a round trip for each would idle the link. */
+static bool may_read_ahead(const struct peer *peer)
+{
+    return peer->contents != CONTENTS_ALL && peer->stream->reads_ahead < READS_AHEAD &&
+           peer->stream->unacked_bytes < UNACKED_LEAST;
 }
 
 static void read_done(struct store_tail_read *read)
@@ -163,7 +195,7 @@ static void read_done(struct store_tail_read *read)
     }
     if (read->count == 0 && follows_along(p, stream->node))
         stream_stop(peer); /* S4: the rest, when it says again what it has */
-    else if (read->count == 0)
+    else if (read->count == 0 || may_read_ahead(peer))
         stream_pump(p, peer);
 }
 
@@ -171,8 +203,12 @@ static void read_more(struct primary *p, struct peer *peer)
 {
     struct stream *stream = peer->stream;
     struct record *next;
-    if (stream->reading || !stamp_equal(peer->last, stream->read_end))
+    const bool has_all = stamp_equal(peer->last, stream->read_end);
+    if (stream->reading || (!has_all && !may_read_ahead(peer)))
         return;
+    if (has_all)
+        forget_unacked(stream, NULL);
+    stream->reads_ahead++;
     if (window_find(p, stream->read_end, &next)) {
         begin_window(stream, next);
         stream_pump(p, peer);
@@ -221,6 +257,20 @@ uint64_t stream_stalled(const struct peer *peer, uint64_t now)
     return now > since ? now - since : 0;
 }
 
+static void note_sent(struct stream *stream, uint32_t bytes)
+{
+    if (stream->sizes.head > stream->sizes.count / 2) {
+        stream->sizes.count -= stream->sizes.head;
+        memmove(stream->sizes.bytes, stream->sizes.bytes + stream->sizes.head,
+                stream->sizes.count * sizeof bytes);
+        stream->sizes.head = 0;
+    }
+    stream->sizes.bytes =
+        grow(stream->sizes.bytes, stream->sizes.count, &stream->sizes.room, sizeof bytes);
+    stream->sizes.bytes[stream->sizes.count++] = bytes;
+    stream->unacked_bytes += bytes;
+}
+
 void stream_pump(struct primary *p, struct peer *peer)
 {
     struct stream *stream = peer->stream;
@@ -234,8 +284,7 @@ void stream_pump(struct primary *p, struct peer *peer)
         return;
     while (stream->next && may_send_more(p, stream) &&
            may_have(p, peer->node, stream->next->stamp)) {
-        record_send(p, peer->node, stream->next, p->group.view.number);
-        stream->unacked_bytes += record_bytes(stream->next);
+        note_sent(stream, record_send(p, peer->node, stream->next, p->group.view.number));
         stream->next = stream->next->next;
         stream->newest = transfer_begin(p->group.net, peer->node);
     }
@@ -270,8 +319,7 @@ void stream_record_dropped(struct primary *p, const struct record *record)
             (stream->unacked == record || stream->next == record)) {
             MARK(stream_left_behind);
             stream->mode = STREAM_NONE;
-            stream->next = stream->unacked = NULL;
-            stream->unacked_bytes = 0;
+            forget_unacked(stream, NULL);
         }
     }
 }
@@ -283,8 +331,8 @@ static void acknowledged(struct peer *peer)
     struct stream *stream = peer->stream;
     while (stream->unacked && stream->unacked != stream->next &&
            !stamp_less(peer->durable, stream->unacked->stamp)) {
-        uint64_t bytes = record_bytes(stream->unacked);
-        stream->unacked_bytes -= bytes < stream->unacked_bytes ? bytes : stream->unacked_bytes;
+        INVARIANT(stream->sizes.head < stream->sizes.count);
+        stream->unacked_bytes -= stream->sizes.bytes[stream->sizes.head++];
         stream->unacked = stream->unacked->next;
     }
 }
@@ -321,6 +369,7 @@ void stream_told(struct primary *p, struct peer *peer, const struct message *m)
         return;
     room_heard(p, peer, m);
     peer->keeps = m->position.keeps_data;
+    peer->contents = m->position.contents;
     if (stream->mode == STREAM_SNAPSHOT)
         return;
     if (peer->witness) {

@@ -23,9 +23,13 @@ struct stream {
     enum stream_mode mode;
     struct record *next;    /* WINDOW: to send; NULL: it has been sent everything */
     struct record *unacked; /* WINDOW: the first that it has not acknowledged; NULL: none */
-    uint64_t unacked_bytes;
-    uint64_t rewound;   /* when it was last begun anew */
-    struct stamp whole; /* all up to this one are sent with their payload: window.c, W3 */
+    uint64_t unacked_bytes; /* LOG: of the records that were read since it had all */
+    struct {
+        uint32_t *bytes, head, count, room;
+    } sizes;              /* WINDOW: a queue, for the records from `unacked` up to `next` */
+    uint32_t reads_ahead; /* LOG: batches since it had all */
+    uint64_t rewound;     /* when it was last begun anew */
+    struct stamp whole;   /* all up to this one are sent with their payload: window.c, W3 */
     struct store_tail *tail;
     struct store_tail_read read;
     bool reading, ended;    /* a read is under way; and is to be forgotten */
@@ -75,6 +79,7 @@ struct peer {
     struct stamp stopped_with; /* shutdown.h, SD1; ZERO: it may run */
     uint64_t stopped_in;       /* the view in which it said so */
     bool keeps;                /* it has what it has written until that is answered: window.c, W3 */
+    uint32_t contents;         /* enum wire_contents: S7 */
     struct message_space space; /* as it said last; total 0: it did not */
     uint64_t had_room_at;       /* room.c, E7: when it last reported free space; 0: never */
     bool full;                  /* likewise: E4 */
@@ -94,6 +99,10 @@ bool stream_start(struct primary *p, struct peer *peer, struct stamp last);
 void stream_pump(struct primary *p, struct peer *peer);
 void stream_pump_all(struct primary *p);
 void stream_told(struct primary *p, struct peer *peer, const struct message *message);
+/* S7: does the node get this record without its payload? Then the head in `m` is replaced by one
+ * in the group's arena. */
+bool stream_omits_contents(struct primary *p, uint32_t node, struct message *m,
+                           uint32_t payload_len);
 void stream_record_added(struct primary *p, struct record *record);
 void stream_record_dropped(struct primary *p, const struct record *record);
 void stream_commit(struct primary *p); /* what all have is committed */

@@ -100,8 +100,10 @@ void window_tick(struct primary *p)
 static void note_author(struct primary *p, struct record *record, const struct store_record *from)
 {
     struct author author;
-    if (!clients_author(p->clients, &author) || !follows_along(p, author.node) ||
-        from->payload_len == 0 || from->payload_len != author.value.len)
+    if (!clients_author(p->clients, &author) || !follows_along(p, author.node))
+        return;
+    record->writer = author.node;
+    if (from->payload_len == 0 || from->payload_len != author.value.len)
         return;
     const uint8_t *at = author.value.data;
     for (int i = 0; i < from->payload_count; at += from->payload[i++].len)
@@ -188,7 +190,7 @@ static bool has_payload(struct primary *p, uint32_t node, const struct record *r
     return peer && peer->keeps && stamp_less(peer->stream->whole, record->stamp);
 }
 
-void record_send(struct primary *p, uint32_t to, const struct record *record, uint64_t view)
+uint32_t record_send(struct primary *p, uint32_t to, const struct record *record, uint64_t view)
 {
     struct message m = message_new(&p->group, MESSAGE_RECORD);
     m.payload = (struct bytes){record->payload, record->payload_len};
@@ -208,5 +210,10 @@ void record_send(struct primary *p, uint32_t to, const struct record *record, ui
     m.record.later = record->later;
     p->status.records_sent++;
     arena_reset(&p->group.arena);
+    if (record->writer != to && stream_omits_contents(p, to, &m, record->payload_len)) {
+        m.payload.len = 0;
+        m.owner = NULL;
+    }
     wire_send_shared(p->group.net, to, &m, &p->group.arena);
+    return record->head_len + record->payload_len - m.record.omitted_bytes;
 }

@@ -17,6 +17,7 @@ struct record {
     struct stamp before, stamp;
     uint64_t at; /* when it was committed here, on the monotonic clock */
     uint32_t head_len, payload_len;
+    uint32_t writer; /* the hoard whose request has made it; 0: none has */
     /* Whose request has exactly this payload: W3; node 0: nobody's */
     struct {
         uint32_t node, slot;
@@ -44,6 +45,7 @@ void window_free(struct window *window); /* at the end: no stream is told */
 /* The record behind `stamp`: true, and NULL when there is none yet; false: the window does not
  * reach back to it, or there is no record with that stamp. Takes logarithmic time. */
 bool window_find(const struct primary *p, struct stamp stamp, struct record **out);
-void record_send(struct primary *p, uint32_t to, const struct record *record, uint64_t view);
+/* Returns the bytes for which the receiver's flow control is charged. */
+uint32_t record_send(struct primary *p, uint32_t to, const struct record *record, uint64_t view);
 
 #endif

@@ -45,6 +45,7 @@ struct giving {
     uint64_t serial;
     bool begun;         /* it is this one's turn */
     bool bare;          /* the bytes of files are not wanted */
+    uint32_t pages;     /* as in store_export */
     bool takes_lost;    /* the node can store lost pages, and has not been offered them yet */
     struct stamp asked; /* the stamp that was asked for; ZERO: as it is now */
     enum export_overflow overflow;
@@ -418,6 +419,7 @@ static void give(struct giving *giving)
                                            .gone_by = replays ? r->group->committed : STAMP_ZERO,
                                            .most_bytes = EXPORT_BYTES,
                                            .bare = giving->bare,
+                                           .pages = giving->pages,
                                            .has = giving->has,
                                            .overflow = giving->overflow,
                                            .after = giving->after,
@@ -499,6 +501,7 @@ void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
     giving->takes_lost = from <= RECORD_NODE_LAST && wire_has(m->version, WIRE_FEATURE_LOST_PAGES);
     giving->serial = m->serial;
     giving->bare = m->fetch.bare;
+    giving->pages = m->fetch.pages;
     giving->asked = m->fetch.at;
     giving->overflow = overflow_for(r, from, m);
     giving->after = m->fetch.after;

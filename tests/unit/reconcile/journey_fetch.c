@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * journey_fetch.c: a hoard follows metadata in order, and fetches contents apart, on a slow link.
+ */
+#include "journey.h"
+
+#include <string.h>
+
+#include "core/store/replicate.h"
+
+#define PIECE       (256u << 10)
+#define BYTES_PER_S (1u << 20)
+
+static uint8_t piece[PIECE];
+
+static void write_pieces(struct machine *m, uint64_t ino, uint32_t count)
+{
+    struct request request = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        const struct fs_op op = {
+            .code = FS_WRITE, .ino = ino, .offset = (uint64_t)i * PIECE, .value = {piece, PIECE}};
+        memset(piece, (int)i + 1, PIECE);
+        assert_int_equal(machine_ask(m, &request, &op), OK);
+    }
+    request_end(&request);
+    request_free(&request);
+}
+
+static enum err read_piece(struct machine *m, uint64_t ino, uint32_t i)
+{
+    struct request request = {0};
+    const struct fs_op op = {
+        .code = FS_READ, .ino = ino, .offset = (uint64_t)i * PIECE, .length = PIECE};
+    const enum err err = machine_ask(m, &request, &op);
+    memset(piece, (int)i + 1, PIECE);
+    if (err == OK)
+        assert_memory_equal(machine_buffer, piece, PIECE);
+    request_end(&request);
+    request_free(&request);
+    return err;
+}
+
+/* As a node does. */
+static void keep_logs(struct journey *j)
+{
+    for (uint32_t i = 0; i < NODES; i++)
+        store_keep_log(j->nodes[i].store, 64u << 20);
+}
+
+static uint64_t received(const struct machine *m)
+{
+    uint64_t bytes = 0;
+    for (uint32_t node = 1; node <= NODES; node++)
+        bytes += net_flow_of(m->net, node).received;
+    return bytes;
+}
+
+/* Of 12 MiB, which take twelve seconds, a save waits for a fraction. */
+static void overtake(struct journey *j, bool is_away)
+{
+    struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
+    const uint64_t letter = machine_make(m, "letter"), note = machine_make(other, "note");
+    const uint64_t clip = machine_make(other, "clip");
+    keep_logs(j);
+    machine_put(other, note, 0, "unchanged");
+    journey_wait(j, all_together, "it may be cut off");
+    sim_net_bandwidth(j->sim, m->number, BYTES_PER_S);
+    if (is_away)
+        cut_until_alone(j, 0);
+    write_pieces(other, clip, 48);
+    if (is_away) {
+        sim_advance(j->sim, 30 * SECOND); /* the records leave the primary's memory */
+        machine_cut(m, false);
+    }
+    while (machine_state(m) != APART_TOGETHER)
+        sim_advance(j->sim, 100 * MS);
+    sim_advance(j->sim, 2 * SECOND);
+    const uint64_t before = sim_now(j->sim);
+    machine_put(m, letter, 0, "mine");
+    machine_expect(m, letter, "mine");
+    assert_in_range(sim_now(j->sim) - before, 0, SECOND);
+    cut_until_alone(j, 0);
+    machine_expect(m, note, "unchanged");
+    machine_expect(m, letter, "mine");
+    assert_int_equal(read_piece(m, clip, 0), ERR_ELSEWHERE);
+    machine_cut(m, false);
+    journey_wait(j, all_together, "it has fetched the rest");
+    cut_until_alone(j, 0);
+    for (uint32_t i = 0; i < 48; i++)
+        assert_int_equal(read_piece(m, clip, i), OK);
+    machine_cut(m, false);
+    sim_net_bandwidth(j->sim, m->number, 0);
+    journey_over(j);
+}
+
+void saves_overtake_contents(void **state)
+{
+    (void)state;
+    overtake(journey_begun(31), false);
+    overtake(journey_begun(32), true);
+}
+
+void unkept_contents_are_not_sent(void **state)
+{
+    struct journey *j = journey_in_part(33);
+    struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
+    const uint64_t clip = machine_make(other, "clip");
+    (void)state;
+    sim_net_bandwidth(j->sim, m->number, 100 * BYTES_PER_S); /* so that the flow is counted */
+    const uint64_t before = received(m);
+    write_pieces(other, clip, 32);
+    journey_wait(j, all_together, "it has the names");
+    assert_in_range(received(m) - before, 0, 4 * PIECE);
+    assert_true(follower_lacks(m->follower, clip));
+    journey_over(j);
+}
+
+/* After a new connection or primary, nothing says whose a record is. */
+void own_contents_stay(void **state)
+{
+    struct journey *j = journey_begun(34);
+    struct machine *m = &j->machines[0];
+    (void)state;
+    keep_logs(j);
+    cut_until_alone(j, 0);
+    const uint64_t thesis = machine_make(m, "thesis");
+    write_pieces(m, thesis, 8);
+    m->misses_records = true;
+    machine_cut(m, false);
+    while (machine_state(m) != APART_TOGETHER)
+        sim_advance(j->sim, 100 * MS);
+    machine_cut(m, true);
+    for (uint32_t i = 0; i < NODES; i++) {
+        replica_off(&j->nodes[i], false);
+        replica_on(&j->nodes[i]);
+    }
+    keep_logs(j);
+    m->misses_records = false;
+    machine_cut(m, false);
+    sim_net_bandwidth(j->sim, m->number, BYTES_PER_S);
+    for (uint32_t i = 0; !is_ready(m); i++) {
+        struct follower_status copy;
+        assert_true(i < 6000);
+        follower_status(m->follower, &copy);
+        assert_false(copy.whole && follower_lacks(m->follower, thesis));
+        sim_advance(j->sim, 10 * MS);
+    }
+    assert_int_equal(m->compared, 1);
+    sim_net_bandwidth(j->sim, m->number, 0);
+    journey_over(j);
+}
