@@ -369,6 +369,7 @@ enum err sim_index_get(struct env_index *index, struct bytes key, struct bytes *
     struct entry probe;
     if (index->node->dead)
         return ERR_CRASHED;
+    index->node->sim->work++;
     entry_key(&probe, key);
     struct entry *entry = RB_FIND(entries, &index->map->entries, &probe);
     const struct version *v = entry ? seen(index, entry) : NULL;
@@ -430,6 +431,7 @@ static enum err settle(struct env_cursor *cursor, struct entry *entry, bool forw
 static enum err cursor_usable(const struct env_cursor *cursor)
 {
     INVARIANT(cursor->refreshes == cursor->index->refreshes); /* not past a refresh */
+    cursor->index->node->sim->work++;
     return cursor->index->node->dead ? ERR_CRASHED : OK;
 }
 

@@ -10,6 +10,7 @@
  *       program, its scheduler and its disk, so one more draw changes no other stream's numbers.
  */
 #include "sim/world.h"
+#include "sim/work.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -36,6 +37,7 @@ bool node_takes(struct node *node, struct event *event)
         return false;
     }
     node->free_at = sim_after(node->sim, node->event_ns);
+    node->sim->working = event->kind == EVENT_RUN ? NULL : node;
     return true;
 }
 
@@ -68,6 +70,14 @@ static void run_event(struct sim *sim, struct event *event)
         timer->fire(timer);
 }
 
+static void end_work(struct sim *sim)
+{
+    sim->working->free_at += sim->work * sim->work_ns;
+    sim->working = NULL;
+    if (sim->work > sim->most_work)
+        sim->most_work = sim->work;
+}
+
 bool sim_step(struct sim *sim)
 {
     if (!sim->count)
@@ -77,12 +87,25 @@ bool sim_step(struct sim *sim)
     if (event->at > sim->now)
         sim->now = event->at;
     sim->events++;
+    sim->work = 0;
     trace_mix(sim, event->at ^ (uint64_t)event->kind << 60 ^ event->serial << 24);
     if (event->kind == EVENT_MESSAGE)
         network_arrive(sim, event);
     else if (node_takes(event->node, event))
         run_event(sim, event);
+    if (sim->working)
+        end_work(sim);
     return true;
+}
+
+void sim_charge_work(struct sim *sim, uint64_t ns)
+{
+    sim->work_ns = ns;
+}
+
+uint64_t sim_most_work(const struct sim *sim)
+{
+    return sim->most_work;
 }
 
 bool sim_run_until(struct sim *sim, bool (*wanted)(void *ctx), void *ctx, uint64_t limit_ns)
@@ -120,7 +143,9 @@ void sim_advance(struct sim *sim, uint64_t ns)
 static uint64_t env_mono(struct env *env)
 {
     const struct node *node = node_of(env);
-    return clock_read(&node->clock, node->sim->now);
+    const struct sim *sim = node->sim;
+    const uint64_t now = sim->work_ns && node->free_at > sim->now ? node->free_at : sim->now;
+    return clock_read(&node->clock, now + (sim->working == node ? sim->work * sim->work_ns : 0));
 }
 
 static uint64_t env_wall(struct env *env)
@@ -184,7 +209,7 @@ static void env_timer_start(struct env *env, struct env_timer *timer, uint64_t a
     env_timer_stop(env, timer);
     if (node->dead)
         return;
-    uint64_t shown = clock_read(&node->clock, sim->now);
+    uint64_t shown = env_mono(env);
     uint64_t due = after_ns > UINT64_MAX - shown ? UINT64_MAX : shown + after_ns;
     uint64_t at = clock_when(&node->clock, due);
     struct event *event = event_new(sim, EVENT_TIMER, at > sim->now ? at : sim->now);

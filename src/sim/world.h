@@ -58,7 +58,10 @@ struct events {
 
 struct sim {
     uint64_t seed, now, serial, events, trace;
-    uint64_t envs; /* made so far */
+    uint64_t envs;            /* made so far */
+    uint64_t work, most_work; /* work.h: of the event that runs; of any */
+    uint64_t work_ns;
+    struct node *working; /* whose loop runs an event; or NULL */
     struct chance chance;
     struct event **heap;
     size_t count, room;

@@ -85,6 +85,10 @@ test('sessions_with_damaged_backup', pactfs, suite: ['sim', 'computing'], timeou
 # The editor of a chunked file gets an error when another program's late change is refused.
 test('sim_refusals_with_chunks', pactfs, suite: ['sim', 'computing'], timeout: 120,
   args: ['sim', files('../../scenarios/mount-lock-files.scn'), '--seeds', '1-10', '--set', 'contract=large,grace=1s', '--jobs', '1'])
+foreach preset, count : {'offline': 4000, 'strong': 2000, 'mirror': 2000, 'config': 2000, 'edge': 2000, 'calendar': 2000}
+  test('sim_bulk_' + preset, pactfs, suite: ['sim', 'computing'], timeout: 300, args: ['sim', files('../../scenarios/bulk-trees.scn'),
+    '--seed', '1', '--no-shrink', '--set', 'contract=' + preset, '--set', 'option.bulk-files=@0@'.format(count)])
+endforeach
 # Shrunk runs that once broke a promise.
 test('pinned', python, suite: ['sim', 'computing'], timeout: 600, args: [files('pinned_test.py'), pactfs])
 test('fault_search', python, suite: ['sim', 'computing'], timeout: 300, args: [files('fault_search_test.py'), pactfs])

@@ -64,6 +64,7 @@
  *          tolerance       1: nodes fail as far as the volume's health allows: cluster_tolerance.h
  *          savers-ms       programs write many times the volume's size: cluster_savers.h
  *          savers-open-ms  and hold their files open before they write
+ *          bulk-files      a program works on a large tree first: cluster_bulk.h
  *          watchers-ms, feed-events   watchers follow the change feed: cluster_watchers.h
  *          lock-files-ms   programs lock with mkdir: cluster_lock_files.h
  *          size-bytes      the volume's size, which may be less than a contract allows
@@ -81,6 +82,7 @@
 #include "core/base/chance.h"
 #include "core/contract/traits.h"
 #include "sim/cluster/cluster.h"
+#include "sim/cluster/cluster_bulk.h"
 #include "sim/cluster/cluster_contract.h"
 #include "sim/cluster/cluster_guests.h"
 #include "sim/cluster/cluster_lazy.h"
@@ -123,7 +125,7 @@ static const char *const option_keys[] = {
     "distance-ms",     "restricted",     "grace-ms",      "no-journal",      "tolerance",
     "guarded",         "rescues",        "guests",        "savers-ms",       "size-bytes",
     "watchers-ms",     "feed-events",    "lock-files-ms", "unseen-view",     "obstacles",
-    "deleted",         "savers-open-ms",
+    "deleted",         "savers-open-ms", "bulk-files",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -339,6 +341,7 @@ static bool begin(struct cluster *cluster)
     const char *why = cluster_unrest(cluster);
     if (!good)
         run_broken(run, "start", "the cluster does not come together: %s", why ? why : "it ended");
+    good = good && bulk_run(cluster);
     turns_begin(cluster);
     places_begin(cluster);
     away_begin(cluster);

@@ -21,8 +21,10 @@
 #include "sim/acts/share.h"
 #include "sim/run/run_private.h"
 #include "sim/scenario/contract.h"
+#include "sim/work.h"
 
-#define PROGRESS_LEAST 2u /* transactions of each client, after the faults */
+#define PROGRESS_LEAST 2u     /* transactions of each client, after the faults */
+#define WORK_MOST      50000u /* index entries that one event may read: sim/work.h */
 
 uint64_t run_seed(uint64_t seed, uint64_t purpose)
 {
@@ -286,6 +288,9 @@ void run_scenario(const struct scenario *scenario, uint64_t seed, const struct r
         if (!is_over(r))
             r->ops->inspect(r->system);
     }
+    if (sim_most_work(r->run.sim) > WORK_MOST)
+        run_broken(&r->run, "budget", "one event has read %" PRIu64 " index entries, more than %u",
+                   sim_most_work(r->run.sim), WORK_MOST);
     result->simulated_ns = sim_now(r->run.sim);
     result->events = sim_events(r->run.sim);
     result->trace = run_trace(r);

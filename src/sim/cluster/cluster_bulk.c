@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * cluster_bulk.c: see cluster_bulk.h. Its purpose is the promise `budget` (sim/run/run.c): no event
+ * may do work in proportion to such a tree.
+ */
+#include "sim/cluster/cluster_bulk.h"
+
+#include <stdio.h>
+
+#include "core/contract/traits.h"
+#include "core/fs/inode.h"
+#include "sim/cluster/cluster.h"
+#include "sim/cluster/cluster_lazy.h"
+#include "sim/work.h"
+
+#define NAME_SIZE 16u
+#define LISTED    256u /* entries in one request */
+#define ATTEMPTS  4u   /* of the transaction */
+#define REST_NS   UINT64_C(20000000)
+#define WORK_NS   1000u /* for reading an index entry */
+
+struct bulk {
+    struct cluster *cluster;
+    struct cluster_agent *agent;
+    struct executor *executor;
+    struct request request;
+    uint32_t files;
+    bool is_over; /* the awaited call */
+    enum err err; /* of the transaction */
+};
+
+/* --- calls --- */
+
+static bool is_broken(const struct bulk *b)
+{
+    return cluster_run(b->cluster)->result->broken;
+}
+
+static bool has_ended(struct cluster *cluster)
+{
+    return *cluster->own_over;
+}
+
+static void answered(struct request *request)
+{
+    OWNER(request, struct bulk, request)->is_over = true;
+}
+
+static void await(struct bulk *b, const char *what, const enum err *err)
+{
+    struct run *run = cluster_run(b->cluster);
+    b->cluster->own_over = &b->is_over;
+    if (!cluster_wait(b->cluster, has_ended, run->scenario->heal_ns)) {
+        run_broken(run, "progress", "the bulk program waits for %s", what);
+        remote_give_up(b->agent->stack.remote);
+    } else if (*err != OK) {
+        run_broken(run, "error", "the bulk program gets %s from %s", err_name(*err), what);
+    }
+    b->is_over = false;
+}
+
+static const struct fs_result *perform(struct bulk *b, struct fs_op op)
+{
+    char text[256];
+    if (is_broken(b))
+        return &b->request.result;
+    request_end(&b->request);
+    request_begin(&b->request);
+    b->request.op = op;
+    b->request.op.cred.checked = true;
+    b->request.done = answered;
+    b->is_over = b->executor->ops->execute(b->executor, &b->request);
+    await(b, fs_op_print(&op, text, sizeof text), &b->request.err);
+    return &b->request.result;
+}
+
+static uint64_t make_directory(struct bulk *b, uint64_t dir, const char *name)
+{
+    const struct fs_op op = {.code = FS_MKDIR, .ino = dir, .name = bytes_from(name), .mode = 0755};
+    return perform(b, op)->attr.ino;
+}
+
+/* `op` is performed for the name of each file. */
+static void for_each_file(struct bulk *b, struct fs_op op)
+{
+    for (uint32_t i = 0; i < b->files && !is_broken(b); i++) {
+        char name[NAME_SIZE];
+        (void)snprintf(name, sizeof name, "file%u", i);
+        op.name = bytes_from(name);
+        op.name2 = op.ino2 ? op.name : (struct bytes){NULL, 0};
+        perform(b, op);
+    }
+}
+
+static void create_files(struct bulk *b, uint64_t dir)
+{
+    for_each_file(b, (struct fs_op){.code = FS_MKNOD, .ino = dir, .mode = FS_REG | 0644});
+}
+
+/* --- stages --- */
+
+static bool never(struct cluster *cluster)
+{
+    (void)cluster;
+    return false;
+}
+
+/* Asking after each event would take longer than all the rest. */
+static void rest(struct bulk *b)
+{
+    struct run *run = cluster_run(b->cluster);
+    const uint64_t end = sim_now(run->sim) + run->scenario->heal_ns;
+    for (const char *why; !is_broken(b) && (why = cluster_unrest(b->cluster));) {
+        if (sim_now(run->sim) > end)
+            run_broken(run, "progress", "after the bulk program: %s", why);
+        cluster_wait(b->cluster, never, REST_NS);
+    }
+}
+
+static void partition(struct bulk *b, bool begins)
+{
+    const bool is_lazy = cluster_is_lazy(b->cluster);
+    const uint64_t node = is_lazy ? UINT64_C(1) << b->cluster->nodes[0].number : 0;
+    if (is_lazy || b->agent->stack.offline)
+        sim_net_partition(cluster_run(b->cluster)->sim, UINT64_C(1) << b->agent->number | node,
+                          begins);
+}
+
+/* As another client sees it, when all replicas agree. */
+static void expect_entries(struct bulk *b, uint64_t dir, uint32_t expected)
+{
+    struct executor *own = b->executor;
+    struct fs_op op = {.code = FS_READDIR, .ino = dir, .offset = 2, .length = LISTED};
+    uint32_t count = 0;
+    rest(b);
+    b->executor = agent_executor(b->cluster->agents);
+    for (const struct fs_result *r; (r = perform(b, op))->entry_count && !is_broken(b);) {
+        count += r->entry_count;
+        op.offset = r->entries[r->entry_count - 1].cookie;
+    }
+    b->executor = own;
+    if (count != expected && !is_broken(b))
+        run_broken(cluster_run(b->cluster), "convergence", "a bulk directory has %u of %u entries",
+                   count, expected);
+}
+
+static void settled(void *ctx, enum err err)
+{
+    struct bulk *b = ctx;
+    b->err = err;
+    b->is_over = true;
+}
+
+/* False: it was aborted, as when the store forgets a deletion that it has read. */
+static bool create_in_transaction(struct bulk *b, uint64_t dir, bool may_abort)
+{
+    struct executor *own = b->executor;
+    struct isolated isolated;
+    isolated_init(&isolated, remote_executor(b->agent->stack.remote), ++b->cluster->isolated);
+    isolated_begin(&isolated, false, settled, b);
+    await(b, "its transaction", &b->err);
+    b->executor = &isolated.executor;
+    create_files(b, dir);
+    b->executor = own;
+    if (!is_broken(b)) {
+        isolated_commit(&isolated, settled, b);
+        await(b, "its commit", &(enum err){OK});
+    }
+    isolated_free(&isolated);
+    if (b->err != OK && (b->err != ERR_ABORTED || !may_abort))
+        run_broken(cluster_run(b->cluster), "error", "a bulk commit gets %s", err_name(b->err));
+    return b->err == OK;
+}
+
+static void remove_directory(struct bulk *b, uint64_t top, const char *name, uint64_t dir)
+{
+    if (dir)
+        for_each_file(b, (struct fs_op){.code = FS_UNLINK, .ino = dir});
+    perform(b, (struct fs_op){.code = FS_RMDIR, .ino = top, .name = bytes_from(name)});
+}
+
+static void work(struct bulk *b)
+{
+    const uint64_t top = make_directory(b, FS_ROOT_INO, "bulk");
+    const uint64_t from = make_directory(b, top, "from"), to = make_directory(b, top, "to");
+    const bool transacts =
+        contract_offers(&b->cluster->contract, FEATURE_TRANSACTIONS, "", NULL) == OK;
+    create_files(b, from);
+    expect_entries(b, from, b->files);
+    partition(b, true);
+    for_each_file(b, (struct fs_op){.code = FS_RENAME, .ino = from, .ino2 = to});
+    partition(b, false);
+    expect_entries(b, to, b->files);
+    for (uint32_t i = 1; transacts && !is_broken(b); i++)
+        if (create_in_transaction(b, from, i < ATTEMPTS))
+            break;
+    expect_entries(b, from, transacts ? b->files : 0);
+    partition(b, true);
+    remove_directory(b, top, "from", transacts ? from : 0);
+    remove_directory(b, top, "to", to);
+    partition(b, false);
+    expect_entries(b, top, 0);
+    remove_directory(b, FS_ROOT_INO, "bulk", 0);
+    rest(b);
+}
+
+bool bulk_run(struct cluster *cluster)
+{
+    const uint64_t files = scenario_option_number(cluster_run(cluster)->scenario, "bulk-files", 0);
+    if (!files)
+        return true;
+    struct bulk b = {.cluster = cluster, .files = (uint32_t)files};
+    b.agent = &cluster->agents[cluster->agent_count - 1];
+    b.executor = agent_executor(b.agent);
+    sim_charge_work(cluster_run(cluster)->sim, WORK_NS);
+    request_begin(&b.request);
+    work(&b);
+    request_abandon(&b.request);
+    return !is_broken(&b);
+}
