@@ -171,6 +171,7 @@ void clients_let_go(struct clients *c)
 {
     if (c->host)
         c->host->end_all(c->hosting);
+    calls_turn_away_near(c);
 }
 
 /* --- what clients say --- */

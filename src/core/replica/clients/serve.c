@@ -208,17 +208,27 @@ void call_wait(struct call *call, struct stamp need)
     clients_release(c);
 }
 
-void clients_turn_away(struct clients *c)
+static void turn_away(struct clients *c, bool only_near)
 {
-    struct call *call = c->calls;
-    while (call) {
-        struct call *next = call->next;
+    for (struct call *call = c->calls, *next; call; call = next) {
+        next = call->next;
+        if (only_near && !call_is_near(call))
+            continue;
         call_moved(call);
         call->dropped = true;
         if (call->list)
             call_free(call);
-        call = next;
     }
+}
+
+void calls_turn_away_near(struct clients *c)
+{
+    turn_away(c, true);
+}
+
+void clients_turn_away(struct clients *c)
+{
+    turn_away(c, false);
     struct session *session;
     struct message nothing = {0};
     RB_FOREACH(session, sessions, &c->sessions)

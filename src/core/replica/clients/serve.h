@@ -138,6 +138,8 @@ void serve_refuse(struct clients *c, uint32_t to, const struct message *about, e
 void serve_new(struct call *call, struct slot *slot, const struct message *message);
 /* Tells the client to ask another replica, and frees the call. */
 void call_redirect(struct call *call);
+/* The log is replaced, so a record that a near call has read may never be committed. */
+void calls_turn_away_near(struct clients *c);
 /* Copies the operation into the call: the message's memory goes when it has been delivered. */
 void call_adopt(struct call *call, const struct message *m);
 void call_execute(struct call *call);
