@@ -359,7 +359,9 @@ static bool never(struct cluster *cluster)
 bool cluster_chunks_inspect(struct cluster *cluster)
 {
     struct run *run = cluster_run(cluster);
-    uint64_t end = sim_now(run->sim) + run->scenario->heal_ns;
+    /* A lent chunk stays for 12 F by design, and the next pass may take another (collect.c). */
+    const uint64_t lent_ns = 14 * cluster->contract.failover_ns, heal_ns = run->scenario->heal_ns;
+    uint64_t end = sim_now(run->sim) + (heal_ns > lent_ns ? heal_ns : lent_ns);
     const char *why;
     if (!cluster->chunks)
         return true;
