@@ -9,8 +9,8 @@
 
 struct sim;
 
-/* The most index entries that one event has read so far. Jobs run beside the loop, and do not
- * count. */
+/* The most index entries that one event has read since they are charged. Jobs run beside the loop,
+ * and do not count. */
 uint64_t sim_most_work(const struct sim *sim);
 /* From now on each of them keeps its process busy for so long, and its clock shows that. So code
  * that yields after a time yields here too. */

@@ -74,7 +74,7 @@ static void end_work(struct sim *sim)
 {
     sim->working->free_at += sim->work * sim->work_ns;
     sim->working = NULL;
-    if (sim->work > sim->most_work)
+    if (sim->work_ns && sim->work > sim->most_work)
         sim->most_work = sim->work;
 }
 

@@ -168,7 +168,7 @@ static enum err replace(struct store *store, const struct entry *entry)
         store->old_versions -= more;
         overlay_drop(store->active, &entry->key, version.stamp);
         some = true;
-        err = lookup(store, &entry->key, STAMP_MAX, &version);
+        err = lookup_older(store, &entry->key, version.stamp, &version);
     }
     if (some && !MUTANT(adopt_guards_nothing)) {
         struct segment *segment = segments_find(&store->segments, entry->frame.segment);

@@ -661,11 +661,13 @@ static bool sweep_object(struct store *store, const struct object_key *key, uint
     struct version version, older;
     uint32_t forgotten = 0;
     enum err err = lookup(store, key, sweep_from(store), &version);
+    struct stamp reached = err ? STAMP_ZERO : version.stamp; /* a lookup passes forgotten ones */
     while (!err && store->old_versions && forgotten < SWEEP_MOST) {
         struct stamp next = version.stamp;
-        err = lookup_older(store, key, next, &older);
+        err = lookup_older(store, key, reached, &older);
         if (err)
             break;
+        reached = older.stamp;
         ++*looked;
         if (store_keeps(store, key->kind, older.stamp, next) ||
             numbered_needs(store, key, older.stamp, next)) {
