@@ -100,6 +100,11 @@ class Times(site.Case):
                     folder = f'{number}-{len(mounts)}'
                     self.compare(f'{self.ext4}/{folder}', [f'{top}/{folder}' for top in mounts], random.Random(folder))
 
+    def test_multi_site(self):
+        """Replicas replay a description of each change, the author's too."""
+        self.nodes[0].create('sites', 'preset=edge', 'replicas=2')
+        self.compare(f'{self.ext4}/sites', [f'{self.nodes[0].mount("sites")}/sites'], random.Random('sites'))
+
 
 if __name__ == '__main__':
     harness.main()

@@ -267,6 +267,7 @@ void written_later_than_made(void **state)
 {
     struct journey *j = journey_begun(37);
     struct machine *m = &j->machines[0];
+    const uint64_t stamp = machine_make(m, "stamp"), saved = machine_make(m, "saved");
     (void)state;
     rest(j);
     machine_cut(m, true);
@@ -275,9 +276,27 @@ void written_later_than_made(void **state)
     machine_put(m, small, 0, "text");
     for (uint32_t i = 0; i < 3; i++)
         put_much(m, large, i);
+    const uint64_t copied = machine_make(m, "copied");
+    const struct fs_op ops[] = {
+        {.code = FS_SETATTR, .ino = stamp, .set = FS_SET_SIZE | FS_SET_MTIME_NOW},
+        {.code = FS_SETATTR, .ino = copied, .set = FS_SET_MTIME, .attr = {.mtime = 7}},
+        {.code = FS_RENAME,
+         .ino = FS_ROOT_INO,
+         .name = bytes_from("copied"),
+         .ino2 = FS_ROOT_INO,
+         .name2 = bytes_from("saved")}};
+    struct request request = {0};
+    machine_put(m, copied, 0, "as rsync writes");
+    for (size_t i = 0; i < sizeof ops / sizeof *ops; i++)
+        assert_int_equal(machine_ask(m, &request, &ops[i]), OK);
+    request_end(&request);
+    request_free(&request);
     int64_t written = time_of_writing(m, small), last = time_of_writing(m, large);
+    const int64_t emptied = time_of_writing(m, stamp);
     machine_cut(m, false);
     journey_wait(j, all_together, "it is back");
+    assert_true(time_of_writing(&j->machines[TRAVELLERS], stamp) == emptied);
+    assert_int_equal(time_of_writing(&j->machines[TRAVELLERS], saved), 7);
     assert_true(time_of_writing(&j->machines[TRAVELLERS], small) == written);
     assert_true(time_of_writing(&j->machines[TRAVELLERS], large) == last);
     journey_over(j);

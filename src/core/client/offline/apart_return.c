@@ -330,8 +330,7 @@ static void add_part(struct apart_round *round, const struct fs_result *read)
         add(round, &change, false, number_at(round) - 1);
     if (more || !first)
         tell_contents(&change, read->attr.mtime);
-    else if (makes_file(&change.op))
-        change.op.attr.mtime = read->attr.mtime;
+    change.op.attr.mtime = read->attr.mtime;
     put_pieces(round, read->length, &contents);
     contents.appends = !part->whole && (change.op.flags & FS_WRITE_APPEND) &&
                        (contents.count || !change.op.length) && first && !more;

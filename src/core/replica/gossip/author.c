@@ -173,10 +173,28 @@ static void add_contents(struct workspace *ws, const struct fs_op *op,
     }
 }
 
+/* As `: > FILE` does to an empty file. Replaying that size would not move the time. */
+static bool only_sets_time(struct workspace *ws, const struct fs_op *op, uint64_t size)
+{
+    const uint32_t both = FS_SET_SIZE | FS_SET_MTIME_NOW;
+    struct object_version version;
+    struct inode before;
+    if (op->code == FS_OPEN ? !(op->flags & FS_OPEN_TRUNCATE)
+                            : op->code != FS_SETATTR || op->set != both)
+        return false;
+    return ws_supplied(ws, key_inode(op->ino), &version) && version.present &&
+           inode_decode(&ws->arena, op->ino, version.value, &before) == OK && before.size == size;
+}
+
 static bool describe(struct journal *j, struct workspace *ws, const struct fs_op *op,
                      const struct fs_result *result, struct apart_change *change)
 {
-    if (!change_of(ws, op, result, change))
+    const struct fs_op touch = {.code = FS_SETATTR,
+                                .cred = op->cred,
+                                .now = op->now,
+                                .ino = op->ino,
+                                .set = FS_SET_MTIME_NOW};
+    if (!change_of(ws, only_sets_time(ws, op, result->attr.size) ? &touch : op, result, change))
         return false;
     if (change->op.code == FS_WRITE)
         add_contents(ws, op, result, change);

@@ -51,6 +51,21 @@ static enum err note_contents(struct replay *r, uint64_t ino, bool appends)
     return OK;
 }
 
+/* Folding drops the calls that set it, so a hoard sends the time with the contents. Its author may
+ * have written the file without owning it. */
+static enum err set_authors_time(struct replay *r, uint64_t ino)
+{
+    struct fs_op time = {.code = FS_SETATTR,
+                         .ino = ino,
+                         .set = FS_SET_MTIME,
+                         .attr = {.mtime = r->change->op.attr.mtime}};
+    const bool checked = r->plain.cred.checked;
+    r->plain.cred.checked = true;
+    const enum err err = act_quietly(r, &time);
+    r->plain.cred.checked = checked;
+    return err;
+}
+
 enum err write_contents(struct replay *r, uint64_t ino, const struct apart_contents *contents)
 {
     enum err err = contents->whole ? set_size(r, ino, 0) : OK;
@@ -66,6 +81,8 @@ enum err write_contents(struct replay *r, uint64_t ino, const struct apart_conte
                            .flags = contents->appends ? FS_WRITE_APPEND : 0};
         err = act_quietly(r, &op);
     }
+    if (err == OK && r->change->op.attr.mtime && !contents->appends)
+        err = set_authors_time(r, ino);
     r->wrote = ino;
     if (err != OK || is_legacy(r->apart))
         return err ? err : note_contents(r, ino, contents->appends);

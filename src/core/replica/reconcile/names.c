@@ -141,17 +141,6 @@ enum err was_made(struct replay *r, bool *yes)
     return err == ERR_STALE ? OK : err;
 }
 
-/* It was written later than it was made. Machines of earlier versions do not say when. */
-static enum err write_made(struct replay *r, uint64_t ino)
-{
-    struct fs_op time = {.code = FS_SETATTR,
-                         .ino = ino,
-                         .set = FS_SET_MTIME,
-                         .attr = {.mtime = r->change->op.attr.mtime}};
-    enum err err = write_contents(r, ino, r->change->contents);
-    return err == OK && time.attr.mtime ? act_quietly(r, &time) : err;
-}
-
 enum err replay_make(struct replay *r)
 {
     struct fs_op op = r->change->op;
@@ -180,7 +169,7 @@ enum err replay_make(struct replay *r)
     if (err == OK)
         err = make_named(r, &op);
     if (err == OK && r->change->contents)
-        err = write_made(r, link.ino);
+        err = write_contents(r, link.ino, r->change->contents);
     if (err == OK && r->change->subject)
         stand_for(r, r->change->subject, link.ino);
     return err;
