@@ -232,6 +232,7 @@ void part_from_earlier_versions(void **state);
 /* --- journey_fetch.c: contents come apart from the log --- */
 
 void saves_overtake_contents(void **state);
+void reads_overtake_names(void **state);
 void unkept_contents_are_not_sent(void **state);
 void own_contents_stay(void **state);
 

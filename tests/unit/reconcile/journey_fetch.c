@@ -4,6 +4,7 @@
  */
 #include "journey.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "core/store/replicate.h"
@@ -98,6 +99,31 @@ void saves_overtake_contents(void **state)
     (void)state;
     overtake(journey_begun(31), false);
     overtake(journey_begun(32), true);
+}
+
+/* The names alone take the link ten seconds. */
+void reads_overtake_names(void **state)
+{
+    struct journey *j = journey_begun(35);
+    struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
+    const uint64_t note = machine_make(other, "note");
+    (void)state;
+    machine_put(other, note, 0, "unchanged");
+    programs_rest(j);
+    sim_net_bandwidth(j->sim, m->number, BYTES_PER_S / 8);
+    for (uint32_t i = 0; i < 2500; i++) {
+        char name[16];
+        (void)snprintf(name, sizeof name, "small%u", i);
+        machine_make(other, name);
+    }
+    sim_advance(j->sim, SECOND);
+    const uint64_t before = sim_now(j->sim);
+    for (uint32_t i = 0; i < 4; i++)
+        machine_expect(m, note, "unchanged");
+    assert_in_range(sim_now(j->sim) - before, 0, 3 * SECOND);
+    assert_true(store_last_stamp(m->store).time < store_last_stamp(j->nodes[0].store).time);
+    sim_net_bandwidth(j->sim, m->number, 0);
+    journey_over(j);
 }
 
 void unkept_contents_are_not_sent(void **state)

@@ -8,19 +8,16 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/base/congestion.h"
 #include "core/base/grow.h"
 #include "core/env/transfer.h"
 
-#define FETCHES      16u        /* at once; the primary answers no more (repair/donor.c) */
-#define RANGES_MOST  (1u << 16) /* beyond these, the whole store is searched instead */
-#define STEPS        16u        /* searches in one turn of the loop */
-#define STEP_BLOCKS  64u        /* that one search looks at */
-#define WINDOW_LEAST 4u         /* pages */
-#define WINDOW_FIRST 16u
-#define WINDOW_MOST  (FETCHES * BLOCK_PAGES)
-#define RETRIES      8u                    /* times `retry_ns`: the least timeout on a busy link */
-#define TARGET_NS    UINT64_C(100000000)   /* FT3 */
-#define SPARE        (UINT64_C(192) << 20) /* of the disk, for offline changes */
+#define FETCHES     16u        /* at once; the primary answers no more (repair/donor.c) */
+#define RANGES_MOST (1u << 16) /* beyond these, the whole store is searched instead */
+#define STEPS       16u        /* searches in one turn of the loop */
+#define STEP_BLOCKS 64u        /* that one search looks at */
+#define RETRIES     8u         /* times `retry_ns`: the least timeout on a busy link */
+#define SPARE       (UINT64_C(192) << 20) /* of the disk, for offline changes */
 
 enum fetch_state {
     FETCH_FREE,
@@ -43,8 +40,7 @@ struct fetcher {
     uint32_t head, count, room;
     struct fetch fetches[FETCHES];
     uint64_t serial;
-    uint32_t window;  /* FT3, in pages */
-    uint64_t base_ns; /* the shortest round trip since it was last idle; 0: none yet */
+    struct congestion congestion;     /* FT3 */
     uint64_t answered_ns, timeout_ns; /* of the last reply; and see is_overdue */
     bool runs, lacks_space;
     bool gets_whole_blocks; /* a primary of 0.5 ignores which pages are asked for */
@@ -131,13 +127,18 @@ static uint32_t pages_asked(const struct fetcher *f, const struct object_key *bl
     return pages;
 }
 
+static uint32_t window_pages(const struct fetcher *f)
+{
+    return congestion_window(&f->congestion) / PAGE_BYTES;
+}
+
 /* FT3 */
 static uint32_t window_left(const struct fetcher *f)
 {
     uint32_t used = 0;
     for (const struct fetch *fetch = f->fetches; fetch < f->fetches + FETCHES; fetch++)
         used += fetch->state == FETCH_SENT ? page_count(fetch->pages) : 0;
-    return used < f->window ? f->window - used : 0;
+    return used < window_pages(f) ? window_pages(f) - used : 0;
 }
 
 static struct fetch *free_fetch(struct fetcher *f)
@@ -162,7 +163,8 @@ static bool ask(struct fetcher *f, struct object_key block, uint32_t pages)
     struct group *group = f->options.group;
     struct fetch *fetch = free_fetch(f);
     const uint32_t left = window_left(f);
-    const bool sliver = left < page_count(pages) && left < f->window / 2 && left < BLOCK_PAGES;
+    const bool sliver =
+        left < page_count(pages) && left < window_pages(f) / 2 && left < BLOCK_PAGES;
     INVARIANT(pages != 0 && !(pages & pages_asked(f, &block))); /* FT2 */
     if (!f->runs || f->lacks_space || !fetch || sliver || !store_has_room(f->options.store))
         return false;
@@ -220,20 +222,12 @@ static void fire(struct env_timer *timer)
 
 /* --- replies --- */
 
-/* FT3: the window doubles or halves in one round trip. */
-static void adjust_window(struct fetcher *f, const struct fetch *fetch)
+static void note_reply(struct fetcher *f, const struct fetch *fetch)
 {
-    const uint64_t took = now_ns(f) - fetch->sent_ns + 1;
-    const uint32_t pages = page_count(fetch->pages), less = (pages + 1) / 2;
+    const uint64_t took = now_ns(f) - fetch->sent_ns;
     f->answered_ns = now_ns(f);
     f->timeout_ns = 2 * took;
-    if (!f->base_ns || took < f->base_ns)
-        f->base_ns = took;
-    if (took <= f->base_ns + TARGET_NS)
-        f->window = f->window + pages < WINDOW_MOST ? f->window + pages : WINDOW_MOST;
-    else
-        f->window = f->window > WINDOW_LEAST + less ? f->window - less : WINDOW_LEAST;
-    INVARIANT(f->window >= WINDOW_LEAST && f->window <= WINDOW_MOST);
+    congestion_answered(&f->congestion, (uint64_t)page_count(fetch->pages) * PAGE_BYTES, took);
 }
 
 static struct fetch *fetch_of(struct fetcher *f, const struct message *m)
@@ -264,7 +258,7 @@ void fetcher_deliver(struct fetcher *f, uint32_t from, const struct message *m)
     if (!f->runs || !fetch || from != f->options.group->view.primary)
         return;
     const enum err err = fill(f, fetch, m);
-    adjust_window(f, fetch);
+    note_reply(f, fetch);
     f->gets_whole_blocks |= m->payload.len > (size_t)page_count(fetch->pages) * PAGE_BYTES;
     fetch->state = err == OK ? FETCH_FREE : err == ERR_AGAIN ? FETCH_OUTDATED : FETCH_FAILED;
     go_on(f);
@@ -295,7 +289,7 @@ static void watch(struct fetcher *f, struct fetch *fetch, bool are_lost)
         now_ns(f) - fetch->progressed_ns <= f->options.retry_ns)
         return;
     if (fetch->state == FETCH_SENT)
-        f->window = WINDOW_LEAST;
+        f->congestion.bytes = CONGESTION_LEAST;
     fetch->state = FETCH_FREE;
     fetcher_add(f, (struct block_range){fetch->block, fetch->block}); /* FT1 */
 }
@@ -316,8 +310,8 @@ void fetcher_tick(struct fetcher *f)
         go_on(f);
         return;
     }
-    f->window = WINDOW_FIRST; /* the next fetch may find another link */
-    f->base_ns = f->timeout_ns = 0;
+    f->congestion = (struct congestion){0}; /* the next fetch may find another link */
+    f->timeout_ns = 0;
     f->gets_whole_blocks = false;
 }
 
@@ -343,7 +337,6 @@ struct fetcher *fetcher_new(const struct fetcher_options *options)
 {
     struct fetcher *f = zalloc(sizeof *f);
     f->options = *options;
-    f->window = WINDOW_FIRST;
     f->timer.fire = fire;
     return f;
 }

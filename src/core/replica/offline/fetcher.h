@@ -7,8 +7,7 @@
  *   FT1  A page that is elsewhere, in a range that was added, of a file that is wanted, is in a
  *        queued range or in a fetch.
  *   FT2  Only missing pages are asked for, and none by two fetches at once.
- *   FT3  The pages under way fit a congestion window. It grows while replies are prompt, and
- *        shrinks when they queue for longer than a target delay, as in LEDBAT.
+ *   FT3  The pages under way fit a congestion window (base/congestion.h).
  *   FT4  Searching only reads the store, and goes on while the fetcher is paused.
  */
 #ifndef PACTFS_REPLICA_OFFLINE_FETCHER_H

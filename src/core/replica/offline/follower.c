@@ -16,6 +16,7 @@
 #include "core/store/replicate.h"
 
 #define ACK_BYTES (64u << 10)          /* so many came since the last word */
+#define ACK_NS    UINT64_C(5000000)    /* a hoard's, for S8 of primary_backup/stream.c */
 #define SYNC_NS   UINT64_C(2000000000) /* so much of the last moments a power cut may take */
 
 struct follower {
@@ -29,7 +30,7 @@ struct follower {
     bool is_partial;
     struct stamp contents_until; /* AC6: records up to this one are wanted whole */
     struct stamp answered;
-    struct env_timer tick;
+    struct env_timer tick, ack;
     struct bytes (*sent)(void *ctx, uint64_t session, uint32_t slot, uint64_t serial);
     void (*failed)(void *ctx, enum err err);
     struct follower_guard guard;
@@ -326,6 +327,13 @@ static void tell_gap(struct follower *f, uint64_t now)
     say(f, MESSAGE_ACK, 0);
 }
 
+static void acknowledge(struct env_timer *timer)
+{
+    struct follower *f = OWNER(timer, struct follower, ack);
+    if (f->unsaid && listens(f))
+        say(f, MESSAGE_ACK, 0);
+}
+
 static bool take(struct follower *f, const struct message *m)
 {
     struct store_shipped shipped = {.head = m->record.head, .payload = m->payload};
@@ -386,6 +394,8 @@ static void record(struct follower *f, uint32_t from, const struct message *m)
         tell_gap(f, mono_now(f));
         return;
     }
+    if (f->kept && !f->unsaid)
+        f->env->ops->timer_start(f->env, &f->ack, ACK_NS);
     if (!take(f, m)) {
         if (m->session)
             tell_gap(f, mono_now(f));
@@ -558,6 +568,7 @@ struct follower *follower_new(const struct follower_options *options)
     f->kept = keep(f, options->part);
     f->is_partial = options->part != NULL;
     f->tick.fire = tick;
+    f->ack.fire = acknowledge;
     f->env->ops->timer_start(f->env, &f->tick, 0);
     return f;
 }
@@ -572,6 +583,7 @@ void follower_free(struct follower *f)
     if (!f)
         return;
     f->env->ops->timer_stop(f->env, &f->tick);
+    f->env->ops->timer_stop(f->env, &f->ack);
     kept_free(f->kept);
     rejoin_free(f->rejoin);
     repair_stop(f->repair);

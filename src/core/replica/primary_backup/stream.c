@@ -19,6 +19,7 @@
  *       F, at most.
  *   S7  A hoard gets other clients' file contents only as it asks (enum wire_contents), so that its
  *       own answers do not queue behind them. A replica always gets everything.
+ *   S8  For the same reason, such a hoard's records fit a congestion window.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -29,7 +30,7 @@
 
 #define UNACKED_LEAST (256u << 10)
 #define IDLE_BYTES    (128u << 10) /* S7: unacknowledged, with which a link still keeps up */
-#define READS_AHEAD   16u          /* batches of the log whose contents are omitted */
+#define READS_AHEAD   64u          /* batches of the log whose contents are omitted */
 #define EXCUSED       2u
 #define EXCUSED_BYTES (3u << 20) /* more than a heartbeat queues behind */
 
@@ -45,7 +46,24 @@ static void forget_unacked(struct stream *stream, struct record *next)
 {
     stream->next = stream->unacked = next;
     stream->unacked_bytes = 0;
-    stream->sizes.head = stream->sizes.count = stream->reads_ahead = 0;
+    stream->sent.head = stream->sent.count = stream->reads_ahead = 0;
+}
+
+static bool is_paced(const struct peer *peer)
+{
+    return peer->contents != CONTENTS_ALL;
+}
+
+/* S8. A window that nothing has tested for a while says nothing about the link. */
+static void note_answer(struct primary *p, struct stream *stream, struct sent_record answered)
+{
+    const uint64_t now = now_ns(p), base_ns = stream->congestion.base_ns;
+    congestion_answered(&stream->congestion, answered.bytes, now - answered.at);
+    if (now - stream->limited_at <= p->timing.failover + 2 * base_ns)
+        return;
+    stream->congestion.bytes = 0;
+    if (!stream->unacked_bytes) /* nothing was ahead of it */
+        stream->congestion.base_ns = now - answered.at + 1;
 }
 
 static void drop_tail(struct stream *stream)
@@ -73,7 +91,7 @@ void stream_free(struct peer *peer)
 {
     if (peer->stream->tail && !peer->stream->reading)
         store_tail_close(peer->stream->tail);
-    free(peer->stream->sizes.bytes);
+    free(peer->stream->sent.items);
     free(peer->stream);
     peer->stream = NULL;
 }
@@ -166,8 +184,8 @@ static void read_each(struct store_tail_read *read, const struct store_record *r
 /* S7: without its contents a batch is small, and a round trip for each would idle the link. */
 static bool may_read_ahead(const struct peer *peer)
 {
-    return peer->contents != CONTENTS_ALL && peer->stream->reads_ahead < READS_AHEAD &&
-           peer->stream->unacked_bytes < UNACKED_LEAST;
+    return is_paced(peer) && peer->stream->reads_ahead < READS_AHEAD &&
+           peer->stream->unacked_bytes < congestion_window(&peer->stream->congestion);
 }
 
 static void read_done(struct store_tail_read *read)
@@ -206,16 +224,23 @@ static void read_more(struct primary *p, struct peer *peer)
     const bool has_all = stamp_equal(peer->last, stream->read_end);
     if (stream->reading || (!has_all && !may_read_ahead(peer)))
         return;
-    if (has_all)
+    stream->limited_at = now_ns(p);
+    if (has_all && stream->reads_ahead && is_paced(peer))
+        note_answer(p, stream,
+                    (struct sent_record){stream->ahead_since, (uint32_t)stream->unacked_bytes});
+    if (has_all) {
         forget_unacked(stream, NULL);
+        stream->ahead_since = now_ns(p);
+    }
     stream->reads_ahead++;
     if (window_find(p, stream->read_end, &next)) {
         begin_window(stream, next);
         stream_pump(p, peer);
         return;
     }
-    stream->read =
-        (struct store_tail_read){.most_bytes = BATCH_BYTES, .each = read_each, .done = read_done};
+    const uint32_t paced = congestion_window(&stream->congestion) / 8;
+    stream->read = (struct store_tail_read){
+        .most_bytes = is_paced(peer) ? paced : BATCH_BYTES, .each = read_each, .done = read_done};
     stream->reading = true;
     if (store_tail_read(stream->tail, &stream->read))
         read_done(&stream->read);
@@ -223,9 +248,14 @@ static void read_more(struct primary *p, struct peer *peer)
 
 /* --- from the window --- */
 
-/* S2 */
-static bool may_send_more(const struct primary *p, const struct stream *stream)
+/* S2, S8 */
+static bool may_send_more(const struct primary *p, const struct peer *peer)
 {
+    struct stream *stream = peer->stream;
+    if (is_paced(peer) && stream->unacked_bytes >= congestion_window(&stream->congestion)) {
+        stream->limited_at = now_ns(p);
+        return false;
+    }
     if (stream->unacked_bytes < UNACKED_LEAST)
         return true;
     uint64_t per_ms = net_flow_of(p->group.net, stream->node).bytes_per_s / 1000;
@@ -257,18 +287,18 @@ uint64_t stream_stalled(const struct peer *peer, uint64_t now)
     return now > since ? now - since : 0;
 }
 
-static void note_sent(struct stream *stream, uint32_t bytes)
+static void note_sent(struct stream *stream, struct sent_record record)
 {
-    if (stream->sizes.head > stream->sizes.count / 2) {
-        stream->sizes.count -= stream->sizes.head;
-        memmove(stream->sizes.bytes, stream->sizes.bytes + stream->sizes.head,
-                stream->sizes.count * sizeof bytes);
-        stream->sizes.head = 0;
+    if (stream->sent.head > stream->sent.count / 2) {
+        stream->sent.count -= stream->sent.head;
+        memmove(stream->sent.items, stream->sent.items + stream->sent.head,
+                stream->sent.count * sizeof record);
+        stream->sent.head = 0;
     }
-    stream->sizes.bytes =
-        grow(stream->sizes.bytes, stream->sizes.count, &stream->sizes.room, sizeof bytes);
-    stream->sizes.bytes[stream->sizes.count++] = bytes;
-    stream->unacked_bytes += bytes;
+    stream->sent.items =
+        grow(stream->sent.items, stream->sent.count, &stream->sent.room, sizeof record);
+    stream->sent.items[stream->sent.count++] = record;
+    stream->unacked_bytes += record.bytes;
 }
 
 void stream_pump(struct primary *p, struct peer *peer)
@@ -282,9 +312,9 @@ void stream_pump(struct primary *p, struct peer *peer)
         read_more(p, peer);
     if (stream->mode != STREAM_WINDOW)
         return;
-    while (stream->next && may_send_more(p, stream) &&
-           may_have(p, peer->node, stream->next->stamp)) {
-        note_sent(stream, record_send(p, peer->node, stream->next, p->group.view.number));
+    while (stream->next && may_send_more(p, peer) && may_have(p, peer->node, stream->next->stamp)) {
+        const uint32_t bytes = record_send(p, peer->node, stream->next, p->group.view.number);
+        note_sent(stream, (struct sent_record){is_paced(peer) ? now_ns(p) : 0, bytes});
         stream->next = stream->next->next;
         stream->newest = transfer_begin(p->group.net, peer->node);
     }
@@ -326,15 +356,20 @@ void stream_record_dropped(struct primary *p, const struct record *record)
 
 /* --- what it says it has --- */
 
-static void acknowledged(struct peer *peer)
+static void acknowledged(struct primary *p, struct peer *peer)
 {
     struct stream *stream = peer->stream;
+    struct sent_record all = {0};
     while (stream->unacked && stream->unacked != stream->next &&
            !stamp_less(peer->durable, stream->unacked->stamp)) {
-        INVARIANT(stream->sizes.head < stream->sizes.count);
-        stream->unacked_bytes -= stream->sizes.bytes[stream->sizes.head++];
+        INVARIANT(stream->sent.head < stream->sent.count);
+        all.at = stream->sent.items[stream->sent.head].at;
+        all.bytes += stream->sent.items[stream->sent.head++].bytes;
         stream->unacked = stream->unacked->next;
     }
+    stream->unacked_bytes -= all.bytes;
+    if (all.bytes && is_paced(peer))
+        note_answer(p, stream, all);
 }
 
 /* The last record that it was sent. */
@@ -400,7 +435,7 @@ void stream_told(struct primary *p, struct peer *peer, const struct message *m)
     } else if (progress) {
         stream->rewound = now;
     }
-    acknowledged(peer);
+    acknowledged(p, peer);
     stream_pump(p, peer);
     stream_commit(p);
 }

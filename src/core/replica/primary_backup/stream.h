@@ -5,6 +5,7 @@
 #ifndef PACTFS_REPLICA_PRIMARY_STREAM_H
 #define PACTFS_REPLICA_PRIMARY_STREAM_H
 
+#include "core/base/congestion.h"
 #include "core/env/transfer.h"
 #include "core/replica/primary_backup/window.h"
 #include "core/wire/message.h"
@@ -19,17 +20,26 @@ enum stream_mode {
     STREAM_SNAPSHOT, /* it copies: repair/ */
 };
 
+struct sent_record {
+    uint64_t at;
+    uint32_t bytes;
+};
+
 struct stream {
     enum stream_mode mode;
     struct record *next;    /* WINDOW: to send; NULL: it has been sent everything */
     struct record *unacked; /* WINDOW: the first that it has not acknowledged; NULL: none */
     uint64_t unacked_bytes; /* LOG: of the records that were read since it had all */
     struct {
-        uint32_t *bytes, head, count, room;
-    } sizes;              /* WINDOW: a queue, for the records from `unacked` up to `next` */
-    uint32_t reads_ahead; /* LOG: batches since it had all */
-    uint64_t rewound;     /* when it was last begun anew */
-    struct stamp whole;   /* all up to this one are sent with their payload: window.c, W3 */
+        struct sent_record *items;
+        uint32_t head, count, room;
+    } sent;                       /* WINDOW: a queue, for the records from `unacked` up to `next` */
+    uint32_t reads_ahead;         /* LOG: batches since it had all */
+    uint64_t ahead_since;         /* LOG: when the first of them was read */
+    struct congestion congestion; /* S8 */
+    uint64_t limited_at;          /* when it last held a record back */
+    uint64_t rewound;             /* when it was last begun anew */
+    struct stamp whole;           /* all up to this one are sent with their payload: window.c, W3 */
     struct store_tail *tail;
     struct store_tail_read read;
     bool reading, ended;    /* a read is under way; and is to be forgotten */
