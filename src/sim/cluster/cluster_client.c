@@ -44,6 +44,18 @@ static bool may_be_full(const struct cluster *cluster)
     return cluster_run(cluster)->result->fired[FAULT_DISK_FULL] > 0 || cluster->options.size_bytes;
 }
 
+/* A disconnected hoard may have a record, and not yet its contents. */
+static bool lacks_contents(const struct cluster_agent *agent)
+{
+    struct follower_status copy = {.filled = true};
+    struct apart_status hoard = {.state = APART_TOGETHER};
+    if (agent->stack.offline) {
+        follower_status(agent->stack.follower, &copy);
+        apart_status(agent->stack.offline, &hoard);
+    }
+    return !copy.filled && hoard.state != APART_TOGETHER;
+}
+
 bool client_expects(const struct cluster_client *client, enum err err)
 {
     if ((err == ERR_IO || err == ERR_LOCK_LOST) && absence_excuses(client->agent))
@@ -53,6 +65,8 @@ bool client_expects(const struct cluster_client *client, enum err err)
     switch (err) {
     case ERR_FORKED:
         return client->forks != client->agent->forks;
+    case ERR_ELSEWHERE:
+        return lacks_contents(client->agent);
     case ERR_NOSPC:
         return may_be_full(client->cluster);
     case ERR_EXIST: /* resent, after a state transfer has brought its effect but not its reply */
@@ -86,7 +100,7 @@ static void client_fail(struct cluster_client *client, enum err err)
     struct run *run = cluster_run(client->cluster);
     bool harmless = deed_only_reads(&client->deed) || err == ERR_NOSPC || err == ERR_TIMEOUT ||
                     err == ERR_DQUOT || err == ERR_XDEV || err == ERR_ACCES ||
-                    is_failed_close(client, err);
+                    err == ERR_ELSEWHERE || is_failed_close(client, err);
     /* W3 of core/client/session/locks.c: a new primary is not told of that lock. */
     if (deed_locks(&client->deed) && deed_act(&client->deed)->code == ACT_RELEASE)
         harmless = false;

@@ -142,8 +142,10 @@ void hoard_end(struct cluster_agent *agent)
 bool hoard_rests(const struct cluster_agent *agent)
 {
     struct apart_status status;
+    struct follower_status copy;
     if (!agent->stack.offline)
         return true;
     apart_status(agent->stack.offline, &status);
-    return status.state == APART_TOGETHER && status.ready;
+    follower_status(agent->stack.follower, &copy);
+    return status.state == APART_TOGETHER && status.ready && copy.filled;
 }

@@ -58,6 +58,15 @@ void timelines_note(struct cluster_node *dying)
     cluster->timelines->states[cluster->timelines->count++] = state;
 }
 
+/* The workload `set` removes no file, but programs beside it may. */
+static bool removes(const struct run *run)
+{
+    const struct scenario *s = run->scenario;
+    return s->workload != WORKLOAD_SET || scenario_option_number(s, "watchers-ms", 0) ||
+           scenario_option_number(s, "savers-ms", 0) ||
+           scenario_option_number(s, "lock-files-ms", 0);
+}
+
 static void inspect_state(struct run *run, const struct noted_state *state, struct store *store,
                           const struct ancestry *ancestry)
 {
@@ -70,8 +79,7 @@ static void inspect_state(struct run *run, const struct noted_state *state, stru
                          (struct timeline_position){ancestry, store_last_stamp(store).time});
     const bool precedes = relation == TIMELINE_ANCESTOR || relation == TIMELINE_EQUAL;
     const bool forgotten = relation == TIMELINE_UNKNOWN && ancestry->count == ANCESTRY_MAX;
-    const bool lost = now.present ? stamp_compare(now.stamp, state->stamp) < 0
-                                  : run->scenario->workload == WORKLOAD_SET; /* it removes none */
+    const bool lost = now.present ? stamp_compare(now.stamp, state->stamp) < 0 : !removes(run);
     if (lost && precedes)
         run_broken(run, "timelines", "the lost state %s counts as an ancestor",
                    stamp_print(state->stamp, text, sizeof text));
