@@ -10,7 +10,7 @@
 #include "core/store/replicate.h"
 
 #define PIECE       (256u << 10)
-#define BYTES_PER_S (1u << 20)
+#define BYTES_PER_S (UINT64_C(1) << 20)
 
 static uint8_t piece[PIECE];
 

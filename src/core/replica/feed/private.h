@@ -92,7 +92,7 @@ void commits_after(struct store_observer *observer);
 struct feed_change *commits_note(struct feed *feed, enum event_kind kind, struct feed_entry entry);
 /* Gives a change the present path of its entry. */
 void commits_name(struct feed *feed, struct feed_change *change);
-/* Sorts `changes` by inode, and pairs removals with creations. Returns whether a directory moves. */
+/* Sorts `changes` by inode, and pairs removals with creations. True: a directory moves. */
 bool commits_mark_moves(struct feed *feed);
 
 /* steps.c. Before the differences of a commit are noted: sets `step`, and then `author`. */
