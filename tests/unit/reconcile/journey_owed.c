@@ -245,6 +245,8 @@ static void save_under_faults(uint64_t seed)
 void saved_files_are_whole(void **state)
 {
     (void)state;
+    save_under_faults(3);
+    save_under_faults(9);
     save_under_faults(39);
     save_under_faults(363); /* a rename is written through behind a write that fails */
 }
