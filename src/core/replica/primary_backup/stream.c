@@ -171,7 +171,7 @@ static void read_each(struct store_tail_read *read, const struct store_record *r
     const uint64_t bytes = record->head.len + record->payload_len - m.record.omitted_bytes;
     wire_send(p->group.net, stream->node, &m, record->payload, omits ? 0 : record->payload_count,
               &p->group.arena);
-    stream->unacked_bytes += bytes;
+    stream->unacked_bytes += peer && is_paced(peer) ? bytes : 0;
     p->status.records_sent++;
     stream->read_end = record->stamp;
     stream->newest = transfer_begin(p->group.net, stream->node);

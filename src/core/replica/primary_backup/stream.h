@@ -29,7 +29,7 @@ struct stream {
     enum stream_mode mode;
     struct record *next;    /* WINDOW: to send; NULL: it has been sent everything */
     struct record *unacked; /* WINDOW: the first that it has not acknowledged; NULL: none */
-    uint64_t unacked_bytes; /* LOG: of the records that were read since it had all */
+    uint64_t unacked_bytes; /* LOG: of a hoard's records since it had all; else 0 */
     struct {
         struct sent_record *items;
         uint32_t head, count, room;
