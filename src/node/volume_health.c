@@ -87,15 +87,6 @@ struct registry_facts registry_facts_read(const json_t *json)
     return registry;
 }
 
-json_t *space_use_json(const struct space_use *use)
-{
-    json_t *json = json_object();
-    for (enum space_holder holder = 0; holder < HOLDERS; holder++)
-        if (use->bytes[holder])
-            json_object_set_new(json, space_holder_name(holder), json_number(use->bytes[holder]));
-    return json;
-}
-
 struct space_use space_use_read(const json_t *json)
 {
     struct space_use use;

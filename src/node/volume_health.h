@@ -12,6 +12,8 @@
 #include "core/base/roughly.h"
 #include "core/cell/health.h"
 
+json_t *space_use_json(const struct space_use *use); /* report_json.c */
+
 /* The verdict points into the report. */
 struct volume_health volume_health(const json_t *report);
 /* Sets "health", "health_text" and "tolerance" in `row`, which may be the report itself:
@@ -46,8 +48,6 @@ const char *statement_name(enum statement statement); /* "read-only"; static */
 /* {"unreachable", "wanted", "members": [{"node", "name", "state": works, down or out}]} */
 json_t *registry_facts_json(const struct registry_facts *registry);
 struct registry_facts registry_facts_read(const json_t *json);
-/* {HOLDER: bytes}, without the empty ones. */
-json_t *space_use_json(const struct space_use *use);
 struct space_use space_use_read(const json_t *json);
 /* What space_print says of it. Returns buf. */
 const char *space_use_words(const json_t *json, char buf[256]);

@@ -39,6 +39,8 @@ core_sources += files(
   'registry_rescue.c',
   'registry_timeline.c',
   'relocation.c',
+  'report/schema.c',
+  'report/schemas.c',
   's3_purge.c',
   's3_stores.c',
   'selection.c',
