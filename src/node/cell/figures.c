@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <stdio.h>
-
 #include "core/cell/presence.h"
 #include "io/json.h"
 #include "io/registry/switch.h"
@@ -359,16 +357,6 @@ static void add_health(struct figures *figures, json_t *asked, const json_t *rep
     json_decref(asked);
 }
 
-static void add_all(struct cell *cell, struct figures *figures)
-{
-    add_node(cell, figures);
-    disks_figures(cell, figures);
-    add_registry(cell, figures);
-    for (const struct cell_volume *volume = cell->catalog->volumes; volume; volume = volume->next)
-        if (volume->host && volume->text && !volume->record.deleted)
-            add_volume(cell, figures, volume);
-}
-
 /* --- in parts: the node and its volumes, behind "UUID"; then the mounts, behind "/SOCKET" --- */
 
 #define PART_BYTES (WIRE_TEXT_MAX / 4) /* one volume or mount more, and escapes, fit as well */
@@ -384,19 +372,6 @@ static void answer_part(struct ask *ask, struct figures *figures, json_t *next)
     figures_free(figures);
 }
 
-static void answer_whole(struct ask *ask, json_t *asked, const json_t *reports)
-{
-    struct figures figures = {0};
-    add_all(ask->cell, &figures);
-    add_health(&figures, asked, reports);
-    answer_part(ask, &figures, NULL);
-}
-
-void request_metrics(struct ask *ask)
-{
-    collect_health(ask, answer_whole);
-}
-
 /* The first with a replica here whose UUID is greater. */
 static const struct cell_volume *volume_behind(const struct cell *cell, const uint8_t uuid[16])
 {
@@ -409,31 +384,43 @@ static const struct cell_volume *volume_behind(const struct cell *cell, const ui
     return next;
 }
 
-/* Adds to `figures`, which it frees. */
-static void volumes_part(struct ask *ask, const char *after, struct figures figures)
+/* Adds the volumes behind `uuid`, which it advances, until there are `most` bytes. False: that was
+ * the last one. */
+static bool add_volumes(struct cell *cell, struct figures *figures, uint8_t uuid[16], size_t most)
 {
     const struct cell_volume *volume;
-    uint8_t uuid[16] = {0};
-    char next[33];
-    if (after[0] && !record_uuid(after, uuid)) {
-        ask_fail(ask, ERR_USAGE, "'after' is not the 'next' of an earlier answer.");
-        return;
+    while ((volume = volume_behind(cell, uuid)) && figures_bytes(figures) < most) {
+        add_volume(cell, figures, volume);
+        memcpy(uuid, volume->record.identity.uuid, 16);
     }
-    while ((volume = volume_behind(ask->cell, uuid)) && figures_bytes(&figures) < PART_BYTES) {
-        add_volume(ask->cell, &figures, volume);
-        memcpy(uuid, volume->record.identity.uuid, sizeof uuid);
-    }
-    record_uuid_print(uuid, next);
-    answer_part(ask, &figures, json_string(volume ? next : "/"));
+    return volume != NULL;
 }
 
-static void first_part(struct ask *ask, json_t *asked, const json_t *reports)
+/* Adds to `figures`, which it frees. A request without "after" gets all volumes at once. */
+static void answer_volumes(struct ask *ask, uint8_t uuid[16], struct figures *figures)
+{
+    const bool in_parts = json_get_string(ask->json, "after") != NULL;
+    const bool more = add_volumes(ask->cell, figures, uuid, in_parts ? PART_BYTES : SIZE_MAX);
+    char next[33];
+    record_uuid_print(uuid, next);
+    answer_part(ask, figures, in_parts ? json_string(more ? next : "/") : NULL);
+}
+
+/* The only list of a node's metrics, for pactfs metrics and for pactfs web. */
+static void answer_from_start(struct ask *ask, json_t *asked, const json_t *reports)
 {
     struct figures figures = {0};
+    uint8_t uuid[16] = {0};
     add_node(ask->cell, &figures);
+    disks_figures(ask->cell, &figures);
     add_registry(ask->cell, &figures);
     add_health(&figures, asked, reports);
-    volumes_part(ask, "", figures);
+    answer_volumes(ask, uuid, &figures);
+}
+
+void request_metrics(struct ask *ask)
+{
+    collect_health(ask, answer_from_start);
 }
 
 struct mounts_part {
@@ -460,20 +447,25 @@ static void mounts_answered(struct env_wait *wait)
     free(part);
 }
 
-void cell_figures_part(struct ask *ask, const char *after)
+static void answer_mounts(struct ask *ask, const char *after)
 {
-    if (!after[0]) {
-        collect_health(ask, first_part);
-        return;
-    }
-    if (after[0] != '/') {
-        volumes_part(ask, after, (struct figures){0});
-        return;
-    }
     struct mounts_part *part = zalloc(sizeof *part);
     part->wait = (struct env_wait){.run = ask_mounts, .done = mounts_answered};
     part->ask = ask;
     snprintf(part->home, sizeof part->home, "%s", ask->cell->home.path);
-    snprintf(part->after, sizeof part->after, "%s", after + 1);
+    snprintf(part->after, sizeof part->after, "%s", after);
     env_uv_wait(ask->cell->env, &part->wait);
+}
+
+void cell_figures_part(struct ask *ask, const char *after)
+{
+    uint8_t uuid[16];
+    if (!after[0])
+        request_metrics(ask);
+    else if (after[0] == '/')
+        answer_mounts(ask, after + 1);
+    else if (record_uuid(after, uuid))
+        answer_volumes(ask, uuid, &(struct figures){0});
+    else
+        ask_fail(ask, ERR_USAGE, "'after' is not the 'next' of an earlier answer.");
 }
