@@ -395,6 +395,20 @@ size_t contract_print_plain(const struct contract *contract, char *buf, size_t s
     return print_lines(contract, SPELLING_PLAIN, buf, size);
 }
 
+void contract_each_change(const struct contract *before, const struct contract *after,
+                          void (*each)(void *ctx, const char *key, const char *value), void *ctx)
+{
+    for (enum rule_key key = 0; key < KEY_BUILT; key++) {
+        char old[VALUE_MAX], new[VALUE_MAX];
+        if (!scheme_of(after)->column[key].legal ||
+            (!has_value(before, key) && !has_value(after, key)))
+            continue;
+        const char *value = value_of(after, key, new);
+        if (strcmp(value_of(before, key, old), value) != 0)
+            each(ctx, rules[key].key, value);
+    }
+}
+
 __attribute__((format(printf, 2, 3))) static enum err refuse(struct contract_fault *fault,
                                                              const char *format, ...)
 {

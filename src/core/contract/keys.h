@@ -29,6 +29,9 @@ const char *contract_preset_list(char buf[CONTRACT_LIST_MAX]);
 /* contract.c: as contract_print, with the plain names (spelling.h). For readers only: older nodes
  * refuse this text. */
 size_t contract_print_plain(const struct contract *contract, char *buf, size_t size);
+/* contract.c: calls `each` for every key whose value differs, with its plain name and new value. */
+void contract_each_change(const struct contract *before, const struct contract *after,
+                          void (*each)(void *ctx, const char *key, const char *value), void *ctx);
 
 /* parse.c: has the text nothing but blank lines and comments? The parser takes such a text for the
  * default preset; a file that a user names is more likely a mistake then. */

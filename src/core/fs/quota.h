@@ -152,6 +152,8 @@ bool quota_read_wish(struct bytes value, struct quota_limit *out);
 #define QUOTA_ATTRIBUTE_NAME "system.pactfs.name."
 
 bool quota_is_attribute(struct bytes name);
+/* The account whose attribute the operation names; of type HEAD if it names none. */
+struct quota_account quota_account_named(const struct fs_op *op);
 /* For the operations on extended attributes. Uid 0 and the owner of the root directory may set
  * limits; users may ask for what is theirs. */
 enum err quota_set(struct fs_call *call);

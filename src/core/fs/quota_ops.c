@@ -38,8 +38,7 @@ static bool number_behind(struct bytes name, const char *prefix, int base, uint6
     return *end == 0 && text[0] != '-' && text[0] != '+' && text[0] != ' ';
 }
 
-/* Type HEAD: it is not the attribute of an account. */
-static struct quota_account account_named(const struct fs_op *op)
+struct quota_account quota_account_named(const struct fs_op *op)
 {
     struct quota_account account = {QUOTA_HEAD, 0};
     if (begins(op->name, QUOTA_ATTRIBUTE) && op->name.len == strlen(QUOTA_ATTRIBUTE))
@@ -173,7 +172,7 @@ static enum err set_owner(struct fs_call *call, struct quota_account account,
 enum err quota_set(struct fs_call *call)
 {
     const struct fs_op *op = call->op;
-    struct quota_account account = account_named(op);
+    struct quota_account account = quota_account_named(op);
     struct quota_limit wish;
     if (!account.type || op->txn)
         return ERR_NOTSUP;
@@ -236,7 +235,7 @@ static enum err remove_owner(struct fs_call *call, struct quota_account account)
 
 enum err quota_remove(struct fs_call *call)
 {
-    struct quota_account account = account_named(call->op);
+    struct quota_account account = quota_account_named(call->op);
     if (!account.type || call->op->txn)
         return ERR_NOTSUP;
     enum err err = is_in_charge(call);
@@ -460,7 +459,7 @@ static enum err get_name(struct fs_call *call, uint64_t ino)
 
 enum err quota_get(struct fs_call *call)
 {
-    struct quota_account account = account_named(call->op);
+    struct quota_account account = quota_account_named(call->op);
     uint64_t number;
     if (call->op->txn) /* what everybody changes is no part of a transaction */
         return ERR_NODATA;

@@ -22,6 +22,10 @@ static const struct {
     [PARAMETER_LIST] = {1u << JSON_ARRAY, "an array"},
     [PARAMETER_OBJECT] = {1u << JSON_OBJECT, "an object"},
     [PARAMETER_NODE] = {1u << JSON_STRING | 1u << JSON_INTEGER, "a node's name or number"},
+    [PARAMETER_NODES] = {1u << JSON_ARRAY, "an array"},
+    [PARAMETER_CONTRACT] = {1u << JSON_STRING, "a string"},
+    [PARAMETER_SECRET] = {1u << JSON_STRING, "a string"},
+    [PARAMETER_OPAQUE] = {1u << JSON_STRING, "a string"},
     [PARAMETER_UNUSED] = {~0u, "anything"},
 };
 

@@ -24,8 +24,12 @@ enum parameter_type {
     PARAMETER_FLAG,
     PARAMETER_LIST,
     PARAMETER_OBJECT,
-    PARAMETER_NODE,  /* its name or its number */
-    PARAMETER_UNUSED /* released programs send it; it means nothing */
+    PARAMETER_NODE,     /* its name or its number */
+    PARAMETER_NODES,    /* a list of their numbers, or of one label selector */
+    PARAMETER_CONTRACT, /* a text */
+    PARAMETER_SECRET,   /* a text that must not be logged */
+    PARAMETER_OPAQUE,   /* a text that would tell the reader of a log nothing */
+    PARAMETER_UNUSED    /* released programs send it; it means nothing */
 };
 
 struct parameter {
@@ -47,7 +51,8 @@ enum request_trait {
     REQUEST_ONCE = 0,
     REQUEST_REPEATABLE = 1, /* it may be sent again when its outcome is unknown */
     REQUEST_DRY_RUN = 2,    /* its handler can check it without changing anything */
-    REQUEST_LOCAL = 4       /* a node accepts it on its control socket only */
+    REQUEST_LOCAL = 4,      /* a node accepts it on its control socket only */
+    REQUEST_LOGGED = 8      /* a node logs it like a command, although it does not run as one */
 };
 
 struct request_spec {

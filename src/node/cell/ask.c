@@ -15,7 +15,7 @@
 #include "node/cell/access/access.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
-#include "node/cell/commands.h"
+#include "node/cell/command_log.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/requests.h"
 #include "node/cell/ring/ring.h"
@@ -60,6 +60,7 @@ static void release(struct env_timer *timer)
     struct ask *ask = OWNER(timer, struct ask, timer);
     INVARIANT(ask->finished);
     json_decref(ask->json);
+    free(ask->arguments);
     free(ask);
 }
 
@@ -67,7 +68,7 @@ void ask_finish(struct ask *ask, json_t *answer)
 {
     INVARIANT(!ask->finished);
     if (ask->caller[0] && !ask->dry_run && !ask->only_plans)
-        ask_log(ask, answer);
+        command_log_end(ask, answer);
     ask->finished = true;
     if (ask->dry_run)
         json_object_set_new(answer, "dry_run", json_true());

@@ -26,7 +26,7 @@ struct ask {
     json_t *json;
     const char *request; /* its declared name; "" until it is validated */
     bool dry_run;        /* the handler checks and answers, but changes nothing */
-    bool only_plans;     /* the command only asks what it would do, so it is not logged */
+    bool only_plans;     /* it only asks what it would do, or for progress: not logged */
     bool finished;
     enum gate_role role;          /* of who asks; the control socket's peers are as nodes */
     struct control_peer *control; /* or NULL */
@@ -37,6 +37,7 @@ struct ask {
     struct barrier barrier;      /* requests.c, RQ3 */
     bool is_current;             /* it has passed that barrier */
     char caller[ASK_CALLER_MAX]; /* of a command, whose outcome is logged; otherwise "" */
+    char *arguments;             /* of that command, for the log; owned */
     struct ask *next, **link;
 };
 

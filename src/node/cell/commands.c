@@ -6,27 +6,8 @@
 
 #include <stdio.h>
 
-#include "io/control/refusal.h"
 #include "io/json.h"
 #include "node/cell/cell_private.h"
-
-/* Only parameters that name something: others may be secrets. */
-void ask_log(const struct ask *ask, const json_t *answer)
-{
-    static const char *const named[] = {"volume", "name",    "node", "from", "to",    "serial",
-                                        "grant",  "machine", "id",   "path", "client"};
-    struct text line = {0};
-    for (size_t i = 0; i < sizeof named / sizeof *named; i++) {
-        const json_t *value = json_object_get(ask->json, named[i]);
-        if (json_is_string(value))
-            text_add(&line, " %s=%.80s", named[i], json_string_value(value));
-        else if (json_is_integer(value))
-            text_add(&line, " %s=%lld", named[i], (long long)json_integer_value(value));
-    }
-    journal("command %s%s, by %s: %s", ask->request, text_string(&line), ask->caller,
-            json_get_true(answer, "ok") ? "done" : err_name(refusal_code(answer)));
-    text_free(&line);
-}
 
 void ask_fail_command(struct ask *ask, const struct cell_command *command, enum err code)
 {

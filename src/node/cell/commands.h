@@ -11,8 +11,6 @@
 
 /* Sets ask->caller. */
 void ask_identify(struct ask *ask);
-/* For a question with a caller. */
-void ask_log(const struct ask *ask, const json_t *answer);
 
 /* As edit_new and command_new, for a command of this caller about the question's "volume". The
  * second also takes over ask->dry_run. */

@@ -7,7 +7,7 @@
  *   RQ2  A request sees the edits that this node has finished, unless the watch stalls.
  *   RQ3  A command, a "resolve" of a name, and a request about an unknown volume first wait for all
  *        earlier commands (core/cell/barrier.h). They are refused if the catalog stays stale.
- *   RQ4  Each command is logged with its caller and its outcome.
+ *   RQ4  Each command is logged with its arguments, its caller and its outcome (command_log.h).
  *   RQ5  RQ3 holds also for a request that selects by labels or lists them.
  */
 #include "node/cell/requests.h"
@@ -21,6 +21,7 @@
 #include "node/cell/chunks/disks.h"
 #include "node/cell/chunks/drain.h"
 #include "node/cell/chunks/scrub.h"
+#include "node/cell/command_log.h"
 #include "node/cell/commands.h"
 #include "node/cell/corrupt.h"
 #include "node/cell/groups.h"
@@ -115,7 +116,7 @@ struct row {
 static const struct row rows[] = {
     /* Machines: see machines/. */
     {{"enrol", SINCE_0_1, REQUEST_REPEATABLE,
-      {MAY(TEXT, "secret"), MAY(TEXT, "role"), MAY(TEXT, "name"), MAY(TEXT, "address"),
+      {MAY(SECRET, "secret"), MAY(TEXT, "role"), MAY(TEXT, "name"), MAY(TEXT, "address"),
        MAY(FLAG, "any_name"), MAY(FLAG, "listens"), MAY(OBJECT, "requests")}},
      GATE_STRANGER, AFTER_REGISTRY, request_enrol},
     {{"renew", SINCE_0_1, REQUEST_REPEATABLE,
@@ -230,10 +231,11 @@ static const struct row rows[] = {
 
     /* Volumes: see volumes/. "replicas" and "on" list node numbers, or one label selector. */
     {{"volume-create", SINCE_0_1, REQUEST_ONCE,
-      {NEEDS(TEXT, "name"), NEEDS(TEXT, "contract"), MAY(LIST, "replicas"), MAY(TEXT, "owner")}},
+      {NEEDS(TEXT, "name"), NEEDS(CONTRACT, "contract"), MAY(NODES, "replicas"),
+       MAY(OPAQUE, "owner")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_create},
     {{"volume-set", SINCE_0_1, REQUEST_DRY_RUN,
-      {NEEDS(TEXT, "volume"), NEEDS(TEXT, "contract"), MAY(TEXT, "was"), MAY(LIST, "on")}},
+      {NEEDS(TEXT, "volume"), NEEDS(CONTRACT, "contract"), MAY(OPAQUE, "was"), MAY(NODES, "on")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_set},
     {{"volume-rename", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), NEEDS(TEXT, "name")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_rename},
@@ -262,8 +264,8 @@ static const struct row rows[] = {
     {{"volume-release", SINCE_0_3, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_release},
     {{"volume-replace", SINCE_0_3, REQUEST_ONCE,
-      {NEEDS(TEXT, "volume"), MAY(LIST, "on"), MAY(TEXT, "charter"), MAY(TEXT, "amendment"),
-       MAY(TEXT, "keys")}},
+      {NEEDS(TEXT, "volume"), MAY(NODES, "on"), MAY(OPAQUE, "charter"), MAY(OPAQUE, "amendment"),
+       MAY(OPAQUE, "keys")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_replace},
     {{"volume-epochs", SINCE_0_5, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_epochs},
@@ -306,10 +308,11 @@ static const struct row rows[] = {
      GATE_NODE, AT_ONCE, request_chunks_scrub},
     {{"disk-add", SINCE_0_3, REQUEST_LOCAL, {NEEDS(TEXT, "path")}},
      GATE_NODE, URGENT_COMMAND, request_disk_add},
-    {{"disk-remove", SINCE_0_3, REQUEST_REPEATABLE | REQUEST_LOCAL | REQUEST_DRY_RUN,
+    {{"disk-remove", SINCE_0_3,
+      REQUEST_REPEATABLE | REQUEST_LOCAL | REQUEST_DRY_RUN | REQUEST_LOGGED,
       {NEEDS(TEXT, "path"), MAY(FLAG, "again")}},
      GATE_NODE, AFTER_REGISTRY, request_disk_remove},
-    {{"disk-keep", SINCE_0_5, REQUEST_LOCAL, {NEEDS(TEXT, "path")}},
+    {{"disk-keep", SINCE_0_5, REQUEST_LOCAL | REQUEST_LOGGED, {NEEDS(TEXT, "path")}},
      GATE_NODE, AT_ONCE, request_disk_keep},
     {{"disk-present", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(NUMBER, "number")}},
      GATE_NODE, AT_ONCE, request_disk_present},
@@ -323,23 +326,23 @@ static const struct row rows[] = {
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_list},
     {{"s3-add", SINCE_0_3, REQUEST_ONCE,
       {NEEDS(TEXT, "name"), MAY(TEXT, "endpoint"), MAY(TEXT, "bucket"), MAY(TEXT, "prefix"),
-       MAY(TEXT, "region"), MAY(TEXT, "key_id"), MAY(TEXT, "secret"), MAY(UNUSED, "force")}},
+       MAY(TEXT, "region"), MAY(SECRET, "key_id"), MAY(SECRET, "secret"), MAY(UNUSED, "force")}},
      GATE_ADMINISTRATOR, COMMAND, request_s3_add},
     {{"s3-set", SINCE_0_3, REQUEST_REPEATABLE | REQUEST_DRY_RUN,
       {NEEDS(TEXT, "name"), MAY(TEXT, "endpoint"), MAY(TEXT, "bucket"), MAY(TEXT, "prefix"),
-       MAY(TEXT, "region"), MAY(TEXT, "key_id"), MAY(TEXT, "secret"), MAY(FLAG, "force")}},
+       MAY(TEXT, "region"), MAY(SECRET, "key_id"), MAY(SECRET, "secret"), MAY(FLAG, "force")}},
      GATE_ADMINISTRATOR, COMMAND, request_s3_set},
     {{"s3-create", SINCE_0_4, REQUEST_ONCE,
       {NEEDS(TEXT, "name"), MAY(TEXT, "endpoint"), MAY(TEXT, "bucket"), MAY(TEXT, "prefix"),
-       MAY(TEXT, "region"), MAY(TEXT, "key_id"), MAY(TEXT, "secret"), MAY(TEXT, "keys_file"),
-       NEEDS(FLAG, "encrypt"), MAY(TEXT, "encryption_key")}},
+       MAY(TEXT, "region"), MAY(SECRET, "key_id"), MAY(SECRET, "secret"), MAY(TEXT, "keys_file"),
+       NEEDS(FLAG, "encrypt"), MAY(SECRET, "encryption_key")}},
      GATE_ADMINISTRATOR, COMMAND, request_s3_add},
     {{"s3-change", SINCE_0_4, REQUEST_REPEATABLE | REQUEST_DRY_RUN,
       {NEEDS(TEXT, "name"), MAY(TEXT, "endpoint"), MAY(TEXT, "bucket"), MAY(TEXT, "prefix"),
-       MAY(TEXT, "region"), MAY(TEXT, "key_id"), MAY(TEXT, "secret"), MAY(TEXT, "keys_file"),
-       MAY(FLAG, "encrypt"), MAY(TEXT, "encryption_key"), MAY(FLAG, "force")}},
+       MAY(TEXT, "region"), MAY(SECRET, "key_id"), MAY(SECRET, "secret"), MAY(TEXT, "keys_file"),
+       MAY(FLAG, "encrypt"), MAY(SECRET, "encryption_key"), MAY(FLAG, "force")}},
      GATE_ADMINISTRATOR, COMMAND, request_s3_set},
-    {{"s3-key", SINCE_0_4, REQUEST_REPEATABLE, {NEEDS(TEXT, "name")}},
+    {{"s3-key", SINCE_0_4, REQUEST_REPEATABLE | REQUEST_LOGGED, {NEEDS(TEXT, "name")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_s3_key},
     {{"s3-remove", SINCE_0_3, REQUEST_ONCE | REQUEST_DRY_RUN,
       {NEEDS(TEXT, "name"), MAY(FLAG, "force")}},
@@ -348,15 +351,15 @@ static const struct row rows[] = {
     /* The ring of cells: see ring/ring.h. */
     {{"ring-show", SINCE_0_3, REQUEST_REPEATABLE, NO_PARAMETERS},
      GATE_CLIENT, AFTER_REGISTRY, request_ring_show},
-    {{"ring-invite", SINCE_0_3, REQUEST_REPEATABLE, NO_PARAMETERS},
+    {{"ring-invite", SINCE_0_3, REQUEST_REPEATABLE | REQUEST_LOGGED, NO_PARAMETERS},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_ring_invite},
-    {{"ring-join", SINCE_0_3, REQUEST_ONCE, {NEEDS(TEXT, "code")}},
+    {{"ring-join", SINCE_0_3, REQUEST_ONCE, {NEEDS(SECRET, "code")}},
      GATE_ADMINISTRATOR, COMMAND, request_ring_join},
     {{"ring-leave", SINCE_0_3, REQUEST_DRY_RUN, NO_PARAMETERS},
      GATE_ADMINISTRATOR, COMMAND, request_ring_leave},
-    {{"ring-admit", SINCE_0_3, REQUEST_ONCE, {MAY(TEXT, "ticket")}},
+    {{"ring-admit", SINCE_0_3, REQUEST_ONCE, {MAY(SECRET, "ticket")}},
      GATE_STRANGER, AFTER_REGISTRY, request_ring_admit},
-    {{"ring-call", SINCE_0_3, REQUEST_ONCE, {MAY(TEXT, "token"), MAY(TEXT, "body")}},
+    {{"ring-call", SINCE_0_3, REQUEST_ONCE, {MAY(SECRET, "token"), MAY(SECRET, "body")}},
      GATE_STRANGER, AT_ONCE, request_ring_call},
 
     /* A volume moves to another cell: see migration/migration.h. */
@@ -384,17 +387,18 @@ static const struct row rows[] = {
     {{"migration-cancel", SINCE_0_3, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), MAY(FLAG, "force")}},
      GATE_ADMINISTRATOR, COMMAND, request_migration_cancel},
     {{"volume-admit", SINCE_0_3, REQUEST_ONCE,
-      {MAY(TEXT, "secret"), MAY(OBJECT, "offer"), MAY(FLAG, "check"), MAY(NUMBER, "ticket"),
+      {MAY(SECRET, "secret"), MAY(OBJECT, "offer"), MAY(FLAG, "check"), MAY(NUMBER, "ticket"),
        MAY(OBJECT, "credentials"), MAY(LIST, "replicas"), MAY(FLAG, "standby"),
-       MAY(FLAG, "returns"), MAY(TEXT, "return_secret"), MAY(UNUSED, "ok")}},
+       MAY(FLAG, "returns"), MAY(SECRET, "return_secret"), MAY(UNUSED, "ok")}},
      GATE_STRANGER, AFTER_REGISTRY, request_volume_admit},
-    {{"standby-contact", SINCE_0_6, REQUEST_REPEATABLE, {MAY(TEXT, "body")}},
+    {{"standby-contact", SINCE_0_6, REQUEST_REPEATABLE, {MAY(SECRET, "body")}},
      GATE_STRANGER, AT_ONCE, request_standby_contact},
     {{"standby-list", SINCE_0_5, REQUEST_REPEATABLE, {{0}}},
      GATE_CLIENT, AFTER_REGISTRY, request_standby_list},
     {{"standby-state", SINCE_0_5, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume")}},
      GATE_CLIENT, AFTER_REGISTRY, request_standby_state},
-    {{"standby-promote", SINCE_0_5, REQUEST_REPEATABLE | REQUEST_DRY_RUN, {NEEDS(TEXT, "volume")}},
+    {{"standby-promote", SINCE_0_5, REQUEST_REPEATABLE | REQUEST_DRY_RUN | REQUEST_LOGGED,
+      {NEEDS(TEXT, "volume")}},
      GATE_ADMINISTRATOR, AFTER_REGISTRY, request_standby_promote},
     {{"standby-delete", SINCE_0_5, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), MAY(FLAG, "force")}},
      GATE_ADMINISTRATOR, COMMAND, request_standby_delete},
@@ -484,6 +488,13 @@ static uint64_t barrier_ns(const struct ask *ask, const struct row *row)
                                                                                    : 0;
 }
 
+static void run(struct ask *ask, const struct row *row)
+{
+    if (ask->caller[0])
+        command_log_begin(ask); /* RQ4 */
+    row->run(ask);
+}
+
 static void barrier_passed(struct barrier *barrier, enum err err)
 {
     struct ask *ask = OWNER(barrier, struct ask, barrier);
@@ -496,7 +507,7 @@ static void barrier_passed(struct barrier *barrier, enum err err)
                  "This node lags behind the registry, so nothing was changed. Try again, or use "
                  "another node.");
     else
-        row->run(ask);
+        run(ask, row);
 }
 
 static void dispatch(struct ask *ask)
@@ -517,7 +528,7 @@ static void dispatch(struct ask *ask)
                                         .done = barrier_passed};
         barrier_begin(&ask->barrier);
     } else {
-        row->run(ask);
+        run(ask, row);
     }
 }
 
@@ -561,7 +572,7 @@ void request_run(struct ask *ask)
     ask->request = row->spec.name;
     ask->dry_run = schema_is_dry_run(ask->json);
     journal_debug("asked: %s", ask->request);
-    if (row->when == COMMAND || row->when == URGENT_COMMAND)
+    if (row->when == COMMAND || row->when == URGENT_COMMAND || row->spec.traits & REQUEST_LOGGED)
         ask_identify(ask); /* RQ4 */
     dispatch(ask);
 }

@@ -648,6 +648,7 @@ void request_disk_remove(struct ask *ask)
     const struct cell_volume *restorable =
         disk ? data_disk_needed_by(&ask->cell->plane, &disk->data) : NULL;
     bool again = json_get_true(ask->json, "again");
+    ask->only_plans = again;
     if (!disk && again) {
         ask_finish(ask, removal_of(ask->cell, path));
     } else if (!disk) {

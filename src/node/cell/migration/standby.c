@@ -393,12 +393,12 @@ void request_standby_state(struct ask *ask)
 
 /* The source is asked to switch only when the settings that it had at the beginning are here (SS1).
  * The questions go on, because a drain can take long. */
-static void renew_promotion(struct move *move, struct arrival *arrival)
+static void renew_promotion(struct ask *ask, struct move *move, struct arrival *arrival)
 {
     const uint64_t now = cell_now(move->cell);
     if (!move->promotion.began_ns || now - move->promotion.renewed_ns > STANDBY_REQUEST_NS) {
         move->promotion.began_ns = now;
-        journal("volume %s: an administrator requests the promotion of its standby", move->in.name);
+        ask->only_plans = false;
     }
     move->promotion.renewed_ns = now;
     if (move->settings.agreed_ns >= move->promotion.began_ns)
@@ -408,6 +408,7 @@ static void renew_promotion(struct move *move, struct arrival *arrival)
 
 void request_standby_promote(struct ask *ask)
 {
+    ask->only_plans = true; /* the command repeats it; only the first one is logged */
     struct move *move = at_expert(ask);
     struct arrival *arrival = move ? standby_here(move) : NULL;
     struct partner partner;
@@ -425,7 +426,7 @@ void request_standby_promote(struct ask *ask)
         return;
     }
     if (arrival && !ask->dry_run)
-        renew_promotion(move, arrival);
+        renew_promotion(ask, move, arrival);
     if (move)
         answer_state(ask, move);
 }

@@ -33,6 +33,7 @@
 #include "io/uv/env_uv.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/command_log.h"
 #include "node/cell/corrupt.h"
 #include "node/cell/machines/clock.h"
 #include "node/cell/migration/migration.h"
@@ -202,13 +203,6 @@ static void manager_says(void *ctx, const char *line)
     host_call(ctx, note_line, &(struct notice){.host = ctx, .line = line});
 }
 
-static void served(void *ctx, const struct activity_event *event)
-{
-    struct host *host = ctx;
-    host->slow_ns = logging_slow_ns();
-    activity_note(&host->activity, event);
-}
-
 static void find_name(void *ctx)
 {
     struct notice *notice = ctx;
@@ -222,6 +216,23 @@ static void machine(void *ctx, uint32_t who, char name[ACTIVITY_NAME])
     struct notice notice = {.host = ctx, .who = who};
     host_call(ctx, find_name, &notice);
     memcpy(name, notice.name, ACTIVITY_NAME);
+}
+
+static void note_command(void *ctx)
+{
+    struct notice *notice = ctx;
+    find_name(notice);
+    command_log_operation(notice->host->volume->record.name, notice->name, notice->event->op);
+}
+
+static void served(void *ctx, const struct activity_event *event)
+{
+    struct host *host = ctx;
+    host->slow_ns = logging_slow_ns();
+    activity_note(&host->activity, event);
+    if (command_log_wants(event))
+        host_call(host, note_command,
+                  &(struct notice){.host = host, .event = event, .who = event->who});
 }
 
 static void note_slow(void *ctx)
