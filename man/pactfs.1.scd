@@ -115,7 +115,7 @@ See _docs/operate/nodes.md_.
 	Also spelled: node label.
 
 *pactfs node replace* _NODE_ _NEW_
-	Replace a dead or retiring node by another one. The new machine must join the cell first; see the example. Volumes that are pinned to NODE are then pinned to NEW instead. NODE is removed as by pactfs node delete, and the cell places its other replicas. A bft volume, or a contract that names NODE as witness or gives it votes, must first be changed with pactfs volume set.
+	Replace a dead or retiring node by another one. The new machine must join the cell first; see the example. Volumes that are pinned to NODE are then pinned to NEW instead, and NEW becomes the witness where a contract names NODE as that. NODE is removed as by pactfs node delete, and the cell places its other replicas. A bft volume must first be changed with pactfs volume set.
 
 	*--dry-run*
 		show what would happen, and change nothing

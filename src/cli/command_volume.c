@@ -232,6 +232,24 @@ static void print_missing(const char *indent, uint64_t missing, const struct con
                  missing == 1 ? "machine has" : "machines have");
 }
 
+/* `node` is "" unless the cell is too small for a replicated registry. */
+static void print_lone_registry(const char *node, const struct contract *contract)
+{
+    char sentence[512];
+    if (!node[0])
+        return;
+    (void)snprintf(
+        sentence, sizeof sentence,
+        "WARNING: %s is a single point of failure. A cell of fewer than three nodes runs "
+        "its registry only there, so while %s is down, %s. Three nodes end that risk.",
+        node, node,
+        contract_is_lazy(contract) || contract_traits(contract)->quorum
+            ? "the cell cannot be changed"
+            : "this volume cannot fail over, and programs wait");
+    putchar('\n');
+    print_wrapped("  ", sentence);
+}
+
 static void print_created(const json_t *answer, const struct volume_wish *wish, const char *text)
 {
     struct contract contract;
@@ -247,6 +265,7 @@ static void print_created(const json_t *answer, const struct volume_wish *wish, 
     if (missing)
         putchar('\n');
     print_missing("  ", missing, &contract, wish->nodes || wish->selector);
+    print_lone_registry(answer_text(answer, "registry_only_on"), &contract);
     if (there + missing < contract.replicas)
         say_hint("\n  watch the other replicas join: pactfs volume show %s --watch", wish->name);
     say_hint("\n"
@@ -463,33 +482,68 @@ static bool add_on(const struct arguments *arguments, const struct cell_home *ho
     return numbers != NULL;
 }
 
-/* Consumes `answer`. */
-static int preview_change(const struct arguments *arguments, json_t *answer, const json_t *volume,
-                          const struct contract *after)
+/* What the change deletes or gives up, each behind "; ". Nodes up to release 0.5 answer
+ * without "before" and "after". */
+static void add_costs(struct text *costs, const json_t *answer, const struct contract *before,
+                      const struct contract *after)
 {
-    const char *was = answer_text(volume, "contract");
-    struct contract before;
-    struct contract_fault fault;
-    if (contract_parse(bytes_from(was), &before, &fault) != OK)
-        before = *after;
-    bool versions =
-        after->versions_ns < before.versions_ns || after->versions_last < before.versions_last;
+    const json_t *was = json_object_get(answer, "before"), *is = json_object_get(answer, "after");
+    const unsigned long long survived = answer_number(was, "failures");
+    const unsigned long long survives = answer_number(is, "failures");
     bool snapshots = false;
     for (unsigned i = 0; i < KEPT_PERIODS; i++)
-        snapshots |= after->snapshots[i] < before.snapshots[i];
-    return dry_run_report(
-        arguments, answer, "change the contract of '%s'%s%s%s%s", answer_text(volume, "name"),
-        versions ? "; delete versions beyond the new retention" : "",
-        snapshots ? "; delete scheduled snapshots beyond the new number" : "",
-        after->replicas < before.replicas ? "; remove replicas" : "",
-        option_given(arguments, "--on") ? "; move replicas to the chosen nodes" : "");
+        snapshots |= after->snapshots[i] < before->snapshots[i];
+    if (after->versions_ns < before->versions_ns || after->versions_last < before->versions_last)
+        text_add(costs, "; delete versions beyond the new retention");
+    if (snapshots)
+        text_add(costs, "; delete scheduled snapshots beyond the new number");
+    if (was ? answer_number(is, "replicas") < answer_number(was, "replicas")
+            : after->replicas < before->replicas)
+        text_add(costs, "; remove replicas");
+    if (survives < survived && survives)
+        text_add(costs, "; lower the volume's tolerance from %llu node failures to %llu", survived,
+                 survives);
+    else if (survives < survived)
+        text_add(costs,
+                 "; lower the volume's tolerance from %llu to 0, so that it survives no failure",
+                 survived);
+}
+
+/* Consumes `answer`. */
+static int report_change(const struct arguments *arguments, json_t *answer, const json_t *volume,
+                         const struct contract *after)
+{
+    const char *name = answer_text(volume, "name");
+    struct contract before;
+    struct text costs = {0};
+    int code = EXIT_DONE;
+    if (!volume_contract(volume, &before))
+        before = *after;
+    add_costs(&costs, answer, &before, after);
+    if (dry_run(arguments)) {
+        code = dry_run_report(
+            arguments, answer, "change the contract of '%s'%s%s", name, text_string(&costs),
+            option_given(arguments, "--on") ? "; move replicas to the chosen nodes" : "");
+    } else if (option_given(arguments, "--json") || !answer_ok(answer)) {
+        code = print_answer(answer);
+    } else {
+        say_hint("the contract of '%s' is changed; pactfs volume show %s shows the replicas' "
+                 "progress\n",
+                 name, name);
+        if (costs.len)
+            printf("warning: this will %s\n", costs.data + strlen("; "));
+        print_missing("", answer_number(answer, "missing"), after, json_get_true(answer, "named"));
+        json_decref(answer);
+    }
+    text_free(&costs);
+    return code;
 }
 
 static int send_change(const struct arguments *arguments, const struct cell_home *home,
                        const json_t *volume, const struct contract *after)
 {
     char text[CONTRACT_PRINT_MAX];
-    const char *name = answer_text(volume, "name"), *was = answer_text(volume, "contract");
+    const char *was = answer_text(volume, "contract");
     contract_print_portable(after, text, sizeof text);
     struct cell_work work = {.line = option_given(arguments, "--json") ? NULL : print_progress,
                              .timeout_ms = CREATE_MS};
@@ -500,16 +554,7 @@ static int send_change(const struct arguments *arguments, const struct cell_home
         return EXIT_FAILED;
     }
     json_t *answer = cell_ask_work(home, dry_run_request(arguments, request), &work);
-    if (dry_run(arguments))
-        return preview_change(arguments, answer, volume, after);
-    if (option_given(arguments, "--json") || !answer_ok(answer))
-        return print_answer(answer);
-    say_hint(
-        "the contract of '%s' is changed; pactfs volume show %s shows the replicas' progress\n",
-        name, name);
-    print_missing("", answer_number(answer, "missing"), after, json_get_true(answer, "named"));
-    json_decref(answer);
-    return EXIT_DONE;
+    return report_change(arguments, answer, volume, after);
 }
 
 static bool names_scheme(const char *const *words)

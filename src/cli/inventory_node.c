@@ -12,6 +12,7 @@
 #include "cli/labels.h"
 #include "cli/line/line.h"
 #include "core/base/assert.h"
+#include "core/contract/node_name.h"
 #include "io/json.h"
 
 /* The cell's answers. */
@@ -166,52 +167,94 @@ static int run_step(const struct replacement *r, const char **words)
     return code;
 }
 
-static bool is_pinned(const json_t *volume, const json_t *node)
+/* Has the contract the old node as its witness, and may it name the new one instead? Otherwise the
+ * cell still makes the successor a witness. */
+static bool renames_witness(const struct replacement *r, const struct contract *contract)
 {
-    return !answer_number(volume, "deleted") && has_node(volume, "on", node);
+    struct contract after = *contract;
+    struct contract_fault fault;
+    (void)snprintf(after.witness, sizeof after.witness, "%s", answer_text(r->new, "name"));
+    return contract_same_node(contract->witness, answer_text(r->old, "name")) &&
+           contract_change_legal(contract, &after, &fault) == OK;
 }
 
 /* Refuses, before anything has changed, a volume for which an administrator has to choose. */
-static int check_volume(const struct replacement *r, const json_t *volume)
+static int check_volume(const struct replacement *r, const json_t *volume,
+                        const struct contract *contract)
 {
-    const char *name = answer_text(volume, "name"), *old = answer_text(r->old, "name");
-    if (json_object_get(volume, "charter"))
+    const char *name = answer_text(volume, "name");
+    const char *old = answer_text(r->old, "name"), *new = answer_text(r->new, "name");
+    const bool pinned = has_node(volume, "on", r->old);
+    if (pinned && json_object_get(volume, "charter"))
         return complain("the volume '%s' needs its owner's key to replace the replica on %s. "
                         "First run: pactfs volume set %s --on NODES",
                         name, old, name);
-    if (has_node(volume, "on", r->new))
+    if (pinned && has_node(volume, "on", r->new))
         return complain("the volume '%s' is pinned to both %s and %s. First choose its nodes: "
                         "pactfs volume set %s --on NODES",
-                        name, old, answer_text(r->new, "name"), name);
+                        name, old, new, name);
+    if (renames_witness(r, contract) && has_node(volume, "replicas", r->new))
+        return complain("%s is the witness of '%s', and %s has a replica of it, so it cannot take "
+                        "that role. Name a node that has none",
+                        old, name, new);
+    if (contract_mentions(contract, old) && contract_votes_of(contract, old) != 1)
+        return complain(
+            "the contract of '%s' gives %s %u votes by name, and %s would not get them. "
+            "Let the new machine join as %s instead, after: pactfs node delete %s",
+            name, old, contract_votes_of(contract, old), new, old, old);
     return EXIT_DONE;
 }
 
-static int repin(const struct replacement *r, const json_t *volume)
+static void add_pins(struct text *nodes, const struct replacement *r, const json_t *on)
 {
-    const json_t *on = json_object_get(volume, "on");
-    const char *name = answer_text(volume, "name");
-    struct text nodes = {0};
     for (size_t i = 0; i < json_array_size(on); i++) {
         const json_t *one = json_array_get(on, i);
         bool is_old = answer_number(one, "node") == answer_number(r->old, "number");
-        text_add(&nodes, "%s%s", i ? "," : "", answer_text(is_old ? r->new : one, "name"));
+        text_add(nodes, "%s%s", i ? "," : "", answer_text(is_old ? r->new : one, "name"));
     }
-    const char *words[] = {"volume", "set", name, "--on", text_string(&nodes), NULL, NULL, NULL};
-    printf("%s '%s' to %s\n", dry_run(r->arguments) ? "would pin" : "pinning", name,
-           text_string(&nodes));
-    int code = dry_run(r->arguments) ? EXIT_DONE : run_step(r, words);
+}
+
+/* Puts the new node where the volume's pins and its contract name the old one. */
+static int rename_in(const struct replacement *r, const json_t *volume,
+                     const struct contract *contract)
+{
+    const char *name = answer_text(volume, "name"), *new = answer_text(r->new, "name");
+    const bool dry = dry_run(r->arguments);
+    const char *words[9] = {"volume", "set", name};
+    unsigned count = 3;
+    struct text nodes = {0}, witness = {0};
+    if (renames_witness(r, contract)) {
+        text_add(&witness, "witness=%s", new);
+        words[count++] = witness.data;
+        printf("%s %s the witness of '%s'\n", dry ? "would make" : "making", new, name);
+    }
+    if (has_node(volume, "on", r->old)) {
+        add_pins(&nodes, r, json_object_get(volume, "on"));
+        words[count++] = "--on";
+        words[count++] = nodes.data;
+        printf("%s '%s' to %s\n", dry ? "would pin" : "pinning", name, nodes.data);
+    }
+    int code = dry || count == 3 ? EXIT_DONE : run_step(r, words);
     text_free(&nodes);
+    text_free(&witness);
     return code;
 }
 
-static int each_pinned(const struct replacement *r,
-                       int (*step)(const struct replacement *r, const json_t *volume))
+static int each_volume(const struct replacement *r,
+                       int (*step)(const struct replacement *r, const json_t *volume,
+                                   const struct contract *contract))
 {
     const json_t *volumes = json_object_get(r->survey->volumes, "volumes");
     int code = EXIT_DONE;
-    for (size_t i = 0; code == EXIT_DONE && i < json_array_size(volumes); i++)
-        if (is_pinned(json_array_get(volumes, i), r->old))
-            code = step(r, json_array_get(volumes, i));
+    for (size_t i = 0; code == EXIT_DONE && i < json_array_size(volumes); i++) {
+        const json_t *volume = json_array_get(volumes, i);
+        struct contract contract;
+        struct contract_fault fault;
+        if (contract_parse(bytes_from(answer_text(volume, "contract")), &contract, &fault) != OK)
+            contract = contract_of(PRESET_STRONG); /* of a newer version: only its pins count */
+        if (!answer_number(volume, "deleted"))
+            code = step(r, volume, &contract);
+    }
     return code;
 }
 
@@ -253,9 +296,9 @@ static int replace(struct replacement *r)
     if (!json_get_true(r->new, "alive") || json_get_true(r->new, "leaving"))
         return complain("%s is down or leaving, so it cannot replace %s; see: pactfs node list",
                         answer_text(r->new, "name"), old);
-    int code = each_pinned(r, check_volume);
+    int code = each_volume(r, check_volume);
     if (code == EXIT_DONE)
-        code = each_pinned(r, repin);
+        code = each_volume(r, rename_in);
     if (code == EXIT_DONE && dry_run(r->arguments))
         return dry_run_report(r->arguments, NULL,
                               "move the replicas of %s, remove it, and revoke its certificates",

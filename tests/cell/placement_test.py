@@ -55,7 +55,7 @@ class Placement(cell.Case):
         volumes = self.good(alpha, 'volume-list')['volumes']
         self.assertEqual([row['replicas'] for row in self.good(alpha, 'nodes')['nodes']], [3] * 4)
         self.assertGreaterEqual(len({volume['view']['primary'] for volume in volumes}), 3)
-        self.assertRegex(gamma.log(), r'command volume-create name=v2, by user \d+ on gamma: done')
+        self.assertRegex(gamma.log(), r'command volume-create name=v2 .*, by user \d+ on gamma: done')
 
         delta.end(signal.SIGTERM)  # the successor is away, so a departure cannot finish
         with ThreadPoolExecutor(2) as pool:

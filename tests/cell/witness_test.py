@@ -27,7 +27,6 @@ class Witness(cell.Mounting):
         self.wait_for('all vote', lambda: self.roles() == {'a': False, 'b': False, 'd': True})
         where = self.mount(a).where
         write(f'{where}/file', b'before')
-        self.assertIn('is running', self.set_witness('c'))
         self.nodes[3].end(signal.SIGKILL)
         self.wait_for('d is lost', lambda: self.alive(a) == 3)
         self.assertIn('has a replica', self.set_witness('b'))

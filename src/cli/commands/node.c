@@ -36,10 +36,11 @@ static const struct verb verbs[] = {
     {.name = "replace",
      .words = "NODE NEW",
      .summary = "replace a dead or retiring node by another one",
-     .text = "The new machine must join the cell first; see the example. Volumes that are pinned "
-             "to NODE are then pinned to NEW instead. NODE is removed as by pactfs node delete, "
-             "and the cell places its other replicas. A bft volume, or a contract that names NODE "
-             "as witness or gives it votes, must first be changed with pactfs volume set.",
+     .text =
+         "The new machine must join the cell first; see the example. Volumes that are pinned "
+         "to NODE are then pinned to NEW instead, and NEW becomes the witness where a contract "
+         "names NODE as that. NODE is removed as by pactfs node delete, and the cell places its "
+         "other replicas. A bft volume must first be changed with pactfs volume set.",
      .flags = FLAGS(DRY_RUN),
      .examples =
          "pactfs cell invite                                    # on a surviving node\n"

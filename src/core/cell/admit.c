@@ -5,6 +5,7 @@
 #include "core/cell/admit.h"
 
 #include "core/base/assert.h"
+#include "core/cell/advice.h"
 #include "core/cell/s3_stores.h"
 
 static enum err admit_name(const struct catalog *catalog, const struct applicant *applicant,
@@ -66,13 +67,15 @@ static enum err refuse_few(const struct plane *plane, const struct applicant *ap
                        "space. Add nodes (pactfs invite), or ask for fewer replicas.",
                        contract->replicas, contract->least, p->count,
                        p->count == 1 ? "node runs and has" : "nodes run and have");
-    if (running < contract->replicas)
-        return err_say(why, ERR_NO_VIEW,
-                       "The volume '%s' has %u replicas, and the cell has %u running node%s that "
-                       "can hold one. Add or upgrade nodes, or first: pactfs volume set %s "
-                       "replicas=%u",
-                       applicant->name, contract->replicas, running, running == 1 ? "" : "s",
-                       applicant->name, running);
+    if (running < contract->replicas) {
+        struct line line = {.buf = why->text, .size = sizeof why->text};
+        line_add(&line,
+                 "The volume '%s' has %u replicas, and the cell has %u running node%s that can "
+                 "hold one. Add or upgrade nodes",
+                 applicant->name, contract->replicas, running, running == 1 ? "" : "s");
+        advice_add_fewer(&line, applicant->name, contract, running);
+        return ERR_NO_VIEW;
+    }
     return err_say(why, ERR_NOSPC,
                    "The volume '%s' needs %llu MiB of free space on each of %u nodes, and only %u "
                    "have that. Free some space, or add nodes.",

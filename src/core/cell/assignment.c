@@ -244,12 +244,8 @@ static struct placement placement_of(struct plane *plane, struct cell_volume *vo
                           .lost = lost_ones(plane, volume),
                           .count = volume->record.replica_count};
     memcpy(p.replicas, volume->record.replicas, sizeof p.replicas);
-    for (uint32_t i = 0; i < p.node_count; i++) {
-        nodes[i].witness = places_is_witness(there, nodes[i].number);
-        if (nodes[i].witness && volume->contract.witness[0] && !nodes[i].named)
-            nodes[i].leaving = true; /* the contract names another witness now */
-    }
     p.wanted = placement_keep(&volume->on, nodes, p.node_count, volume->contract.replicas);
+    places_keep_roles(&plane->catalog, there, &p, nodes);
     INVARIANT(p.wanted > 0 && p.wanted <= volume->contract.replicas);
     return p;
 }

@@ -56,7 +56,10 @@ struct cell_command {
     char old_name[RECORD_NAME_MAX];
     uint32_t missing; /* replicas for which the cell has no node */
     bool pinned;      /* to certain nodes */
-    bool unreplaced;  /* the node is dead, and goes before its replicas have successors */
+    struct {
+        uint32_t replicas, failures; /* that have a node; that these survive (advice.h) */
+    } before, after;                 /* of COMMAND_SET */
+    bool unreplaced; /* the node is dead, and goes before its replicas have successors */
 };
 
 /* As edit_new; then set its fields, and call edit_as_command and edit_begin. */

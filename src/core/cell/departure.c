@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "core/cell/advice.h"
 #include "core/cell/command_private.h"
 #include "core/cell/controllers.h"
 #include "core/cell/drain.h"
@@ -106,30 +107,7 @@ static const struct cell_volume *held_back(const struct catalog *catalog, uint32
     return NULL;
 }
 
-static enum err refuse_held(const struct cell_volume *held, const char *node,
-                            struct store_error *why)
-{
-    const char *name = held->record.name;
-    INVARIANT(held->sound && !held->record.deleted);
-    if (trusts_nobody(held))
-        return err_say(why, ERR_NO_VIEW,
-                       "Node %s has a replica of '%s', which only the volume's owner can replace, "
-                       "because it tolerates Byzantine faults. Name the nodes that stay and a new "
-                       "one, from the home with its key: pactfs volume set %s --on NODE,NODE...",
-                       node, name, name);
-    if (held->on.count)
-        return err_say(why, ERR_NO_VIEW,
-                       "The replicas of the volume '%s' are pinned to certain nodes, %s among "
-                       "them, and without it there are too few. Name others first, or unpin them: "
-                       "pactfs volume set %s --on NODE,NODE... (or any)",
-                       name, node, name);
-    return err_say(why, ERR_NO_VIEW,
-                   "The volume '%s' needs %u replicas, and without %s there are too few nodes. Add "
-                   "a node first, or: pactfs volume set %s replicas=%u",
-                   name, held->contract.replicas, node, name, held->contract.replicas - 1);
-}
-
-/* Can every volume's chunks have all their copies without this node? */
+/* Can the chunks of deleted volumes, and coded chunks, do without this node? */
 static enum err check_chunks(const struct catalog *catalog, uint32_t node, struct store_error *why)
 {
     for (const struct cell_volume *v = catalog->volumes; v; v = v->next) {
@@ -150,15 +128,39 @@ static enum err check_chunks(const struct catalog *catalog, uint32_t node, struc
                            "are too few failure domains for them. Add a node first, or give the "
                            "volume a code with fewer fragments.",
                            v->record.name, fragments);
-        if (after < before && after < v->contract.replicas)
-            return err_say(
-                why, ERR_NO_VIEW,
-                "The chunks of '%s' have %u replicas, and without this node there are too few %s "
-                "for them. Add a node first, or: pactfs volume set %s replicas=%u",
-                v->record.name, v->contract.replicas, v->contract.by_rack ? "racks" : "nodes",
-                v->record.name, after);
     }
     return OK;
+}
+
+/* With domain = rack, the nodes can suffice where the racks do not. */
+static enum err check_racks(const struct catalog *catalog, uint32_t node, struct store_error *why)
+{
+    for (const struct cell_volume *v = catalog->volumes; v; v = v->next) {
+        if (!cell_has_chunks(v) || v->record.deleted)
+            continue;
+        uint32_t before = places_domains(catalog, &v->contract, &v->on, 0);
+        uint32_t after = places_domains(catalog, &v->contract, &v->on, node);
+        if (after >= before || after >= v->contract.replicas)
+            continue;
+        struct line line = {.buf = why->text, .size = sizeof why->text};
+        line_add(&line,
+                 "The chunks of '%s' have %u replicas, and without this node there are too few %s "
+                 "for them. Add a node first",
+                 v->record.name, v->contract.replicas, v->contract.by_rack ? "racks" : "nodes");
+        advice_add_fewer(&line, v->record.name, &v->contract, after);
+        return ERR_NO_VIEW;
+    }
+    return OK;
+}
+
+/* Obstacles that fewer replicas would not remove come first, so that none is deleted in vain. */
+static enum err check_successors(const struct catalog *catalog, uint32_t node,
+                                 struct store_error *why)
+{
+    if (check_chunks(catalog, node, why) != OK)
+        return ERR_NO_VIEW;
+    const struct cell_volume *held = held_back(catalog, node);
+    return held ? advice_refuse_leave(catalog, held, node, why) : check_racks(catalog, node, why);
 }
 
 static const struct cell_node *read_node(struct cell_command *command)
@@ -195,10 +197,7 @@ enum err apply_leave(struct cell_command *command)
                        "stop the node and remove its home.",
                        catalog->node_count == 1 ? "" : " that stays");
     command->unreplaced = reads_unreplaced(&command->edit, command->node);
-    const struct cell_volume *held = command->unreplaced ? NULL : held_back(catalog, command->node);
-    if (held)
-        return refuse_held(held, node->record.name, &command->why);
-    if (!command->unreplaced && check_chunks(catalog, command->node, &command->why) != OK)
+    if (!command->unreplaced && check_successors(catalog, command->node, &command->why) != OK)
         return ERR_NO_VIEW;
     if (!node->record.leaving)
         put_leaving(command, node, true);

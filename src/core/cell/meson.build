@@ -1,6 +1,7 @@
 core_sources += files(
   'acceptance.c',
   'admit.c',
+  'advice.c',
   'amendment.c',
   'assignment.c',
   'balance.c',

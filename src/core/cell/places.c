@@ -148,25 +148,10 @@ enum err places_sound(const struct catalog *catalog, const struct contract *cont
     return err;
 }
 
-enum err places_witness_may_move(const struct catalog *catalog, const struct cell_volume *volume,
-                                 const struct contract *after, struct store_error *why)
+uint32_t places_named_witness(const struct catalog *catalog, const struct contract *contract)
 {
-    const struct record_node *old = node_called(catalog, volume->contract.witness);
-    const struct record_node *new = node_called(catalog, after->witness);
-    if (!new)
-        return no_such_node(catalog, "witness", after->witness, why);
-    if (volume_names(volume, new->number))
-        return err_say(why, ERR_CONTRACT,
-                       "Node %s has a replica of '%s', and cannot become its witness. Name a node "
-                       "that has none.",
-                       new->name, volume->record.name);
-    /* A primary of release 0.2 would drop a replica with data instead of a witness that runs. */
-    if (old && volume_names(volume, old->number) && catalog_alive(catalog, old->number))
-        return err_say(why, ERR_CONTRACT,
-                       "The witness on %s is running, and only a lost one can be replaced. Stop "
-                       "that node first.",
-                       old->name);
-    return OK;
+    const struct record_node *node = node_called(catalog, contract->witness);
+    return node && !node->leaving ? node->number : 0;
 }
 
 /* --- for placement --- */

@@ -20,9 +20,8 @@ enum err places_all_have(const struct catalog *catalog, enum wire_feature featur
 /* Has the cell the nodes that the contract names, new enough, and among those of `on`? */
 enum err places_sound(const struct catalog *catalog, const struct contract *contract,
                       const struct placement_on *on, struct store_error *why);
-/* May the volume get the contract `after`, which names another witness? */
-enum err places_witness_may_move(const struct catalog *catalog, const struct cell_volume *volume,
-                                 const struct contract *after, struct store_error *why);
+/* The node that the contract names as its witness; 0: it names none that stays in the cell. */
+uint32_t places_named_witness(const struct catalog *catalog, const struct contract *contract);
 
 /* Does the node stay, and may it have data of such a volume? */
 bool places_may_hold(const struct contract *contract, const struct placement_on *on,

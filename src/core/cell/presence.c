@@ -5,6 +5,7 @@
 #include "core/cell/presence.h"
 
 #include "core/base/assert.h"
+#include "core/cell/controllers.h"
 #include "core/contract/node_name.h"
 
 #define SILENT_NS (1000 * CELL_MS) /* beyond `failover`: then a replica is away */
@@ -127,23 +128,44 @@ bool places_is_full(const struct places_view *view, uint32_t node)
 
 /* --- for the replica manager --- */
 
-/* One that is to come: does it take the place of a witness whose node leaves? As the replicas
- * choose (primary_backup/quorum/poll.c), who do not know that. */
+static bool keeps_replica(const struct catalog *catalog, const struct cell_volume *volume,
+                          uint32_t node)
+{
+    const struct cell_node *row = catalog_node(catalog, node);
+    return row && !row->record.leaving && volume_names(volume, node) &&
+           placement_allows(&volume->on, node);
+}
+
+static bool has_named_witness(const struct catalog *catalog, const struct cell_volume *volume)
+{
+    return keeps_replica(catalog, volume, places_named_witness(catalog, &volume->contract));
+}
+
+/* PRS1, for a node that is not in the view yet. The replicas would count a witness that is about to
+ * go (primary_backup/quorum/poll.c). Newcomers fill the places for data first. */
 static bool follows_witness(const struct catalog *catalog, const struct places_view *view,
                             uint32_t node)
 {
     const struct cell_volume *volume = view->volume;
-    const struct contract *contract = &volume->contract;
-    uint32_t copies = 0, witnesses = 0;
+    const uint32_t witnesses = volume->contract.witnesses;
+    const uint32_t copies = volume->contract.replicas - witnesses;
+    uint32_t has_copies = 0, has_witnesses = 0;
+    bool witness_goes = false;
     for (uint32_t i = 0; i < volume->view.count; i++) {
-        const struct cell_node *row = catalog_node(catalog, volume->view.members[i]);
-        if (!row || row->record.leaving || !volume_names(volume, row->record.number))
-            continue;
-        witnesses += places_is_witness(view, row->record.number);
-        copies += !places_is_witness(view, row->record.number);
+        const uint32_t member = volume->view.members[i];
+        const bool witness = places_is_witness(view, member);
+        const bool kept = keeps_replica(catalog, volume, member);
+        witness_goes |= witness && !kept;
+        has_witnesses += kept && witness;
+        has_copies += kept && !witness;
     }
-    return view->known && !view_has(&volume->view, node) && witnesses < contract->witnesses &&
-           copies >= contract->replicas - contract->witnesses;
+    for (uint32_t i = 0; witness_goes && volume->record.replicas[i] != node; i++) {
+        const uint32_t earlier = volume->record.replicas[i];
+        if (!view_has(&volume->view, earlier) && keeps_replica(catalog, volume, earlier))
+            ++*(has_copies < copies ? &has_copies : &has_witnesses);
+    }
+    return view->known && !view_has(&volume->view, node) && has_witnesses < witnesses &&
+           has_copies >= copies;
 }
 
 uint32_t places_of(struct plane *plane, const struct cell_volume *volume,
@@ -160,15 +182,78 @@ uint32_t places_of(struct plane *plane, const struct cell_volume *volume,
         if (!node || !places_vote(volume))
             continue;
         places[i].votes = contract_votes_of(&volume->contract, node->record.name);
-        places[i].witness = volume->contract.witness[0]
-                                ? contract_same_node(volume->contract.witness, node->record.name)
-                                : follows_witness(catalog, &view, record->replicas[i]);
+        places[i].witness = contract_same_node(volume->contract.witness, node->record.name) ||
+                            (!has_named_witness(catalog, volume) &&
+                             follows_witness(catalog, &view, record->replicas[i]));
     }
     return record->replica_count;
+}
+
+static bool is_lost(const struct placement *p, uint32_t node)
+{
+    for (uint32_t i = 0; i < p->count; i++)
+        if (p->replicas[i] == node)
+            return p->lost >> i & 1;
+    return false;
+}
+
+void places_keep_roles(const struct catalog *catalog, const struct places_view *view,
+                       struct placement *p, struct placement_node *nodes)
+{
+    const struct cell_volume *volume = view->volume;
+    const struct contract *contract = &volume->contract;
+    const uint32_t named = places_named_witness(catalog, contract);
+    uint32_t copies = 0, witnesses = has_named_witness(catalog, volume);
+    for (struct placement_node *node = nodes; node < nodes + p->node_count; node++) {
+        node->witness = places_is_witness(view, node->number);
+        if (node->number == named && node->available >= ASSIGNMENT_ROOM_EXTRA)
+            node->available = UINT64_MAX; /* it needs no space for the data */
+        if (node->leaving || node->number == named || !volume_names(volume, node->number) ||
+            is_lost(p, node->number))
+            continue;
+        if (!node->witness)
+            copies += view_has(&volume->view, node->number);
+        else if (witnesses++ < contract->witnesses)
+            node->named = true; /* a surplus is among the replicas with data */
+        else
+            node->leaving = true;
+    }
+    if (witnesses < contract->witnesses && copies >= contract->replicas - contract->witnesses &&
+        !volume->record.move.to)
+        p->room = ASSIGNMENT_ROOM_EXTRA; /* the next replica is a witness */
 }
 
 bool places_witness_here(const struct catalog *catalog, const struct cell_volume *volume)
 {
     return places_vote(volume) &&
            contract_same_node(volume->contract.witness, catalog_node_name(catalog, catalog->self));
+}
+
+enum err places_witness_may_move(struct plane *plane, const struct cell_volume *volume,
+                                 const struct contract *after, struct store_error *why)
+{
+    const struct catalog *catalog = &plane->catalog;
+    const uint32_t old = places_named_witness(catalog, &volume->contract);
+    const uint32_t new = places_named_witness(catalog, after);
+    struct places_view view;
+    enum err err = OK;
+    places_look(plane, volume, &view);
+    if (volume_names(volume, new) && !(places_knows(&view) && places_is_witness(&view, new)))
+        return err_say(why, ERR_CONTRACT,
+                       "Node %s has a replica of '%s', and cannot become its witness. Name a node "
+                       "that has none%s.",
+                       catalog_node_name(catalog, new), volume->record.name,
+                       old || places_knows(&view)
+                           ? ""
+                           : ". If it is the witness already, run this on the primary's node");
+    if (!volume_names(volume, old) || !catalog_alive(catalog, old))
+        return OK;
+    /* A primary of release 0.2 would drop a replica with data instead of a witness that runs. */
+    for (uint32_t i = 0; err == OK && i < volume->record.replica_count; i++) {
+        const struct cell_node *row = catalog_node(catalog, volume->record.replicas[i]);
+        if (row)
+            err = wire_require(row->record.wire_version, WIRE_FEATURE_REPLICA_MOVE,
+                               row->record.name, why);
+    }
+    return err;
 }

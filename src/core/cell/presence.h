@@ -2,6 +2,10 @@
  *
  * presence.h: which replicas of a volume are reachable, and which have votes or are witnesses.
  * Where replicas vote, or answer alone, one that is away stays in the view.
+ *
+ * Invariant
+ *   PRS1  The successor of a witness is a witness, whichever command or failure replaces it. While
+ *         the node that the contract names has no replica, another one has its role.
  */
 #ifndef PACTFS_CORE_CELL_PRESENCE_H
 #define PACTFS_CORE_CELL_PRESENCE_H
@@ -31,7 +35,14 @@ const struct rm_peer *places_peer(const struct places_view *view, uint32_t node)
 /* For the replica manager; returns how many. */
 uint32_t places_of(struct plane *plane, const struct cell_volume *volume,
                    struct rm_place places[GROUP_MAX]);
+/* PRS1 for placement, which counts replicas whatever their roles. `nodes` are those of `p`. */
+void places_keep_roles(const struct catalog *catalog, const struct places_view *view,
+                       struct placement *p, struct placement_node *nodes);
 /* Does the contract say that this node's replica is the witness? */
 bool places_witness_here(const struct catalog *catalog, const struct cell_volume *volume);
+/* May the volume get the contract `after`, which names another witness? places_sound says whether
+ * the cell has that node. */
+enum err places_witness_may_move(struct plane *plane, const struct cell_volume *volume,
+                                 const struct contract *after, struct store_error *why);
 
 #endif

@@ -5,6 +5,7 @@
  */
 #include <stdio.h>
 
+#include "core/cell/advice.h"
 #include "core/cell/command_private.h"
 #include "core/cell/controllers.h"
 
@@ -102,11 +103,16 @@ static enum err check_count(const struct cell_volume *volume, struct store_error
                        "'%s' has only %u of its %u replicas, so none can move. Start or add "
                        "nodes; see: pactfs volume show %s",
                        record->name, record->replica_count, wanted, record->name);
-    if (record->replica_count == GROUP_MAX)
-        return err_say(why, ERR_LIMIT,
-                       "'%s' has %u replicas, which is the maximum, and a move needs one more "
-                       "for a while. Lower the number first: pactfs volume set %s replicas=%u",
-                       record->name, GROUP_MAX, record->name, GROUP_MAX - 1);
+    if (record->replica_count == GROUP_MAX) {
+        struct line line = {.buf = why->text, .size = sizeof why->text};
+        line_add(&line,
+                 "'%s' has %u replicas, which is the maximum, and a move needs one more for a "
+                 "while. Leave it as it is",
+                 record->name, GROUP_MAX);
+        if (volume->contract.replicas == GROUP_MAX)
+            advice_add_fewer(&line, record->name, &volume->contract, GROUP_MAX - 1);
+        return ERR_LIMIT;
+    }
     return OK;
 }
 

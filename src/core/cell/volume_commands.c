@@ -5,7 +5,9 @@
 #include <stdio.h>
 
 #include "core/cell/admit.h"
+#include "core/cell/advice.h"
 #include "core/cell/command_private.h"
+#include "core/cell/presence.h"
 #include "core/cell/purge.h"
 #include "core/cell/selection.h"
 #include "core/cell/transfer.h"
@@ -201,7 +203,7 @@ static enum err check_setting(struct setting *s, struct store_error *why)
     const struct contract *before = &s->volume->contract, *contract = &s->contract;
     enum err err = places_read(catalog, contract, &s->volume->record, why);
     if (err == OK && s->new_witness)
-        err = places_witness_may_move(catalog, s->volume, contract, why);
+        err = places_witness_may_move(s->command->edit.plane, s->volume, contract, why);
     if (err == OK)
         err = set_pins(s);
     if (err == OK && (s->replaces_on || s->new_witness))
@@ -212,6 +214,18 @@ static enum err check_setting(struct setting *s, struct store_error *why)
                       contract->by_rack != before->by_rack))
         err = admit_cold(s->command->edit.plane, contract, &s->on, why);
     return err == OK && s->replaces_on ? check_pin_count(s, why) : err;
+}
+
+static void note_cost(const struct setting *s)
+{
+    struct cell_command *command = s->command;
+    const struct cell_volume *volume = s->volume;
+    const struct contract *before = volume->sound ? &volume->contract : &s->contract;
+    command->before.replicas =
+        before->replicas - places_missing(catalog_of(command), &volume->on, before->replicas);
+    command->before.failures = advice_survived(before, command->before.replicas);
+    command->after.replicas = s->contract.replicas - command->missing;
+    command->after.failures = advice_survived(&s->contract, command->after.replicas);
 }
 
 enum err apply_set(struct cell_command *command, const struct cell_volume *volume)
@@ -231,6 +245,7 @@ enum err apply_set(struct cell_command *command, const struct cell_volume *volum
         edit_delete(&command->edit, record_key_uuid(key, "chosen", uuid));
     command->missing = places_missing(catalog_of(command), &s.on, s.contract.replicas);
     command->pinned = s.on.count > 0;
+    note_cost(&s);
     return OK;
 }
 

@@ -75,7 +75,8 @@ struct volume_state {
     struct copy {
         uint32_t node;
         uint64_t done_ns, advanced_ns;
-        uint64_t damaged_in; /* the view in which its store was damaged; 0: it is intact */
+        uint64_t damaged_in;    /* the view in which its store was damaged; 0: it is intact */
+        bool has_role, witness; /* as the primary chose when it joined; it keeps that role */
     } copies[GROUP_MAX];
 };
 

@@ -29,6 +29,9 @@ struct machine *machine_with(const struct plane *plane, uint32_t number)
 
 static bool is_witness(const struct plane *plane, const struct cell_volume *volume, uint32_t node)
 {
+    const struct copy *copy = copy_on(plane, volume, node);
+    if (copy && copy->has_role)
+        return copy->witness;
     return contract_same_node(volume->contract.witness, catalog_node_name(&plane->catalog, node));
 }
 
@@ -116,9 +119,47 @@ static bool advance_copy(const struct plane *plane, const struct cell_volume *vo
     return false;
 }
 
+/* PRS1 of core/cell/presence.h */
+static void check_gets_data(const struct plane *plane, const struct cell_volume *volume,
+                            const struct rm_place *places, uint32_t newcomer)
+{
+    uint32_t copies = 0, witnesses = 0;
+    for (uint32_t i = 0; i < volume->record.replica_count; i++) {
+        const uint32_t node = volume->record.replicas[i];
+        const struct cell_node *row = catalog_node(&plane->catalog, node);
+        if (!row || row->record.leaving || !placement_allows(&volume->on, node))
+            continue;
+        witnesses += is_witness(plane, volume, node) || places[i].witness;
+        copies += !is_witness(plane, volume, node) && view_has(&volume->view, node);
+    }
+    if (witnesses < volume->contract.witnesses && !view_has(&volume->view, newcomer) &&
+        copies >= volume->contract.replicas - volume->contract.witnesses)
+        run_broken(machine_of(plane)->world->system.run, "placement",
+                   "node %u gets the data of %s in the place of its witness", newcomer,
+                   volume->record.name);
+}
+
+static void choose_roles(struct plane *plane, const struct cell_volume *volume)
+{
+    struct rm_place places[GROUP_MAX];
+    for (uint32_t i = places_of(plane, volume, places); i-- > 0;) {
+        struct copy *copy = copy_on(plane, volume, places[i].node);
+        if (copy && !copy->has_role && takes_part(plane, volume, copy->node)) {
+            copy->witness = places[i].witness;
+            copy->has_role = true;
+            if (!copy->witness && catalog_node(&plane->catalog, copy->node))
+                check_gets_data(plane, volume, places, copy->node);
+            plane_log(plane, PLANE_INFO, volume->record.name, volume->record.identity.uuid[0],
+                      copy->node, copy->witness, volume->contract.witness,
+                      places_named_witness(&plane->catalog, &volume->contract), volume->view.count);
+        }
+    }
+}
+
 static void lead(struct plane *plane, const struct cell_volume *volume)
 {
     struct view view = volume->view;
+    choose_roles(plane, volume);
     for (uint32_t i = volume->view.count; i-- > 0;) {
         uint32_t node = volume->view.members[i];
         bool is_away = !places_vote(volume) && !takes_part(plane, volume, node);
@@ -224,8 +265,8 @@ void replicas_follow(void *ctx, struct cell_volume *volume, struct volume_change
     }
     (void)store_step(machine, volume->host); /* the next tick founds it */
     for (uint32_t i = places_of(machine->plane, volume, places); i-- > 0;)
-        if (volume->revision && places[i].node == machine->number &&
-            places[i].witness != places_witness_here(&machine->plane->catalog, volume))
+        if (volume->revision && places[i].node == machine->number && !places[i].witness &&
+            places_witness_here(&machine->plane->catalog, volume))
             run_broken(machine->world->system.run, "placement",
                        "node %u and the manager of %s differ on whether it is the witness",
                        machine->number, volume->record.name);

@@ -33,6 +33,9 @@ static bool has_replica(const struct volume_state *volume, uint32_t node)
 
 static bool is_witness(const struct judgement *j, uint32_t node)
 {
+    for (const struct copy *copy = j->volume->copies; copy < j->volume->copies + GROUP_MAX; copy++)
+        if (copy->node == node && copy->has_role)
+            return copy->witness;
     return j->volume->contract.witness[0] &&
            strcmp(j->volume->contract.witness, j->world->nodes[node].name) == 0;
 }
@@ -140,6 +143,14 @@ static bool knows_candidates(const struct judgement *j)
            fails(j, "miscounts its spares", primary);
 }
 
+static bool has_surplus_witness(const struct judgement *j)
+{
+    uint32_t witnesses = 0;
+    for (uint32_t i = 0; i < j->volume->record.replica_count; i++)
+        witnesses += is_witness(j, j->volume->record.replicas[i]);
+    return witnesses > j->volume->contract.witnesses;
+}
+
 static bool volume_is_settled(const struct judgement *j)
 {
     const struct volume_state *volume = j->volume;
@@ -164,6 +175,10 @@ static bool volume_is_settled(const struct judgement *j)
         return (dead && !spare) || fails(j, "is still moving", volume->record.move.to);
     if (volume->on.count == 1 && is_witness(j, volume->on.nodes[0]) && count == 2)
         return true; /* the pins allow only the witness, and the data has to stay somewhere */
+    if (count > wanted && volume->on.count && has_surplus_witness(j))
+        return true; /* likewise: the pins keep a former witness */
+    if (count == volume->contract.replicas && spare && has_surplus_witness(j))
+        return fails(j, "has a witness in the place of its data", volume->record.replicas[0]);
     if (count > wanted)
         return fails(j, "has a surplus replica", volume->record.replicas[count - 1]);
     return is_balanced(j) && knows_candidates(j);

@@ -92,7 +92,7 @@ static void tend(struct machine *machine, struct host *host)
     if (there.known && places_vote(volume))
         hosting_fit(&host->hosting, &there.status);
     bool keeps_log = hosting_keep_log(&host->hosting, plane, &there, false, false) > 0;
-    if (there.status.member && keeps_log == places_witness_here(&plane->catalog, volume))
+    if (there.status.member && keeps_log == (there.status.role == RM_WITNESS))
         BROKEN(machine, "the store of %s on node %u does not fit its part", volume->record.name,
                machine->number);
 }

@@ -6,6 +6,7 @@
 #include <sys/random.h>
 
 #include "core/cell/admit.h"
+#include "core/cell/advice.h"
 #include "core/cell/amendment.h"
 #include "io/json.h"
 #include "io/tls/signer.h"
@@ -56,6 +57,9 @@ static void created(struct creation *creation)
     json_t *answer = json_pack("{s:b, s:s, s:o, s:I}", "ok", 1, "uuid", uuid, "view",
                                volume ? report_view(&volume->view) : json_null(), "missing",
                                (json_int_t)command->missing);
+    const char *lone = advice_lone_registry(cell_of(creation)->catalog);
+    if (lone && cell_of(creation)->file.registry != CELL_REGISTRY_EXTERNAL)
+        json_object_set_new(answer, "registry_only_on", json_string(lone));
     trusted_add(answer, &command->record);
     order_finish(&creation->order, answer);
 }
