@@ -18,7 +18,7 @@ recovery_tests += 'doctor'
 recovery_tests += ['data_disks', 'buckets']
 recovery_tests += 'power_cut'
 recovery_tests += 'inode_numbers'
-recovery_tests += ['command_log', 'replacement']
+recovery_tests += ['alerts', 'command_log', 'replacement']
 
 begin_at = executable('begin_at', 'begin_at.c', dependencies: libpactfs_dep)
 hold_open = executable('hold_open', 'hold_open.c', dependencies: libpactfs_dep)
