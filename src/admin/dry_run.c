@@ -6,8 +6,11 @@
 
 #include "admin/cell_client.h"
 #include "admin/format.h"
+#include "admin/hint.h"
 #include "core/base/assert.h"
+#include "core/cell/waits.h"
 #include "io/control/schema.h"
+#include "node/report_json.h"
 
 bool dry_run(const struct arguments *arguments)
 {
@@ -22,6 +25,15 @@ json_t *dry_run_request(const struct arguments *arguments, json_t *request)
         INVARIANT(schema_is_dry_run(request));
     }
     return request;
+}
+
+static void print_waits(const json_t *rows)
+{
+    LOCAL_ARENA(arena);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const struct wait_report *wait = REPORT_OF(wait_report, json_array_get(rows, i), &arena);
+        printf("would wait: %s\n", hint_sentence(waits_sentences(wait, &arena)));
+    }
 }
 
 int dry_run_report(const struct arguments *arguments, json_t *details, const char *format, ...)
@@ -41,6 +53,7 @@ int dry_run_report(const struct arguments *arguments, json_t *details, const cha
         print_json(json);
     } else {
         (printf)("would %s\n", text_string(&text)); /* it is escaped already */
+        print_waits(json_object_get(details, "waits"));
     }
     json_decref(details);
     text_free(&text);

@@ -27,4 +27,5 @@ cli_sources += files(
   'unit.c',
   'volume_state.c',
   'wait.c',
+  'waits.c',
 )

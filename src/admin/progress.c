@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/hint.h"
 #include "core/base/assert.h"
 
 #define BAR 30u
@@ -44,7 +45,7 @@ void progress_show(void *ctx, const json_t *line)
     if (waits_for[0] &&
         strncmp(waits_for, progress->waits_for, sizeof progress->waits_for - 1) != 0) {
         progress_clear(progress);
-        printf("waiting: %s\n", waits_for);
+        printf("waiting: %s\n", hint_sentence(waits_for));
     }
     snprintf(progress->waits_for, sizeof progress->waits_for, "%s", waits_for);
     if (total && isatty(STDOUT_FILENO)) {

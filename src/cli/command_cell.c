@@ -3,6 +3,7 @@
  * command_cell.c: making a cell and letting machines in: init, invite, join, nodes, leave,
  * certificates.
  */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,7 @@
 #include "admin/progress.h"
 #include "admin/unit.h"
 #include "admin/wait.h"
+#include "admin/waits.h"
 #include "cli/access/access.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
@@ -38,6 +40,7 @@
 #define PROGRESS_MS   120000u /* that join waits for each step */
 #define ABSENT_MS     10000u  /* and for another node that does not run */
 #define KNOWN_STEP_MS 50
+#define REASON_ROUNDS 20u /* of those steps, between two questions for the reason */
 #define JOIN_MS       10000u
 #define MINUTES       30u    /* that an invitation is good for */
 #define MINUTES_MOST  10080u /* a week */
@@ -324,6 +327,18 @@ static bool registry_grows(const struct cell_home *home, const struct joining_st
     return home->file.registry == CELL_REGISTRY_ETCD && third && state->members < REGISTRY_MEMBERS;
 }
 
+/* Prints what the registry's growth waits for, unless that is `last`. */
+static void show_reason(const struct cell_home *home, struct store_error *last)
+{
+    struct store_error now;
+    if (!waits_ask(home, "members", &now))
+        return;
+    now.text[0] = (char)toupper((unsigned char)now.text[0]);
+    if (strcmp(now.text, last->text) != 0)
+        complain("waiting. %s", now.text);
+    *last = now;
+}
+
 /* Until the cell knows the new node, and the registry has grown; PROGRESS_MS for each step. */
 static int wait_until_joined(const struct cell_home *home)
 {
@@ -331,6 +346,8 @@ static int wait_until_joined(const struct cell_home *home)
     uint64_t all_ran = uv_hrtime();
     unsigned best = 0;
     struct wait wait = {.interval_ms = KNOWN_STEP_MS, .silence_ms = PROGRESS_MS};
+    struct store_error reason = {
+        "Check registry/etcd.log in the nodes' homes, and see: pactfs nodes"};
     while (wait_next(&wait)) {
         state = joining_state(home);
         uint64_t now = uv_hrtime();
@@ -344,6 +361,8 @@ static int wait_until_joined(const struct cell_home *home)
             best = state.known + state.running + state.members;
             wait_heard(&wait);
         }
+        if (wait.rounds % REASON_ROUNDS == 0)
+            show_reason(home, &reason);
         if (!state.known || state.running >= REGISTRY_MEMBERS)
             all_ran = now;
         if ((now - all_ran) / 1000000 > ABSENT_MS) {
@@ -358,8 +377,8 @@ static int wait_until_joined(const struct cell_home *home)
                         "It keeps trying; see: pactfs status");
     return complain(
         "the node has joined and is running, but only %u of the registry's three members vote, so "
-        "no node may fail yet. Check registry/etcd.log in the nodes' homes, and see: pactfs nodes",
-        state.members);
+        "no node may fail yet. %s",
+        state.members, reason.text);
 }
 
 static int wait_for_node(const struct arguments *arguments, const char *path)
@@ -849,6 +868,8 @@ static int try_leaving(const struct arguments *arguments, const struct cell_home
 {
     json_t *request = json_pack("{s:s, s:I}", "request", "leave", "node", (json_int_t)number);
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), CELL_WORK_MS);
+    if (answer_ok(answer) && !json_get_true(answer, "unreplaced"))
+        json_object_set_new(answer, "waits", waits_foresee(home, number, 0));
     return dry_run_report(
         arguments, answer, "remove node %u from the cell, %s its %llu replicas", number,
         json_get_true(answer, "unreplaced") ? "without replacing" : "after moving",

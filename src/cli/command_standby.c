@@ -291,16 +291,18 @@ static json_t *request_switch(const struct standby_call *call)
     struct wait absent = {.interval_ms = 1, .silence_ms = ABSENT_MS};
     json_t *state = NULL;
     double least_age = 1e18;
+    struct store_error shown = {""};
     while ((!state || has_role(state, "standby")) && wait_next(&wait) && wait_next(&absent)) {
         state =
             replace(state, cell_ask(call->home, request_of(call, "standby-promote"), REQUEST_MS));
         const double age = json_real_value(json_object_get(state, "age_s"));
         if (json_get_true(state, "connected"))
             wait_heard(&absent);
-        if (!call->json && has_role(state, "standby") && wait_announce(&wait, ABSENT_MS + 1000))
-            complain("waiting for the source to hand over; `standby show %s` in the cell '%s' says "
-                     "what holds it up",
-                     call->name, answer_text(state, "cell"));
+        const char *reason = answer_text(state, "reason");
+        if (!call->json && reason[0] && strcmp(reason, shown.text) != 0) {
+            err_say(&shown, OK, "%s", reason);
+            complain("%s", reason);
+        }
         if (age < least_age - 1 && !call->force) {
             least_age = age;
             wait_heard(&wait);
@@ -326,6 +328,9 @@ static json_t *not_switched(const struct standby_call *call, json_t *state)
         return replace(state,
                        refusal_new(ERR_CONFLICT, "A planned promotion is impossible (%s). %s",
                                    answer_text(state, "text"), answer_text(state, "remedy")));
+    if (json_get_true(state, "connected") && json_object_get(state, "reason"))
+        return replace(state, refusal_new(ERR_TIMEOUT, "The source has not handed '%s' over: %s",
+                                          call->name, answer_text(state, "reason")));
     if (json_get_true(state, "connected"))
         return replace(state,
                        refusal_new(ERR_TIMEOUT,

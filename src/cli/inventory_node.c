@@ -8,6 +8,7 @@
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
 #include "admin/wait.h"
+#include "admin/waits.h"
 #include "cli/inventory.h"
 #include "cli/labels.h"
 #include "cli/line/line.h"
@@ -280,6 +281,13 @@ static int await_joined(struct survey *survey, const char *word)
     return EXIT_DONE;
 }
 
+static json_t *foresee(const struct replacement *r)
+{
+    return json_pack("{s:b, s:o*}", "ok", 1, "waits",
+                     waits_foresee(r->survey->home, (uint32_t)answer_number(r->old, "number"),
+                                   (uint32_t)answer_number(r->new, "number")));
+}
+
 static int replace(struct replacement *r)
 {
     if (!find_node(r->survey, r->arguments->words[0]) ||
@@ -300,7 +308,7 @@ static int replace(struct replacement *r)
     if (code == EXIT_DONE)
         code = each_volume(r, rename_in);
     if (code == EXIT_DONE && dry_run(r->arguments))
-        return dry_run_report(r->arguments, NULL,
+        return dry_run_report(r->arguments, foresee(r),
                               "move the replicas of %s, remove it, and revoke its certificates",
                               old);
     const char *words[] = {"leave", old, NULL, NULL, NULL};

@@ -64,6 +64,7 @@ struct watch {
     const json_t *move; /* as it was recorded */
     uint64_t revision;  /* reports of older records do not show it yet */
     json_t *blocked;    /* what it waited for in the end, or NULL */
+    char shown[400];    /* the reason that was printed last */
     bool json;
 };
 
@@ -71,6 +72,15 @@ static bool same_move(const json_t *a, const json_t *b)
 {
     return strcmp(answer_text(a, "from"), answer_text(b, "from")) == 0 &&
            strcmp(answer_text(a, "to"), answer_text(b, "to")) == 0;
+}
+
+static void show_reason(struct watch *watch, const char *text)
+{
+    if (text[0] && strncmp(text, watch->shown, sizeof watch->shown - 1) != 0) {
+        backup_progress(NULL);
+        fprintf(stderr, "%s\n", hint_sentence(text));
+    }
+    snprintf(watch->shown, sizeof watch->shown, "%s", text);
 }
 
 static enum operation_state judge_move(void *ctx, const json_t *volume)
@@ -87,8 +97,10 @@ static enum operation_state judge_move(void *ctx, const json_t *volume)
     }
     if (ended)
         return OPERATION_ENDED;
-    if (!watch->json)
+    if (!watch->json) {
+        show_reason(watch, answer_text(move, "reason"));
         volume_move_progress(move);
+    }
     return OPERATION_RUNS;
 }
 

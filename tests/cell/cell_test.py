@@ -261,11 +261,11 @@ class Hostile(cell.Case):
     def test_odd_questions(self):
         """Every question, with every word of it something else than it should be: a sentence, and the node lives."""
         words = ('volume', 'node', 'to', 'from', 'name', 'address', 'contract', 'was', 'role', 'minutes', 'uid', 'secret', 'requests', 'pem', 'certificate',
-                 'serial', 'on', 'begin', 'replicas', 'view', 'disk', 'id', 'path', 'uuid', 'target')
+                 'serial', 'on', 'begin', 'replicas', 'view', 'disk', 'id', 'path', 'uuid', 'target', 'leaving', 'successor')
         requests = ('enrol', 'status', 'nodes', 'resolve', 'volume-list', 'volume-show', 'explain', 'renew', 'invite', 'certificates', 'revoke',
                     'leave', 'volume-create', 'volume-set', 'volume-delete', 'volume-restore', 'volume-move', 'volume-relocate', 'volume-rescue', 'scrub', 'clean', 'volume-state',
                     'volume-admit', 'migration-state', 'migration-follows', 'migration-offer', 'migration-poll', 'migration-begin', 'migration-cancel',
-                    'migration-poll-here', 'migration-access', 'move-blockers',
+                    'migration-poll-here', 'migration-access', 'move-blockers', 'waits',
                     'hello', 'node-starts', 'clone-found', 'chunks-on', 'chunks-scrub', 'volume-release', 'disk-add', 'disk-remove',
                     'hand-over', 'scrub-here', 'scrub-state', 'clean-here', 'isolate', 'nonsense', '')
         odd = (None, True, -1, 2 ** 62, 0.5, '', 'x' * 300, '\u0001\x7f/../%s%n', [], ['v'], {}, {'node': {'client': 7}})

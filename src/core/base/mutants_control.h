@@ -23,6 +23,12 @@
     X(held_chunks_expire, "chunks leave quarantine while another node holds their replica")  \
     X(amendment_beside_fault, "a Byzantine replica is replaced while another is down")       \
     X(primaries_unbalanced, "the primary role never moves to a node with fewer")             \
+    X(balance_during_repair, "the primary role goes to a voter that is being repaired")      \
+    X(last_member_stays, "no node takes over from the last registry member, which leaves")   \
+    X(wait_misses_space, "a spare without free space is reported as a lack of nodes")        \
+    X(wait_blames_candidate, "a closed port of a voter is blamed on the next candidate")     \
+    X(advice_hides_loss, "the advice to purge a volume does not say that it deletes data")   \
+    X(advice_refused, "the advice cancels a move, although the volume has none")             \
     X(choice_ignored, "balancing moves a primary that an administrator chose")
 
 #endif

@@ -131,17 +131,37 @@ static enum err assignment_make(struct edit *edit)
     return OK;
 }
 
+static void step_ended(struct cell_volume *volume, enum err err)
+{
+    volume->moving = false;
+    volume->failed.err = err;
+}
+
+/* A step that has failed is taken again at once, and until one succeeds the volume waits. */
+static struct step under_way(const struct cell_volume *volume)
+{
+    if (volume->failed.err == OK)
+        return step_acted();
+    return step_waits_because(volume->failed.to ? AWAIT_HAND_OVER : AWAIT_REGISTRY,
+                              volume->failed.to, err_text(volume->failed.err));
+}
+
+static void begin_step(struct cell_volume *volume, uint32_t successor)
+{
+    if (volume->failed.to != successor)
+        volume->failed.err = OK;
+    volume->failed.to = successor;
+    volume->moving = true;
+}
+
 static void assigned(struct edit *edit, enum err err)
 {
     struct assignment *assignment = (struct assignment *)edit;
     struct cell_volume *volume = catalog_volume(&edit->plane->catalog, assignment->uuid);
     if (volume)
-        volume->moving = false;
+        step_ended(volume, err == ERR_CONFLICT ? OK : err);
     if (volume && err == OK) /* the next move may begin before the next tick */
         note_move(edit->plane, volume, &assignment->move);
-    if (err != OK && err != ERR_CONFLICT && volume)
-        plane_log(edit->plane, PLANE_ERROR, "volume %s: cannot change its replicas: %s",
-                  volume->record.name, err_text(err));
     free(assignment);
 }
 
@@ -176,7 +196,7 @@ void assignment_change(struct plane *plane, struct cell_volume *volume, const st
     memcpy(assignment->replicas, p->replicas, sizeof *p->replicas * p->count);
     log_change(plane, volume, p, move);
     INVARIANT(volume_is_live(volume) && !trusts_nobody(volume) && p->count <= GROUP_MAX);
-    volume->moving = true;
+    begin_step(volume, 0);
     edit_begin(&assignment->edit);
 }
 
@@ -186,7 +206,7 @@ void assignment_hand_over(struct plane *plane, struct cell_volume *volume, uint3
                           enum successor_history successor)
 {
     INVARIANT(!volume->moving && to != plane->catalog.self && volume_names(volume, to));
-    volume->moving = true;
+    begin_step(volume, to);
     plane->ops->hand_over(plane, volume, to, successor);
 }
 
@@ -194,7 +214,7 @@ void plane_handed_over(struct plane *plane, const uint8_t uuid[16], enum err err
 {
     struct cell_volume *volume = catalog_volume(&plane->catalog, uuid);
     if (volume)
-        volume->moving = false;
+        step_ended(volume, err == ERR_HELD ? OK : err);
     if (volume && err != OK && err != ERR_HELD)
         plane_log(plane, PLANE_ERROR, "volume %s: cannot hand over the primary role: %s",
                   volume->record.name, err_text(err));
@@ -224,18 +244,19 @@ uint64_t assignment_unannounced_ns(const struct plane *plane, const struct place
 
 /* --- the step --- */
 
-/* Placement goes by a view without the replicas that are away. */
+/* Placement goes by a view without the replicas that are away (AS4). */
 static struct view view_of_those_there(const struct places_view *there)
 {
     struct view view = there->status.view;
     for (uint32_t i = there->status.view.count; i-- > 0;)
-        if (!places_there(there, there->status.view.members[i]))
+        if (!places_is_current(there, there->status.view.members[i]))
             view_remove(&view, there->status.view.members[i]);
     return view;
 }
 
 static struct placement placement_of(struct plane *plane, struct cell_volume *volume,
-                                     const struct places_view *there, struct placement_node *nodes)
+                                     const struct places_view *there, const struct placement_on *on,
+                                     struct placement_node *nodes)
 {
     struct placement p = {.nodes = nodes,
                           .node_count = places_nodes(plane, &volume->contract, nodes),
@@ -244,7 +265,7 @@ static struct placement placement_of(struct plane *plane, struct cell_volume *vo
                           .lost = lost_ones(plane, volume),
                           .count = volume->record.replica_count};
     memcpy(p.replicas, volume->record.replicas, sizeof p.replicas);
-    p.wanted = placement_keep(&volume->on, nodes, p.node_count, volume->contract.replicas);
+    p.wanted = placement_keep(on, nodes, p.node_count, volume->contract.replicas);
     places_keep_roles(&plane->catalog, there, &p, nodes);
     INVARIANT(p.wanted > 0 && p.wanted <= volume->contract.replicas);
     return p;
@@ -263,40 +284,65 @@ static bool is_given_up(struct plane *plane, const struct cell_volume *volume)
     return true;
 }
 
-/* True: balancing has begun a step. */
-static bool step(struct plane *plane, struct cell_volume *volume, const struct places_view *there,
-                 bool may_balance)
+static struct step hand_over(struct plane *plane, struct cell_volume *volume,
+                             const struct places_view *there, uint32_t to)
+{
+    struct store_error clients = {""};
+    INVARIANT(view_has(&there->status.view, to) && places_is_current(there, to)); /* AS4 */
+    if (to == volume->record.move.to && assignment_unannounced_ns(plane, there))
+        return step_waits(AWAIT_MOUNTS, to);
+    assignment_hand_over(plane, volume, to, SUCCESSOR_LACKS_VERSIONS);
+    (void)plane->ops->is_held_up(plane, volume, 0, &clients);
+    return clients.text[0] ? step_waits_because(AWAIT_CLIENT, 0, clients.text) : under_way(volume);
+}
+
+static struct step place(struct plane *plane, struct cell_volume *volume,
+                         const struct places_view *there, bool may_balance)
 {
     struct placement_node nodes[CELL_NODES_MAX];
-    struct placement p = placement_of(plane, volume, there, nodes);
+    struct placement p = placement_of(plane, volume, there, &volume->on, nodes);
     struct replica_move move = volume->record.move;
     INVARIANT(there->status.leads && volume_is_live(volume));
     if (move.to && !move.cancelled && is_given_up(plane, volume))
         move.cancelled = true;
     enum placement_step next = move.to ? move_next(&p, nodes, &move) : placement_next(&p);
-    INVARIANT(next != PLACEMENT_HAND_OVER || view_has(&there->status.view, p.to));
-    if (next == PLACEMENT_CHANGE)
+    if (next == PLACEMENT_HAND_OVER)
+        return hand_over(plane, volume, there, p.to);
+    if (next == PLACEMENT_CHANGE) {
         assignment_change(plane, volume, &p, &move);
-    else if (next == PLACEMENT_HAND_OVER &&
-             (p.to != move.to || !assignment_unannounced_ns(plane, there)))
-        assignment_hand_over(plane, volume, p.to, SUCCESSOR_LACKS_VERSIONS);
-    return next == PLACEMENT_STAY && !move.to &&
-           balance_step(plane, volume, there, &p, may_balance);
+        return under_way(volume);
+    }
+    const struct step shortfall = shortfall_of(plane, there, &p);
+    if (move.to)
+        return shortfall;
+    const struct step balance = balance_step(plane, volume, there, &p, may_balance);
+    return shortfall.outcome == STEP_WAITS && balance.outcome != STEP_ACTED
+               ? shortfall
+               : step_of(balance, CONTROLLER_BALANCE, volume);
 }
 
 /* The first replica founds a volume. If its disk has turned out to refuse writes, another must. */
-static void replace_founder(struct plane *plane, struct cell_volume *volume)
+static struct step found(struct plane *plane, struct cell_volume *volume)
 {
     const struct catalog *catalog = &plane->catalog;
-    const struct cell_node *founder = catalog_node(catalog, volume->record.replicas[0]);
+    const uint32_t founder = volume->record.replicas[0];
     struct placement p = {.count = volume->record.replica_count};
     INVARIANT(!volume->view.number);
-    if (!founder || !founder->alive_revision || !founder->read_only || !plane_leads(plane))
-        return;
+    if (!plane_leads(plane))
+        return step_idle();
+    if (!catalog_alive(catalog, founder))
+        return step_waits(AWAIT_NODE_DOWN, founder);
+    if (!catalog_node(catalog, founder)->alive_revision ||
+        !catalog_node(catalog, founder)->read_only)
+        return step_waits(places_free_bytes(catalog_node(catalog, founder)) ? AWAIT_PRIMARY
+                                                                            : AWAIT_DISK,
+                          founder);
     memcpy(p.replicas, volume->record.replicas, sizeof p.replicas);
     places_founder_first(catalog, &volume->contract, FOUNDER_IN_ORDER, &p);
-    if (p.replicas[0] != volume->record.replicas[0])
-        assignment_change(plane, volume, &p, &volume->record.move);
+    if (p.replicas[0] == founder)
+        return step_waits(AWAIT_DISK, founder);
+    assignment_change(plane, volume, &p, &volume->record.move);
+    return under_way(volume);
 }
 
 static bool is_led_here(const struct cell_volume *volume, const struct places_view *there)
@@ -306,21 +352,105 @@ static bool is_led_here(const struct cell_volume *volume, const struct places_vi
            status->view.number == volume->view.number;
 }
 
+/* No primary here can act. If a move or a departure depends on one, the node that the view names
+ * says why, or else the leader. Without those, the volume's health tells all. */
+static struct step unled(const struct plane *plane, const struct places_view *there)
+{
+    const struct catalog *catalog = &plane->catalog;
+    const struct cell_volume *volume = there->volume;
+    const uint32_t primary = volume->view.primary;
+    const bool is_away = view_is_away(&volume->view);
+    const bool has_node = !is_away && catalog_alive(catalog, primary);
+    if (!(has_node ? primary == catalog->self : plane_leads(plane)) ||
+        (!volume->record.move.to && !departure_leaver(catalog, volume)))
+        return step_idle();
+    if (!catalog_is_own(catalog))
+        return step_waits(AWAIT_REGISTRY, 0);
+    if (is_away || trusts_nobody(volume))
+        return step_waits(is_away ? AWAIT_ELSEWHERE : AWAIT_OWNER, 0);
+    if (!has_node)
+        return step_waits(AWAIT_NODE_DOWN, primary);
+    for (uint32_t i = 0; i < volume->view.count; i++)
+        if (!catalog_alive(catalog, volume->view.members[i]))
+            return step_waits(AWAIT_NODE_DOWN, volume->view.members[i]);
+    return step_waits(AWAIT_PRIMARY, primary);
+}
+
+static struct step step_volume(struct plane *plane, struct cell_volume *volume,
+                               const struct places_view *there, bool may_balance)
+{
+    if (!volume_is_live(volume))
+        return step_idle();
+    /* PL1. The replicas of a Byzantine volume are those of its charter. */
+    if (!catalog_is_own(&plane->catalog) || trusts_nobody(volume))
+        return unled(plane, there);
+    if (volume->moving)
+        return under_way(volume);
+    if (!volume->view.number)
+        return found(plane, volume);
+    return is_led_here(volume, there) ? place(plane, volume, there, may_balance)
+                                      : unled(plane, there);
+}
+
+/* The same steps serve a departure, a move and a repair. */
+static struct step with_purpose(const struct catalog *catalog, const struct cell_volume *volume,
+                                struct step step)
+{
+    step.wait.leaver = departure_leaver(catalog, volume);
+    return step_of(step,
+                   step.wait.leaver         ? CONTROLLER_DEPARTURE
+                   : volume->record.move.to ? CONTROLLER_MOVE
+                                            : CONTROLLER_REPAIR,
+                   volume);
+}
+
 void assignment_tick(struct plane *plane)
 {
-    bool is_own = catalog_is_own(&plane->catalog); /* PL1 */
     bool may_balance = true; /* one step for each tick, so that the next sees its effect */
     for (struct cell_volume *v = plane->catalog.volumes; v; v = v->next) {
         struct places_view there;
         places_look(plane, v, &there);
         note_away(plane, v, &there);
         note_move(plane, v, &v->record.move);
-        /* The replicas of a Byzantine volume are those of its charter. */
-        if (!is_own || !volume_is_live(v) || v->moving || trusts_nobody(v))
-            continue;
-        if (!v->view.number)
-            replace_founder(plane, v);
-        else if (is_led_here(v, &there) && step(plane, v, &there, may_balance))
-            may_balance = false;
+        struct step step = step_volume(plane, v, &there, may_balance);
+        if (step.wait.controller == CONTROLLER_BALANCE)
+            may_balance &= step.outcome != STEP_ACTED;
+        else if (step.outcome == STEP_WAITS)
+            step = with_purpose(&plane->catalog, v, step);
+        waits_note(plane, &step);
     }
+}
+
+/* --- a dry run --- */
+
+static struct step foresee(struct plane *plane, struct cell_volume *volume,
+                           const struct places_view *there, uint32_t leaver, uint32_t successor)
+{
+    struct placement_node nodes[CELL_NODES_MAX];
+    struct placement_on on = volume->on;
+    for (uint32_t i = 0; successor && i < on.count; i++)
+        on.nodes[i] = on.nodes[i] == leaver ? successor : on.nodes[i];
+    const struct placement p = placement_of(plane, volume, there, &on, nodes);
+    for (uint32_t i = 0; i < p.node_count; i++)
+        nodes[i].leaving |= nodes[i].number == leaver;
+    if (shortfall_staying(&p) < p.wanted && !placement_spare(&p))
+        return shortfall_of_spares(plane, volume, &p, leaver);
+    for (uint32_t i = 0; i < p.count; i++)
+        if (p.replicas[i] != leaver && !view_has(&p.view, p.replicas[i]))
+            return shortfall_of_replica(plane, there, p.replicas[i]);
+    return step_idle();
+}
+
+struct step assignment_foresee(struct plane *plane, struct cell_volume *volume, uint32_t leaver,
+                               uint32_t successor)
+{
+    struct places_view there;
+    if (!volume_is_live(volume) || trusts_nobody(volume) || !volume_names(volume, leaver))
+        return step_idle();
+    places_look(plane, volume, &there);
+    struct step step = is_led_here(volume, &there)
+                           ? foresee(plane, volume, &there, leaver, successor)
+                           : step_idle();
+    step.wait.leaver = leaver;
+    return step_of(step, CONTROLLER_DEPARTURE, volume);
 }

@@ -10,11 +10,13 @@
  *        the load that it was chosen for (edit.h, ED5).
  *   AS3  A move that clients hold up is given up only when it has itself lasted for its deadline.
  *        The primary counts the wait across all attempts, which include those of earlier moves.
+ *   AS4  A voter that is being repaired counts as away: it gets no role, and replaces no replica.
  */
 #ifndef PACTFS_CORE_CELL_ASSIGNMENT_H
 #define PACTFS_CORE_CELL_ASSIGNMENT_H
 
 #include "core/cell/presence.h"
+#include "core/cell/waits.h"
 
 /* For how long clients may hold up a planned move of any kind. */
 uint64_t assignment_deadline_ns(const struct contract *contract);
@@ -28,5 +30,10 @@ uint64_t assignment_unannounced_ns(const struct plane *plane, const struct place
 /* The same for any node. */
 uint64_t assignment_unknown_ns(const struct plane *plane, const struct places_view *view,
                                uint32_t node);
+
+/* For a dry run: what the volume would wait for if that node left. Pins pass from it to `successor`,
+ * unless that is 0. Only the primary's node answers with a wait. */
+struct step assignment_foresee(struct plane *plane, struct cell_volume *volume, uint32_t leaver,
+                               uint32_t successor);
 
 #endif

@@ -6,8 +6,8 @@
  *   BL1  A step goes to a node that has at least two fewer, so balancing ends.
  *   BL2  A volume that an administrator has placed stays (command.h, CM5). Its primary role only
  *        returns to the node that was chosen.
- *   BL3  Only a volume whose replicas have all been in one view for a while is touched. A volume in
- *        use waits longer, because its clients lose their leases.
+ *   BL3  Only a volume whose replicas have all been current in one view for a while is touched. A
+ *        volume in use waits longer, because its clients lose their leases.
  *   BL4  A volume that keeps old versions is not balanced: another replica may lack them. Nor is
  *        any during an upgrade, because older nodes do not record an administrator's choice.
  *   BL5  Balancing moves at most one replica at a time from or to a node.
@@ -27,13 +27,17 @@
 #define SPACE_FACTOR 4u                /* the target keeps most of its free space */
 
 /* BL3 */
+static bool is_complete(const struct placement *p)
+{
+    return p->view.count == p->count && p->count == p->wanted;
+}
+
 static bool is_ready(const struct plane *plane, struct cell_volume *volume,
                      const struct places_view *there, const struct placement *p)
 {
     uint64_t now = plane_now(plane);
     INVARIANT(volume->view.number != 0 && p->view.count <= volume->view.count);
-    if (volume->balance.view != volume->view.number || p->view.count != p->count ||
-        p->count != p->wanted) {
+    if (volume->balance.view != volume->view.number || !is_complete(p)) {
         volume->balance.view = volume->view.number;
         volume->balance.steady_ns = now;
         volume->balance.uneven_ns = 0;
@@ -46,16 +50,16 @@ static bool is_ready(const struct plane *plane, struct cell_volume *volume,
     return steady >= BUSY_NS || (steady >= STEADY_NS && now - volume->balance.used_ns >= STEADY_NS);
 }
 
-/* BL4. A node that has joined and never run has no release. */
-static bool is_upgrading(const struct catalog *catalog)
+/* BL4: a node of another version; 0: none. A node that has joined and never run has no release. */
+static uint32_t upgrading_node(const struct catalog *catalog)
 {
     for (uint32_t i = 0; i < catalog->node_count; i++) {
         const struct cell_node *node = &catalog->nodes[i];
         if (node->record.wire_version != wire_version() &&
             (node->alive_revision || !node_is_as_enrolled(&node->record)))
-            return true;
+            return node->record.number;
     }
-    return false;
+    return 0;
 }
 
 /* --- primaries --- */
@@ -64,7 +68,7 @@ static bool may_take_over(const struct plane *plane, const struct places_view *t
 {
     const struct catalog *catalog = &plane->catalog;
     return node != catalog->self && volume_names(there->volume, node) &&
-           places_there(there, node) && !places_is_witness(there, node) &&
+           places_is_current(there, node) && !places_is_witness(there, node) &&
            !places_is_full(there, node) &&
            places_may_lead(catalog, &there->volume->contract, node) &&
            !catalog_node(catalog, node)->record.leaving &&
@@ -87,14 +91,15 @@ static uint32_t better_primary(const struct plane *plane, const struct places_vi
     return fewest + 2 <= own && !MUTANT(primaries_unbalanced) ? best : 0; /* BL1 */
 }
 
-static bool hand_over(struct plane *plane, struct cell_volume *volume, uint32_t to, const char *why)
+static struct step hand_over(struct plane *plane, struct cell_volume *volume, uint32_t to,
+                             const char *why)
 {
     INVARIANT(view_has(&volume->view, to) && volume->contract.versions == VERSIONS_NONE);
     plane_log(plane, PLANE_INFO, "volume %s: the primary role goes to node %u, %s",
               volume->record.name, to, why);
     volume->balance.steady_ns = plane_now(plane); /* also if it fails */
     assignment_hand_over(plane, volume, to, SUCCESSOR_LACKS_VERSIONS);
-    return true;
+    return step_acted();
 }
 
 /* --- replicas --- */
@@ -150,18 +155,21 @@ static struct replica_move better_place(const struct catalog *catalog,
     return best;
 }
 
-static bool move_replica(struct plane *plane, struct cell_volume *volume, const struct placement *p)
+static struct step move_replica(struct plane *plane, struct cell_volume *volume,
+                                const struct placement *p, struct step hindrance)
 {
     uint64_t now = plane_now(plane), replace_ns = volume->contract.replace_ns;
     if (!replace_ns || p->count == GROUP_MAX)
-        return false;
+        return step_idle();
     bool uneven = false;
     const struct replica_move move = better_place(&plane->catalog, volume, p, &uneven);
+    if (hindrance.outcome == STEP_WAITS)
+        return uneven ? hindrance : step_idle();
     if (!uneven || !volume->balance.uneven_ns)
         volume->balance.uneven_ns = uneven ? now : 0;
     if (!move.to ||
         now - volume->balance.uneven_ns < (replace_ns > UNEVEN_NS ? replace_ns : UNEVEN_NS))
-        return false;
+        return uneven ? step_waits(AWAIT_CALM, 0) : step_idle();
     struct placement next = *p;
     INVARIANT(!volume->record.move.to && volume_names(volume, move.from));
     INVARIANT(!catalog_load(&plane->catalog, move.to).moves); /* BL5 */
@@ -171,27 +179,38 @@ static bool move_replica(struct plane *plane, struct cell_volume *volume, const 
     plane_log(plane, PLANE_INFO, "volume %s: a replica moves from node %u to node %u, for balance",
               volume->record.name, move.from, move.to);
     assignment_change(plane, volume, &next, &move);
-    return true;
+    return step_acted();
 }
 
-bool balance_step(struct plane *plane, struct cell_volume *volume, const struct places_view *there,
-                  const struct placement *p, bool may_begin)
+/* What a step would have to wait for; idle: nothing. */
+static struct step hindrance_of(const struct catalog *catalog, bool may_begin)
+{
+    const uint32_t upgrading = upgrading_node(catalog);
+    if (upgrading) /* BL4 */
+        return step_waits(AWAIT_UPGRADE, upgrading);
+    return may_begin ? step_idle() : step_waits(AWAIT_CALM, 0);
+}
+
+struct step balance_step(struct plane *plane, struct cell_volume *volume,
+                         const struct places_view *there, const struct placement *p, bool may_begin)
 {
     const struct catalog *catalog = &plane->catalog;
     const uint8_t *uuid = volume->record.identity.uuid;
+    const enum export_state export = export_state(catalog, uuid);
+    const bool ready = is_ready(plane, volume, there, p);
     char key[REGISTRY_KEY_MAX + 1];
-    if (!is_ready(plane, volume, there, p) || !may_begin ||
-        contract_traits(&volume->contract)->lacks[FEATURE_MOVE] ||
-        volume->contract.versions != VERSIONS_NONE || is_upgrading(catalog) || /* BL4 */
-        (export_state(&plane->catalog, uuid) != EXPORT_NONE &&
-         export_state(&plane->catalog, uuid) != EXPORT_STANDBY))
-        return false;
+    if (!is_complete(p) || contract_traits(&volume->contract)->lacks[FEATURE_MOVE] ||
+        volume->contract.versions != VERSIONS_NONE || /* BL4 */
+        (export != EXPORT_NONE && export != EXPORT_STANDBY))
+        return step_idle();
+    const struct step hindrance = hindrance_of(catalog, ready && may_begin);
     const struct key_entry *choice = catalog_key(catalog, record_key_uuid(key, "chosen", uuid));
-    if (choice->revision && !MUTANT(choice_ignored)) { /* BL2 */
-        uint32_t chosen = (uint32_t)strtoul((const char *)choice->value.data, NULL, 10);
-        return may_take_over(plane, there, chosen) &&
-               hand_over(plane, volume, chosen, "as an administrator chose");
-    }
-    uint32_t to = better_primary(plane, there);
-    return to ? hand_over(plane, volume, to, "for balance") : move_replica(plane, volume, p);
+    const bool is_chosen = choice->revision && !MUTANT(choice_ignored); /* BL2 */
+    const uint32_t to = is_chosen ? (uint32_t)strtoul((const char *)choice->value.data, NULL, 10)
+                                  : better_primary(plane, there);
+    if (!may_take_over(plane, there, to))
+        return is_chosen ? step_idle() : move_replica(plane, volume, p, hindrance);
+    if (hindrance.outcome == STEP_WAITS)
+        return hindrance;
+    return hand_over(plane, volume, to, is_chosen ? "as an administrator chose" : "for balance");
 }

@@ -71,6 +71,10 @@ struct cell_volume {
     bool gone;             /* the registry has it no more */
     bool moving;           /* this node is changing its replicas, or its primary */
     uint64_t move_seen_ns; /* when this node first saw record.move; 0: none is under way */
+    struct {               /* assignment.c: the last step, if it has failed */
+        enum err err;
+        uint32_t to; /* of a handover; 0: it was a change of the record */
+    } failed;
     struct cell_away away[GROUP_MAX];
     uint32_t away_count;
     struct {                      /* balance.c */

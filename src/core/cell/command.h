@@ -70,5 +70,7 @@ void *command_new(size_t size, struct plane *plane, enum command_kind kind,
 enum err command_plan_volume(struct cell_command *command);
 /* Can the volume's replicas be moved by hand? With a sentence. */
 enum err command_may_relocate(const struct cell_volume *volume, struct store_error *why);
+/* Would COMMAND_SET remove the pins of this live volume now? */
+bool command_may_unpin(const struct plane *plane, const struct cell_volume *volume);
 
 #endif

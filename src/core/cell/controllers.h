@@ -6,6 +6,7 @@
 #define PACTFS_CORE_CELL_CONTROLLERS_H
 
 #include "core/cell/presence.h"
+#include "core/cell/waits.h"
 
 /* --- assignment.c --- */
 
@@ -20,14 +21,33 @@ void assignment_hand_over(struct plane *plane, struct cell_volume *volume, uint3
 
 /* --- balance.c --- */
 
-/* For a volume that this node leads, and that needs no step by its contract. True: a step has
- * begun. With `may_begin` false it only observes. */
-bool balance_step(struct plane *plane, struct cell_volume *volume, const struct places_view *there,
-                  const struct placement *p, bool may_begin);
+/* For a volume that this node leads, and for which placement has no step. With `may_begin` false
+ * it only observes. */
+struct step balance_step(struct plane *plane, struct cell_volume *volume,
+                         const struct places_view *there, const struct placement *p,
+                         bool may_begin);
+
+/* --- shortfall.c --- */
+
+/* For a volume that this node leads, and for which placement has no step. Idle: it needs none. */
+struct step shortfall_of(const struct plane *plane, const struct places_view *there,
+                         const struct placement *p);
+/* Why that replica is not current. */
+struct step shortfall_of_replica(const struct plane *plane, const struct places_view *there,
+                                 uint32_t node);
+/* Why there is no spare. `leaver` is about to leave, or is 0. */
+struct step shortfall_of_spares(const struct plane *plane, const struct cell_volume *volume,
+                                const struct placement *p, uint32_t leaver);
+uint32_t shortfall_staying(const struct placement *p); /* replicas */
 
 /* --- log_return.c --- */
 
 void log_return_tick(struct plane *plane);
+
+/* --- departure.c --- */
+
+/* A node with a replica of the volume that is leaving; 0: there is none. */
+uint32_t departure_leaver(const struct catalog *catalog, const struct cell_volume *volume);
 
 /* --- at the leader --- */
 

@@ -60,6 +60,8 @@ bool data_disk_drain(struct plane *plane, struct data_disk *disk, bool stalled, 
 {
     INVARIANT(disk->draining);
     *out = drain_look(plane, plane->catalog.self, disk->number);
+    if (out->obstacle.outcome == STEP_WAITS)
+        waits_note(plane, &out->obstacle);
     disk->drained = out->empty && !data_disk_needed_by(plane, disk); /* DK3 */
     return disk->drained && stalled;
 }

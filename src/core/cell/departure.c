@@ -31,6 +31,11 @@ static uint32_t leaver_in(const struct catalog *catalog, const struct record_vol
     return found;
 }
 
+uint32_t departure_leaver(const struct catalog *catalog, const struct cell_volume *volume)
+{
+    return leaver_in(catalog, &volume->record, 0);
+}
+
 static uint32_t count_staying(const struct catalog *catalog, const struct placement_on *on,
                               uint32_t without)
 {
@@ -250,26 +255,30 @@ static enum err removal_make(struct edit *edit)
     return OK;
 }
 
+void departure_refused(struct plane *plane, enum err err, uint32_t absent)
+{
+    INVARIANT(plane->departing != 0 && err != OK);
+    plane->refused.node = plane->departing;
+    plane->refused.absent = absent;
+    plane->refused.err = err;
+    plane->departing = 0;
+}
+
 static void removal_done(struct edit *edit, enum err err)
 {
     struct plane *plane = edit->plane;
     if (err == OK && !((struct removal *)edit)->more)
         plane_log(plane, PLANE_INFO, "node %u has left the cell", plane->departing);
-    else if (err != OK && err != ERR_AGAIN)
-        plane_log(plane, PLANE_ERROR, "node %u cannot leave yet: %s", plane->departing,
-                  err_text(err));
-    plane->departing = 0;
+    if (err != OK && err != ERR_AGAIN)
+        departure_refused(plane, err, 0);
+    else
+        plane->departing = plane->refused.node = 0;
     free(edit);
 }
 
-void departure_retired(struct plane *plane, enum err err, const uint64_t *serials, uint32_t count,
-                       bool more)
+void departure_retired(struct plane *plane, const uint64_t *serials, uint32_t count, bool more)
 {
     INVARIANT(plane->departing != 0 && count <= DEPARTURE_SERIALS);
-    if (err != OK) {
-        plane->departing = 0;
-        return;
-    }
     struct removal *removal = edit_new(sizeof *removal, plane, removal_make, removal_done);
     for (; removal->count < count; removal->count++)
         removal->serials[removal->count] = serials[removal->count];
@@ -287,17 +296,76 @@ static void begin_removal(struct plane *plane, uint32_t node, bool unreplaced)
     plane->ops->retire(plane, node);
 }
 
+static struct step awaits_member(const struct catalog *catalog, uint32_t absent)
+{
+    if (!absent)
+        return step_waits(AWAIT_HEIR, 0);
+    return step_waits(catalog_alive(catalog, absent) ? AWAIT_PORTS : AWAIT_NODE_DOWN, absent);
+}
+
+/* Until a removal succeeds, all wait for what has made the last one fail. */
+static struct step removing(const struct plane *plane)
+{
+    if (!is_leaving(&plane->catalog, plane->refused.node))
+        return step_acted();
+    if (plane->refused.err == ERR_BUSY)
+        return awaits_member(&plane->catalog, plane->refused.absent);
+    return step_waits_because(AWAIT_REGISTRY, 0, err_text(plane->refused.err));
+}
+
+static struct step awaits_chunks(const struct drained *chunks)
+{
+    struct step step = step_waits(AWAIT_CHUNKS, 0);
+    step.wait.bytes = chunks->bytes;
+    step.wait.progress = chunks->bytes + chunks->copies;
+    return step;
+}
+
+static struct step depart(struct plane *plane, uint32_t node)
+{
+    if (catalog_load(&plane->catalog, node).replicas)
+        return step_idle(); /* assignment.c answers for each of them */
+    const struct drained chunks = drain_look(plane, node, DRAIN_NODE);
+    if (!chunks.empty)
+        return chunks.obstacle.outcome == STEP_WAITS ? chunks.obstacle : awaits_chunks(&chunks);
+    if (!plane->departing)
+        begin_removal(plane, node, false);
+    return removing(plane);
+}
+
+static struct step of_leaver(struct step step, uint32_t node)
+{
+    step.wait.leaver = node;
+    return step_of(step, CONTROLLER_DEPARTURE, NULL);
+}
+
 void departure_tick(struct plane *plane)
 {
     const struct catalog *catalog = &plane->catalog;
-    INVARIANT(catalog->known); /* PL1 */
-    for (uint32_t i = 0; i < catalog->node_count && !plane->departing; i++) {
-        const struct cell_node *node = &catalog->nodes[i];
-        uint32_t number = node->record.number;
-        if (node->record.leaving && node->revision && !catalog_load(catalog, number).replicas &&
-            drain_look(plane, number, DRAIN_NODE).empty)
-            begin_removal(plane, number, false);
+    const struct cell_node *refused = catalog_node(catalog, plane->refused.node);
+    const uint32_t first = refused ? (uint32_t)(refused - catalog->nodes) + 1 : 0; /* DP4 */
+    INVARIANT(catalog->known);                                                     /* PL1 */
+    for (uint32_t i = 0; i < catalog->node_count; i++) {
+        const struct cell_node *node = &catalog->nodes[(first + i) % catalog->node_count];
+        if (!node->record.leaving || !node->revision)
+            continue;
+        const struct step step = of_leaver(depart(plane, node->record.number), node->record.number);
+        waits_note(plane, &step);
     }
+}
+
+/* As ME3 of members.h will judge, unless a spare takes over first. */
+struct step departure_foresee(const struct plane *plane, uint32_t node)
+{
+    const struct catalog *catalog = &plane->catalog;
+    if (!plane_leads(plane) || !catalog_is_member(catalog, node) || !catalog_alive(catalog, node))
+        return step_idle();
+    for (uint32_t i = 0; i < catalog->node_count; i++) {
+        const uint32_t other = catalog->nodes[i].record.number;
+        if (catalog_is_member(catalog, other) && !catalog_alive(catalog, other))
+            return of_leaver(awaits_member(catalog, other), node);
+    }
+    return step_idle();
 }
 
 /* A volume below `least` cannot count its chunks. The dead node's disks can be adopted later. */

@@ -4,7 +4,6 @@
  */
 #include "core/cell/drain.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/base/assert.h"
@@ -29,14 +28,12 @@ static uint64_t deletions_of(const struct catalog *catalog)
 /* DR4 */
 static void await_restorable(const struct catalog *catalog, struct drained *result)
 {
-    for (const struct cell_volume *v = catalog->volumes; v && result->empty; v = v->next) {
+    for (const struct cell_volume *v = catalog->volumes; v; v = v->next) {
         if (!cell_may_restore_chunks(v))
             continue;
         result->empty = false;
-        snprintf(result->waits_for, sizeof result->waits_for,
-                 "it may have chunks of the deleted volume '%s'; run pactfs volume restore %s, so "
-                 "that they can move, or pactfs volume purge %s",
-                 v->record.name, v->record.name, v->record.name);
+        result->obstacle = step_of(step_waits(AWAIT_PURGE, 0), CONTROLLER_DRAIN, v);
+        return;
     }
 }
 
@@ -56,24 +53,27 @@ static const struct cell_volume *next_volume(const struct plane *plane, const ui
     return next;
 }
 
-static void say_obstacle(struct drain *drain, const struct drain_count *count)
+/* `count` NULL: the primary does not answer. */
+static void note_obstacle(struct drain *drain, const struct drain_count *count)
 {
-    char *out = drain->sum.waits_for;
-    size_t size = sizeof drain->sum.waits_for;
-    if (count->held)
-        snprintf(out, size,
-                 "'%s' was rescued, and deletes no chunk until: pactfs volume rescue %s --release",
-                 drain->name, drain->name);
-    else if (count->copies && count->unreadable)
-        snprintf(out, size,
-                 "chunks of '%s' have no readable replica; start their nodes, add their disks to "
-                 "other nodes, or delete the files: pactfs volume show %s",
-                 drain->name, drain->name);
-    else if (count->copies && count->unplaceable)
-        snprintf(out, size,
-                 "no other disk qualifies for chunks of '%s'; add a node or a disk, "
-                 "start the nodes that are down, or delete files",
-                 drain->name);
+    const struct catalog *catalog = &drain->plane->catalog;
+    const struct cell_volume *volume = catalog_volume(catalog, drain->volume);
+    struct step step;
+    if (!volume || !volume->view.number)
+        return; /* it was purged during the round */
+    const uint32_t primary = volume->view.primary;
+    if (view_is_away(&volume->view))
+        step = step_waits(AWAIT_ELSEWHERE, 0);
+    else if (!count)
+        step =
+            step_waits(catalog_alive(catalog, primary) ? AWAIT_PRIMARY : AWAIT_NODE_DOWN, primary);
+    else if (count->held)
+        step = step_waits(AWAIT_RELEASE, 0);
+    else if (count->copies && (count->unreadable || count->unplaceable))
+        step = step_waits(count->unreadable ? AWAIT_UNREADABLE : AWAIT_CHUNK_DISK, 0);
+    else
+        return;
+    drain->sum.obstacle = step_of(step, CONTROLLER_DRAIN, volume);
 }
 
 static void ask_next(struct drain *drain);
@@ -86,14 +86,13 @@ void drain_counted(struct drain *drain, enum err err, const struct drain_count *
         sum->counted = false;
         sum->empty &= MUTANT(drain_skips_silent); /* DR1 */
         if (err != OK)
-            snprintf(sum->waits_for, sizeof sum->waits_for, "the primary of '%s' does not answer",
-                     drain->name);
+            note_obstacle(drain, NULL);
     } else {
         sum->copies += count->copies;
         sum->bytes += count->bytes;
         sum->empty &= count->empty;
         sum->irreplaceable |= count->copies && count->unreadable;
-        say_obstacle(drain, count);
+        note_obstacle(drain, count);
     }
     ask_next(drain);
 }
@@ -123,7 +122,6 @@ static void ask_next(struct drain *drain)
         return;
     }
     memcpy(drain->volume, volume->record.identity.uuid, sizeof drain->volume);
-    memcpy(drain->name, volume->record.name, sizeof drain->name);
     drain->plane->ops->count_chunks(drain, volume);
 }
 
@@ -132,7 +130,8 @@ static void caught_up(struct barrier *barrier, enum err err)
     struct drain *drain = OWNER(barrier, struct drain, barrier);
     INVARIANT(drain->asks && drain->sum.copies == 0);
     if (err != OK)
-        drain->sum = (struct drained){.waits_for = "this node does not hear from the registry"};
+        drain->sum = (struct drained){
+            .obstacle = step_of(step_waits(AWAIT_REGISTRY, 0), CONTROLLER_DRAIN, NULL)};
     ask_next(drain);
 }
 

@@ -17,6 +17,7 @@
 
 #include "core/cell/barrier.h"
 #include "core/cell/plane.h"
+#include "core/cell/waits.h"
 #include "core/chunk/overview.h"
 
 #define DRAIN_NODE UINT32_MAX /* for `disk`: all of the node's */
@@ -26,9 +27,9 @@ struct drained {
     bool empty;         /* DR1 */
     bool counted;       /* every primary has answered */
     uint64_t copies, bytes;
-    uint64_t deletions;  /* private: DR3 */
-    uint64_t bytes_most; /* that were counted so far */
-    char waits_for[400]; /* a sentence if it does not get on by itself; or "" */
+    uint64_t deletions;   /* private: DR3 */
+    uint64_t bytes_most;  /* that were counted so far */
+    struct step obstacle; /* a wait if it does not get on by itself; otherwise zeros */
 };
 
 /* The last result, and a new round of questions if that is due. Call it again until it is empty. */
@@ -48,7 +49,6 @@ struct drain {
     struct barrier barrier;
     uint64_t ended_ns;
     uint8_t volume[16]; /* the last that was asked for in this round */
-    char name[RECORD_NAME_MAX];
     struct drained sum, result;
 };
 

@@ -152,6 +152,8 @@ static struct census take_census(const struct members_state *s, const struct mem
         c.candidates += candidate;
         c.rank += candidate && ranks_before(&f->nodes[i], c.self);
     }
+    if (c.vacancies && !c.staying && c.candidates < c.vacancies && !MUTANT(last_member_stays))
+        c.vacancies = 1; /* ME1 */
     return c;
 }
 
@@ -274,6 +276,15 @@ static struct members_action removal(const struct census *c, const struct member
         .verb = MEMBERS_REMOVE, .id = entry->id, .node = entry->node, .why = why};
 }
 
+/* The node of a voter other than `but` that does not work; 0: there is none. */
+static uint32_t absent_voter(const struct members_facts *f, const struct members_entry *but)
+{
+    for (const struct members_entry *entry = f->list; entry < f->list + f->count; entry++)
+        if (entry != but && entry->node && !entry->learner && !works(f, entry))
+            return entry->node;
+    return 0;
+}
+
 static struct members_action expel(const struct census *c)
 {
     if (!c->facts->expel)
@@ -283,7 +294,7 @@ static struct members_action expel(const struct census *c)
         return (struct members_action){.verb = MEMBERS_EXPELLED};
     if (entry && may_remove(c, entry))
         return removal(c, entry, "its node leaves the cell");
-    return (struct members_action){.verb = MEMBERS_NEEDED};
+    return (struct members_action){.verb = MEMBERS_NEEDED, .node = absent_voter(c->facts, entry)};
 }
 
 static bool never_starts(const struct census *c)
@@ -492,6 +503,73 @@ static struct members_action choose(const struct census *c)
     return no_action;
 }
 
+/* --- waits: ME11 --- */
+
+static bool speaks_for_all(const struct census *c)
+{
+    const struct members_facts *f = c->facts;
+    for (const struct members_entry *entry = f->list; entry < f->list + f->count; entry++)
+        if (works(f, entry) && entry->node && entry->node < f->self)
+            return false;
+    return c->self && c->own && works(f, c->own);
+}
+
+/* For a node that runs no voter that works. `entry` may be NULL. */
+static struct step awaits_node(const struct members_node *node, const struct members_entry *entry,
+                               enum awaited otherwise)
+{
+    if (!node->alive)
+        return step_waits(AWAIT_NODE_DOWN, node->number);
+    if (is_unfit(node->fault) || node->fault == MEMBER_FAULT_CRASHES)
+        return step_waits_because(AWAIT_ETCD, node->number, member_fault_text(node->fault));
+    struct step step = step_waits(otherwise, node->number);
+    if (entry)
+        memcpy(step.wait.ports, entry->ports, sizeof step.wait.ports);
+    return step;
+}
+
+static struct step awaits_vacancy(const struct census *c)
+{
+    const struct members_facts *f = c->facts;
+    const struct members_node *next = NULL, *unable = NULL;
+    uint32_t staying = 0;
+    for (const struct members_node *node = f->nodes; node < f->nodes + f->node_count; node++) {
+        staying += !node->leaving;
+        if (is_candidate(f, node) && (!next || ranks_before(node, next)))
+            next = node;
+        else if (!is_candidate(f, node) && !node->leaving && !entry_of(f, node->number))
+            unable = node;
+    }
+    if (c->blocker && node_of(f, c->blocker->node))
+        next = node_of(f, c->blocker->node);
+    if (can_fill(c) && next)
+        return awaits_node(next, entry_of(f, next->number), AWAIT_LEARNER);
+    const bool is_due = c->vacancies && (staying >= REGISTRY_MEMBERS || !c->staying);
+    return is_due && unable ? awaits_node(unable, NULL, AWAIT_LEARNER) : step_idle();
+}
+
+/* No learner is promoted beside a voter that does not work (ME2), so such a voter is the first
+ * cause. One that has failed is not, if a candidate replaces it. */
+static struct step shortfall(const struct census *c)
+{
+    const struct members_facts *f = c->facts;
+    if (!speaks_for_all(c))
+        return step_idle();
+    for (const struct members_entry *entry = f->list; entry < f->list + f->count; entry++) {
+        const struct members_node *node = node_of(f, entry->node);
+        if (node && !entry->learner && !works(f, entry) && !(has_failed(c, entry) && can_fill(c)) &&
+            !(node->alive && MUTANT(wait_blames_candidate)))
+            return awaits_node(node, entry, AWAIT_PORTS);
+    }
+    return awaits_vacancy(c);
+}
+
+struct step members_step(const struct members_state *s, uint64_t now_ns)
+{
+    const bool is_recent = s->probed_ns && now_ns - s->probed_ns < 3 * MEMBER_LIST_NS;
+    return step_of(is_recent ? s->step : step_idle(), CONTROLLER_MEMBERS, NULL);
+}
+
 /* --- when to ask etcd --- */
 
 /* With two voters the registry needs both, so the steps of a change follow each other quickly. */
@@ -534,6 +612,8 @@ static void remember(struct members_state *s, const struct census *c,
         s->crashes = 0;
         s->launched_ns = s->unlisted_ns = 0;
     }
+    s->step = shortfall(c);
+    s->probed_ns = f->now_ns;
     s->updates += action->verb == MEMBERS_UPDATE;
     if (action->verb != MEMBERS_WAIT)
         s->listed_ns = 0;

@@ -12,7 +12,8 @@
  *   candidate  a running node that stays in the cell, has no voter, and has a suitable etcd
  *
  * Invariants
- *   ME1  The registry grows only if it can reach three voters: two are no safer than one.
+ *   ME1  The registry grows only if it can reach three voters: two are no safer than one. But if
+ *        all voters leave, one candidate takes over.
  *   ME2  A new member is a learner. It is promoted after it has started, and after the failed voter
  *        that it replaces was removed. Except for the second voter, the others must be a majority
  *        without it. So a candidate that fails on the way costs nothing.
@@ -32,12 +33,16 @@
  *        its name. etcd announces that address only when it starts, so no probe would reach it.
  *   ME10 A voter that answers with another history than the accepted one (acceptance.h) does not
  *        work, and is replaced.
+ *   ME11 While fewer than three voters work and the cell has the nodes for three, the first voter
+ *        that works has a wait (waits.h). A firewall can hide a member from all nodes but its own.
  */
 #ifndef PACTFS_CORE_CELL_MEMBERS_H
 #define PACTFS_CORE_CELL_MEMBERS_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "core/cell/waits.h"
 
 #define REGISTRY_MEMBERS   3u
 #define MEMBERS_MAX        16u /* in etcd's list */
@@ -71,8 +76,9 @@ struct members_entry {
     bool learner;
     bool started; /* it has announced itself to the others, once */
     bool works;
-    bool foreign;    /* ME10, by the last probe */
-    uint64_t digest; /* of its keys, at the same revision as the others'; 0: not known */
+    bool foreign;      /* ME10, by the last probe */
+    uint16_t ports[2]; /* for clients, and for other members; 0: not known */
+    uint64_t digest;   /* of its keys, at the same revision as the others'; 0: not known */
 };
 
 enum members_evidence {
@@ -124,7 +130,7 @@ enum members_verb {
 struct members_action {
     enum members_verb verb;
     uint64_t id;   /* the member to update, promote or remove */
-    uint32_t node; /* whose it is */
+    uint32_t node; /* whose it is. NEEDED: whose member does not work; 0: there is no other */
     bool compares; /* the probe also reads the digests */
     bool claims;
     enum member_fault fault;
@@ -140,6 +146,8 @@ struct members_state {
     uint64_t listed_ns, listed_revision;
     uint64_t changed_ns, digest; /* of the list */
     uint32_t replaced;           /* the node whose voter this one removed last */
+    struct step step;            /* ME11, by the last probe */
+    uint64_t probed_ns;
     /* this node's member */
     uint64_t launched_ns, unreachable_ns, unlisted_ns;
     uint64_t compared_ns; /* when its keys last passed ME7, if all have worked ever since */
@@ -154,6 +162,8 @@ struct members_state {
 /* Call it once a second, and MEMBERS_STEP_NS after each action; never while one is under way. */
 struct members_action members_decide(struct members_state *state,
                                      const struct members_facts *facts);
+/* For waits_note, once a second. Without a majority it is idle: no member can be judged. */
+struct step members_step(const struct members_state *state, uint64_t now_ns);
 /* This node's etcd process was launched, or has exited. */
 void members_note_process(struct members_state *state, bool launched, uint64_t now_ns);
 

@@ -45,6 +45,7 @@ core_sources += files(
   's3_purge.c',
   's3_stores.c',
   'selection.c',
+  'shortfall.c',
   'stop_lock.c',
   'survey.c',
   'tolerance.c',
@@ -58,6 +59,8 @@ core_sources += files(
   'volume_commands.c',
   'volume_rescue.c',
   'voters.c',
+  'wait_words.c',
+  'waits.c',
   'writeback.c',
   'writeback_compare.c',
 )

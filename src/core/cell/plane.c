@@ -6,6 +6,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "core/base/assert.h"
 #include "core/cell/controllers.h"
@@ -54,9 +55,8 @@ void plane_begin(struct plane *plane)
     catalog_begin(&plane->catalog, plane->registry);
 }
 
-void plane_tick(struct plane *plane)
+static void run_controllers(struct plane *plane)
 {
-    INVARIANT(!plane->stopping && plane->registry);
     assignment_tick(plane);
     log_return_tick(plane);
     if (!catalog_is_own(&plane->catalog)) /* PL1 */
@@ -71,9 +71,19 @@ void plane_tick(struct plane *plane)
     selection_tick(plane);
 }
 
+void plane_tick(struct plane *plane)
+{
+    INVARIANT(!plane->stopping && plane->registry);
+    run_controllers(plane);
+    waits_sweep(plane);
+}
+
 void plane_end(struct plane *plane)
 {
     INVARIANT(plane->stopping);
     catalog_end(&plane->catalog, plane->registry);
     plane->registry = NULL;
+    free(plane->waits);
+    plane->waits = NULL;
+    plane->wait_count = plane->wait_room = 0;
 }

@@ -5,6 +5,7 @@
  *
  * Administrators change the desired state by commands (command.h). Controllers compare it with the
  * actual state once a second, and take one step; a step that fails is due again at the next tick.
+ * A controller that cannot take its step says what it waits for (waits.h).
  *
  *     at a volume's primary    its replicas follow the contract (assignment.c), and the load is
  *                              spread over the nodes (balance.c)
@@ -34,6 +35,7 @@
 
 struct buckets;
 struct cell;
+struct cell_wait;
 struct drain;
 struct edit;
 struct plane;
@@ -54,7 +56,8 @@ struct plane_ops {
     bool (*status)(struct plane *plane, const struct cell_volume *volume, struct rm_status *out);
     /* The next three are for a replica that runs. */
     uint64_t (*live_bytes)(struct plane *plane, const struct cell_volume *volume);
-    /* Have clients held up a move of this age for too long? `what` then names them. */
+    /* Have clients held up a move of this age for too long? `what` names those that hold it
+     * up now, if any do. */
     bool (*is_held_up)(struct plane *plane, const struct cell_volume *volume, uint64_t age_ns,
                        struct store_error *what);
     /* Ends with plane_handed_over. */
@@ -71,7 +74,7 @@ struct plane_ops {
     struct buckets *(*buckets)(struct plane *plane);
 
     /* Removes the node's registry member and lists its certificates. Ends with departure_retired
-     * (departure.h), later. */
+     * or departure_refused (departure.h). */
     void (*retire)(struct plane *plane, uint32_t node);
 };
 
@@ -96,6 +99,9 @@ struct plane {
     bool stopping;
     struct registration registration;
 
+    struct cell_wait *waits; /* waits.c */
+    uint32_t wait_count, wait_room;
+
     struct drain *drains;
     struct s3_purge *s3_purge; /* NULL: there has been none */
     uint32_t return_ticks;     /* log_return.c */
@@ -104,6 +110,11 @@ struct plane {
     struct edit *edits;      /* under way, the oldest first */
     uint32_t departing;      /* departure.c: the node that is being removed; 0: none */
     bool departs_unreplaced; /* it is dead, and goes before its replicas have successors */
+    struct {                 /* departure.c: the last removal, if it has failed */
+        uint32_t node;
+        uint32_t absent; /* the registry member that made it fail; 0: none did */
+        enum err err;
+    } refused;
     bool purging, selecting; /* purge.c and selection.c have an edit under way */
     struct {                 /* purge.c: purging for space */
         bool under_way;

@@ -5,6 +5,7 @@
 #include "core/cell/presence.h"
 
 #include "core/base/assert.h"
+#include "core/base/mark.h"
 #include "core/cell/controllers.h"
 #include "core/contract/node_name.h"
 
@@ -110,6 +111,12 @@ static bool has_bit(const struct places_view *view, uint32_t bits, uint32_t node
 bool places_there(const struct places_view *view, uint32_t node)
 {
     return view_has(&view->volume->view, node) && !has_bit(view, view->away, node);
+}
+
+bool places_is_current(const struct places_view *view, uint32_t node)
+{
+    const struct rm_peer *peer = places_vote(view->volume) ? places_peer(view, node) : NULL;
+    return places_there(view, node) && (!peer || !peer->joining || MUTANT(balance_during_repair));
 }
 
 bool places_is_witness(const struct places_view *view, uint32_t node)

@@ -28,6 +28,8 @@ bool places_vote(const struct cell_volume *volume); /* do its replicas vote? */
 /* Is what the replica here says of the others the latest? */
 bool places_knows(const struct places_view *view);
 bool places_there(const struct places_view *view, uint32_t node); /* in the view, and in reach */
+/* Likewise, and it is not being repaired: a voter stays in the view meanwhile. */
+bool places_is_current(const struct places_view *view, uint32_t node);
 bool places_is_witness(const struct places_view *view, uint32_t node);
 bool places_is_full(const struct places_view *view, uint32_t node);               /* its disk */
 const struct rm_peer *places_peer(const struct places_view *view, uint32_t node); /* or NULL */

@@ -228,6 +228,15 @@ static void note_cost(const struct setting *s)
     command->after.failures = advice_survived(&s->contract, command->after.replicas);
 }
 
+bool command_may_unpin(const struct plane *plane, const struct cell_volume *volume)
+{
+    /* The checks only read the plane. */
+    struct cell_command command = {.edit.plane = (struct plane *)(uintptr_t)plane,
+                                   .replaces_on = true};
+    struct setting s = {.command = &command, .volume = volume, .contract = volume->contract};
+    return check_setting(&s, &command.why) == OK;
+}
+
 enum err apply_set(struct cell_command *command, const struct cell_volume *volume)
 {
     char key[REGISTRY_KEY_MAX + 1];

@@ -61,7 +61,7 @@ static bool is_held_up(struct plane *plane, const struct cell_volume *volume, ui
 {
     json_t *blocked = blockers_json(plane->cell, volume, age_ns);
     bool overdue = json_get_true(blocked, "overdue");
-    if (overdue)
+    if (blocked)
         err_say(what, ERR_HELD, "%s", json_get_string(blocked, "text"));
     json_decref(blocked);
     return overdue;

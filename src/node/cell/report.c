@@ -47,6 +47,7 @@
 #include "node/cell/volumes/relocate.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
+#include "node/cell/waits.h"
 #include "node/service.h"
 #include "node/volume_health.h"
 #include "node/worker_notes.h"
@@ -843,6 +844,7 @@ void request_status(struct ask *ask)
     json_object_set_new(json, "disks", disks_report(cell));
     json_object_set_new(json, "workers", worker_notes_read(cell->home.path));
     json_object_set_new(json, "quarantine", quarantined_report(cell));
+    json_object_set_new(json, "waits", waits_json(cell));
     ldap_sync_report(cell->ldap, json);
     vitals_report(cell, NULL, json);
     finish_list(ask, json);

@@ -42,6 +42,7 @@
 #include "node/cell/volumes/last_backup.h"
 #include "node/cell/volumes/log_repair.h"
 #include "node/cell/volumes/relocate.h"
+#include "node/cell/waits.h"
 #include "node/logging.h"
 
 #define PATIENCE_NS (1200 * CELL_MS) /* an answer is due within 2 s */
@@ -144,6 +145,9 @@ static const struct row rows[] = {
      GATE_NODE, AT_ONCE, request_guests_here},
     {{"leave", SINCE_0_1, REQUEST_REPEATABLE | REQUEST_DRY_RUN, {NEEDS(NODE, "node")}},
      GATE_ADMINISTRATOR, COMMAND, request_leave},
+    {{"waits", SINCE_0_6, REQUEST_REPEATABLE,
+      {MAY(FLAG, "here"), MAY(NODE, "leaving"), MAY(NODE, "successor")}},
+     GATE_ADMINISTRATOR, AT_ONCE, request_waits},
     {{"leave-cancel", SINCE_0_5, REQUEST_DRY_RUN, {NEEDS(NODE, "node")}},
      GATE_ADMINISTRATOR, COMMAND, request_leave_cancel},
     {{"clock", SINCE_0_4, REQUEST_REPEATABLE, NO_PARAMETERS}, GATE_NODE, AT_ONCE, request_clock},

@@ -102,7 +102,10 @@ static void retired(struct env_timer *timer)
     struct plane *plane = OWNER(timer, struct machine, retire)->plane;
     const uint64_t serial = plane->departing;
     bool fails = plane->env->ops->random(plane->env) % 8 == 0;
-    departure_retired(plane, fails ? ERR_REGISTRY : OK, &serial, 1, false);
+    if (fails)
+        departure_refused(plane, ERR_REGISTRY, 0);
+    else
+        departure_retired(plane, &serial, 1, false);
 }
 
 static void retire(struct plane *plane, uint32_t node)

@@ -138,6 +138,44 @@ static void a_voter_leaves_only_if_the_others_work(void **state)
     assert_int_equal(expulsion("VVVr", 4), MEMBERS_EXPELLED);
 }
 
+static void one_node_takes_over_from_the_last_voter(void **state)
+{
+    struct trial t;
+    (void)state;
+    for (uint32_t self = 2; self <= 3; self++) {
+        set_up(&t, "Vrr", self);
+        t.nodes[0].leaving = true;
+        assert_int_equal(decide_after(&t, 0).verb, self == 2 ? MEMBERS_ADD : MEMBERS_WAIT);
+    }
+    set_up(&t, "VLr", 2);
+    t.nodes[0].leaving = true;
+    assert_int_equal(decide_after(&t, 0).verb, MEMBERS_PROMOTE);
+}
+
+static void expect_wait(const char *letters, uint32_t self, enum awaited cause, uint32_t node)
+{
+    struct trial t;
+    set_up(&t, letters, self);
+    decide_after(&t, 0);
+    const struct step step = members_step(&t.state, t.facts.now_ns);
+    assert_int_equal(step.wait.cause, cause);
+    assert_int_equal(step.wait.node, node);
+}
+
+static void the_first_voter_says_why_a_member_is_missing(void **state)
+{
+    (void)state;
+    expect_wait("VVV", 1, AWAIT_NOTHING, 0);
+    expect_wait("Vr", 1, AWAIT_NOTHING, 0);
+    expect_wait("VLXr", 1, AWAIT_PORTS, 3);
+    expect_wait("XVV", 2, AWAIT_PORTS, 1);
+    expect_wait("XVV", 3, AWAIT_NOTHING, 0);
+    expect_wait("VvV", 1, AWAIT_NODE_DOWN, 2);
+    expect_wait("Vr-", 1, AWAIT_NODE_DOWN, 3);
+    expect_wait("Vro", 1, AWAIT_ETCD, 3);
+    expect_wait("VrL", 1, AWAIT_LEARNER, 3);
+}
+
 static void nothing_changes_without_a_probe(void **state)
 {
     struct trial t;
@@ -211,6 +249,8 @@ int main(void)
         cmocka_unit_test(spares_wait_for_a_failure_and_their_turn),
         cmocka_unit_test(a_learner_removes_the_failed_voter_first),
         cmocka_unit_test(a_voter_leaves_only_if_the_others_work),
+        cmocka_unit_test(one_node_takes_over_from_the_last_voter),
+        cmocka_unit_test(the_first_voter_says_why_a_member_is_missing),
         cmocka_unit_test(nothing_changes_without_a_probe),
         cmocka_unit_test(only_redundant_data_is_erased),
         cmocka_unit_test(a_node_records_its_faults),

@@ -668,7 +668,7 @@ void request_disk_remove(struct ask *ask)
     } else if (set_draining(ask, disk, true)) {
         struct drained drained = drain(disk);
         ask_finish(ask, json_pack("{s:b, s:b, s:o}", "ok", 1, "removed", disk->removed, "progress",
-                                  drain_progress(&drained)));
+                                  drain_progress(ask->cell, &drained)));
     }
 }
 

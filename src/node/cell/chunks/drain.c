@@ -8,6 +8,7 @@
 #include "node/cell/calls.h"
 #include "node/cell/chunks/report.h"
 #include "node/cell/volumes/chunks.h"
+#include "node/cell/waits.h"
 
 static void answered(void *ctx, enum err err, json_t *answer)
 {
@@ -32,13 +33,15 @@ void drain_ask_primary(struct drain *drain, const struct cell_volume *volume)
                   .json = json, .timeout_ms = CELL_ANSWER_MS, .done = answered, .ctx = drain});
 }
 
-json_t *drain_progress(const struct drained *drained)
+json_t *drain_progress(const struct cell *cell, const struct drained *drained)
 {
+    const struct step *obstacle = &drained->obstacle;
+    json_t *waits_for =
+        obstacle->outcome == STEP_WAITS ? wait_sentences(cell, &obstacle->wait) : NULL;
     INVARIANT(drained->bytes <= drained->bytes_most);
-    return json_pack("{s:s, s:o, s:o, s:s*}", "text", "chunks are moved elsewhere", "bytes_done",
+    return json_pack("{s:s, s:o, s:o, s:o*}", "text", "chunks are moved elsewhere", "bytes_done",
                      json_number(drained->bytes_most - drained->bytes), "bytes_total",
-                     json_number(drained->bytes_most), "waits_for",
-                     drained->waits_for[0] ? drained->waits_for : NULL);
+                     json_number(drained->bytes_most), "waits_for", waits_for);
 }
 
 /* --- at a primary --- */

@@ -11,7 +11,7 @@
 /* As plane_ops.count_chunks */
 void drain_ask_primary(struct drain *drain, const struct cell_volume *volume);
 /* {"text", "bytes_done", "bytes_total", "waits_for"?} */
-json_t *drain_progress(const struct drained *drained);
+json_t *drain_progress(const struct cell *cell, const struct drained *drained);
 
 /* "chunks-on" {volume, node, disk?}, at the volume's primary. */
 void request_chunks_on(struct ask *ask);

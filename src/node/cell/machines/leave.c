@@ -17,8 +17,11 @@
 #include "node/cell/machines/certificates.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/volumes/survey.h"
+#include "node/cell/waits.h"
+#include "node/report_json.h"
 
 #define LEAVE_STEP    (300 * CELL_MS)
+#define LEAVE_ASKS    (1000 * CELL_MS)  /* between two rounds of questions */
 #define LEAVE_MS      (60u * 60 * 1000) /* on the control socket */
 #define LEAVE_CALL_MS 20000u
 
@@ -36,22 +39,19 @@ static void certificates_known(void *ctx, enum err err)
 {
     struct retirement *retirement = ctx;
     const struct certificate_list *issued = &retirement->issued;
-    if (err != OK)
-        journal_error("node %u cannot leave yet: %s", retirement->node, err_text(err));
-    departure_retired(&retirement->cell->plane, err, issued->serials, issued->count, issued->more);
+    if (err == OK)
+        departure_retired(&retirement->cell->plane, issued->serials, issued->count, issued->more);
+    else
+        departure_refused(&retirement->cell->plane, err, 0);
     free(retirement);
 }
 
-static void expelled(void *ctx, enum err err, const struct store_error *error)
+static void expelled(void *ctx, enum err err, uint32_t absent)
 {
     struct retirement *retirement = ctx;
     struct cell *cell = retirement->cell;
-    char *trouble = cell->machines.leaves.trouble;
-    if (err != OK && strncmp(trouble, error->text, sizeof cell->machines.leaves.trouble - 1) != 0)
-        journal_error("node %u cannot leave yet: %s", retirement->node, error->text);
-    snprintf(trouble, sizeof cell->machines.leaves.trouble, "%.159s", err != OK ? error->text : "");
     if (err != OK) {
-        departure_retired(&cell->plane, err, NULL, 0, false);
+        departure_refused(&cell->plane, err, absent);
         free(retirement);
         return;
     }
@@ -75,10 +75,10 @@ struct leave {
     struct env_timer timer;
     LIST_ENTRY(leave) link;
     uint32_t node, told;
-    bool told_trouble;
-    uint64_t until_ns;
-    bool asking;      /* the node, what its primaries wait for; then `ask` may become NULL */
-    json_t *blockers; /* its last answer: volumes/blockers.h */
+    uint64_t until_ns, asked_ns;
+    uint32_t questions; /* under way; meanwhile `ask` may become NULL */
+    json_t *blockers;   /* as the node has last answered: volumes/blockers.h */
+    json_t *waits_for;  /* the sentences of its first wait, or NULL */
 };
 
 static void answer_leave(struct leave *leave, json_t *answer)
@@ -88,19 +88,42 @@ static void answer_leave(struct leave *leave, json_t *answer)
     ask_finish(leave->ask, answer);
     LIST_REMOVE(leave, link);
     json_decref(leave->blockers);
+    json_decref(leave->waits_for);
     leave->ask = NULL;
-    if (!leave->asking)
+    if (!leave->questions)
         free(leave);
+}
+
+/* False: the request was answered meanwhile, and `leave` may be gone. */
+static bool question_ended(struct leave *leave)
+{
+    const bool awaited = leave->ask != NULL;
+    if (--leave->questions == 0 && !awaited)
+        free(leave);
+    return awaited;
+}
+
+static void waits_told(void *ctx, json_t *rows)
+{
+    struct leave *leave = ctx;
+    LOCAL_ARENA(arena);
+    if (!question_ended(leave))
+        return;
+    const char *name = catalog_node_name(leave->ask->cell->catalog, leave->node);
+    json_decref(leave->waits_for);
+    leave->waits_for = NULL;
+    for (size_t i = 0; !leave->waits_for && i < json_array_size(rows); i++) {
+        const struct wait_report *wait = REPORT_OF(wait_report, json_array_get(rows, i), &arena);
+        if (strcmp(wait->controller, "departure") == 0 && strcmp(wait->subject, name) == 0)
+            leave->waits_for = json_string(waits_sentences(wait, &arena));
+    }
 }
 
 static void blockers_told(void *ctx, enum err err, json_t *answer)
 {
     struct leave *leave = ctx;
-    leave->asking = false;
-    if (!leave->ask) {
-        free(leave);
+    if (!question_ended(leave))
         return;
-    }
     const json_t *blocked = err == OK ? json_object_get(answer, "blocked") : NULL;
     bool sound = json_get_string(blocked, "text") && json_get_string(blocked, "remedy") &&
                  json_get_string(answer, "volume");
@@ -108,11 +131,18 @@ static void blockers_told(void *ctx, enum err err, json_t *answer)
     leave->blockers = sound ? json_incref(answer) : NULL;
 }
 
-static void ask_for_blockers(struct leave *leave)
+/* Only the node itself knows for how long clients have held its departure up. */
+static void ask_for_reasons(struct leave *leave)
 {
-    if (leave->asking || !node_alive(leave->ask->cell, leave->node))
+    struct cell *cell = leave->ask->cell;
+    if (leave->questions || cell_now(cell) - leave->asked_ns < LEAVE_ASKS)
         return;
-    leave->asking = true;
+    leave->asked_ns = cell_now(cell);
+    leave->questions++;
+    waits_gather(cell, waits_told, leave);
+    if (!node_alive(cell, leave->node))
+        return;
+    leave->questions++;
     call_node(leave->ask->cell, leave->node,
               &(struct call_options){.json = json_pack("{s:s}", "request", "move-blockers"),
                                      .timeout_ms = CELL_ANSWER_MS,
@@ -122,13 +152,10 @@ static void ask_for_blockers(struct leave *leave)
 
 static json_t *leave_progress(const struct leave *leave, const struct drained *drained)
 {
-    json_t *progress = drain_progress(drained);
-    const json_t *blocked = json_object_get(leave->blockers, "blocked");
-    if (blocked)
-        json_object_set_new(progress, "waits_for",
-                            json_sprintf("the primary of '%s' cannot move yet because of %s",
-                                         json_get_string(leave->blockers, "volume"),
-                                         json_get_string(blocked, "text")));
+    json_t *progress = drain_progress(leave->ask->cell, drained);
+    json_object_del(progress, "waits_for"); /* the leader's wait says the same */
+    if (leave->waits_for)
+        json_object_set(progress, "waits_for", leave->waits_for);
     return progress;
 }
 
@@ -176,15 +203,10 @@ static void watch_leaving(struct env_timer *timer)
             ask_progress(leave->ask, json_pack("{s:{s:s, s:i}}", "progress", "text",
                                                "replicas are moved elsewhere", "left", (int)left));
         leave->told = left;
-        if (drained.bytes_most || drained.waits_for[0] || leave->blockers)
+        if (drained.bytes_most || leave->waits_for)
             ask_progress(leave->ask,
                          json_pack("{s:o}", "progress", leave_progress(leave, &drained)));
-        ask_for_blockers(leave);
-        if (left == 0 && cell->machines.leaves.trouble[0] && !leave->told_trouble) {
-            leave->told_trouble = true;
-            ask_progress(leave->ask,
-                         json_pack("{s:{s:s}}", "progress", "text", cell->machines.leaves.trouble));
-        }
+        ask_for_reasons(leave);
         leave->timer.fire = watch_leaving;
         cell->env->ops->timer_start(cell->env, &leave->timer, LEAVE_STEP);
     }

@@ -27,7 +27,6 @@ struct cell_machines {
     } revoked;
     struct { /* leave.c */
         LIST_HEAD(, leave) awaited;
-        char trouble[160]; /* why the node that is being removed cannot go yet; "" */
     } leaves;
     struct { /* certificates.c */
         bool runs;

@@ -411,6 +411,8 @@ void migration_tick(struct cell *cell)
 {
     for (struct move *move = cell->migration->moves; move; move = move->next) {
         settle_link(move);
+        const struct step step = move_step(move);
+        waits_note(&cell->plane, &step);
         if (move->link && move_imports(move))
             link_call(move->link, 0, ORIGIN_NODES);
         if (!link_is_current(move) || move->in.purpose != MIGRATION_STANDBY || cell->stopping)

@@ -8,6 +8,7 @@
 #include "core/base/hash_table.h"
 #include "core/cell/contact.h"
 #include "core/cell/transfer.h"
+#include "core/cell/waits.h"
 #include "core/chunk/overview.h"
 #include "core/migration/departure.h"
 #include "node/cell/cell_private.h"
@@ -55,6 +56,8 @@ struct move {
     } settings;
     struct {
         uint64_t began_ns, renewed_ns;
+        uint64_t asked_ns, told_ns; /* for what the source waits */
+        struct store_error reason;
     } promotion; /* that a command requests of this node */
 };
 
@@ -123,6 +126,7 @@ bool settings_answer(struct move *move, uint32_t from, const struct message *mes
 /* At a standby's node with a link. */
 void settings_tick(struct move *move);
 void settings_ask(struct move *move);
+void settings_ask_all(struct move *move); /* only the primary's answer has a reason */
 void settings_take(struct move *move, uint64_t serial, json_t *answer);
 
 /* origin.c. At the primary. False: the chunks cannot move now, and the request has been failed. */
@@ -145,6 +149,9 @@ json_t *move_json(const struct move *move);
 bool move_is_overdue(const struct move *move, const struct migration *record);
 bool move_is_importing(const struct move *move);
 bool move_source_is_silent(const struct move *move);
+
+/* waits.c: for waits_note. */
+struct step move_step(const struct move *move);
 
 /* poll.c: any message of a peer. */
 void poll_note_client(struct cell *cell, uint32_t from, const struct identity *identity,

@@ -3,7 +3,8 @@
  * settings.c: what a standby copies beside the log. Its anchor asks a node of the source over the
  * link, and records the answer in its own registry:
  *
- *     {"contract", "labels", "credentials": {"nodes", and with a renewal all of MIGRATION_LINK}}
+ *     {"contract", "labels", "credentials": {"nodes", and with a renewal all of MIGRATION_LINK},
+ *      "reason"?: what a promotion waits for, in sentences}
  *
  * Invariants
  *   SS1  An answer has every command that had finished in the source when the question was sent.
@@ -18,6 +19,7 @@
 #include "node/cell/labels/labels.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/migration/private.h"
+#include "node/cell/waits.h"
 
 #define ASKS_SETTINGS  "{\"request\":\"standby-settings\"}"
 #define ASKS_RENEWAL   "{\"request\":\"standby-renewal\"}"
@@ -56,11 +58,15 @@ static void send_settings(const struct question *question)
     if (!volume || !migration_stands_by(&move->out) || move->out.serial != question->certificate)
         return;
     json_t *credentials = credentials_for(move, question->renews);
+    const struct cell_wait *wait =
+        waits_of_volume(&move->cell->plane, volume, CONTROLLER_PROMOTION);
+    const bool is_held = wait && waits_age_ns(&move->cell->plane, wait) >= WAITS_SHOWN_NS;
     if (credentials)
         move_answer(move, question->from, question->serial,
-                    json_pack("{s:s%, s:s, s:o}", "contract", volume->record.contract.data,
+                    json_pack("{s:s%, s:s, s:o, s:o*}", "contract", volume->record.contract.data,
                               volume->record.contract.len, "labels",
-                              labels_of_volume(move->cell, volume), "credentials", credentials));
+                              labels_of_volume(move->cell, volume), "credentials", credentials,
+                              "reason", is_held ? wait_sentences(move->cell, wait) : NULL));
 }
 
 static void barrier_passed(struct barrier *barrier, enum err err)
@@ -107,6 +113,11 @@ void settings_ask(struct move *move)
         move->settings.since_ns = move->settings.asked_ns;
     }
     link_call(move->link, move->settings.asked_ns, ASKS_SETTINGS);
+}
+
+void settings_ask_all(struct move *move)
+{
+    link_call_all(move->link, move->settings.asked_ns, ASKS_SETTINGS);
 }
 
 void settings_tick(struct move *move)
@@ -178,6 +189,10 @@ void settings_take(struct move *move, uint64_t serial, json_t *answer)
     const char *labels = json_get_string(answer, "labels");
     json_t *credentials = json_object_get(answer, "credentials");
     struct contract contract;
+    if (json_get_string(answer, "reason")) {
+        err_say(&move->promotion.reason, OK, "%s", json_get_string(answer, "reason"));
+        move->promotion.told_ns = cell_now(move->cell);
+    }
     if (!volume || !volume->sound || !labels || !json_get_string(answer, "contract") ||
         !migration_stands_by(&move->in) || move->settings.adopting || move->cell->stopping ||
         !is_current(move, volume, serial) ||

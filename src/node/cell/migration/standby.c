@@ -6,7 +6,8 @@
  *     {"volume", "role": "source" | "standby" | "promoted" | "former" | "split",
  *      "cell": the other one, "split"?: a cell that serves the volume too,
  *      "text", "stalled", "replicas", "as_of"?: Unix time, "age_s"?, "remedy"?,
- *      "connected"?, "catching_up"?; at the source "heard_replicas"?, "whole_replicas"?,
+ *      "connected"?, "catching_up"?, "reason"?: what the source says that a promotion waits for;
+ *      at the source "heard_replicas"?, "whole_replicas"?,
  *      "received_bytes"?, "held_up"?; after a promotion "forced";
  *      "forgotten"?: the other cell knows no such standby, "outdated"?: it is a later one}
  */
@@ -169,6 +170,8 @@ static void describe_target(const struct move *move, struct summary *summary)
              now.full ? "; a disk here is full" : "",
              move->settings.refused ? "; this cell cannot serve the source's new contract" : "");
     json_object_set_new(summary->json, "connected", json_boolean(connected));
+    if (move->promotion.told_ns && cell_now(move->cell) - move->promotion.told_ns < PRESENT_NS)
+        json_object_set_new(summary->json, "reason", json_name(move->promotion.reason.text));
     json_object_set_new(summary->json, "catching_up", json_boolean(now.catches_up));
     summary->stalled |= now.full || now.unserved_ns > MIGRATION_STALLED_NS;
     if (now.unserved_ns > MIGRATION_STALLED_NS && add_forgotten(move, &move->in, summary))
@@ -404,6 +407,10 @@ static void renew_promotion(struct ask *ask, struct move *move, struct arrival *
     if (move->settings.agreed_ns >= move->promotion.began_ns)
         standby_promote(arrival);
     settings_ask(move);
+    if (now - move->promotion.asked_ns >= PLANE_TICK_NS) {
+        move->promotion.asked_ns = now;
+        settings_ask_all(move);
+    }
 }
 
 void request_standby_promote(struct ask *ask)

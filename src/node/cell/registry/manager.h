@@ -30,10 +30,10 @@ void registry_close(struct cell *cell, void (*done)(void *ctx), void *ctx);
 void registry_share(struct cell *cell,
                     void (*done)(void *ctx, enum err err, const struct store_error *error),
                     void *ctx);
-/* Takes the member of a node that has left out of etcd. done likewise. */
+/* Takes the member of a node that leaves out of etcd; one at a time. done(ctx, err, absent) once,
+ * with the errors of departure_refused (core/cell/departure.h). */
 void registry_expel(struct cell *cell, uint32_t node,
-                    void (*done)(void *ctx, enum err err, const struct store_error *error),
-                    void *ctx);
+                    void (*done)(void *ctx, enum err err, uint32_t absent), void *ctx);
 
 /* Adds this node's report (core/cell/acceptance.h) to the answer to a hello / acts on a peer's. */
 void registry_answer_hello(struct cell *cell, json_t *answer);

@@ -43,7 +43,10 @@ struct registry_manager {
     struct registry_position probed_at; /* of this node's copy, when the call began */
     char peer_url[CELL_URL_MAX];
     uint32_t expelled;
-    struct registry_waiter expeller;
+    struct {
+        void (*done)(void *ctx, enum err err, uint32_t absent);
+        void *ctx;
+    } expeller;
     struct env_job version_job;
     struct etcd_installed installed; /* the job's */
     bool checking_version;

@@ -89,6 +89,12 @@ static void gather_nodes(struct cell *cell, struct members_facts *facts,
     }
 }
 
+static uint16_t port_of(const char *url)
+{
+    const char *colon = strrchr(url, ':');
+    return colon ? (uint16_t)strtoul(colon + 1, NULL, 10) : 0;
+}
+
 static void gather_members(const struct registry_manager *manager, struct members_facts *facts)
 {
     const struct etcd_member *own = own_member(manager);
@@ -96,16 +102,17 @@ static void gather_members(const struct registry_manager *manager, struct member
     for (; facts->count < manager->listed.count; facts->count++) {
         const struct etcd_member *member = &manager->listed.members[facts->count];
         uint32_t owner = member_owner(manager, member);
-        facts->list[facts->count] =
-            (struct members_entry){.id = member->id,
-                                   .node = member == own          ? facts->self
-                                           : owner == facts->self ? 0
-                                                                  : owner,
-                                   .learner = member->learner,
-                                   .started = member->name[0] != '\0',
-                                   .works = member->works && !member->learner,
-                                   .foreign = member->foreign,
-                                   .digest = member->digest};
+        facts->list[facts->count] = (struct members_entry){
+            .id = member->id,
+            .node = member == own          ? facts->self
+                    : owner == facts->self ? 0
+                                           : owner,
+            .learner = member->learner,
+            .started = member->name[0] != '\0',
+            .works = member->works && !member->learner,
+            .foreign = member->foreign,
+            .ports = {port_of(member->client_url), port_of(member->peer_url)},
+            .digest = member->digest};
     }
     data_path(manager, "", dir);
     facts->has_data = etcd_data_there(dir);
@@ -156,12 +163,11 @@ static void action_over(struct registry_manager *manager)
     env->ops->timer_start(env, &manager->timer, MEMBERS_STEP_NS);
 }
 
-static void expelled(struct registry_manager *manager, enum err err,
-                     const struct store_error *error)
+static void expelled(struct registry_manager *manager, enum err err, uint32_t absent)
 {
     INVARIANT(manager->expelled);
     manager->expelled = 0;
-    manager->expeller.done(manager->expeller.ctx, err, error);
+    manager->expeller.done(manager->expeller.ctx, err, absent);
 }
 
 /* --- a node's record --- */
@@ -307,7 +313,7 @@ static void answered(struct etcd_members *call)
         take_list(manager, call);
         step(manager, call->what == ETCD_MEMBERS_PROBE ? MEMBERS_PROBED : MEMBERS_LISTED);
     } else if (manager->expelled && (lists || expels)) {
-        expelled(manager, call->err, &call->error);
+        expelled(manager, call->err, 0);
     } else if (call->err == OK) {
         step(manager, MEMBERS_CACHED);
     }
@@ -357,10 +363,9 @@ static void add_self(struct registry_manager *manager)
 
 static void answer_expeller(struct registry_manager *manager)
 {
-    static const struct store_error needed = {"the registry needs it while other members are down"};
     bool gone = manager->action.verb == MEMBERS_EXPELLED;
     action_over(manager);
-    expelled(manager, gone ? OK : ERR_BUSY, gone ? &manager->error : &needed);
+    expelled(manager, gone ? OK : ERR_BUSY, manager->action.node);
     step(manager, MEMBERS_PROBED); /* the leave may be waiting for this node's own member */
 }
 
@@ -443,24 +448,22 @@ void members_tick(struct cell *cell)
     revoked_list_tick(manager);
     members_check_version(manager);
     step(manager, MEMBERS_CACHED);
+    const struct step last = members_step(&manager->controller, cell_now(cell));
+    waits_note(&cell->plane, &last);
 }
 
 void registry_expel(struct cell *cell, uint32_t node,
-                    void (*done)(void *ctx, enum err err, const struct store_error *error),
-                    void *ctx)
+                    void (*done)(void *ctx, enum err err, uint32_t absent), void *ctx)
 {
-    static const struct store_error busy = {"another node is leaving"};
     struct registry_manager *manager = cell->registry_manager;
+    INVARIANT(!manager->expelled);
     if (!manager->etcd || cell->file.registry != CELL_REGISTRY_ETCD) {
-        done(ctx, OK, &manager->error);
-        return;
-    }
-    if (manager->expelled) {
-        done(ctx, ERR_BUSY, &busy);
+        done(ctx, OK, 0);
         return;
     }
     manager->expelled = node;
-    manager->expeller = (struct registry_waiter){done, ctx};
+    manager->expeller.done = done;
+    manager->expeller.ctx = ctx;
     step(manager, MEMBERS_CACHED);
 }
 

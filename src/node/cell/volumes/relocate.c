@@ -13,6 +13,7 @@
 #include "node/cell/cell_private.h"
 #include "node/cell/volumes/blockers.h"
 #include "node/cell/volumes/order.h"
+#include "node/cell/waits.h"
 
 static const char *name_of(struct cell *cell, uint32_t node)
 {
@@ -21,24 +22,13 @@ static const char *name_of(struct cell *cell, uint32_t node)
 
 /* --- the report --- */
 
-/* The node without which the move cannot go on; 0: none. */
-static uint32_t awaited(const struct cell *cell, const struct places_view *view)
+/* The node without which the move cannot go on; 0: none. A primary that is down reports nothing. */
+static uint32_t awaited(const struct cell *cell, const struct cell_volume *volume,
+                        const struct cell_wait *wait)
 {
-    const struct record_volume *record = &view->volume->record;
-    uint32_t complete = 0, absent = 0;
-    uint32_t primary = view->volume->view.primary, to = record->move.to;
-    if (cell->catalog->known && !node_alive(cell, primary))
-        return primary;
-    if (!places_there(view, to))
-        return (cell->catalog->known && !node_alive(cell, to)) || places_is_full(view, to) ? to : 0;
-    for (uint32_t i = 0; i < record->replica_count; i++) {
-        uint32_t node = record->replicas[i];
-        if (node == record->move.from)
-            continue;
-        complete += places_there(view, node);
-        absent = places_there(view, node) ? absent : node;
-    }
-    return complete < view->volume->contract.replicas ? absent : 0;
+    if (cell->catalog->known && !node_alive(cell, volume->view.primary))
+        return volume->view.primary;
+    return wait && (wait->cause == AWAIT_NODE_DOWN || wait->cause == AWAIT_DISK) ? wait->node : 0;
 }
 
 static void add_progress(const struct places_view *view, json_t *json)
@@ -77,7 +67,9 @@ void relocate_report(struct cell *cell, const struct places_view *view, json_t *
         json_object_set_new(report, "blocked", blocked);
     if (!move->to || volume->record.deleted)
         return;
-    uint32_t waits_for = move->cancelled ? 0 : awaited(cell, view);
+    const struct cell_wait *wait = waits_of_volume(&cell->plane, volume, CONTROLLER_MOVE);
+    wait = wait ? wait : waits_of_volume(&cell->plane, volume, CONTROLLER_DEPARTURE);
+    uint32_t waits_for = move->cancelled ? 0 : awaited(cell, volume, wait);
     uint64_t unannounced = places_there(view, move->to) && !move->cancelled
                                ? assignment_unannounced_ns(&cell->plane, view)
                                : 0;
@@ -95,6 +87,8 @@ void relocate_report(struct cell *cell, const struct places_view *view, json_t *
         json_object_set_new(json, "left_ms", json_number(unannounced / CELL_MS));
     else if (!move->cancelled)
         add_progress(view, json);
+    if (wait && waits_age_ns(&cell->plane, wait) >= WAITS_SHOWN_NS && !waits_is_routine(wait))
+        json_object_set_new(json, "reason", wait_sentences(cell, wait));
     json_object_set_new(report, "move", json);
 }
 
