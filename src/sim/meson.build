@@ -38,8 +38,9 @@ sim_sources += files('control/owners.c', 'control/quarantine.c', 'control/stops.
 sim_sources += files('control/admins.c', 'control/machine.c', 'control/oracle.c', 'control/registers.c', 'control/replicas.c',
   'control/settled.c', 'control/system_control.c')
 sim_sources += files('control/joins.c', 'control/rescues.c', 'control/standing.c')
+sim_sources += files('control/advice.c', 'control/findings.c', 'control/stalls.c')
 # the registry's members
-sim_sources += files('members/etcd.c', 'members/machine.c', 'members/system_members.c')
+sim_sources += files('members/etcd.c', 'members/machine.c', 'members/stalls.c', 'members/system_members.c')
 sim_sources += files('members/site_client.c', 'members/site_commands.c', 'members/site_etcd.c', 'members/site_members.c',
   'members/site_node.c', 'members/system_restores.c')
 # replicas that may lie

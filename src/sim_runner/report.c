@@ -315,6 +315,8 @@ static const char *meaning(const char *promise)
         {"error", "only errors that the faults explain are answered"},
         {"exclusion", "only the holder of a lock directory changes what it protects"},
         {"timelines", "a state is an ancestor of the volume exactly if it was kept"},
+        {"stalls", "work that stands still has a finding that names its true cause"},
+        {"advice", "an advised command is accepted, and says what it loses"},
         {"invariant", "the program's own invariants hold"},
         {"crash", "the program does not end by a signal"},
         {"sanitizer", "the program does nothing that a sanitizer reports"},

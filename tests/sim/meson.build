@@ -6,7 +6,8 @@ pactfs_instrumented = executable('pactfs-instrumented', cli_variant_sources, obj
 # Deliberate bugs have to be noticed, rare branches reached.
 catchers = ['--cut', cut_instrumented, '--replica', replica_cut_instrumented, '--sim', pactfs_instrumented, '--scenarios']
 foreach name : ['power-cuts', 'lists', 'registers', 'clocks', 'disk-errors', 'disk-full', 'rot', 'everything', 'cast-sequencer', 'cast-agreed',
-    'cast-causal', 'members-departures', 'members-restored', 'members-restored-majority', 'control-membership', 'control-storage']
+    'cast-causal', 'members-departures', 'members-restored', 'members-restored-majority', 'control-membership', 'control-storage',
+    'control-stalls', 'members-closed-ports', 'members-shrink']
   catchers += files('../../scenarios' / name + '.scn')
 endforeach
 test('mutants_test', python, suite: ['sim', 'computing'], args: [files('mutants_test.py'), cut_instrumented], timeout: 120)

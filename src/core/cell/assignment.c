@@ -430,7 +430,9 @@ static struct step foresee(struct plane *plane, struct cell_volume *volume,
     struct placement_on on = volume->on;
     for (uint32_t i = 0; successor && i < on.count; i++)
         on.nodes[i] = on.nodes[i] == leaver ? successor : on.nodes[i];
-    const struct placement p = placement_of(plane, volume, there, &on, nodes);
+    struct placement p = placement_of(plane, volume, there, &on, nodes);
+    if (places_is_witness(there, leaver)) /* its successor gets no data */
+        p.room = ASSIGNMENT_ROOM_EXTRA;
     for (uint32_t i = 0; i < p.node_count; i++)
         nodes[i].leaving |= nodes[i].number == leaver;
     if (shortfall_staying(&p) < p.wanted && !placement_spare(&p))

@@ -540,10 +540,11 @@ static struct step awaits_vacancy(const struct census *c)
         else if (!is_candidate(f, node) && !node->leaving && !entry_of(f, node->number))
             unable = node;
     }
-    if (c->blocker && node_of(f, c->blocker->node))
+    if (c->blocker)
         next = node_of(f, c->blocker->node);
-    if (can_fill(c) && next)
-        return awaits_node(next, entry_of(f, next->number), AWAIT_LEARNER);
+    if (can_fill(c))
+        return next ? awaits_node(next, entry_of(f, next->number), AWAIT_LEARNER)
+                    : step_waits(AWAIT_ORPHAN, 0);
     const bool is_due = c->vacancies && (staying >= REGISTRY_MEMBERS || !c->staying);
     return is_due && unable ? awaits_node(unable, NULL, AWAIT_LEARNER) : step_idle();
 }

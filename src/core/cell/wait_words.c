@@ -77,6 +77,9 @@ static const struct {
     [AWAIT_LEARNER] =
         {"learner", true, "node $N has yet to become a member of the registry",
          "Check that no firewall closes $P of $N, and read registry/etcd.log in its home."},
+    [AWAIT_ORPHAN] =
+        {"orphan", false,
+         "etcd lists a learner that belongs to no node, which is removed after a minute", ""},
     [AWAIT_HEIR] = {"last-member", false,
                     "it has the only registry member, and no other node has taken over",
                     "Start a node that stays, and install etcd there."},
@@ -113,7 +116,8 @@ bool awaited_blames(enum awaited cause)
 
 bool waits_is_routine(const struct cell_wait *wait)
 {
-    return wait->cause == AWAIT_MOUNTS || wait->controller == CONTROLLER_BALANCE;
+    return wait->cause == AWAIT_MOUNTS || wait->cause == AWAIT_ORPHAN ||
+           wait->controller == CONTROLLER_BALANCE;
 }
 
 /* --- advice --- */

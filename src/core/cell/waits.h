@@ -75,6 +75,7 @@ enum awaited {
     AWAIT_PORTS,   /* its node runs, but the member does not answer [node, ports or zeros] */
     AWAIT_ETCD,    /* [node, detail] */
     AWAIT_LEARNER, /* it has yet to become a voter [node] */
+    AWAIT_ORPHAN,  /* a learner that belongs to no node keeps the next one out */
     AWAIT_HEIR,    /* the last voter leaves, and no node has taken over */
     /* another cell [detail] */
     AWAIT_SOURCE,   /* it does not answer */

@@ -91,6 +91,8 @@ static void done(struct edit *edit, enum err err)
     struct admin *admin = request->admin;
     run_say(run_of(admin), edit->caller, "%s %s", err_name(err), request->command.why.text);
     check_outcome(admin, &request->command, err);
+    if (admin->follows_advice)
+        advice_judge_outcome(admin, &request->command, err);
     if (err == OK && admin->kind == COMMAND_LEAVE && !edit->dry_run) {
         admin->awaited = request->command.node;
         after(admin, POLL_NS, await_departure);
@@ -246,14 +248,31 @@ static void look_up(struct barrier *barrier, enum err err)
     edit_begin(&request->command.edit);
 }
 
-static void prepare(struct admin *admin, enum command_kind kind, uint32_t name)
+static void prepare_named(struct admin *admin, enum command_kind kind, const char *name)
 {
     admin->serial++;
     admin->kind = kind;
     admin->commits = admin->owner_count = 0;
     admin->was_free = false;
-    (void)snprintf(admin->name, sizeof admin->name, "v%u", name);
+    (void)snprintf(admin->name, sizeof admin->name, "%s", name);
     oracle_note_name(admin->world, admin);
+}
+
+static void prepare(struct admin *admin, enum command_kind kind, uint32_t number)
+{
+    char name[16];
+    (void)snprintf(name, sizeof name, "v%u", number);
+    prepare_named(admin, kind, name);
+}
+
+struct cell_command *admin_command(struct admin *admin, enum command_kind kind,
+                                   const struct cell_volume *volume, const char *word)
+{
+    prepare_named(admin, kind, word);
+    struct cell_command *command = &request_new(admin, volume != NULL)->command;
+    if (volume)
+        command->identity = volume->record.identity;
+    return command;
 }
 
 static void begin_request(struct env_timer *timer)
@@ -263,6 +282,11 @@ static void begin_request(struct env_timer *timer)
         COMMAND_RENAME, COMMAND_RENAME,   COMMAND_DELETE, COMMAND_RESTORE,     COMMAND_PURGE,
         COMMAND_CHOOSE, COMMAND_RELOCATE, COMMAND_LEAVE,  COMMAND_CANCEL_LEAVE};
     struct admin *admin = OWNER(timer, struct admin, timer);
+    if (admin->follows_advice) {
+        if (run_of(admin)->healed || !advice_follow(admin))
+            rest(admin);
+        return;
+    }
     admin->at = run_of(admin)->healed ? NULL : machine_any(admin->world, &admin->chance);
     if (!admin->at) {
         rest(admin);
@@ -316,6 +340,7 @@ void admins_begin(struct world *world)
     for (uint32_t i = 0; i < world->admin_count; i++) {
         world->admins[i] =
             (struct admin){.world = world, .index = i, .chance = run_stream(world->system.run, i)};
+        world->admins[i].follows_advice = i == world_option(world, "admins", 0);
         rest(&world->admins[i]);
     }
 }

@@ -13,6 +13,7 @@
 #include "core/cell/barrier.h"
 #include "core/cell/command.h"
 #include "core/cell/stop_lock.h"
+#include "sim/control/stalls.h"
 #include "sim/control/stores.h"
 #include "sim/registry/registry.h"
 #include "sim/run/system.h"
@@ -75,9 +76,11 @@ struct volume_state {
     struct copy {
         uint32_t node;
         uint64_t done_ns, advanced_ns;
+        uint64_t missed_ns;     /* of a voter: the repair that it needs, because it was away */
         uint64_t damaged_in;    /* the view in which its store was damaged; 0: it is intact */
         bool has_role, witness; /* as the primary chose when it joined; it keeps that role */
     } copies[GROUP_MAX];
+    struct stillness still;
 };
 
 struct node_state {
@@ -85,6 +88,7 @@ struct node_state {
     char name[RECORD_NAME_MAX];
     struct machine *machine;
     uint32_t replicas;
+    struct stillness still;
 };
 
 struct admin {
@@ -96,13 +100,15 @@ struct admin {
     struct barrier barrier;
     uint32_t serial; /* of its present request */
     enum command_kind kind;
-    char name[RECORD_NAME_MAX], contract[160];
+    char name[RECORD_NAME_MAX], contract[CONTRACT_PRINT_MAX];
     /* Since the request began: the volumes that have had the name, and whether none had. */
     uint32_t owners[16], owner_count;
     bool was_free;
     uint32_t commits;
     uint32_t refused_serial; /* the last request that was told that it had no effect */
     uint32_t awaited;        /* a node whose departure it waits for */
+    bool follows_advice;
+    struct advised advised;
 };
 
 /* A client of the workload: it writes a register by a command, and reads it behind a barrier. */
@@ -134,7 +140,10 @@ struct world {
     uint32_t chartered;    /* the index of their volume */
     struct quarantine_pair pairs[QUARANTINE_ENTRIES];
     uint32_t pair_count;
-    uint32_t stopper; /* the node in the key `stopping`, or 0 */
+    uint32_t stopper;         /* the node in the key `stopping`, or 0 */
+    uint64_t registry_faults; /* bit 63: an outage; below, the racks that are partitioned from it */
+    struct stillness faults;
+    uint64_t volume_changes;
     uint64_t healed_ns;
     uint32_t settled_s; /* for so long the controllers have had nothing to do */
 
@@ -232,6 +241,9 @@ void admins_begin(struct world *world);
 void admins_fill(struct world *world, uint32_t count);
 /* The machine has died with their requests. */
 void admins_lose(struct world *world, const struct machine *machine);
+/* A new request at admin->at, for the caller to complete and begin. `volume` may be NULL. */
+struct cell_command *admin_command(struct admin *admin, enum command_kind kind,
+                                   const struct cell_volume *volume, const char *word);
 bool admins_idle(const struct world *world);
 
 /* --- registers.c --- */
@@ -246,11 +258,16 @@ void registers_lose(struct world *world, const struct machine *machine);
 void oracle_commits(void *ctx, const struct registry_write *writes, size_t count);
 /* Notes who has the name of the administrator's request now. */
 void oracle_note_name(const struct world *world, struct admin *admin);
+bool oracle_names(const struct record_volume *record, uint32_t node);
 /* The nodes that stay, and that the volume's pins allow. */
 uint32_t oracle_staying(const struct world *world, const struct volume_state *volume);
 
 /* --- settled.c --- */
 
+bool world_runs(const struct world *world, uint32_t node);
+bool world_is_witness(const struct world *world, const struct volume_state *volume, uint32_t node);
+/* It has lost all current replicas, or its votes, and needs a rescue. */
+bool world_is_stranded(const struct world *world, const struct volume_state *volume);
 /* False: `why` says what the controllers have yet to do. */
 bool world_is_settled(const struct world *world, struct store_error *why);
 

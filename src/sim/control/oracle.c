@@ -30,7 +30,7 @@ struct commit {
 
 #define BROKEN(commit, ...) run_broken((commit)->world->system.run, __VA_ARGS__)
 
-static bool names(const struct record_volume *record, uint32_t node)
+bool oracle_names(const struct record_volume *record, uint32_t node)
 {
     for (uint32_t i = 0; i < record->replica_count; i++)
         if (record->replicas[i] == node)
@@ -93,7 +93,7 @@ static void check_removal(const struct commit *commit, const struct volume_state
     const struct world *world = commit->world;
     bool keeps_current = !volume->view.number;
     for (uint32_t i = 0; i < volume->view.count; i++)
-        keeps_current |= names(next, volume->view.members[i]);
+        keeps_current |= oracle_names(next, volume->view.members[i]);
     if (!keeps_current)
         BROKEN(commit, "repair", "%s loses its last current replica, on node %u", next->name,
                copy->node);
@@ -115,7 +115,7 @@ static void follow_copies(const struct commit *commit, struct volume_state *volu
         for (uint32_t i = 0; i < next->replica_count; i++)
             if (copies[i].node == volume->copies[old].node)
                 copies[i] = volume->copies[old];
-        if (!names(next, volume->copies[old].node) && volume->exists &&
+        if (!oracle_names(next, volume->copies[old].node) && volume->exists &&
             !view_is_away(&volume->view))
             check_removal(commit, volume, next, &volume->copies[old]);
     }
@@ -133,7 +133,7 @@ static void count_replicas(const struct commit *commit, const struct volume_stat
         if (++node->replicas > world->replicas_max)
             BROKEN(commit, "placement", "node %u gets %u replicas", next->replicas[i],
                    node->replicas);
-        if (!names(&volume->record, next->replicas[i]) && (node->leaving || !node->exists))
+        if (!oracle_names(&volume->record, next->replicas[i]) && (node->leaving || !node->exists))
             BROKEN(commit, "placement", "node %u leaves, and gets a replica of %s",
                    next->replicas[i], next->name);
     }
@@ -190,6 +190,7 @@ static void write_pins(struct volume_state *volume, struct bytes value)
 static void write_of_volume(struct commit *commit, const struct registry_write *write,
                             struct volume_state *volume)
 {
+    commit->world->volume_changes += volume->contract.data == DATA_CHUNKS;
     if (key_begins(write->key, "volume/") && write->value.data)
         write_volume(commit, volume, write->value);
     else if (key_begins(write->key, "volume/"))
@@ -274,6 +275,8 @@ void oracle_commits(void *ctx, const struct registry_write *writes, size_t count
     for (size_t i = 0; i < count; i++)
         if (strcmp(writes[i].key, COMMAND_KEY) == 0)
             read_caller(&commit, writes[i].value);
+    const bool is_advised = commit.admin && commit.admin->follows_advice;
+    const struct holdings before = is_advised ? advice_holdings(world) : (struct holdings){0};
     for (size_t i = 0; i < count; i++) {
         const char *last = strrchr(writes[i].key, '/');
         if (key_begins(writes[i].key, "node/"))
@@ -285,6 +288,8 @@ void oracle_commits(void *ctx, const struct registry_write *writes, size_t count
     }
     storage_commits(world, writes, count);
     const struct admin *admin = commit.admin;
+    if (is_advised)
+        advice_judge_commit(admin, before);
     if (admin && commit.volume && admin->kind == COMMAND_RESTORE)
         check_successors(&commit, commit.volume);
     /* A dead node may leave without successors. */

@@ -2,7 +2,7 @@
  *
  * replicas.c: a model of the replica managers. It has no data and no messages: a replica sees at
  * once whether another machine runs, and a copy only takes time. Views change by compare-and-swap
- * in the registry. Replicas that vote stay in the view while they are away.
+ * in the registry. Replicas that vote stay in the view while they are away, and are repaired there.
  */
 #include <stdlib.h>
 
@@ -88,6 +88,10 @@ void replicas_hand_over(struct plane *plane, struct cell_volume *volume, uint32_
     if (is_witness(plane, volume, to))
         run_broken(machine_of(plane)->world->system.run, "placement",
                    "the witness of %s is made its primary", volume->record.name);
+    const struct copy *copy = copy_on(plane, volume, to);
+    if (copy && copy->missed_ns && takes_part(plane, volume, to))
+        run_broken(machine_of(plane)->world->system.run, "placement",
+                   "node %u is made the primary of %s during its repair", to, volume->record.name);
     view.primary = to;
     propose(plane, volume, view, true);
 }
@@ -149,11 +153,22 @@ static void choose_roles(struct plane *plane, const struct cell_volume *volume)
             copy->has_role = true;
             if (!copy->witness && catalog_node(&plane->catalog, copy->node))
                 check_gets_data(plane, volume, places, copy->node);
-            plane_log(plane, PLANE_INFO, volume->record.name, volume->record.identity.uuid[0],
-                      copy->node, copy->witness, volume->contract.witness,
-                      places_named_witness(&plane->catalog, &volume->contract), volume->view.count);
         }
     }
+}
+
+static void repair_voter(const struct plane *plane, const struct cell_volume *volume, uint32_t node)
+{
+    const struct world *world = machine_of(plane)->world;
+    struct copy *copy = copy_on(plane, volume, node);
+    if (!copy || is_witness(plane, volume, node))
+        return;
+    if (node == volume->view.primary)
+        copy->missed_ns = 0;
+    else if (!takes_part(plane, volume, node))
+        copy->missed_ns = volume_state(world, volume->record.identity.uuid)->copy_ns;
+    else
+        copy->missed_ns -= copy->missed_ns < STEP_NS ? copy->missed_ns : STEP_NS;
 }
 
 static void lead(struct plane *plane, const struct cell_volume *volume)
@@ -162,6 +177,8 @@ static void lead(struct plane *plane, const struct cell_volume *volume)
     choose_roles(plane, volume);
     for (uint32_t i = volume->view.count; i-- > 0;) {
         uint32_t node = volume->view.members[i];
+        if (places_vote(volume))
+            repair_voter(plane, volume, node);
         bool is_away = !places_vote(volume) && !takes_part(plane, volume, node);
         if (node != view.primary && (is_away || !volume_names(volume, node)))
             view_remove(&view, node);
@@ -225,10 +242,10 @@ static struct rm_peer peer_of(const struct plane *plane, const struct cell_volum
     bool member = view_has(&volume->view, node), heard = takes_part(plane, volume, node);
     return (struct rm_peer){.node = node,
                             .member = member,
-                            .joining = heard && !member,
+                            .joining = heard && (!member || (copy && copy->missed_ns)),
                             .witness = is_witness(plane, volume, node),
                             .heard_ns = heard ? 0 : UINT64_MAX,
-                            .repaired_bytes = copy ? copy->done_ns : 0};
+                            .repaired_bytes = copy ? copy->done_ns + copy->missed_ns : 0};
 }
 
 bool replicas_status(struct plane *plane, const struct cell_volume *volume, struct rm_status *out)

@@ -17,7 +17,7 @@ struct judgement {
     struct store_error *why;
 };
 
-static bool runs(const struct world *world, uint32_t node)
+bool world_runs(const struct world *world, uint32_t node)
 {
     const struct machine *machine = world->nodes[node].machine;
     return world->nodes[node].exists && machine->number == node && machine_runs(machine);
@@ -25,24 +25,26 @@ static bool runs(const struct world *world, uint32_t node)
 
 static bool has_replica(const struct volume_state *volume, uint32_t node)
 {
-    for (uint32_t i = 0; i < volume->record.replica_count; i++)
-        if (volume->record.replicas[i] == node)
-            return true;
-    return false;
+    return oracle_names(&volume->record, node);
+}
+
+bool world_is_witness(const struct world *world, const struct volume_state *volume, uint32_t node)
+{
+    for (const struct copy *copy = volume->copies; copy < volume->copies + GROUP_MAX; copy++)
+        if (copy->node == node && copy->has_role)
+            return copy->witness;
+    return volume->contract.witness[0] &&
+           strcmp(volume->contract.witness, world->nodes[node].name) == 0;
 }
 
 static bool is_witness(const struct judgement *j, uint32_t node)
 {
-    for (const struct copy *copy = j->volume->copies; copy < j->volume->copies + GROUP_MAX; copy++)
-        if (copy->node == node && copy->has_role)
-            return copy->witness;
-    return j->volume->contract.witness[0] &&
-           strcmp(j->volume->contract.witness, j->world->nodes[node].name) == 0;
+    return world_is_witness(j->world, j->volume, node);
 }
 
 static bool is_fit(const struct judgement *j, uint32_t node)
 {
-    return runs(j->world, node) && !j->world->nodes[node].leaving &&
+    return world_runs(j->world, node) && !j->world->nodes[node].leaving &&
            placement_allows(&j->volume->on, node);
 }
 
@@ -63,18 +65,16 @@ static bool shares_rack(const struct judgement *j, uint32_t node, uint32_t witho
     return false;
 }
 
-/* It has lost all current replicas, or its votes, and needs a rescue. */
-static bool is_stranded(const struct judgement *j)
+bool world_is_stranded(const struct world *world, const struct volume_state *volume)
 {
-    const struct volume_state *volume = j->volume;
     uint32_t running = 0;
     for (uint32_t i = 0; i < volume->view.count; i++)
-        running +=
-            runs(j->world, volume->view.members[i]) && has_replica(volume, volume->view.members[i]);
+        running += world_runs(world, volume->view.members[i]) &&
+                   has_replica(volume, volume->view.members[i]);
     if (!volume->view.number)
-        return !runs(j->world, volume->record.replicas[0]);
+        return !world_runs(world, volume->record.replicas[0]);
     return contract_traits(&volume->contract)->quorum
-               ? 2 * running <= volume->view.count || !runs(j->world, volume->view.primary)
+               ? 2 * running <= volume->view.count || !world_runs(world, volume->view.primary)
                : running == 0;
 }
 
@@ -126,7 +126,7 @@ static bool knows_candidates(const struct judgement *j)
 {
     const struct volume_state *volume = j->volume;
     const uint32_t primary = volume->view.primary;
-    if (!runs(j->world, primary))
+    if (!world_runs(j->world, primary))
         return fails(j, "has no primary", primary);
     struct plane *plane = j->world->nodes[primary].machine->plane;
     const struct cell_volume *row = catalog_volume(&plane->catalog, volume->record.identity.uuid);
@@ -160,10 +160,10 @@ static bool volume_is_settled(const struct judgement *j)
         wanted = volume->on.count;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t node = volume->record.replicas[i];
-        if (runs(j->world, node) && !view_has(&volume->view, node))
+        if (world_runs(j->world, node) && !view_has(&volume->view, node))
             return fails(j, "has a replica outside its view", node);
         fit += is_fit(j, node);
-        dead += !runs(j->world, node);
+        dead += !world_runs(j->world, node);
     }
     for (uint32_t n = 1; !spare && n <= j->world->last_number; n++)
         spare = is_spare(j, n) ? n : 0;
@@ -199,7 +199,7 @@ bool world_is_settled(const struct world *world, struct store_error *why)
         if (j.volume->exists && j.volume->record.deleted)
             return fails(&j, "has not expired", 0);
         if (j.volume->exists && !contract_traits(&j.volume->contract)->byzantine &&
-            !is_stranded(&j) && !volume_is_settled(&j))
+            !world_is_stranded(world, j.volume) && !volume_is_settled(&j))
             return false;
     }
     for (uint32_t n = 1; n <= world->last_number; n++)
@@ -207,7 +207,7 @@ bool world_is_settled(const struct world *world, struct store_error *why)
             err_say(why, ERR_AGAIN, "node %u has nothing left, and has not left", n);
             return false;
         }
-    if (runs(world, world->stopper)) {
+    if (world_runs(world, world->stopper)) {
         err_say(why, ERR_AGAIN, "node %u keeps others from stopping", world->stopper);
         return false;
     }

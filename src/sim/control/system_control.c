@@ -8,6 +8,7 @@
  *   storage        1: volumes have chunks and S3 objects, and move between cells (0)
  *   admins         who give commands at the same time (0)
  *   admin-ms       their mean pause (500)
+ *   advice         1: one more administrator runs whatever the findings advise (0)
  *   departures     1: half of their commands remove a node (0)
  *   expendable     1: half of their deletions let a full disk purge the volume (0)
  *   rescues        of the registry, after the run: rescues.c (0)
@@ -39,6 +40,7 @@ static void watch(struct env_timer *timer)
     struct run *run = world->system.run;
     struct store_error why = {"administrators or new machines still wait"};
     joins_tick(world);
+    stalls_check(world);
     if (run->healed && !world->healed_ns)
         world->healed_ns = world_now(world);
     bool settled = run->healed && admins_idle(world) && joins_idle(world) &&
@@ -66,7 +68,8 @@ static struct system *make(struct run *run)
     world->machine_count = run->scenario->nodes * world->rack_size;
     world->replicas_max = (uint32_t)world_option(world, "replicas-max", CELL_REPLICAS_MAX);
     world->names = (uint32_t)world_option(world, "names", 6);
-    world->admin_count = (uint32_t)world_option(world, "admins", 0);
+    world->admin_count =
+        (uint32_t)world_option(world, "admins", 0) + (world_option(world, "advice", 0) != 0);
     world->registry = sim_registry_new(
         run->sim,
         &(struct sim_registry_options){.watch_mean_ns = world_option(world, "lag-ms", 0) * CELL_MS,
@@ -142,6 +145,10 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t rack, bo
                   uint32_t strength)
 {
     struct world *world = world_of(system);
+    const uint64_t bit = UINT64_C(1) << (kind == FAULT_REGISTRY_OUTAGE ? 63 : rack);
+    if (kind == FAULT_REGISTRY_OUTAGE || kind == FAULT_REGISTRY_CUT)
+        world->registry_faults =
+            begins ? world->registry_faults | bit : world->registry_faults & ~bit;
     if (kind == FAULT_REGISTRY_OUTAGE) {
         sim_registry_outage(world->registry, begins);
     } else if (kind == FAULT_REGISTRY_CUT) {
@@ -180,7 +187,8 @@ static const char *refuses(const struct scenario *s)
     if (s->nodes < 3 || machines < s->nodes || machines > CELL_NODES_MAX)
         return "it has at least 3 racks, and at most 256 machines";
     if (replicas < 1 || replicas > CELL_REPLICAS_MAX ||
-        scenario_option_number(s, "admins", 0) >= ADMINS_MAX ||
+        scenario_option_number(s, "admins", 0) + (scenario_option_number(s, "advice", 0) != 0) >=
+            ADMINS_MAX ||
         scenario_option_number(s, "volumes", 0) > CELL_VOLUMES_MAX ||
         (uint32_t)scenario_option_number(s, "names", 1) == 0 ||
         (uint32_t)scenario_option_number(s, "copy-ms", 1) == 0)

@@ -78,7 +78,9 @@ bool model_works(struct model *model, const struct members_entry *entry)
 static bool works_for(struct model *model, const struct members_entry *entry,
                       const struct machine *client)
 {
-    return linked(client, machine_of(model, entry)) && model_works(model, entry);
+    const struct machine *server = machine_of(model, entry);
+    return linked(client, server) && (client == server || !server->hidden) &&
+           model_works(model, entry);
 }
 
 bool model_serves(struct model *model, const struct machine *client)
@@ -93,7 +95,7 @@ uint64_t model_faults(struct model *model)
 {
     uint64_t digest = 0;
     for (const struct machine *a = model->machines; a < model->machines + model->count; a++) {
-        digest = digest * 31 + 2 * (uint64_t)a->running + a->firewalled;
+        digest = digest * 31 + 4 * (uint64_t)a->hidden + 2 * (uint64_t)a->running + a->firewalled;
         for (const struct machine *b = model->machines; b < a; b++)
             digest = digest * 31 + linked(a, b);
     }

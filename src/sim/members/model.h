@@ -8,6 +8,8 @@
  *             probe that the change rests on. The second voter is exempt: two need each other.
  *   data      No member starts without its data, and the data of no listed member is discarded.
  *   progress  After the faults, three voters work and are recorded, and all departures are over.
+ *   stalls    If the registry has had a leader, and lacked a member under the same faults for 30 s,
+ *             a node has a wait. It blames a node that is at fault.
  */
 #ifndef PACTFS_SIM_MEMBERS_MODEL_H
 #define PACTFS_SIM_MEMBERS_MODEL_H
@@ -38,6 +40,7 @@ struct machine {
     uint32_t version;
     bool destroyed;      /* it never starts again */
     bool firewalled;     /* its etcd reaches no peer */
+    bool hidden;         /* its etcd reaches its peers, but no other machine reaches it */
     uint64_t renewed_ns; /* its lease */
     /* etcd */
     uint64_t data; /* the member whose data it has; 0: none */
@@ -64,8 +67,9 @@ struct model {
     struct model_record records[MODEL_NODES_MAX];
     uint32_t count;
     struct model_list list;
-    uint64_t serial; /* of members and revisions */
-    uint64_t led_ns; /* since when there is a leader; 0: there is none */
+    uint64_t serial;                 /* of members and revisions */
+    uint64_t led_ns;                 /* since when there is a leader; 0: there is none */
+    uint64_t still_digest, still_ns; /* stalls.c */
     /* clients */
     uint32_t *registers;
     uint32_t waiting[SCENARIO_CLIENTS_MAX]; /* a transaction + 1, or 0 */
@@ -85,6 +89,9 @@ void model_advance(struct model *model);
 bool model_list(struct model *model, struct machine *client, bool probes, struct model_list *out);
 /* Adds, updates, promotes or removes as client->action says. False: refused. */
 bool model_change(struct model *model, struct machine *client);
+
+/* --- stalls.c --- */
+void model_check_stalls(struct model *model);
 
 /* --- machine.c --- */
 void model_machine_start(struct machine *machine);

@@ -11,7 +11,9 @@
  *          hand-over     an administrator deletes the node, or cancels that
  * No permanent fault leaves fewer than three suitable nodes, or no intact majority.
  *
- * Options  unfit   so many nodes after the first have an older etcd, or none; 0
+ * Options  unfit    so many nodes after the first have an older etcd, or none; 0
+ *          inbound  1: the firewall closes both ports, but only to connections that come in; 0
+ *          least    administrators delete nodes until so many suitable ones stay; 3
  */
 #include <stdlib.h>
 
@@ -105,7 +107,8 @@ static void delete_node(struct model *model, const struct machine *m)
 {
     struct model_record *record = &model->records[m->number - 1];
     if (!record->node.number || !model_has_leader(model) ||
-        suitable_without(model, m) < REGISTRY_MEMBERS)
+        suitable_without(model, m) <
+            scenario_option_number(model->system.run->scenario, "least", REGISTRY_MEMBERS))
         return;
     record->node.leaving = !record->node.leaving;
     record->revision = ++model->serial;
@@ -132,7 +135,9 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t node, bo
 {
     struct model *model = model_of(system);
     struct machine *m = &model->machines[node];
-    if (kind == FAULT_REGISTRY_CUT)
+    if (kind == FAULT_REGISTRY_CUT && scenario_option_number(system->run->scenario, "inbound", 0))
+        m->hidden = begins;
+    else if (kind == FAULT_REGISTRY_CUT)
         m->firewalled = begins;
     else if (kind == FAULT_HAND_OVER)
         delete_node(model, &model->machines[strength % model->count]);
@@ -152,6 +157,7 @@ static void tick(struct env_timer *timer)
     struct run *run = model->system.run;
     struct env *env = sim_env(run->sim);
     model_advance(model);
+    model_check_stalls(model);
     if (model_has_leader(model))
         end_waiting(model, OUTCOME_DONE);
     else if (!majority_is_intact_without(model, NULL) && !run->result->ended)
