@@ -14,10 +14,6 @@
 json_t *with_health(json_t *request);
 /* The answer to volume-show, with "health" and "health_text". */
 json_t *volume_ask(const struct cell_home *home, const char *name);
-/* "no further failure", "1 more node failure". Returns buf. */
-const char *failures_words(uint32_t failures, char buf[32]);
-/* What the "move" of a volume is doing: "copying: 1.2 GiB of 3.0 GiB, 41 s left". Returns buf. */
-const char *volume_move_phase(const json_t *move, char *buf, size_t size);
 /* The sentences of a volume, as {"ok": true, "topics": [...]}. NULL: see volume_contract. */
 json_t *volume_explained(const json_t *volume);
 

@@ -12,8 +12,8 @@
 #include "admin/mounts.h"
 #include "cli/access/lost_grant.h"
 #include "cli/cell_status.h"
+#include "cli/status_facts.h"
 #include "cli/taken.h"
-#include "cli/time_warnings.h"
 #include "cli/unsent/unsent.h"
 #include "cli/volume.h"
 #include "io/json.h"
@@ -121,26 +121,22 @@ static void print_taken(const json_t *taken)
 }
 
 /* Volumes of which this node has a copy that answers alone. */
-static void print_alone(const json_t *volumes)
+static void print_alone(const struct status_report *status)
 {
-    size_t i;
-    json_t *one;
-    json_array_foreach(volumes, i, one)
-    {
-        unsigned long long unsent = answer_number(one, "unsent");
-        if (!json_object_get(one, "unsent") || answer_number(one, "deleted"))
+    EACH_ROW (one, status->volumes) {
+        unsigned long long unsent = one->unsent.n;
+        if (!one->unsent.known || one->deleted.n)
             continue;
-        printf("replica   %s: ", answer_text(one, "name"));
+        printf("replica   %s: ", one->name);
         if (unsent)
             printf("%llu %s only on this node\n", unsent,
                    unsent == 1 ? "change is" : "changes are");
         else
             printf("safe to unplug\n");
-        unsigned long long undone = answer_number(one, "undone");
+        unsigned long long undone = one->undone.n;
         if (undone)
             say_hint("undone    %s: %llu %s, after a network partition: pactfs conflicts %s\n",
-                     answer_text(one, "name"), undone, undone == 1 ? "transaction" : "transactions",
-                     answer_text(one, "name"));
+                     one->name, undone, undone == 1 ? "transaction" : "transactions", one->name);
     }
 }
 
@@ -170,153 +166,110 @@ static void print_ldap(const json_t *ldap)
 }
 
 /* A node that has only its home says nothing. */
-static void print_disks(const json_t *disks)
+static void print_disks(const struct status_report *status)
 {
     char available[32], total[32];
-    for (size_t i = 0; json_array_size(disks) > 1 && i < json_array_size(disks); i++) {
-        const json_t *one = json_array_get(disks, i);
-        printf("disk      %s: %s", answer_text(one, "path"), answer_text(one, "state"));
-        if (answer_number(one, "total"))
-            printf(", %s of %s free",
-                   print_bytes(answer_number(one, "available"), available, sizeof available),
-                   print_bytes(answer_number(one, "total"), total, sizeof total));
+    if (status->disks.count < 2)
+        return;
+    EACH_ROW (disk, status->disks) {
+        printf("disk      %s: %s", disk->path, disk->state.text);
+        if (disk->total.n)
+            printf(", %s of %s free", print_bytes(disk->available.n, available, sizeof available),
+                   print_bytes(disk->total.n, total, sizeof total));
         putchar('\n');
     }
 }
 
-static void print_node_warnings(const json_t *status)
+static void print_registry(const struct registry_report *registry)
 {
-    const json_t *clones = json_object_get(status, "clones");
-    const json_t *unreachable = json_object_get(status, "unreachable");
-    char held[256];
-    const char *unsaved = json_get_string(json_object_get(status, "saved_registry"), "trouble");
-    for (size_t i = 0; i < json_array_size(clones); i++) {
-        const json_t *clone = json_array_get(clones, i);
-        printf("warning   a clone of node '%s' at %s was refused %llu min ago\n",
-               answer_text(clone, "name"), answer_text(clone, "address"),
-               answer_number(clone, "seconds_ago") / 60);
-    }
-    for (size_t i = 0; i < json_array_size(unreachable); i++)
-        printf("warning   node %lld is running, but this one cannot reach it\n",
-               (long long)json_integer_value(json_array_get(unreachable, i)));
-    if (json_object_get(status, "disk_use"))
-        printf("warning   space on the home's disk is short%s\n",
-               space_use_words(json_object_get(status, "disk_use"), held));
-    if (unsaved && unsaved[0])
-        printf("warning   the node's copy of the registry is out of date: %s\n", unsaved);
-}
-
-static void print_registry(const json_t *registry)
-{
-    size_t i;
-    json_t *member;
-    bool several = json_array_size(json_object_get(registry, "members")) > 1;
-    printf("registry  %s", answer_text(registry, "kind"));
-    json_array_foreach(json_object_get(registry, "members"), i, member)
-    {
-        printf("%s%lld",
-               i         ? ", "
-               : several ? " on nodes "
-                         : " on node ",
-               (long long)json_integer_value(member));
-    }
-    const struct registry_facts quorum = registry_facts_read(json_object_get(registry, "quorum"));
+    const size_t count = registry->members.count, away = registry->away.count;
+    const struct registry_facts quorum = quorum_facts(&registry->quorum);
     const struct tolerance tolerance = tolerance_of_registry(&quorum);
-    size_t away = json_array_size(json_object_get(registry, "away"));
-    if (json_is_false(json_object_get(registry, "reachable")))
-        printf("; UNREACHABLE: %s%s", answer_text(registry, "trouble"),
-               several ? "\n"
-                         "          (if most of these nodes are permanently lost, see "
-                         "--rescue-registry in: pactfs up --help)"
-                       : "");
+    printf("registry  %s", registry->kind.text);
+    EACH_ROW (member, registry->members)
+        printf("%s%u",
+               member > registry->members.at ? ", "
+               : count > 1                   ? " on nodes "
+                                             : " on node ",
+               *member);
+    if (is_no(registry->reachable))
+        printf("; UNREACHABLE: %s%s", registry->trouble,
+               count > 1 ? "\n"
+                           "          (if most of these nodes are permanently lost, see "
+                           "--rescue-registry in: pactfs up --help)"
+                         : "");
     else if (tolerance.failures < tolerance.designed)
         printf(": %u of %u up; %s%s", tolerance_working_members(&quorum),
                quorum.count > quorum.wanted ? quorum.count : quorum.wanted,
                tolerance.failures ? "" : "one more failure loses the quorum: ", tolerance.text);
     else if (away > 0 && !quorum.count) /* as a node of release 0.4 says it */
-        printf(": %zu of %zu up%s", i - away, i,
-               i - away == i / 2 + 1 ? "; one more failure loses the quorum" : "");
-    else if (i == 1)
+        printf(": %zu of %zu up%s", count - away, count,
+               count - away == count / 2 + 1 ? "; one more failure loses the quorum" : "");
+    else if (count == 1)
         printf(": a single point of failure for the cell's configuration; three nodes tolerate one "
                "failure");
-    else if (i == 2)
+    else if (count == 2)
         printf(": both are needed until a third node joins");
     putchar('\n');
-    if (tolerance_working_members(&quorum) < quorum.wanted)
-        json_array_foreach(json_object_get(registry, "faults"), i, member)
-            printf("warning   %s: %s\n", answer_text(member, "name"), answer_text(member, "text"));
 }
 
-static void print_refused(const json_t *refused)
+static void print_refused(const struct refused_report *refused)
 {
-    uint64_t certificate = answer_number(refused, "certificate");
-    uint64_t message = answer_number(refused, "message"), rights = answer_number(refused, "rights");
-    if (certificate + message + rights)
+    if (refused->certificate.n + refused->message.n + refused->rights.n)
         printf(
             "refused   %llu without an accepted certificate, %llu malformed, %llu not permitted\n",
-            (unsigned long long)certificate, (unsigned long long)message,
-            (unsigned long long)rights);
+            refused->certificate.n, refused->message.n, refused->rights.n);
+}
+
+static void print_quarantine(const struct quarantine_report *quarantine)
+{
+    char bytes[32];
+    if (quarantine->entries.n)
+        say_hint("kept      %llu %s in quarantine, %s; see: pactfs quarantine list\n",
+                 quarantine->entries.n, quarantine->entries.n == 1 ? "entry" : "entries",
+                 print_bytes(quarantine->bytes.n, bytes, sizeof bytes));
+    EACH_ROW (node, quarantine->elsewhere)
+        printf("kept      node %s has data in quarantine\n", *node);
 }
 
 /* `here`: of the node of this machine; otherwise another one has answered for the cell. */
-static void print_quarantine(const json_t *quarantine)
-{
-    const json_t *elsewhere = json_object_get(quarantine, "elsewhere");
-    const json_t *held = json_object_get(quarantine, "held");
-    unsigned long long entries = answer_number(quarantine, "entries");
-    char bytes[32];
-    if (entries)
-        say_hint("kept      %llu %s in quarantine, %s; see: pactfs quarantine list\n", entries,
-                 entries == 1 ? "entry" : "entries",
-                 print_bytes(answer_number(quarantine, "bytes"), bytes, sizeof bytes));
-    for (size_t i = 0; i < json_array_size(held); i++)
-        if (strcmp(answer_text(json_array_get(held, i), "kind"), "witness") == 0)
-            say_hint("LOST      volume %s has lost committed changes; see: pactfs doctor\n",
-                     answer_text(json_array_get(held, i), "volume"));
-    for (size_t i = 0; i < json_array_size(elsewhere); i++)
-        printf("kept      node %s has data in quarantine\n",
-               json_string_value(json_array_get(elsewhere, i)));
-}
-
-static void print_status(const json_t *status, bool here)
+static void print_status(const struct status_report *status, const json_t *ldap, bool here)
 {
     char memory[32], day[32];
-    const json_t *cell = json_object_get(status, "cell"), *node = json_object_get(status, "node");
-    uint64_t up = answer_number(status, "up_seconds");
-    uint64_t until = answer_number(json_object_get(status, "certificate"), "not_after");
-    printf("cell      %s (%s)\n", answer_text(cell, "name"), answer_text(cell, "uuid"));
-    printf("node      %s%llu '%s', listening on %s%s\n",
-           here ? "" : "client only; the cell as seen by node ", answer_number(node, "number"),
-           answer_text(node, "name"), answer_text(node, "address"),
-           json_get_true(status, "isolated") ? ", PARTITIONED on request" : "");
-    if (json_get_true(status, "restricted")) {
+    const struct cell_report *cell = &status->cell;
+    const struct address_report *node = &status->node;
+    uint64_t up = status->up_seconds.n;
+    uint64_t until = status->certificate.not_after.n;
+    printf("cell      %s (%s)\n", cell->name, cell->uuid);
+    printf("node      %s%u '%s', listening on %s%s\n",
+           here ? "" : "client only; the cell as seen by node ", node->number, node->name,
+           node->address, status->isolated.yes ? ", PARTITIONED on request" : "");
+    if (status->restricted) {
         say_hint("identity  this machine is a restricted client; see: pactfs grant list\n");
         return;
     }
-    if (json_get_true(status, "guest")) {
+    if (status->guest) {
         printf(
             "identity  this machine is a guest: it may read the volumes that are open to guests\n");
         return;
     }
     if (!here) {
-        print_registry(json_object_get(status, "registry"));
+        print_registry(&status->registry);
         return;
     }
-    printf("running   process %llu, for %llu h %llu min, %s resident\n",
-           answer_number(status, "pid"), (unsigned long long)(up / 3600),
-           (unsigned long long)(up % 3600 / 60),
-           print_bytes(answer_number(status, "resident_bytes"), memory, sizeof memory));
-    print_registry(json_object_get(status, "registry"));
-    if (json_get_true(status, "read_only"))
+    printf("running   process %llu, for %llu h %llu min, %s resident\n", status->pid.n,
+           (unsigned long long)(up / 3600), (unsigned long long)(up % 3600 / 60),
+           print_bytes(status->resident_bytes.n, memory, sizeof memory));
+    print_registry(&status->registry);
+    if (status->read_only.yes)
         printf("home      its disk REFUSES WRITES; the node gets no new replicas\n");
-    print_node_warnings(status);
-    print_disks(json_object_get(status, "disks"));
-    print_quarantine(json_object_get(status, "quarantine"));
-    print_ldap(json_object_get(status, "ldap"));
+    print_disks(status);
+    print_quarantine(&status->quarantine);
+    print_ldap(ldap);
     if (until)
         printf("identity  certificate valid until %s; renews automatically\n",
                certificate_day((int64_t)until, day));
-    print_refused(json_object_get(status, "refused"));
+    print_refused(&status->refused);
 }
 
 /* Of this machine, whatever the cell says. */
@@ -333,24 +286,29 @@ static void print_own(const struct own *own)
     unsent_print(own->unsent, 10);
 }
 
-/* Of the listed volume that survives the fewest. */
-static void print_tolerance(const json_t *volumes)
+/* The table has the volumes' verdicts. A guest learns nothing of the cell. */
+static void print_diagnosis(const struct diagnosis *diagnosis, bool knows_cell)
 {
-    const json_t *least = NULL, *weakest = NULL, *one;
+    const struct volume_report *weakest = diagnosis->weakest;
     char words[32];
-    size_t i;
-    json_array_foreach(volumes, i, one)
-    {
-        const json_t *t = json_object_get(one, "tolerance");
-        if (t && (!least || answer_number(t, "failures") < answer_number(least, "failures"))) {
-            least = t;
-            weakest = one;
-        }
+    if (weakest)
+        printf("survives  %s (%s: %s)\n", failures_words(weakest->tolerance.failures.n, words),
+               weakest->name, weakest->tolerance.text);
+    EACH_ROW (one, diagnosis->findings) {
+        const struct finding *finding = *one;
+        if (!finding->volume && (knows_cell || finding->kind->traits & TRAIT_OF_TIME))
+            printf("%-9s %s: %s\n", severity_name(finding->severity), finding->subject,
+                   finding->text);
     }
-    if (least)
-        printf("survives  %s (%s: %s)\n",
-               failures_words((uint32_t)answer_number(least, "failures"), words),
-               answer_text(weakest, "name"), answer_text(least, "text"));
+}
+
+static json_t *time_warnings(const struct diagnosis *diagnosis)
+{
+    json_t *warnings = json_array();
+    EACH_ROW (finding, diagnosis->findings)
+        if ((*finding)->kind->traits & TRAIT_OF_TIME)
+            json_array_append_new(warnings, json_name((*finding)->text));
+    return warnings;
 }
 
 static int print_whole(const struct arguments *arguments, const struct cell_home *home,
@@ -359,8 +317,12 @@ static int print_whole(const struct arguments *arguments, const struct cell_home
     json_t *volumes = json_object_get(answer, "volumes");
     bool here = home->file.node != 0;
     volume_add_health(home, volumes);
-    time_warnings_add(home, answer);
+    LOCAL_ARENA(arena);
+    const struct status_report *status = REPORT_OF(status_report, answer, &arena);
+    struct cell_facts facts = status_facts(home, status, &arena);
+    const struct diagnosis diagnosis = diagnose(&facts, &arena);
     if (option_given(arguments, "--json")) {
+        json_object_set_new(answer, "time_warnings", time_warnings(&diagnosis));
         json_object_set(answer, "mounts", own->mounts);
         json_object_set(answer, "taken", own->taken);
         json_object_set(answer, "caches", own->caches);
@@ -371,12 +333,11 @@ static int print_whole(const struct arguments *arguments, const struct cell_home
         print_json(json_incref(answer));
         return EXIT_DONE;
     }
-    print_status(answer, here);
-    print_tolerance(volumes);
-    time_warnings_print(answer);
+    print_status(status, json_object_get(answer, "ldap"), here);
+    print_diagnosis(&diagnosis, status->registry.known);
     print_own(own);
     if (here)
-        print_alone(volumes);
+        print_alone(status);
     if (json_array_size(volumes)) {
         putchar('\n');
         volume_name_primaries(home, volumes);

@@ -64,14 +64,15 @@ static void print_status(const json_t *status)
            bytes(status, "cache_bytes", b));
     printf("data      %s in a log of %s; index %s\n", bytes(store, "live_bytes", a),
            bytes(store, "log_bytes", b), bytes(store, "index_bytes", c));
+    LOCAL_ARENA(arena);
+    const struct store_report *report = REPORT_OF(store_report, store, &arena);
     printf("disk      %s free of %s%s\n", bytes(store, "disk_available", a),
-           bytes(store, "disk_total", b),
-           space_use_words(json_object_get(store, "disk_use"), held));
-    if (json_get_true(store, "failed"))
+           bytes(store, "disk_total", b), space_words(&report->disk_use, held));
+    if (report->failed.yes)
         printf("state     STOPPED after a disk error: nothing more is written; see the log\n");
-    else if (json_get_true(store, "full"))
+    else if (report->full.yes)
         printf("state     FULL: only deleting is possible\n");
-    else if (replica_damage(store))
+    else if (store_is_damaged(report))
         printf("state     DAMAGED: some files may be unreadable\n");
     else
         printf("state     healthy\n");

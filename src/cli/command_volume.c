@@ -415,7 +415,7 @@ static enum operation_state show_health(void *ctx, const json_t *answer)
     }
     fflush(stdout);
     *last = now;
-    return volume_whole(answer) ? OPERATION_ENDED : OPERATION_RUNS;
+    return health_is_complete(&now) ? OPERATION_ENDED : OPERATION_RUNS;
 }
 
 /* Shows the volume again and again until it has all its copies. */

@@ -21,41 +21,29 @@ struct impact {
     unsigned volumes;
 };
 
-static bool needs_node(const json_t *tolerance, uint32_t node)
-{
-    const json_t *needs = json_object_get(tolerance, "needs");
-    for (size_t i = 0; i < json_array_size(needs); i++)
-        if (json_integer_value(json_array_get(needs, i)) == node)
-            return true;
-    return json_get_true(tolerance, "needs_all");
-}
-
 static void add_need(struct impact *impact, const char *what, const char *name, const char *cause)
 {
     text_add(&impact->needs, "%sthe %s%s (%s)", impact->needs.len ? ", " : "", what, name, cause);
 }
 
-static void add_volumes(struct impact *impact, const json_t *volumes)
+static void add_volumes(struct impact *impact, const struct list_report *list)
 {
-    const json_t *volume;
-    size_t i;
-    json_array_foreach(volumes, i, volume)
-    {
-        const json_t *tolerance = json_object_get(volume, "tolerance");
-        if (needs_node(tolerance, impact->node) && impact->volumes++ < VOLUMES_TOLD)
-            add_need(impact, "volume ", answer_text(volume, "name"),
-                     answer_text(tolerance, "text"));
+    EACH_ROW (volume, list->volumes) {
+        const struct tolerance_report *tolerance = &volume->tolerance;
+        if ((tolerance->needs_all.yes || nodes_have(tolerance->needs, impact->node)) &&
+            impact->volumes++ < VOLUMES_TOLD)
+            add_need(impact, "volume ", volume->name, tolerance->text);
     }
     if (impact->volumes > VOLUMES_TOLD)
         text_add(&impact->needs, ", %u more volumes", impact->volumes - VOLUMES_TOLD);
 }
 
-static void add_registry(struct impact *impact, const json_t *registry)
+static void add_registry(struct impact *impact, const struct registry_report *registry)
 {
-    const struct registry_facts quorum = registry_facts_read(json_object_get(registry, "quorum"));
+    const struct registry_facts quorum = quorum_facts(&registry->quorum);
     if (tolerance_registry_needs(&quorum, impact->node))
         add_need(impact, "registry", "", tolerance_of_registry(&quorum).text);
-    if (!json_get_true(registry, "reachable"))
+    if (!registry->reachable.yes)
         text_add(&impact->doubt, "the registry is unreachable");
 }
 
@@ -69,22 +57,21 @@ static json_t *ask_volumes(const struct cell_home *home, struct client *client, 
 
 static void find_impact(struct impact *impact, const struct cell_home *home, struct client *client)
 {
-    json_t *status = client_ask(client, "status", LOOK_MS);
-    const json_t *registry = json_object_get(status, "registry");
-    if (!json_object_get(registry, "quorum")) {
+    LOCAL_ARENA(arena);
+    json_auto_t *status = client_ask(client, "status", LOOK_MS);
+    const struct registry_report *registry = &REPORT_OF(status_report, status, &arena)->registry;
+    if (!registry->quorum.known) {
         text_add(&impact->doubt, "%s",
                  answer_ok(status) ? "the running node is of an earlier release"
                                    : "the node does not answer");
-        json_decref(status);
         return;
     }
-    json_t *list = ask_volumes(home, client, json_get_true(registry, "reachable"));
-    add_volumes(impact, json_object_get(list, "volumes"));
+    json_auto_t *answer = ask_volumes(home, client, registry->reachable.yes);
+    const struct list_report *list = REPORT_OF(list_report, answer, &arena);
+    add_volumes(impact, list);
     add_registry(impact, registry);
-    if (!impact->doubt.len && (!answer_ok(list) || json_is_false(json_object_get(list, "current"))))
+    if (!impact->doubt.len && (!answer_ok(answer) || is_no(list->current)))
         text_add(&impact->doubt, "the node cannot list the volumes");
-    json_decref(list);
-    json_decref(status);
 }
 
 static json_t *ask_lock(struct client *client, bool release)

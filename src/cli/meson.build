@@ -63,7 +63,7 @@ cli_sources += files(
   'take_lost.c',
   'take_paths.c',
   'taken.c',
-  'time_warnings.c',
+  'status_facts.c',
   'travellers.c',
   'unmount_preview.c',
   'volume_delete.c',

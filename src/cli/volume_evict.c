@@ -11,23 +11,21 @@
 #include "io/json.h"
 #include "io/json_name.h"
 
-static const char *holdings_of(const json_t *client)
+static const char *holdings_of(const struct silent_client_report *client)
 {
-    if (!json_get_true(client, "changes"))
+    if (!client->changes.yes)
         return "locks";
-    return json_get_true(client, "locks") ? "latest files and locks" : "latest files";
+    return client->locks.yes ? "latest files and locks" : "latest files";
 }
 
-void volume_print_silent(const json_t *volume)
+void volume_print_silent(const struct volume_report *volume)
 {
-    const json_t *clients = json_object_get(volume, "silent_clients");
-    for (size_t i = 0; i < json_array_size(clients); i++) {
-        const json_t *client = json_array_get(clients, i);
+    EACH_ROW (client, volume->silent_clients) {
         printf("SILENT    client %s, for %llu s; calls that need its %s wait up to %llu s more\n",
-               answer_text(client, "machine"), answer_number(client, "silent_ms") / 1000,
-               holdings_of(client), answer_number(client, "left_ms") / 1000 + 1);
-        say_hint("          if it is switched off: pactfs volume evict %s %s\n",
-                 answer_text(volume, "name"), answer_text(client, "machine"));
+               client->machine, client->silent_ms.n / 1000, holdings_of(client),
+               client->left_ms.n / 1000 + 1);
+        say_hint("          if it is switched off: pactfs volume evict %s %s\n", volume->name,
+                 client->machine);
     }
 }
 

@@ -20,6 +20,12 @@
 #include "io/json.h"
 #include "node/volume_health.h"
 
+static const char *phase_of(const json_t *move, char words[256])
+{
+    LOCAL_ARENA(arena);
+    return move_words(REPORT_OF(move_report, move, &arena), words);
+}
+
 #define REQUEST_MS   60000
 #define HAND_OVER_MS 30000u /* of attempts that fail for a passing reason */
 #define AGAIN_MS     500u
@@ -36,8 +42,7 @@ static void draw_bar(const json_t *move)
         full = width;
     else if (total)
         full = (int)((double)width * (double)done / (double)total);
-    snprintf(line, sizeof line, "[%-*.*s] %s", width, full, BAR,
-             volume_move_phase(move, words, sizeof words));
+    snprintf(line, sizeof line, "[%-*.*s] %s", width, full, BAR, phase_of(move, words));
     backup_progress(line);
 }
 
@@ -52,7 +57,7 @@ void volume_move_progress(const json_t *move)
     else if (isatty(STDERR_FILENO))
         draw_bar(move);
     else if (strncmp(phase, last, sizeof last - 1) != 0)
-        fprintf(stderr, "%s\n", volume_move_phase(move, words, sizeof words));
+        fprintf(stderr, "%s\n", phase_of(move, words));
     snprintf(last, sizeof last, "%s", phase);
 }
 
@@ -308,7 +313,9 @@ static bool keeps_snapshots(const struct cell_home *home, const json_t *volume)
     if (json_object_get(volume, "move"))
         return true;
     json_t *report = volume_ask(home, answer_text(volume, "uuid"));
-    struct snapshot_losses losses = volume_snapshot_losses(report);
+    LOCAL_ARENA(arena);
+    struct snapshot_losses losses =
+        report_snapshot_losses(REPORT_OF(volume_report, report, &arena));
     bool keeps = losses.at_primary <= losses.least;
     if (!keeps)
         complain("the primary lacks snapshots that %s has, and so would the new replica. First "

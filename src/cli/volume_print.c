@@ -19,17 +19,12 @@
 #define ASK_MOST      32u /* volumes, one after another */
 #define FAILURES_MOST 4u
 
-static bool part_is(const json_t *replica, const char *part)
-{
-    return strcmp(answer_text(replica, "part"), part) == 0;
-}
-
 /* "strong: 3 replicas, min-replicas 2, read primary, failover 2s, replace 10m" */
-static void print_contract(const json_t *volume)
+static void print_contract(const struct volume_report *volume)
 {
     struct contract c;
     char a[DURATION_TEXT_MAX], b[DURATION_TEXT_MAX], kept[KEPT_TEXT_MAX], read[24];
-    if (!volume_contract(volume, &c)) {
+    if (!report_contract(volume, &c)) {
         printf("contract  written by a newer version\n");
         return;
     }
@@ -57,30 +52,30 @@ static void print_contract(const json_t *volume)
 }
 
 /* What the primary remembers of those that use the volume. */
-static void print_clients(const json_t *volume)
+static void print_clients(const struct volume_report *volume)
 {
-    uint64_t sessions = answer_number(volume, "sessions"), locks = answer_number(volume, "locks");
+    unsigned long long sessions = volume->sessions.n, locks = volume->locks.n;
     struct contract c;
-    if (!json_object_get(volume, "sessions") || !volume_contract(volume, &c))
+    if (!volume->sessions.known || !report_contract(volume, &c))
         return;
     if (c.server == SERVER_STATELESS && !sessions) {
         printf("clients   not tracked (server = stateless)\n");
         return;
     }
-    printf("clients   %llu client session%s%s", (unsigned long long)sessions,
-           sessions == 1 ? "" : "s", c.server == SERVER_STATELESS ? " for locks" : "");
+    printf("clients   %llu client session%s%s", sessions, sessions == 1 ? "" : "s",
+           c.server == SERVER_STATELESS ? " for locks" : "");
     if (c.access != ACCESS_REMOTE)
-        printf(", with leases on %llu files", answer_number(volume, "leases"));
-    printf(", %llu locks\n", (unsigned long long)locks);
+        printf(", with leases on %llu files", volume->leases.n);
+    printf(", %llu locks\n", locks);
 }
 
 /* Where each replica answers alone: what the node that answered has told nobody. */
-static void print_alone(const json_t *volume)
+static void print_alone(const struct volume_report *volume)
 {
-    unsigned long long unsent = answer_number(volume, "unsent");
-    unsigned long long tentative = answer_number(volume, "tentative");
-    unsigned long long undone = answer_number(volume, "undone");
-    if (!json_object_get(volume, "unsent"))
+    unsigned long long unsent = volume->unsent.n;
+    unsigned long long tentative = volume->tentative.n;
+    unsigned long long undone = volume->undone.n;
+    if (!volume->unsent.known)
         return;
     if (unsent)
         printf("changes   %llu %s on no other node yet: NOT safe to unplug\n", unsent,
@@ -92,114 +87,102 @@ static void print_alone(const json_t *volume)
                tentative, tentative == 1 ? "is" : "are");
     if (undone)
         say_hint("undone    %llu %s, after a network partition: pactfs conflicts %s\n", undone,
-                 undone == 1 ? "transaction" : "transactions", answer_text(volume, "name"));
+                 undone == 1 ? "transaction" : "transactions", volume->name);
 }
 
-static void cell_lag(struct table *table, const json_t *replica)
+static void cell_lag(struct table *table, const struct replica_report *replica)
 {
     char bytes[32];
-    uint64_t lag = answer_number(replica, "lag_bytes"), ms = answer_number(replica, "lag_ms");
-    unsigned long long lacks = answer_number(replica, "lacks");
-    unsigned long long commit_s = answer_number(replica, "commit_lag_ms") / 1000;
-    if (commit_s && !part_is(replica, "away") && !part_is(replica, "joining"))
+    unsigned long long lag = replica->lag_bytes.n, ms = replica->lag_ms.n;
+    unsigned long long lacks = replica->lacks.n;
+    unsigned long long commit_s = replica->commit_lag_ms.n / 1000;
+    if (commit_s && replica->part.is != PLAYS_AWAY && replica->part.is != PLAYS_JOINING)
         table_cell(table, "at least %llu s", commit_s);
-    else if (json_get_true(replica, "needs_transfer"))
+    else if (replica->needs_transfer)
         table_cell(table, "%s", "needs a state transfer");
     else if (lacks)
         table_cell(table, "%llu %s", lacks, lacks == 1 ? "change" : "changes");
-    else if (part_is(replica, "primary") || (lag == 0 && ms == 0))
+    else if (replica->part.is == PLAYS_PRIMARY || (lag == 0 && ms == 0))
         table_cell(table, "%s", "");
     else
-        table_cell(table, "%s, %llu.%llu s", print_bytes(lag, bytes, sizeof bytes),
-                   (unsigned long long)(ms / 1000), (unsigned long long)(ms % 1000 / 100));
+        table_cell(table, "%s, %llu.%llu s", print_bytes(lag, bytes, sizeof bytes), (ms / 1000),
+                   (ms % 1000 / 100));
 }
 
-static void cell_repair(struct table *table, const json_t *replica)
+static void cell_repair(struct table *table, const struct replica_report *replica)
 {
     char bytes[32], rate[32];
-    const json_t *repair = json_object_get(replica, "repair");
-    const json_t *left = json_object_get(repair, "left_ms");
-    if (!repair || json_is_null(repair)) {
+    const struct repair_report *repair = &replica->repair;
+    if (!repair->known) {
         table_cell(table, "%s", "");
         return;
     }
-    print_bytes(answer_number(repair, "bytes"), bytes, sizeof bytes);
-    print_bytes(answer_number(repair, "rate"), rate, sizeof rate);
-    if (json_is_integer(left) && json_integer_value(left) >= 0)
-        table_cell(table, "%llu objects, %s at %s/s, %llu s left", answer_number(repair, "objects"),
-                   bytes, rate,
-                   (unsigned long long)((answer_number(repair, "left_ms") + 999) / 1000));
+    print_bytes(repair->bytes.n, bytes, sizeof bytes);
+    print_bytes(repair->rate.n, rate, sizeof rate);
+    if (repair->left_ms.known)
+        table_cell(table, "%llu objects, %s at %s/s, %llu s left", repair->objects.n, bytes, rate,
+                   ((repair->left_ms.n + 999) / 1000));
     else
-        table_cell(table, "%llu objects, %s at %s/s", answer_number(repair, "objects"), bytes,
-                   rate);
+        table_cell(table, "%llu objects, %s at %s/s", repair->objects.n, bytes, rate);
 }
 
 /* Not all have one vote. */
-static bool votes_differ(const json_t *volume)
+static bool votes_differ(const struct volume_report *volume)
 {
-    size_t i;
-    json_t *one;
-    json_array_foreach(json_object_get(volume, "replicas"), i, one)
-    {
-        if (json_object_get(one, "votes") && answer_number(one, "votes") != 1)
+    EACH_ROW (one, volume->replicas) {
+        if (one->votes.known && one->votes.n != 1)
             return true;
     }
     return false;
 }
 
-static void print_replicas(const json_t *volume)
+static void print_replicas(const struct volume_report *volume)
 {
     static const char *const heads[] = {"REPLICA ON", "PART", "BEHIND", "REPAIRED", "VOTES"};
     bool differ = votes_differ(volume);
     struct table table = {.columns = differ ? 5 : 4, .indent = "  "};
-    size_t i;
-    json_t *one;
-    json_array_foreach(json_object_get(volume, "replicas"), i, one)
-    {
-        const char *name = answer_text(one, "name");
+    EACH_ROW (one, volume->replicas) {
+        const char *name = one->name;
         if (name[0])
             table_cell(&table, "%s", name);
         else
-            table_cell(&table, "node %llu", answer_number(one, "node"));
-        const char *witness = json_get_true(one, "witness") ? "witness, " : "";
-        if (part_is(one, "away") && answer_number(one, "away_ms") >= 1000)
-            table_cell(&table, "%saway for %llu s", witness,
-                       (unsigned long long)(answer_number(one, "away_ms") / 1000));
+            table_cell(&table, "node %u", one->node);
+        const char *witness = one->witness.yes ? "witness, " : "";
+        if (one->part.is == PLAYS_AWAY && one->away_ms.n >= 1000)
+            table_cell(&table, "%saway for %llu s", witness, (one->away_ms.n / 1000));
         else
-            table_cell(&table, "%s%s", part_is(one, "witness") ? "" : witness,
-                       answer_text(one, "part"));
+            table_cell(&table, "%s%s", one->part.is == PLAYS_WITNESS ? "" : witness,
+                       one->part.text);
         cell_lag(&table, one);
         cell_repair(&table, one);
         if (differ)
-            table_cell(&table, "%llu", answer_number(one, "votes"));
+            table_cell(&table, "%llu", one->votes.n);
     }
     table_print(&table, heads);
 }
 
 /* Nodes that have to join, and those that somebody named. */
-static void print_places(const json_t *volume)
+static void print_places(const struct volume_report *volume)
 {
-    const json_t *on = json_object_get(volume, "on");
-    unsigned long long missing = answer_number(volume, "missing");
-    if (answer_text(volume, "on_labels")[0]) {
-        printf("on        nodes with the labels %s", answer_text(volume, "on_labels"));
-        if (answer_number(volume, "misplaced"))
-            printf("; %llu of its replicas still on others", answer_number(volume, "misplaced"));
+    unsigned long long missing = volume->missing.n;
+    if (or_empty(volume->on_labels)[0]) {
+        printf("on        nodes with the labels %s", or_empty(volume->on_labels));
+        if (volume->misplaced.n)
+            printf("; %llu of its replicas still on others", volume->misplaced.n);
         putchar('\n');
-    } else if (json_array_size(on) && !json_object_get(volume, "charter")) { /* which fixes them */
+    } else if (volume->on.count && !volume->charter) { /* which fixes them */
         printf("on        ");
-        for (size_t i = 0; i < json_array_size(on); i++) {
-            const json_t *one = json_array_get(on, i);
-            if (answer_text(one, "name")[0])
-                printf("%s%s", i ? ", " : "", answer_text(one, "name"));
+        EACH_ROW (one, volume->on) {
+            if (one->name[0])
+                printf("%s%s", one > volume->on.at ? ", " : "", one->name);
             else
-                printf("%snode %llu, which has left", i ? ", " : "", answer_number(one, "node"));
+                printf("%snode %u, which has left", one > volume->on.at ? ", " : "", one->node);
         }
         say_hint(" and nowhere else; change that with: pactfs volume set %s --on NODE,NODE... (or "
                  "any)\n",
-                 answer_text(volume, "name"));
+                 volume->name);
     }
-    if (missing && !json_array_size(on))
+    if (missing && !volume->on.count)
         say_hint("missing   %llu %s to join for all its replicas: pactfs invite\n", missing,
                  missing == 1 ? "more machine has" : "more machines have");
 }
@@ -247,29 +230,22 @@ void volume_add_exports(const struct cell_home *home, json_t *volume)
         json_sprintf("%s CLIENTS(rw,no_subtree_check,fsid=%s)", dir, answer_text(volume, "uuid")));
 }
 
-static const char *replica_name(const json_t *volume, uint64_t node)
+static const char *replica_name(const struct volume_report *volume, uint64_t node)
 {
-    size_t i;
-    json_t *one;
-    json_array_foreach(json_object_get(volume, "replicas"), i, one)
-    {
-        if (answer_number(one, "node") == node)
-            return answer_text(one, "name");
+    EACH_ROW (one, volume->replicas) {
+        if (one->node == node)
+            return one->name;
     }
     return "a node that has left";
 }
 
 /* Of whom the volume has proofs: two things that they signed, and that contradict each other. */
-static void print_liars(const json_t *volume)
+static void print_liars(const struct volume_report *volume)
 {
-    size_t i;
-    json_t *one;
-    json_array_foreach(json_object_get(volume, "liars"), i, one)
-    {
+    EACH_ROW (one, volume->liars) {
         printf(
             "FAULTY    %s %s (change %llu); it is ignored. Check who has access to that machine.\n",
-            replica_name(volume, answer_number(one, "node")), answer_text(one, "what"),
-            answer_number(one, "place"));
+            replica_name(volume, one->node), one->what, one->place.n);
     }
 }
 
@@ -282,22 +258,20 @@ static void print_labels(const json_t *volume)
 }
 
 /* A node of release 0.4 does not say. */
-static void print_backup(const json_t *volume)
+static void print_backup(const struct volume_report *volume)
 {
     char age[32];
-    if (answer_number(volume, "last_backup"))
-        printf("backup    %s ago\n",
-               time_roughly(1000 * answer_number(volume, "last_backup_age_s"), age));
-    else if (json_object_get(volume, "last_backup"))
+    if (volume->last_backup.n)
+        printf("backup    %s ago\n", time_roughly(1000 * volume->last_backup_age_s.n, age));
+    else if (volume->last_backup.known)
         printf("backup    none recorded\n");
 }
 
-static void print_move(const json_t *move)
+static void print_move(const struct move_report *move)
 {
     char words[256];
-    if (move)
-        printf("move      from %s to %s, %s\n", answer_text(move, "from"), answer_text(move, "to"),
-               volume_move_phase(move, words, sizeof words));
+    if (move->known)
+        printf("move      from %s to %s, %s\n", move->from, move->to, move_words(move, words));
 }
 
 static void print_tolerance(const struct volume_health *health)
@@ -310,68 +284,64 @@ static void print_tolerance(const struct volume_health *health)
            health->tolerance.text);
 }
 
-static void print_standby(const json_t *standby)
+static void print_standby(const struct standby_report *standby)
 {
-    if (standby)
-        printf("standby   cell '%s': %s\n", answer_text(standby, "cell"),
-               answer_text(standby, "text"));
+    if (standby->known)
+        printf("standby   cell '%s': %s\n", standby->cell, standby->text);
 }
 
-void volume_print(const json_t *volume)
+void volume_print(const json_t *answer)
 {
-    struct volume_health health = volume_health(volume);
+    LOCAL_ARENA(arena);
+    const struct volume_report *volume = REPORT_OF(volume_report, answer, &arena);
+    const struct volume_health health = report_health(volume);
     char words[1024], a[32], b[32];
-    printf("volume    %s (%s)\n", answer_text(volume, "name"), answer_text(volume, "uuid"));
-    if (answer_number(volume, "deleted"))
-        say_hint("deleted   restore it with: pactfs volume restore %s\n",
-                 answer_text(volume, "name"));
+    printf("volume    %s (%s)\n", volume->name, volume->uuid);
+    if (volume->deleted.n)
+        say_hint("deleted   restore it with: pactfs volume restore %s\n", volume->name);
     print_contract(volume);
-    print_labels(volume);
-    if (answer_text(volume, "trouble")[0])
-        printf("trouble   %s\n", answer_text(volume, "trouble"));
+    print_labels(answer);
+    if (or_empty(volume->trouble)[0])
+        printf("trouble   %s\n", or_empty(volume->trouble));
     printf("state     %s\n", health.text);
     print_tolerance(&health);
-    if (answer_text(volume, "cause")[0])
-        printf("cause     %s\n", answer_text(volume, "cause"));
-    print_move(json_object_get(volume, "move"));
-    if (json_object_get(volume, "blocked") && !json_object_get(volume, "move") &&
-        !json_object_get(volume, "migration"))
-        printf("move      of the primary, waiting for %s\n",
-               answer_text(json_object_get(volume, "blocked"), "text"));
-    if (json_object_get(volume, "migration"))
-        printf("move      %s\n", answer_text(json_object_get(volume, "migration"), "text"));
-    if (json_object_get(json_object_get(volume, "migration"), "remedy"))
-        printf("          %s\n", answer_text(json_object_get(volume, "migration"), "remedy"));
-    print_standby(json_object_get(volume, "standby"));
-    if (!json_object_get(volume, "away"))
-        printf("view      %llu\n", answer_number(json_object_get(volume, "view"), "number"));
+    if (or_empty(volume->cause)[0])
+        printf("cause     %s\n", or_empty(volume->cause));
+    print_move(&volume->move);
+    if (volume->blocked.known && !volume->move.known && !volume->migration.known)
+        printf("move      of the primary, waiting for %s\n", volume->blocked.text);
+    if (volume->migration.known)
+        printf("move      %s\n", volume->migration.text);
+    if (volume->migration.remedy)
+        printf("          %s\n", or_empty(volume->migration.remedy));
+    print_standby(&volume->standby);
+    if (!volume->away.known)
+        printf("view      %llu\n", volume->view.number.n);
     print_alone(volume);
-    if (json_object_get(volume, "live_bytes"))
-        printf("data      %s in a log of %s\n",
-               print_bytes(answer_number(volume, "live_bytes"), a, sizeof a),
-               print_bytes(answer_number(volume, "log_bytes"), b, sizeof b));
-    chunks_print(volume);
+    if (volume->live_bytes.known)
+        printf("data      %s in a log of %s\n", print_bytes(volume->live_bytes.n, a, sizeof a),
+               print_bytes(volume->log_bytes.n, b, sizeof b));
+    chunks_print(volume, json_object_get(answer, "return"));
     print_backup(volume);
-    if (json_get_true(volume, "limits"))
-        say_hint("quotas    for users, groups or directories: pactfs quota %s\n",
-                 answer_text(volume, "name"));
+    if (volume->limits.yes)
+        say_hint("quotas    for users, groups or directories: pactfs quota %s\n", volume->name);
     print_places(volume);
     print_clients(volume);
     volume_print_silent(volume);
-    if (json_object_get(volume, "taken"))
+    if (json_object_get(answer, "taken"))
         say_hint("hoarded   by this machine: %s\n",
-                 taken_words(json_object_get(volume, "taken"), words, sizeof words));
-    if (json_is_false(json_object_get(volume, "registry")))
+                 taken_words(json_object_get(answer, "taken"), words, sizeof words));
+    if (is_no(volume->registry))
         printf("registry  UNREACHABLE: the volume keeps its view, but cannot fail over\n");
     print_liars(volume);
-    if (volume_damage(volume))
+    if (report_damage(volume))
         say_hint("damage    %llu places; pactfs scrub repairs them\n",
-                 (unsigned long long)volume_damage(volume));
+                 (unsigned long long)report_damage(volume));
     print_replicas(volume);
-    if (answer_text(volume, "exports")[0])
+    if (answer_text(answer, "exports")[0])
         printf("for NFS, turn delegations off (sysctl fs.leases-enable=0), and add to "
                "/etc/exports:\n  %s\n",
-               answer_text(volume, "exports"));
+               answer_text(answer, "exports"));
 }
 
 void volume_name_primaries(const struct cell_home *home, json_t *volumes)
@@ -454,14 +424,14 @@ void volume_add_sizes(const struct cell_home *home, json_t *volumes)
 }
 
 /* "3.2 GiB of 10 GiB" */
-static void add_size(struct table *table, const json_t *volume, const struct contract *c)
+static void add_size(struct table *table, const struct volume_report *volume,
+                     const struct contract *c)
 {
     char live[32], most[32];
     /* A witness stores only its votes. */
-    bool known = json_object_get(volume, "live_bytes") &&
-                 strcmp(answer_text(volume, "here"), "witness") != 0;
-    uint64_t in_chunks = answer_number(json_object_get(volume, "chunks"), "bytes");
-    print_bytes(answer_number(volume, "live_bytes") + in_chunks, live, sizeof live);
+    bool known = volume->live_bytes.known && volume->here.is != PLAYS_WITNESS;
+    uint64_t in_chunks = volume->chunks.bytes.n;
+    print_bytes(volume->live_bytes.n + in_chunks, live, sizeof live);
     if (known && c->size_bytes)
         table_cell(table, "%s of %s", live, print_bytes(c->size_bytes, most, sizeof most));
     else
@@ -475,33 +445,32 @@ void volume_print_list(const json_t *volumes)
     bool labelled = labels_any(volumes);
     struct table table = {.columns = labelled ? 7 : 6};
     struct text labels = {0};
-    size_t i;
-    json_t *one;
-    json_array_foreach(volumes, i, one)
-    {
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        LOCAL_ARENA(arena);
+        const struct volume_report *volume =
+            REPORT_OF(volume_report, json_array_get(volumes, i), &arena);
         struct contract c = contract_default();
-        const json_t *view = json_object_get(one, "view");
-        const char *primary = answer_text(view, "primary_name");
-        bool known = volume_contract(one, &c);
-        table_cell(&table, "%s", answer_text(one, "name"));
-        if (json_get_true(one, "elsewhere") && json_object_get(one, "standby"))
-            table_cell(&table, "%s", answer_text(json_object_get(one, "standby"), "role"));
+        const char *primary = or_empty(volume->view.primary_name);
+        bool known = report_contract(volume, &c);
+        table_cell(&table, "%s", volume->name);
+        if (volume->elsewhere && volume->standby.known)
+            table_cell(&table, "%s", volume->standby.role.text);
         else if (c.witnesses)
-            table_cell(&table, "%u of %u, %u witness%s", volume_members(one), c.replicas,
+            table_cell(&table, "%u of %u, %u witness%s", report_members(volume), c.replicas,
                        c.witnesses, c.witnesses == 1 ? "" : "es");
         else
-            table_cell(&table, "%u of %u", volume_members(one), c.replicas);
-        add_size(&table, one, &c);
+            table_cell(&table, "%u of %u", report_members(volume), c.replicas);
+        add_size(&table, volume, &c);
         if (primary[0])
             table_cell(&table, "%s", primary);
-        else if (answer_number(view, "primary") && !json_object_get(one, "away"))
-            table_cell(&table, "node %llu", answer_number(view, "primary"));
+        else if (volume->view.primary.n && !volume->away.known)
+            table_cell(&table, "node %llu", volume->view.primary.n);
         else
             table_cell(&table, "%s", "");
         table_cell(&table, "%s", known ? contract_name(&c) : "newer");
-        table_cell(&table, "%s", answer_text(one, "health_text"));
+        table_cell(&table, "%s", or_empty(volume->health_text));
         if (labelled)
-            table_cell(&table, "%s", labels_text(one, &labels));
+            table_cell(&table, "%s", labels_text(json_array_get(volumes, i), &labels));
     }
     text_free(&labels);
     table_print(&table, heads);

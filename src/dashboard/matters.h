@@ -1,24 +1,26 @@
 /* SPDX-License-Identifier: MIT
  *
- * matters.h: what somebody has to know who is woken at night: what is not as it should be, since
- * when, what happens by itself, and which command helps.
+ * matters.h: the findings of a diagnosis as the page's alerts, in their order.
  *
- *     [{"level", "title", "since_ms"?, "now": [{"text", "at_ms"?}, ...],
- *       "steps": [{"text", "command"}, ...]}, ...]
+ *     [{"level", "title", "consequence": an earlier alert is its cause, "since_ms"?,
+ *       "now": [{"text", "at_ms"?}, ...], "steps": [{"text", "command"}, ...]}, ...]
  *
- * Times are since 1970; a text with a time ends before it. The worst comes first.
+ * Times are since 1970; a text with a time ends before it. The first alert has the next step.
  *
- * Law
- *   MA1  Each thing is told once: a node that is away accounts for its copies.
+ * Invariants
+ *   MA1  Findings with the same heading are one alert, unless only some are consequences.
  *   MA2  A command does what it says when it is pasted on the machine that the text names, or on
  *        this one.
  */
 #ifndef PACTFS_CLI_WEB_MATTERS_H
 #define PACTFS_CLI_WEB_MATTERS_H
 
+#include "core/cell/diagnosis/diagnosis.h"
 #include "dashboard/state.h"
 
-/* `overview` has the levels of its nodes and volumes, and the volumes' "symptoms" as bits. */
-json_t *matters_of(const json_t *overview);
+json_t *matters_of(const struct diagnosis *diagnosis);
+enum level matter_level(const struct finding *finding);
+/* A terminal's capitals become small letters, because the page has signs. The caller's. */
+json_t *matter_words(const char *text);
 
 #endif

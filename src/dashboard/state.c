@@ -4,9 +4,6 @@
  */
 #include "dashboard/state.h"
 
-#include <ctype.h>
-#include <string.h>
-
 #include "admin/volume_state.h"
 #include "dashboard/matters.h"
 #include "io/json.h"
@@ -19,20 +16,6 @@ static enum level volume_level(const struct volume_health *health)
     if (health->state == HEALTH_UNAVAILABLE || health_shows(health, SYMPTOM_CALLS_WAIT))
         return LEVEL_WAITS;
     return health->state == HEALTH_HEALTHY ? LEVEL_WELL : LEVEL_LESS;
-}
-
-/* What a terminal is told in capitals, a page says by its signs. */
-static void calm(char *text)
-{
-    for (char *word = text; *word;) {
-        size_t len = strcspn(word, " ");
-        bool loud = len > 1 && isupper((unsigned char)word[0]) && isupper((unsigned char)word[1]);
-        for (size_t i = 0; loud && i < len; i++)
-            word[i] = (char)tolower((unsigned char)word[i]);
-        word += len;
-        word += strspn(word, " ");
-    }
-    text[0] = (char)toupper((unsigned char)text[0]);
 }
 
 /* What the contract promises, in its three most important sentences. */
@@ -50,16 +33,14 @@ static json_t *promise(const struct contract *contract)
     return sentences;
 }
 
-static void judge_volume(json_t *volume, bool few)
+static void show_volume(json_t *volume, const struct volume_report *report, bool few)
 {
-    struct volume_health health = volume_health(volume);
+    const struct volume_health health = report_health(report);
     struct contract contract;
     volume_health_put(volume, volume);
-    calm(health.text);
     json_object_set_new(volume, "level", json_integer(volume_level(&health)));
-    json_object_set_new(volume, "symptoms", json_number(health.symptoms));
-    json_object_set_new(volume, "state", json_string(health.text));
-    if (!volume_contract(volume, &contract))
+    json_object_set_new(volume, "state", matter_words(health.text));
+    if (!report_contract(report, &contract))
         return;
     json_object_set_new(volume, "preset", json_string(contract_name(&contract)));
     if (contract.size_bytes)
@@ -68,48 +49,86 @@ static void judge_volume(json_t *volume, bool few)
         json_object_set_new(volume, "promise", promise(&contract));
 }
 
-static void judge_node(json_t *node)
+static enum level node_level(const struct diagnosis *diagnosis, uint32_t node)
 {
-    bool well = json_get_true(node, "answers") && !json_get_true(node, "leaving") &&
-                !json_get_true(node, "read_only");
-    json_object_set_new(node, "level", json_integer(well ? LEVEL_WELL : LEVEL_LESS));
+    EACH_ROW (finding, diagnosis->findings)
+        if ((*finding)->node == node && (*finding)->kind->layer == LAYER_MACHINE &&
+            matter_level(*finding))
+            return LEVEL_LESS;
+    return LEVEL_WELL;
 }
 
-static const char *headline(enum level level, const json_t *matters)
+/* A node's row has the members of its status that matter. */
+static struct cell_facts *facts_of(const json_t *json, struct arena *arena)
+{
+    const struct overview_report *overview = REPORT_OF(overview_report, json, arena);
+    struct cell_facts *facts = REPORT_OF(cell_facts, json, arena);
+    facts->scope.is = SCOPE_OVERVIEW;
+    facts->scope.text = NULL;
+    facts->now_s = count_of(overview->at_ms.n / 1000);
+    facts->any_home = report_text(arena, HOME_OF_CELL "%s", overview->cell.name);
+    EACH_ROW (volume, overview->elsewhere)
+        *ADD_ROW(arena, facts->volumes) = *volume;
+    EACH_ROW (node, facts->nodes) {
+        const json_t *row =
+            json_array_get(json_object_get(json, "nodes"), (size_t)(node - facts->nodes.at));
+        if (node->answers || node->number == overview->node)
+            REPORT_READ(status_report, row, arena, &node->status);
+        if (node->number != overview->node)
+            continue;
+        node->status.registry = overview->registry;
+        node->status.isolated = overview->isolated;
+        if (!node->current.known) /* before release 0.6 */
+            node->current = overview->registry.reachable;
+    }
+    return facts;
+}
+
+static const char *headline(enum level level, const struct step *next)
 {
     if (level == LEVEL_WAITS)
         return "Unavailable: programs are blocked";
     if (level == LEVEL_WELL)
         return "Healthy";
-    return json_array_size(json_object_get(json_array_get(matters, 0), "steps"))
-               ? "Available, but the cell needs attention"
-               : "Available; the cell is repairing itself";
+    return next->only_waits ? "Available; the cell is repairing itself"
+                            : "Available, but the cell needs attention";
+}
+
+static void show_verdict(json_t *state, const struct diagnosis *diagnosis)
+{
+    const struct volume_report *weakest = diagnosis->weakest;
+    enum level level = LEVEL_WELL;
+    char words[32];
+    EACH_ROW (finding, diagnosis->findings)
+        level = matter_level(*finding) > level ? matter_level(*finding) : level;
+    json_object_set_new(state, "level", json_integer(level));
+    json_object_set_new(state, "headline", json_string(headline(level, diagnosis->next)));
+    json_object_set_new(state, "matters", matters_of(diagnosis));
+    if (weakest && level != LEVEL_WAITS)
+        json_object_set_new(state, "survives",
+                            json_sprintf("The cell survives %s (%s: %s).",
+                                         failures_words(weakest->tolerance.failures.n, words),
+                                         weakest->name, weakest->tolerance.text));
 }
 
 json_t *state_of(json_t *overview)
 {
-    json_t *nodes = json_object_get(overview, "nodes"), *one;
-    json_t *volumes = json_object_get(overview, "volumes");
-    size_t i;
+    LOCAL_ARENA(arena);
     if (!answer_ok(overview))
         return overview;
-    json_array_foreach(nodes, i, one)
-    {
-        judge_node(one);
+    json_t *state = json_deep_copy(overview); /* the facts point into the original */
+    json_t *nodes = json_object_get(state, "nodes"), *volumes = json_object_get(state, "volumes");
+    struct cell_facts *facts = facts_of(overview, &arena);
+    const struct diagnosis diagnosis = diagnose(facts, &arena);
+    for (size_t i = 0; i < facts->nodes.count; i++)
+        json_object_set_new(json_array_get(nodes, i), "level",
+                            json_integer(node_level(&diagnosis, facts->nodes.at[i].number)));
+    for (size_t i = 0; i < json_array_size(volumes) && i < facts->volumes.count; i++) {
+        show_volume(json_array_get(volumes, i), &facts->volumes.at[i],
+                    json_array_size(volumes) <= FEW);
+        json_object_del(json_array_get(volumes, i), "contract"); /* in words, by name: asker.h */
     }
-    json_array_foreach(volumes, i, one)
-    {
-        judge_volume(one, json_array_size(volumes) <= FEW);
-    }
-    json_t *matters = matters_of(overview);
-    enum level level = (enum level)json_get_integer(json_array_get(matters, 0), "level");
-    json_object_set_new(overview, "level", json_integer(level));
-    json_object_set_new(overview, "headline", json_string(headline(level, matters)));
-    json_object_set_new(overview, "matters", matters);
-    json_array_foreach(volumes, i, one)
-    {
-        json_object_del(one, "contract"); /* in words, by name: asker.h */
-        json_object_del(one, "symptoms"); /* the bits are no interface */
-    }
-    return overview;
+    show_verdict(state, &diagnosis);
+    json_decref(overview);
+    return state;
 }

@@ -5,10 +5,13 @@
  */
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "admin/own_cells.h"
 #include "admin/volume_state.h"
-#include "doctor/private.h"
+#include "doctor/doctor.h"
+#include "io/json.h"
 #include "io/os/clock.h"
 #include "io/tls/transport.h"
 
@@ -62,22 +65,22 @@ static json_t *ask(struct route route, json_t *request, int timeout_ms)
 }
 
 /* How likely a home's certificate is to be accepted, and to allow much. */
-static int standing(const json_t *facts, const json_t *home)
+static int standing(const struct cell_facts *facts, const struct home_facts *home)
 {
-    bool valid = answer_number(home, "not_after") > answer_number(facts, "now_s") &&
-                 !json_get_true(home, "removed");
-    return 4 * valid + 2 * json_get_true(home, "running") + !text_is(home, "role", "client");
+    const bool valid = home->not_after.n > facts->now_s.n && !home->removed;
+    return 4 * valid + 2 * home->running + (home->role.is != HOME_OF_CLIENT);
 }
 
-static struct route route_to(const json_t *facts, const json_t *node)
+static struct route route_to(const struct cell_facts *facts, const struct node_facts *node)
 {
-    const json_t *best = running_home(facts, node);
+    const struct home_facts *best = running_home(facts, node);
     if (best)
-        return (struct route){path_of(best), NULL};
-    EACH (home, facts, "homes")
+        return (struct route){best->path, NULL};
+    EACH_ROW (home, facts->homes)
         if (!best || standing(facts, home) > standing(facts, best))
             best = home;
-    return (struct route){path_of(best), answer_text(node, "address")};
+    INVARIANT(best); /* only homes name nodes */
+    return (struct route){best->path, node->address};
 }
 
 /* --- nodes --- */
@@ -87,7 +90,8 @@ struct visit {
     pthread_t thread;
     bool threaded;
     struct route route;
-    json_t *node, *status, *peers;
+    struct node_facts *node;
+    json_t *status, *peers;
     int64_t before_ms, after_ms;
 };
 
@@ -103,43 +107,44 @@ static void *visit_node(void *ctx)
     return NULL;
 }
 
-static void note_visit(json_t *facts, const struct visit *visit)
+static void note_visit(struct doctor *doctor, const struct visit *visit)
 {
-    json_t *node = visit->node, *status = visit->status;
-    const json_t *self = json_object_get(status, "node");
-    json_int_t now_ms = json_get_integer(json_object_get(status, "clock"), "system_ms");
-    if (answer_number(self, "number") != answer_number(node, "number")) {
-        json_object_set_new(node, "certificate_refused",
-                            json_boolean(text_is(status, "code", err_name(ERR_CERTIFICATE))));
-        json_object_set_new(
-            node, "error",
-            json_string(self ? "Another node listens there." : answer_text(status, "error")));
+    struct node_facts *node = visit->node;
+    const struct status_report *status =
+        REPORT_OF(status_report, doctor_keep(doctor, visit->status), &doctor->arena);
+    const struct nodes_report *peers =
+        REPORT_OF(nodes_report, doctor_keep(doctor, visit->peers), &doctor->arena);
+    const struct offset now_ms = status->clock.system_ms;
+    char dir[HOME_PATH_MAX];
+    if (status->node.number != node->number) {
+        node->certificate_refused =
+            strcmp(answer_text(visit->status, "code"), err_name(ERR_CERTIFICATE)) == 0;
+        node->error = status->node.known ? "Another node listens there."
+                                         : answer_text(visit->status, "error");
         return;
     }
-    json_object_set(node, "status", status);
-    json_object_set(node, "peers", json_object_get(visit->peers, "nodes"));
-    json_object_set(node, "address", json_object_get(self, "address"));
-    json_object_set_new(
-        node, "current",
-        json_boolean(json_get_true(visit->peers, "current") &&
-                     !json_get_true(status, "unregistered") &&
-                     json_get_true(json_object_get(status, "registry"), "reachable")));
-    if (now_ms > visit->after_ms) /* only what the delay cannot explain */
-        json_object_set_new(node, "clock_ms", json_integer(now_ms - visit->after_ms));
-    else if (now_ms && now_ms < visit->before_ms)
-        json_object_set_new(node, "clock_ms", json_integer(now_ms - visit->before_ms));
-    EACH (home, facts, "homes")
-        if (home == running_home(facts, node))
-            json_object_set(home, "status", status);
+    node->status = *status;
+    node->peers = *peers;
+    node->address = status->node.address;
+    node->current = flag_of(peers->current.yes && status_has_registry(status));
+    if (status->isolated.yes && demo_of_home(or_empty(status->home), dir))
+        node->demo_dir = report_text(&doctor->arena, "%s", dir);
+    if (now_ms.n > visit->after_ms) /* only what the delay cannot explain */
+        node->clock_ms = offset_of(now_ms.n - visit->after_ms);
+    else if (now_ms.known && now_ms.n < visit->before_ms)
+        node->clock_ms = offset_of(now_ms.n - visit->before_ms);
+    EACH_ROW (home, doctor->facts.homes)
+        if (home == running_home(&doctor->facts, node))
+            home->status = *status;
 }
 
 /* Those that were not asked yet. */
-static void visit_nodes(json_t *facts)
+static void visit_nodes(struct doctor *doctor)
 {
-    struct visit *visits = zarray(count_of(facts, "nodes") + 1, sizeof *visits), *end = visits;
-    EACH (node, facts, "nodes")
-        if (!status_of(node) && !json_object_get(node, "error"))
-            *end++ = (struct visit){.node = node, .route = route_to(facts, node)};
+    struct visit *visits = zarray(doctor->facts.nodes.count + 1, sizeof *visits), *end = visits;
+    EACH_ROW (node, doctor->facts.nodes)
+        if (!node->status.known && !node->error)
+            *end++ = (struct visit){.node = node, .route = route_to(&doctor->facts, node)};
     for (struct visit *visit = visits; visit < end; visit++)
         visit->threaded = pthread_create(&visit->thread, NULL, visit_node, visit) == 0;
     for (struct visit *visit = visits; visit < end; visit++) {
@@ -147,21 +152,19 @@ static void visit_nodes(json_t *facts)
             pthread_join(visit->thread, NULL);
         else
             visit_node(visit);
-        note_visit(facts, visit);
-        json_decref(visit->status);
-        json_decref(visit->peers);
+        note_visit(doctor, visit);
     }
     free(visits);
 }
 
 /* The node that is asked about the whole cell. */
-static const json_t *informant(const json_t *facts)
+static const struct node_facts *informant(const struct cell_facts *facts)
 {
-    const json_t *best = NULL;
+    const struct node_facts *best = NULL;
     int best_rank = -1;
-    EACH (node, facts, "nodes") {
-        int rank = 2 * json_get_true(node, "current") + (running_home(facts, node) != NULL);
-        if (status_of(node) && rank > best_rank) {
+    EACH_ROW (node, facts->nodes) {
+        int rank = 2 * node->current.yes + (running_home(facts, node) != NULL);
+        if (node->status.known && rank > best_rank) {
             best = node;
             best_rank = rank;
         }
@@ -169,101 +172,115 @@ static const json_t *informant(const json_t *facts)
     return best;
 }
 
+static void learn_node(struct doctor *doctor, const struct node_report *peer, bool current)
+{
+    struct node_facts *node = (struct node_facts *)node_numbered(&doctor->facts, peer->number);
+    if (!node) {
+        node = ADD_ROW(&doctor->arena, doctor->facts.nodes);
+        *node = (struct node_facts){
+            .number = peer->number, .name = peer->name, .address = peer->address};
+    }
+    node->registry = current || !node->registry.known ? peer->registry : node->registry;
+    node->leaving = current || !node->leaving.known ? peer->leaving : node->leaving;
+    node->alive = peer->alive;
+    if (!node->status.known && strcmp(node->address, peer->address) != 0) {
+        node->address = peer->address;
+        node->error = NULL;
+    }
+}
+
+static bool lists(const struct nodes_report *peers, uint32_t number)
+{
+    EACH_ROW (peer, peers->nodes)
+        if (peer->number == number)
+            return true;
+    return false;
+}
+
 /* The registry knows the members better than the homes do, but a node that it has forgotten stays
  * if it answers or has a home here. */
-static void learn_nodes(json_t *facts, const json_t *from)
+static void learn_nodes(struct doctor *doctor, struct nodes_report peers, bool current)
 {
-    static const char *const taken[] = {"registry", "leaving", "alive"};
-    json_t *nodes = json_object_get(facts, "nodes");
-    bool current = json_get_true(from, "current");
-    EACH (peer, from, "peers") {
-        json_t *node = row_numbered(facts, "nodes", answer_number(peer, "number"));
-        if (!node) {
-            json_array_append_new(nodes, json_copy(peer));
-            continue;
-        }
-        for (size_t i = 0; i < sizeof taken / sizeof *taken; i++)
-            if (current || !json_object_get(node, taken[i]))
-                json_object_set(node, taken[i], json_object_get(peer, taken[i]));
-        if (!status_of(node) && !text_is(node, "address", answer_text(peer, "address"))) {
-            json_object_set(node, "address", json_object_get(peer, "address"));
-            json_object_del(node, "error");
-        }
-    }
-    for (size_t i = json_array_size(nodes); current && i-- > 0;) {
-        const json_t *node = json_array_get(nodes, i);
-        if (!row_numbered(from, "peers", answer_number(node, "number")) && !status_of(node) &&
-            !best_home(facts, node))
-            json_array_remove(nodes, i);
-    }
+    struct cell_facts *facts = &doctor->facts;
+    size_t kept = 0;
+    EACH_ROW (peer, peers.nodes)
+        learn_node(doctor, peer, current);
+    EACH_ROW (node, facts->nodes)
+        if (!current || lists(&peers, node->number) || node->status.known || best_home(facts, node))
+            memmove(&facts->nodes.at[kept++], node, sizeof *node);
+    facts->nodes.count = kept;
 }
 
 /* --- volumes --- */
 
-static void list_volumes(json_t *facts, struct route route)
+static void list_volumes(struct doctor *doctor, struct route route)
 {
-    char after[RECORD_NAME_MAX + 40] = "";
-    do {
-        json_t *part =
-            ask(route, with_health(cell_request("volume-list", "after", after)), CELL_ASK_MS);
-        if (!answer_ok(part))
-            json_object_set_new(facts, "volumes_error", json_string(answer_text(part, "error")));
-        else if (!json_get_true(part, "current") && current_node(facts))
-            json_object_set_new(facts, "volumes_error",
-                                json_string("the node is still reading it"));
-        json_array_extend(json_object_get(facts, "volumes"), json_object_get(part, "volumes"));
-        snprintf(after, sizeof after, "%s", answer_text(part, "next"));
-        json_decref(part);
-    } while (after[0]);
+    struct cell_facts *facts = &doctor->facts;
+    for (const char *after = ""; after;) {
+        json_t *json =
+            doctor_keep(doctor, ask(route, with_health(cell_request("volume-list", "after", after)),
+                                    CELL_ASK_MS));
+        const struct list_report *part = REPORT_OF(list_report, json, &doctor->arena);
+        if (!answer_ok(json))
+            facts->volumes_error = answer_text(json, "error");
+        else if (!part->current.yes && current_node(facts))
+            facts->volumes_error = "the node is still reading it";
+        EACH_ROW (volume, part->volumes)
+            *ADD_ROW(&doctor->arena, facts->volumes) = *volume;
+        after = or_empty(part->next)[0] ? part->next : NULL;
+    }
 }
 
-static void examine_volume(json_t *volume, struct route route)
+static json_t *ask_about(struct doctor *doctor, struct route route, json_t *request)
 {
-    json_t *shown =
-        ask(route, with_health(cell_request("volume-show", "volume", answer_text(volume, "uuid"))),
-            CELL_ASK_MS);
-    if (answer_ok(shown)) {
-        json_object_update(volume, shown);
-        volume_health_put(volume, shown);
-    }
-    json_decref(shown);
-    if (json_object_get(volume, "cause")) /* DR1: without a view's number it only looks */
-        json_object_set_new(
-            volume, "rescue",
-            ask(route, cell_request("volume-rescue", "volume", answer_text(volume, "uuid")),
-                CELL_ASK_MS));
+    return doctor_keep(doctor, ask(route, request, CELL_ASK_MS));
+}
+
+static void examine_volume(struct doctor *doctor, struct volume_report *volume, struct route route)
+{
+    const json_t *shown =
+        ask_about(doctor, route, with_health(cell_request("volume-show", "volume", volume->uuid)));
+    if (!answer_ok(shown))
+        return;
+    REPORT_READ(volume_report, shown, &doctor->arena, volume);
+    report_judge(volume, volume, &doctor->arena);
+    if (volume->cause) /* DR1: without a view's number it only looks */
+        REPORT_READ(rescue_report,
+                    ask_about(doctor, route, cell_request("volume-rescue", "volume", volume->uuid)),
+                    &doctor->arena, &volume->rescue);
 }
 
 /* Those that serve come last, so that many of them cannot hide one that needs a rescue. */
-static void examine_volumes(json_t *facts, struct route route)
+static void examine_volumes(struct doctor *doctor, struct route route)
 {
     unsigned examined = 0;
     for (int degraded = 0; degraded < 2; degraded++)
-        EACH (volume, facts, "volumes") {
-            if (!json_object_get(volume, "health")) /* from release 0.3 */
-                volume_health_put(volume, volume);
-            if (!needs_care(volume) || text_is(volume, "health", "degraded") != degraded ||
+        EACH_ROW (volume, doctor->facts.volumes) {
+            if (!volume->health.is) /* from release 0.3 */
+                report_judge(volume, volume, &doctor->arena);
+            if (!needs_care(volume) || (volume->health.is == IS_DEGRADED) != degraded ||
                 examined == EXAMINED_MOST)
                 continue;
-            examine_volume(volume, route);
+            examine_volume(doctor, volume, route);
             examined += needs_care(volume);
         }
 }
 
-void doctor_ask_nodes(json_t *facts)
+void doctor_ask_nodes(struct doctor *doctor)
 {
-    EACH (home, facts, "homes")
-        if (text_is(home, "role", "local") && json_get_true(home, "running"))
-            json_object_set_new(home, "status",
-                                ask((struct route){path_of(home), NULL},
-                                    cell_request("status", NULL, NULL), STATUS_MS));
-    visit_nodes(facts);
-    const json_t *node = informant(facts);
+    EACH_ROW (home, doctor->facts.homes)
+        if (home->role.is == HOME_OF_LOCAL_VOLUME && home->running)
+            REPORT_READ(status_report,
+                        doctor_keep(doctor, ask((struct route){home->path, NULL},
+                                                cell_request("status", NULL, NULL), STATUS_MS)),
+                        &doctor->arena, &home->status);
+    visit_nodes(doctor);
+    const struct node_facts *node = informant(&doctor->facts);
     if (!node)
         return;
-    learn_nodes(facts, node);
-    visit_nodes(facts);
-    struct route route = route_to(facts, informant(facts));
-    list_volumes(facts, route);
-    examine_volumes(facts, route);
+    learn_nodes(doctor, node->peers, node->current.yes);
+    visit_nodes(doctor);
+    const struct route route = route_to(&doctor->facts, informant(&doctor->facts));
+    list_volumes(doctor, route);
+    examine_volumes(doctor, route);
 }

@@ -2,99 +2,196 @@
  *
  * command.c: the command line and the output of pactfs doctor.
  */
-#include "admin/hint.h"
-#include "doctor/private.h"
+#include <string.h>
 
-static void print_volume(const json_t *volume)
+#include "admin/hint.h"
+#include "core/base/roughly.h"
+#include "doctor/doctor.h"
+#include "io/json.h"
+#include "io/json_name.h"
+
+static const char *state_of(const struct diagnosis *diagnosis)
 {
-    const json_t *first = json_array_get(json_object_get(volume, "newest"), 0);
-    char time[32];
-    printf("volume    %s: %s; ", name_of(volume), answer_text(volume, "state"));
-    if (first)
+    return diagnosis->severity == SEVERITY_NOTICE ? "healthy" : severity_name(diagnosis->severity);
+}
+
+static const char *health_of(const struct volume_summary *volume)
+{
+    return volume->report ? volume->report->health.text : "unknown";
+}
+
+/* --- JSON --- */
+
+static json_t *finding_json(const struct finding *finding)
+{
+    json_t *causes = json_array();
+    EACH_ROW (cause, finding->causes)
+        json_array_append_new(causes, json_pack("{s:s, s:o}", "code", (*cause)->kind->code,
+                                                "subject", json_name((*cause)->subject)));
+    return json_pack("{s:s, s:s, s:o, s:o, s:o}", "code", finding->kind->code, "severity",
+                     severity_name(finding->severity), "subject", json_name(finding->subject),
+                     "text", json_name(finding->text), "causes", causes);
+}
+
+static json_t *volume_json(const struct volume_summary *volume)
+{
+    json_t *newest = json_array();
+    EACH_ROW (place, volume->newest)
+        json_array_append_new(newest, json_pack("{s:o, s:o, s:o}", "node", json_name(place->node),
+                                                "path", json_name(place->path), "last_us",
+                                                json_number(place->last_us)));
+    json_t *json = json_pack("{s:o, s:s, s:s, s:o}", "name", json_name(volume->name), "uuid",
+                             volume->uuid, "state", health_of(volume), "newest", newest);
+    const struct volume_report *report = volume->report;
+    if (report && report->tolerance.known)
+        json_object_set_new(json, "tolerance", REPORT_WRITE(tolerance_report, &report->tolerance));
+    if (report && report->last_backup_age_s.known)
+        json_object_set_new(json, "last_backup_age_s", json_number(report->last_backup_age_s.n));
+    return json;
+}
+
+static json_t *step_json(const struct step *step)
+{
+    json_t *commands = json_array();
+    EACH_ROW (command, step->commands) {
+        json_t *argv = json_array();
+        EACH_ROW (word, command->argv)
+            json_array_append_new(argv, json_name(*word));
+        json_array_append_new(
+            commands,
+            json_pack("{s:o, s:o}", "argv", argv, "machine",
+                      json_name(command->place == RUNS_ON_NEW_MACHINE ? "new" : command->node)));
+    }
+    return json_pack("{s:s, s:o, s:o, s:o, s:o*}", "code", step->code, "text",
+                     json_name(step->text), "loses",
+                     step->loses ? json_name(step->loses) : json_null(), "commands", commands,
+                     "otherwise", step->otherwise ? step_json(step->otherwise) : NULL);
+}
+
+json_t *doctor_json(const struct diagnosis *diagnosis)
+{
+    json_t *findings = json_array(), *volumes = json_array();
+    EACH_ROW (finding, diagnosis->findings)
+        json_array_append_new(findings, finding_json(*finding));
+    EACH_ROW (volume, diagnosis->volumes)
+        json_array_append_new(volumes, volume_json(volume));
+    return allocated(json_pack("{s:b, s:s, s:o, s:o, s:o}", "ok", 1, "state", state_of(diagnosis),
+                               "findings", findings, "volumes", volumes, "next",
+                               diagnosis->next ? step_json(diagnosis->next) : json_null()));
+}
+
+/* --- text --- */
+
+static void print_finding(const struct finding *finding)
+{
+    struct name_list causes = {.count = 0};
+    const char *last = "";
+    EACH_ROW (cause, finding->causes) {
+        const char *name =
+            (*cause)->kind->layer == LAYER_REGISTRY ? "the registry" : (*cause)->subject;
+        if (strcmp(name, last) != 0)
+            name_list_add(&causes, name);
+        last = name;
+    }
+    printf("%-9s %s: %s\n", severity_name(finding->severity), finding->subject, finding->text);
+    if (causes.count)
+        printf("            because of %s\n", name_list_end(&causes));
+}
+
+static void print_volume(const struct volume_summary *volume)
+{
+    char time[48];
+    printf("volume    %s: %s; ", volume->name, health_of(volume));
+    if (volume->newest.count)
         printf("the newest data found, of %s, is in\n",
-               print_moment(answer_number(first, "last_us"), time));
+               print_moment(volume->newest.at->last_us, time));
     else
         printf("no complete replica has been seen so far\n");
-    EACH (place, volume, "newest")
-        printf("            %s%s%s\n", path_of(place), text_is(place, "node", "") ? "" : " of ",
-               answer_text(place, "node"));
-    if (json_object_get(volume, "last_backup_age_s"))
-        printf("backup    %s: %s ago\n", name_of(volume),
-               time_roughly(1000 * answer_number(volume, "last_backup_age_s"), time));
+    EACH_ROW (place, volume->newest)
+        printf("            %s%s%s\n", place->path, place->node[0] ? " of " : "", place->node);
+    if (volume->report && volume->report->last_backup_age_s.known)
+        printf("backup    %s: %s ago\n", volume->name,
+               time_roughly(1000 * volume->report->last_backup_age_s.n, time));
 }
 
-static void print_step(const char *label, const json_t *step)
+static void print_step(const char *label, const struct step *step)
 {
-    const char *loses = json_get_string(step, "loses");
-    printf("\n%-9s %s\n", label, answer_text(step, "text"));
-    EACH (command, step, "commands") {
+    printf("\n%-9s %s\n", label, step->text);
+    EACH_ROW (command, step->commands) {
         printf("           ");
-        EACH (word, command, "argv")
-            printf(" %s", shell_word(json_string_value(word)));
-        if (text_is(command, "machine", "new"))
-            printf("    # on the new machine");
-        else if (!text_is(command, "machine", ""))
-            printf("    # on %s", answer_text(command, "machine"));
+        EACH_ROW (word, command->argv)
+            printf(" %s", shell_word(*word));
+        if (command->place != RUNS_HERE)
+            printf("    # on %s",
+                   command->place == RUNS_ON_NODE ? command->node : "the new machine");
         putchar('\n');
     }
-    printf("%s     %s\n", loses ? "LOSES" : "loses", loses ? loses : "nothing");
+    printf("%s     %s\n", step->loses ? "LOSES" : "loses", step->loses ? step->loses : "nothing");
 }
 
-static void print_diagnosis(const json_t *diagnosis)
+static void print_diagnosis(const struct diagnosis *diagnosis)
 {
-    const json_t *step = json_object_get(diagnosis, "next");
-    printf("state     %s\n", answer_text(diagnosis, "state"));
-    EACH (finding, diagnosis, "findings")
-        printf("%-9s %s: %s\n", answer_text(finding, "severity"), answer_text(finding, "subject"),
-               answer_text(finding, "text"));
-    EACH (volume, diagnosis, "volumes")
+    printf("state     %s\n", state_of(diagnosis));
+    EACH_ROW (finding, diagnosis->findings)
+        print_finding(*finding);
+    EACH_ROW (volume, diagnosis->volumes)
         print_volume(volume);
-    if (json_is_null(step))
-        return;
-    print_step("next", step);
-    while ((step = json_object_get(step, "otherwise")))
-        print_step("otherwise", step);
-    printf("\nRun this command again after each step.\n");
+    for (const struct step *step = diagnosis->next; step; step = step->otherwise)
+        print_step(step == diagnosis->next ? "next" : "otherwise", step);
+    if (diagnosis->next)
+        printf("\nRun this command again after each step.\n");
 }
 
-static bool add_path(json_t *paths, const char *word, struct store_error *error)
+/* --- the command --- */
+
+static enum err add_path(struct arena *arena, text_rows *paths, const char *word,
+                         struct store_error *error)
 {
     char path[HOME_PATH_MAX];
-    if (resolve_home(word, path, error) != OK)
-        return false;
-    for (size_t i = 0; i < json_array_size(paths); i++)
-        if (strcmp(json_string_value(json_array_get(paths, i)), path) == 0)
-            return true;
-    if (json_array_append_new(paths, json_string(path)) == 0)
-        return true;
-    err_say(error, ERR_USAGE, "%.300s is not UTF-8; bind-mount it at a path that is.", path);
-    return false;
+    const enum err err = resolve_home(word, path, error);
+    if (err != OK)
+        return err;
+    EACH_ROW (earlier, *paths)
+        if (strcmp(*earlier, path) == 0)
+            return OK;
+    json_auto_t *as_json = json_string(path);
+    if (!as_json)
+        return err_say(error, ERR_USAGE, "%.300s is not UTF-8; bind-mount it at a path that is.",
+                       path);
+    *ADD_ROW(arena, *paths) = report_text(arena, "%s", path);
+    return OK;
+}
+
+static int examine(struct doctor *doctor, const struct arguments *arguments)
+{
+    static const int codes[] = {[SEVERITY_NOTICE] = EXIT_DONE,
+                                [SEVERITY_WARNING] = EXIT_DAMAGE,
+                                [SEVERITY_UNKNOWN] = EXIT_UNDECIDED,
+                                [SEVERITY_CRITICAL] = EXIT_BROKEN};
+    struct store_error error = {""};
+    const char *home = option_value(arguments, "--home");
+    text_rows paths = {.known = true};
+    enum err err =
+        home || !arguments->word_count ? add_path(&doctor->arena, &paths, home, &error) : OK;
+    for (unsigned i = 0; err == OK && i < arguments->word_count; i++)
+        err = add_path(&doctor->arena, &paths, arguments->words[i], &error);
+    if (err != OK || doctor_inspect(doctor, paths, &error) != OK)
+        return complain("%s", error.text);
+    doctor_inspect_exports(doctor);
+    doctor_ask_nodes(doctor);
+    const struct diagnosis diagnosis = diagnose(&doctor->facts, &doctor->arena);
+    if (option_given(arguments, "--json"))
+        print_json(doctor_json(&diagnosis));
+    else
+        print_diagnosis(&diagnosis);
+    return codes[diagnosis.severity];
 }
 
 int command_doctor(const struct arguments *arguments)
 {
-    struct store_error error = {""};
-    const char *home = option_value(arguments, "--home");
-    json_t *paths = json_array();
-    bool named = (!home && arguments->word_count) || add_path(paths, home, &error);
-    for (unsigned i = 0; named && i < arguments->word_count; i++)
-        named = add_path(paths, arguments->words[i], &error);
-    json_t *facts = named ? doctor_inspect(paths, &error) : NULL;
-    json_decref(paths);
-    if (!facts)
-        return complain("%s", error.text);
-    doctor_inspect_exports(facts);
-    doctor_ask_nodes(facts);
-    json_t *diagnosis = doctor_diagnose(facts);
-    int code = text_is(diagnosis, "state", "healthy")    ? EXIT_DONE
-               : text_is(diagnosis, "state", "warning")  ? EXIT_DAMAGE
-               : text_is(diagnosis, "state", "critical") ? EXIT_BROKEN
-                                                         : EXIT_UNDECIDED;
-    if (option_given(arguments, "--json"))
-        print_json(json_incref(diagnosis));
-    else
-        print_diagnosis(diagnosis);
-    json_decref(diagnosis);
-    json_decref(facts);
+    struct doctor doctor = {.kept = json_array()};
+    const int code = examine(&doctor, arguments);
+    json_decref(doctor.kept);
+    arena_free(&doctor.arena);
     return code;
 }

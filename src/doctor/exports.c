@@ -9,9 +9,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "admin/cell_client.h"
 #include "core/base/saved.h"
+#include "doctor/doctor.h"
 #include "doctor/export_files.h"
-#include "doctor/step.h"
+#include "io/json.h"
 #include "io/os/mountinfo.h"
 #include "io/whole_file.h"
 
@@ -84,8 +86,8 @@ static bool serves_volume(const json_t *export)
 {
     char at[PATH_MAX] = "";
     unsigned links = 0;
-    return path_of(export)[0] == '/' &&
-           (walk(at, path_of(export), &links) ||
+    return answer_text(export, "path")[0] == '/' &&
+           (walk(at, answer_text(export, "path"), &links) ||
             (json_get_true(export, "submounts") && meets_volume(at, true)));
 }
 
@@ -159,30 +161,30 @@ static bool kernel_grants_leases(void)
     return grants;
 }
 
-static void add_fact(json_t *facts, const struct server *server, const json_t *export,
+static void add_fact(struct doctor *doctor, const struct server *server, const json_t *export,
                      const char *setting, const char *file)
 {
-    json_t *fact =
-        json_pack("{s:s, s:o, s:s, s:o}", "server", server->name, "path",
-                  json_name(path_of(export)), "setting", setting, "file", json_name(file));
-    bool known = false;
-    EACH (other, facts, "unsafe_exports")
-        known = known || json_equal(fact, other);
-    if (!known)
-        json_array_append(json_object_get(facts, "unsafe_exports"), fact);
-    json_decref(fact);
+    const char *path = answer_text(export, "path");
+    EACH_ROW (other, doctor->facts.unsafe_exports)
+        if (other->server == server->name && strcmp(other->path, path) == 0 &&
+            strcmp(other->setting, setting) == 0 && strcmp(other->file, file) == 0)
+            return;
+    *ADD_ROW(&doctor->arena, doctor->facts.unsafe_exports) = (struct export_facts){
+        true, server->name, report_text(&doctor->arena, "%s", path),
+        report_text(&doctor->arena, "%s", setting), report_text(&doctor->arena, "%s", file)};
 }
 
-static void inspect_file(json_t *facts, const struct server *server, const char *file)
+static void inspect_file(struct doctor *doctor, const struct server *server, const char *file)
 {
     json_t *exports = exports_in(server, file), *export;
     for (size_t i = 0; (export = json_array_get(exports, i)); i++) {
         if (!serves_volume(export))
             continue;
         if (server->parse == exports_of_nfsd && kernel_grants_leases())
-            add_fact(facts, server, export, "fs.leases-enable = 0", "/etc/sysctl.d/pactfs.conf");
-        EACH (setting, export, "needs")
-            add_fact(facts, server, export, json_string_value(setting), file);
+            add_fact(doctor, server, export, "fs.leases-enable = 0", "/etc/sysctl.d/pactfs.conf");
+        const json_t *needs = json_object_get(export, "needs");
+        for (size_t k = 0; k < json_array_size(needs); k++)
+            add_fact(doctor, server, export, json_string_value(json_array_get(needs, k)), file);
     }
     json_decref(exports);
 }
@@ -211,7 +213,7 @@ static size_t read_proc(const char *process, const char *name, char out[PATH_MAX
 }
 
 /* The name comes first: reading the arguments of a process that hangs can hang. */
-static void inspect_process(json_t *facts, const struct server *server, const char *process)
+static void inspect_process(struct doctor *doctor, const struct server *server, const char *process)
 {
     char words[PATH_MAX];
     read_proc(process, "comm", words);
@@ -221,41 +223,28 @@ static void inspect_process(json_t *facts, const struct server *server, const ch
     for (const char *word = words; word < words + length; word += strlen(word) + 1) {
         const char *value = value_in(word, word[1] == '-' ? server->long_option : server->option);
         if (value && value[0] == '/')
-            inspect_file(facts, server, value);
+            inspect_file(doctor, server, value);
     }
 }
 
-static void inspect_each(json_t *facts, const struct server *server, const char *pattern,
-                         void (*inspect)(json_t *, const struct server *, const char *))
+static void inspect_each(struct doctor *doctor, const struct server *server, const char *pattern,
+                         void (*inspect)(struct doctor *, const struct server *, const char *))
 {
     glob_t found = {0};
     if (glob(pattern, GLOB_BRACE, NULL, &found) == 0)
         for (size_t i = 0; i < found.gl_pathc; i++)
-            inspect(facts, server, found.gl_pathv[i]);
+            inspect(doctor, server, found.gl_pathv[i]);
     globfree(&found);
 }
 
-void doctor_inspect_exports(json_t *facts)
+void doctor_inspect_exports(struct doctor *doctor)
 {
     bool shared = false; /* no other machine changes a local volume */
-    EACH (home, facts, "homes")
-        shared = shared || !text_is(home, "role", "local");
-    json_object_set_new(facts, "unsafe_exports", json_array());
+    EACH_ROW (home, doctor->facts.homes)
+        shared = shared || home->role.is != HOME_OF_LOCAL_VOLUME;
     for (size_t i = 0; shared && i < sizeof servers / sizeof *servers; i++) {
-        inspect_each(facts, &servers[i], servers[i].files, inspect_file);
+        inspect_each(doctor, &servers[i], servers[i].files, inspect_file);
         if (servers[i].program)
-            inspect_each(facts, &servers[i], "/proc/[0-9]*", inspect_process);
+            inspect_each(doctor, &servers[i], "/proc/[0-9]*", inspect_process);
     }
-}
-
-json_t *plan_exports(const json_t *facts)
-{
-    const json_t *export = json_array_get(json_object_get(facts, "unsafe_exports"), 0);
-    if (!export)
-        return NULL;
-    const char *file = answer_text(export, "file");
-    return step_new("fix-export", "Put `%s` into %s, %sand restart %s.",
-                    answer_text(export, "setting"), file,
-                    is_within(file, "/etc/sysctl.d") ? "run `sysctl --system`, " : "",
-                    answer_text(export, "server"));
 }

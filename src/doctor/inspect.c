@@ -4,12 +4,14 @@
  */
 #include <dirent.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "admin/cell_client.h"
 #include "core/replica/lineage.h"
-#include "doctor/private.h"
+#include "doctor/doctor.h"
 #include "io/etcd/child.h"
 #include "io/tls/transport.h"
 #include "io/whole_file.h"
@@ -36,54 +38,58 @@ static bool has_file(const char *dir, const char *name)
     return access(join(&(struct path){""}, dir, name), F_OK) == 0;
 }
 
-static void put_number(json_t *object, const char *member, uint64_t value)
+static const char *copy_of(struct doctor *doctor, const char *text)
 {
-    json_object_set_new(object, member, json_number(value));
+    return report_text(&doctor->arena, "%s", text);
 }
 
-static void put_flag(json_t *object, const char *member, bool value)
+/* Reads `json`, which it consumes, as the member `key` of a home. */
+static const struct home_facts *read_member(struct doctor *doctor, const char *key, json_t *json)
 {
-    json_object_set_new(object, member, json_boolean(value));
+    return REPORT_OF(home_facts, doctor_keep(doctor, json_pack("{s:o*}", key, json)),
+                     &doctor->arena);
 }
 
-static enum err note_cell(json_t *facts, const char *uuid, const char *path,
+static enum err note_cell(struct doctor *doctor, const char *uuid, const char *path,
                           struct store_error *error)
 {
-    if (json_object_get(facts, "cell") && !text_is(facts, "cell", uuid))
+    if (doctor->facts.cell && strcmp(doctor->facts.cell, uuid) != 0)
         return err_say(error, ERR_USAGE,
                        "%.300s belongs to another cell than the paths before it. Name one cell at "
                        "a time.",
                        path);
-    json_object_set_new(facts, "cell", json_name(uuid));
+    doctor->facts.cell = copy_of(doctor, uuid);
     return OK;
 }
 
 /* --- replicas --- */
 
-static uint64_t stamp_us(struct stamp stamp)
+static struct count stamp_us(struct stamp stamp)
 {
-    return stamp_wall_ns(stamp) / 1000;
+    return count_of(stamp_wall_ns(stamp) / 1000);
 }
 
-static json_t *replica_json(const struct stopped_replica *replica, const struct lineage *lineage)
+static struct stored_facts stored_facts_of(struct doctor *doctor,
+                                           const struct stopped_replica *replica,
+                                           const struct lineage *lineage)
 {
-    json_t *gaps = json_array();
     char uuid[33];
     record_uuid_print(replica->identity.uuid, uuid);
+    struct stored_facts facts = {
+        .uuid = copy_of(doctor, uuid),
+        .name = copy_of(doctor, replica->name[0] ? replica->name : uuid),
+        .state.text = stopped_state_name(replica->state),
+        .last_us = stamp_us(replica->last),
+        .contents_us = stamp_us(lineage->view.number ? lineage_contents(lineage) : replica->last)};
     for (uint32_t i = 0; i < lineage->gap_count; i++)
-        json_array_append_new(
-            gaps, json_pack("{s:o, s:o}", "after_us", json_number(stamp_us(lineage->gaps[i].after)),
-                            "before_us", json_number(stamp_us(lineage->gaps[i].before))));
-    struct stamp contents = lineage->view.number ? lineage_contents(lineage) : replica->last;
-    return json_pack("{s:s, s:s, s:s, s:o, s:o, s:o}", "uuid", uuid, "name",
-                     replica->name[0] ? replica->name : uuid, "state",
-                     stopped_state_name(replica->state), "last_us",
-                     json_number(stamp_us(replica->last)), "contents_us",
-                     json_number(stamp_us(contents)), "gaps", gaps);
+        *ADD_ROW(&doctor->arena, facts.gaps) = (struct gap_facts){
+            true, stamp_us(lineage->gaps[i].after), stamp_us(lineage->gaps[i].before)};
+    return facts;
 }
 
 /* `in_use`: a node may change the index meanwhile, so only the log is read. */
-static json_t *inspect_replica(const char *path, const uint8_t uuid[16], bool in_use)
+static struct stored_facts inspect_replica(struct doctor *doctor, const char *path,
+                                           const uint8_t uuid[16], bool in_use)
 {
     struct stopped_replica replica;
     struct lineage lineage = {.gap_count = 0};
@@ -101,24 +107,22 @@ static json_t *inspect_replica(const char *path, const uint8_t uuid[16], bool in
     uv_run(&loop, UV_RUN_DEFAULT);
     INVARIANT(uv_loop_close(&loop) == 0);
     memcpy(replica.identity.uuid, uuid, sizeof replica.identity.uuid);
-    return replica_json(&replica, &lineage);
+    return stored_facts_of(doctor, &replica, &lineage);
 }
 
-static void add_replicas(json_t *home)
+static void add_replicas(struct doctor *doctor, struct home_facts *home)
 {
     struct path volumes, volume, store;
-    json_t *replicas = json_array();
-    DIR *dir = opendir(join(&volumes, path_of(home), "volumes"));
+    DIR *dir = opendir(join(&volumes, home->path, "volumes"));
     for (const struct dirent *entry; dir && (entry = readdir(dir));) {
         uint8_t uuid[16];
         join(&store, join(&volume, volumes.text, entry->d_name), "store");
         if (record_uuid(entry->d_name, uuid))
-            json_array_append_new(
-                replicas, inspect_replica(store.text, uuid, json_get_true(home, "running")));
+            *ADD_ROW(&doctor->arena, home->replicas) =
+                inspect_replica(doctor, store.text, uuid, home->running);
     }
     if (dir)
         closedir(dir);
-    json_object_set_new(home, "replicas", replicas);
 }
 
 /* --- data disks --- */
@@ -132,7 +136,7 @@ static uint64_t number_in(const char *dir, const char *name)
     return number;
 }
 
-static enum err add_disk(json_t *facts, const char *path, struct store_error *error)
+static enum err add_disk(struct doctor *doctor, const char *path, struct store_error *error)
 {
     char name[32], cell[33] = "";
     uint32_t number = disk_label_number(path);
@@ -143,42 +147,41 @@ static enum err add_disk(json_t *facts, const char *path, struct store_error *er
     if (node)
         snprintf(cell, sizeof cell, "%.32s", label + 5);
     free(label);
-    json_array_append_new(json_object_get(facts, "disks"),
-                          json_pack("{s:s, s:o, s:o}", "path", path, "number", json_number(number),
-                                    "node", json_number(node)));
-    return node ? note_cell(facts, cell, path, error) : OK;
+    *ADD_ROW(&doctor->arena, doctor->facts.disks) =
+        (struct data_disk_facts){true, path, count_of(number), (uint32_t)node};
+    return node ? note_cell(doctor, cell, path, error) : OK;
 }
 
-static void add_listed_disks(json_t *home)
+static void add_listed_disks(struct doctor *doctor, struct home_facts *home)
 {
-    json_object_set_new(home, "disks",
-                        json_load_file(join(&(struct path){""}, path_of(home), "disks"), 0, NULL));
-    EACH (disk, home, "disks") {
+    json_t *list = json_load_file(join(&(struct path){""}, home->path, "disks"), 0, NULL);
+    home->disks = read_member(doctor, "disks", list)->disks;
+    EACH_ROW (disk, home->disks) {
         char name[48];
-        snprintf(name, sizeof name, "disk-%08llx.generation", answer_number(disk, "number"));
-        put_number(disk, "generation", number_in(path_of(home), name));
+        snprintf(name, sizeof name, "disk-%08llx.generation", disk->number.n);
+        disk->generation = count_of(number_in(home->path, name));
     }
 }
 
 /* --- homes --- */
 
-static void add_ports(json_t *home, const struct cell_file *file)
+static void add_ports(struct home_facts *home, const struct cell_file *file)
 {
     struct store_error error;
     const char *port = strrchr(file->listen, ':');
     enum err err = transport_can_listen(file->listen, &error);
-    put_flag(home, "foreign_address", err == ERR_IO);
-    if (json_get_true(home, "running"))
+    home->foreign_address = err == ERR_IO;
+    if (home->running)
         return;
     if (err == ERR_BUSY && port)
-        put_number(home, "busy_port", strtoull(port + 1, NULL, 10));
+        home->busy_port = count_of(strtoull(port + 1, NULL, 10));
     const uint16_t ports[] = {file->client_port, file->peer_port};
-    for (size_t i = 0; i < 2 && port && json_get_true(home, "member"); i++) {
+    for (size_t i = 0; i < 2 && port && home->member; i++) {
         char address[RECORD_ADDR_MAX + 8];
         snprintf(address, sizeof address, "%.*s:%u", (int)(port - file->listen), file->listen,
                  ports[i]);
         if (ports[i] && transport_can_listen(address, &error) == ERR_BUSY)
-            put_number(home, "busy_port", ports[i]);
+            home->busy_port = count_of(ports[i]);
     }
 }
 
@@ -195,22 +198,22 @@ static uint64_t valid_from(const char *path)
     return from > 0 ? (uint64_t)from : 0;
 }
 
-static void add_certificate(json_t *home, const struct cell_file *file)
+static void add_certificate(struct doctor *doctor, struct home_facts *home,
+                            const struct cell_file *file)
 {
     struct store_error error = {""};
     struct identity identity;
-    const char *name = file->node                                 ? "tls/node.crt"
-                       : has_file(path_of(home), "tls/admin.crt") ? "tls/admin.crt"
-                                                                  : "tls/client.crt";
-    if (identity_load(join(&(struct path){""}, path_of(home), name), &identity, &error) != OK) {
-        json_object_set_new(home, "error", json_name(error.text));
+    const char *name = file->node                              ? "tls/node.crt"
+                       : has_file(home->path, "tls/admin.crt") ? "tls/admin.crt"
+                                                               : "tls/client.crt";
+    if (identity_load(join(&(struct path){""}, home->path, name), &identity, &error) != OK) {
+        home->error = copy_of(doctor, error.text);
         return;
     }
     char key[REGISTRY_KEY_MAX + 1];
-    json_object_set_new(home, "revocation",
-                        json_string(record_key_number(key, "revoked", identity.serial)));
-    put_number(home, "not_after", (uint64_t)identity.not_after);
-    put_number(home, "not_before", valid_from(join(&(struct path){""}, path_of(home), name)));
+    home->revocation = copy_of(doctor, record_key_number(key, "revoked", identity.serial));
+    home->not_after = count_of((uint64_t)identity.not_after);
+    home->not_before = count_of(valid_from(join(&(struct path){""}, home->path, name)));
 }
 
 static bool knows_only_own_member(const struct cell_file *file)
@@ -221,51 +224,53 @@ static bool knows_only_own_member(const struct cell_file *file)
     return file->url_count == 1 && strcmp(file->urls[0], url) == 0;
 }
 
-static void describe_member(json_t *home, const struct cell_file *file)
+static void describe_member(struct doctor *doctor, struct home_facts *home,
+                            const struct cell_file *file)
 {
-    const char *path = path_of(home);
+    const char *path = home->path;
     bool embedded = file->registry == CELL_REGISTRY_EMBEDDED;
     bool member = embedded || etcd_data_there(join(&(struct path){""}, path, "registry"));
-    json_object_set_new(home, "role", json_string(cell_role_name(file->role)));
-    json_object_set_new(home, "name", json_name(file->self));
-    json_object_set_new(home, "nodes", cell_nodes_json(file));
-    add_certificate(home, file);
-    put_flag(home, "unsent", unsent_awaits_user(path));
+    home->role.text = cell_role_name(file->role);
+    home->name = copy_of(doctor, file->self);
+    home->nodes = read_member(doctor, "nodes", cell_nodes_json(file))->nodes;
+    add_certificate(doctor, home, file);
+    home->unsent = unsent_awaits_user(path);
     if (!file->node)
         return;
-    json_object_set_new(home, "listen", json_name(file->listen));
-    json_object_set_new(home, "quarantine", quarantine_list(path));
-    put_number(home, "node", file->node);
-    put_flag(home, "member", member);
-    put_flag(home, "embedded", embedded);
-    put_flag(home, "sole_member", member && (embedded || knows_only_own_member(file)));
-    put_flag(home, "removed", has_file(path, "tls/revoked"));
-    put_flag(home, "clone", has_file(path, "clone"));
+    home->listen = copy_of(doctor, file->listen);
+    home->quarantine = read_member(doctor, "quarantine", quarantine_list(path))->quarantine;
+    home->node = file->node;
+    home->member = member;
+    home->embedded = embedded;
+    home->sole_member = member && (embedded || knows_only_own_member(file));
+    home->removed = has_file(path, "tls/revoked");
+    home->clone = has_file(path, "clone");
     add_ports(home, file);
-    add_listed_disks(home);
+    add_listed_disks(doctor, home);
 }
 
-static json_t *add_home(json_t *facts, const char *path, const char *role)
+static struct home_facts *add_home(struct doctor *doctor, const char *path, enum home_word role)
 {
-    json_t *home = json_pack("{s:s, s:s}", "path", path, "role", role);
+    struct home_facts *home = ADD_ROW(&doctor->arena, doctor->facts.homes);
     struct client client;
     struct statvfs space;
-    put_flag(home, "running", client_open(&client, path));
+    home->path = path;
+    home->role.is = role;
+    home->running = client_open(&client, path);
     client_close(&client);
-    put_flag(home, "authority_key", has_file(path, "tls/ca.key"));
-    put_flag(home, "read_only", access(path, W_OK) != 0);
+    home->authority_key = has_file(path, "tls/ca.key");
+    home->read_only = access(path, W_OK) != 0;
     if (statvfs(path, &space) == 0) {
-        put_number(home, "total", (uint64_t)space.f_blocks * space.f_frsize);
-        put_number(home, "available", (uint64_t)space.f_bavail * space.f_frsize);
+        home->total = count_of((uint64_t)space.f_blocks * space.f_frsize);
+        home->available = count_of((uint64_t)space.f_bavail * space.f_frsize);
     }
-    json_array_append_new(json_object_get(facts, "homes"), home);
     return home;
 }
 
-static enum err add_cell_home(json_t *facts, const char *path, struct store_error *error)
+static enum err add_cell_home(struct doctor *doctor, const char *path, struct store_error *error)
 {
     struct cell_file *file = zalloc(sizeof *file);
-    json_t *home = add_home(facts, path, "remains");
+    struct home_facts *home = add_home(doctor, path, HOME_OF_NOBODY);
     enum err err = cell_file_load(path, file, error);
     char uuid[33];
     if (err == OK && file->role == ROLE_GUEST) {
@@ -274,37 +279,37 @@ static enum err add_cell_home(json_t *facts, const char *path, struct store_erro
         err = err_say(error, ERR_PERM,
                       "a restricted client may not examine the cell; run doctor on a node.");
     } else if (err == OK) {
-        describe_member(home, file);
+        describe_member(doctor, home, file);
         record_uuid_print(file->uuid, uuid);
-        err = note_cell(facts, uuid, path, error);
+        err = note_cell(doctor, uuid, path, error);
     } else if (err != ERR_ACCES) {
-        json_object_set_new(home, "error", json_name(error->text));
+        home->error = copy_of(doctor, error->text);
         err = OK;
     }
     free(file);
     return err;
 }
 
-static void add_local_home(json_t *facts, const char *path)
+static void add_local_home(struct doctor *doctor, const char *path)
 {
     struct home_state state;
-    json_t *home = add_home(facts, path, "local");
+    struct home_facts *home = add_home(doctor, path, HOME_OF_LOCAL_VOLUME);
     home_load_state(path, &state);
     if (state.last[0])
-        json_object_set_new(home, "last_mount", json_string(state.last));
+        home->last_mount = copy_of(doctor, state.last);
 }
 
 /* An empty directory is what a wiped or unmounted disk leaves. */
-static enum err add_place(json_t *facts, const char *path, struct store_error *error)
+static enum err add_place(struct doctor *doctor, const char *path, struct store_error *error)
 {
     enum home_kind kind = HOME_MISSING;
     if (has_file(path, CELL_FILE_NAME) || has_file(path, "volumes"))
-        return add_cell_home(facts, path, error);
+        return add_cell_home(doctor, path, error);
     if (disk_label_number(path))
-        return add_disk(facts, path, error);
+        return add_disk(doctor, path, error);
     enum err err = home_inspect(path, &kind, error);
     if (err == OK && kind == HOME_VOLUME)
-        add_local_home(facts, path);
+        add_local_home(doctor, path);
     else if (err == ERR_NOT_A_STORE || (err == OK && kind == HOME_MISSING))
         err = err_say(error, ERR_NOENT, "there is no home and no data disk at %.300s.", path);
     return err;
@@ -313,85 +318,83 @@ static enum err add_place(json_t *facts, const char *path, struct store_error *e
 /* --- what the homes know of the cell --- */
 
 /* Replaces the nodes by those that this home knows. */
-static void take_nodes(json_t *facts, const json_t *home, const struct saved_registry *saved)
+static void take_nodes(struct doctor *doctor, const struct home_facts *home,
+                       const struct saved_registry *saved)
 {
-    json_object_set_new(facts, "nodes", json_deep_copy(json_object_get(home, "nodes")));
-    EACH (node, facts, "nodes") {
+    doctor->facts.nodes.count = 0;
+    EACH_ROW (known, home->nodes) {
         char key[REGISTRY_KEY_MAX + 1];
         struct record_node record;
-        const struct registry_item *item = saved_registry_get(
-            saved, record_key_number(key, "node", answer_number(node, "number")));
+        struct node_facts *node = ADD_ROW(&doctor->arena, doctor->facts.nodes);
+        const struct registry_item *item =
+            saved_registry_get(saved, record_key_number(key, "node", known->number));
+        *node = (struct node_facts){
+            .number = known->number, .name = known->name, .address = known->address};
         if (item && record_decode_node(item->value, &record) == OK) {
-            put_flag(node, "registry", record.registry);
-            put_flag(node, "leaving", record.leaving);
+            node->registry = flag_of(record.registry);
+            node->leaving = flag_of(record.leaving);
         }
     }
 }
 
-static void add_history(json_t *home, const struct saved_registry *saved)
+static void add_history(struct doctor *doctor, struct home_facts *home,
+                        const struct saved_registry *saved)
 {
     struct registry_state state = saved_registry_state(saved);
     struct hello_report report = {.reaches = false};
     branch_of(&state, &report.branch);
     keys_free(&state.keys);
-    put_number(home, "revision", saved->revision);
-    json_object_set_new(home, "history", registry_history_json(&report));
+    home->revision = count_of(saved->revision);
+    home->history = saved_history_text(&report, &doctor->arena);
 }
 
-static void read_registries(json_t *facts)
+static void read_registries(struct doctor *doctor)
 {
-    const json_t *newest = NULL;
-    EACH (home, facts, "homes") {
+    const struct home_facts *newest = NULL;
+    EACH_ROW (home, doctor->facts.homes) {
         struct saved_registry saved;
         struct store_error error;
-        struct arena arena;
-        arena_init(&arena);
-        saved_registry_load(path_of(home), SAVED_REGISTRY, &arena, &saved, &error); /* or empty */
-        add_history(home, &saved);
-        EACH (other, facts, "homes")
-            if (saved_registry_get(&saved, answer_text(other, "revocation")))
-                put_flag(other, "removed", true);
-        if (compare_copies(home, newest) > 0 || !count_of(facts, "nodes")) {
+        LOCAL_ARENA(arena);
+        saved_registry_load(home->path, SAVED_REGISTRY, &arena, &saved, &error); /* or empty */
+        add_history(doctor, home, &saved);
+        EACH_ROW (other, doctor->facts.homes)
+            if (saved_registry_get(&saved, or_empty(other->revocation)))
+                other->removed = true;
+        if (!newest || compare_homes(home, newest) > 0 || !doctor->facts.nodes.count) {
             newest = home;
-            take_nodes(facts, home, &saved);
+            take_nodes(doctor, home, &saved);
         }
-        arena_free(&arena);
     }
 }
 
-static bool has_twin(const json_t *facts, const json_t *home)
+static bool has_twin(const struct cell_facts *facts, const struct home_facts *home)
 {
-    EACH (other, facts, "homes")
-        if (other != home && answer_number(other, "node") == answer_number(home, "node") &&
-            !json_get_true(other, "clone"))
+    EACH_ROW (other, facts->homes)
+        if (other != home && other->node == home->node && !other->clone)
             return true;
     return false;
 }
 
-json_t *doctor_inspect(const json_t *paths, struct store_error *error)
+enum err doctor_inspect(struct doctor *doctor, text_rows paths, struct store_error *error)
 {
-    json_t *facts = json_pack("{s:I, s:[], s:[], s:[], s:[]}", "now_s", (json_int_t)time(NULL),
-                              "homes", "disks", "nodes", "volumes");
-    enum err err = OK;
-    for (size_t i = 0; i < json_array_size(paths) && err == OK; i++)
-        err = add_place(facts, json_string_value(json_array_get(paths, i)), error);
-    if (err == OK && !count_of(facts, "homes") && !count_of(facts, "disks"))
-        err = err_say(error, ERR_NOENT, "%.300s holds no home. Is its disk mounted?",
-                      json_string_value(json_array_get(paths, 0)));
-    if (err != OK) {
-        json_decref(facts);
-        return NULL;
+    struct cell_facts *facts = &doctor->facts;
+    INVARIANT(paths.count > 0);
+    facts->now_s = count_of((uint64_t)time(NULL));
+    EACH_ROW (path, paths) {
+        const enum err err = add_place(doctor, *path, error);
+        if (err != OK)
+            return err;
     }
-    read_registries(facts);
-    EACH (home, facts, "homes") {
-        uint64_t number = answer_number(home, "node");
-        if (!json_get_true(home, "running") || has_twin(facts, home))
-            add_replicas(home);
-        if (number && !json_get_true(home, "removed") && !row_numbered(facts, "nodes", number))
-            json_array_append_new(json_object_get(facts, "nodes"),
-                                  json_pack("{s:o, s:s, s:s}", "number", json_number(number),
-                                            "name", name_of(home), "address",
-                                            answer_text(home, "listen")));
+    if (!facts->homes.count && !facts->disks.count)
+        return err_say(error, ERR_NOENT, "%.300s holds no home. Is its disk mounted?", *paths.at);
+    read_registries(doctor);
+    EACH_ROW (home, facts->homes) {
+        if (!home->running || has_twin(facts, home))
+            add_replicas(doctor, home);
+        if (home->node && !home->removed && !node_numbered(facts, home->node))
+            *ADD_ROW(&doctor->arena, facts->nodes) = (struct node_facts){
+                .number = home->node, .name = home->name, .address = home->listen};
     }
-    return facts;
+    report_complete(cell_facts_schema(), facts);
+    return OK;
 }

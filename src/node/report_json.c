@@ -49,7 +49,7 @@ static json_t *write_known(const struct report_member *m, const void *at)
     const any_rows *rows = at;
     switch (m->kind) {
     case HOLDS_FLAG:
-        return json_boolean(((const struct flag *)at)->yes);
+        return json_boolean(((const struct truth *)at)->yes);
     case HOLDS_MARK:
         return json_true();
     case HOLDS_COUNT:
@@ -147,7 +147,7 @@ static void read_member(const struct report_member *m, const json_t *json, struc
 {
     switch (m->kind) {
     case HOLDS_FLAG:
-        *(struct flag *)at = (struct flag){json_is_boolean(json), json_is_true(json)};
+        *(struct truth *)at = (struct truth){json_is_boolean(json), json_is_true(json)};
         break;
     case HOLDS_MARK:
         *(bool *)at = json_is_true(json);

@@ -132,22 +132,3 @@ enum err saved_registry_load(const char *home, const char *name, struct arena *a
     return err_say(error, err, "cannot read %.300s: %s.", path,
                    err == ERR_DECODE ? "it is damaged" : err_text(err));
 }
-
-json_t *registry_history_json(const struct hello_report *report)
-{
-    uint8_t bytes[HELLO_REPORT_BYTES];
-    char text[2 * HELLO_REPORT_BYTES + 1];
-    return json_string(hex_print(bytes, hello_report_encode(report, bytes).len, text));
-}
-
-bool registry_history_read(const char *text, struct hello_report *out)
-{
-    if (!text)
-        return false;
-    const size_t len = strlen(text) / 2;
-    uint8_t *bytes = zalloc(len + 1);
-    const bool sound =
-        hex_read(text, bytes, len) && hello_report_decode((struct bytes){bytes, len}, out);
-    free(bytes);
-    return sound;
-}

@@ -29,9 +29,4 @@ enum err saved_registry_load(const char *home, const char *name, struct arena *a
 struct bytes saved_registry_encode(const struct saved_registry *saved, struct arena *arena);
 enum err saved_registry_decode(struct bytes data, struct arena *arena, struct saved_registry *out);
 
-/* The history of a copy, as the string that hellos, `status` and `doctor` use. */
-json_t *registry_history_json(const struct hello_report *report);
-/* False: `text` is NULL, or no such string. */
-bool registry_history_read(const char *text, struct hello_report *out);
-
 #endif

@@ -112,7 +112,7 @@ class Dashboard(cell.Case):
         page.wait('document.querySelectorAll(".volume").length === 2 && document.querySelectorAll(".node").length === 3')
         page.wait('document.getElementById("headline").textContent === "Healthy"')
         text = page.run('document.body.innerText')
-        for words in ('ledger', 'photos', 'While all 3 replicas are up, any 2 may be lost', 'registry member'):
+        for words in ('ledger', 'photos', 'While all 3 replicas are up, any 2 may be lost', 'registry member', 'survives 1 more node failure'):
             self.assertIn(words, text)
         self.assertIn('b primary', page.run('document.querySelector(".volume").innerText.replace(/\\s+/g, " ")'))
         self.assertEqual(page.run('document.cookie'), '')
@@ -168,7 +168,7 @@ class Dashboard(cell.Case):
         replaced = time.monotonic() - began
         print(f'the page says after {noticed:.1f} s that the node is lost, and after {replaced:.1f} s who took over')
         self.assertLess(replaced, SOON_S)
-        self.assertIn('pactfs leave', page.run('document.getElementById("matters").innerText'))
+        self.assertIn('pactfs up cell:', page.run('document.getElementById("matters").innerText'))
 
     def revoke(self, page):
         self.web('--revoke')

@@ -11,9 +11,10 @@ NOW = 1_800_000_000_000
 MINUTE = 60_000
 
 
-def node(number, name, **more):
-    return {'number': number, 'name': name, 'answers': True, 'leaving': False, 'registry': True, 'replicas': 1, 'disk_total': 100 << 30,
-            'disk_available': 50 << 30, 'certificate': {'not_after': NOW // 1000 + 300 * 86400}, **more}
+def node(number, name, free=50 << 30, **more):
+    return {'number': number, 'name': name, 'answers': True, 'leaving': False, 'registry': True, 'replicas': 1,
+            'disks': [{'path': '/home', 'home': True, 'state': 'ok', 'total': 100 << 30, 'available': free}],
+            'certificate': {'not_after': NOW // 1000 + 300 * 86400}, **more}
 
 
 def volume(name='work', parts=('primary', 'backup', 'backup'), text='preset = strong', **more):
@@ -43,17 +44,19 @@ class Dashboard(unittest.TestCase):
         self.check(state, 0)
         self.assertEqual(state['headline'], 'Healthy')
         self.assertEqual(state['volumes'][0]['state'], 'Healthy')
+        self.assertRegex(state['survives'], '^The cell survives 1 more node failure ')
         self.assertIn('any 2 may be lost', ' '.join(state['volumes'][0]['promise']))
         self.check(self.state(volumes=[]), 0)
 
     def test_lost(self):
-        """One node accounts for all its copies; who took over what counts since it was lost."""
+        """The node is the cause of its volumes' alert. Who took over what counts since it was lost."""
         events = [{'what': 'primary', 'node': 'a', 'was': 'b', 'volume': name, 'at_ms': at}
                   for name, at in (('work', NOW - 2 * MINUTE), ('old', NOW - 50 * MINUTE))]
         parts = ('primary', 'away', 'backup')
         text = self.check(self.state(node(1, 'a'), node(2, 'b', answers=False, gone_ms=NOW - 2 * MINUTE), node(3, 'c'), events=events,
-                                     volumes=[volume(parts=parts, spares=1), volume('mail', parts=parts)]), 1, 'b does not answer')
-        for words in ('a took over: work."', 'catch up automatically', f'"at_ms": {NOW + 8 * MINUTE}', 'pactfs up cell:home', 'pactfs leave', ' b"'):
+                                     volumes=[volume(parts=parts, spares=1), volume('mail', parts=parts)]),
+                          1, 'b does not answer', 'work, mail lack replicas')
+        for words in ('a took over: work."', 'catch up automatically', f'"at_ms": {NOW + 8 * MINUTE}', 'pactfs up cell:home', '"consequence": true'):
             self.assertIn(words, text)
 
     def test_volumes_taken_over(self):
@@ -67,45 +70,57 @@ class Dashboard(unittest.TestCase):
         """Each command for another machine names its home there, which need not be the default one."""
         state = self.state(node(1, 'a', disks=[{'path': '/my disk', 'state': 'unavailable'}]), node(2, 'b', answers=False),
                            registry={'reachable': False, 'members': [1, 2]}, volumes=[volume(serves=False, writes=False)])
-        self.assertEqual({step['command'] for matter in state['matters'] for step in matter['steps'] if 'Here' not in step['text']},
-                         {'pactfs up cell:home', 'pactfs down cell:home; pactfs up cell:home --rescue-registry',
-                          "pactfs disk remove --home cell:home '/my disk'"})
+        self.assertEqual([(step['text'].partition(',')[0], step['command']) for matter in state['matters'] for step in matter['steps']],
+                         [('On b', 'pactfs up cell:home'), ('On this machine', 'pactfs doctor')])
+        state = self.state(node(1, 'a'), node(2, 'b', home='/my home', certificate={'not_after': NOW // 1000}), node(3, 'c'))
+        self.assertEqual(state['matters'][0]['steps'], [{'text': 'On b:', 'command': "pactfs down '/my home'; pactfs up '/my home'"}])
+
+    def test_two_of_three_are_dead(self):
+        """The registry still lists c as alive, because it was lost with c."""
+        evidence = [{'state': 'complete', 'unreachable': [3]}, {'state': 'silent'}, {'state': 'silent'}]
+        state = self.state(node(1, 'a', unreachable=[3]), node(2, 'b', answers=False), node(3, 'c', answers=False, alive=True),
+                           registry={'reachable': False, 'members': [1, 2, 3]},
+                           volumes=[volume(parts=('primary', 'away', 'backup'), serves=False, writes=False, registry=False, evidence=evidence)])
+        text = self.check(state, 2, 'b, c do not answer', 'The registry is unreachable', 'The volume work does not answer')
+        self.assertEqual([matter['consequence'] for matter in state['matters']], [False, True, True])
+        self.assertNotRegex(text, '(?i)cannot reach|is running|pactfs (leave|volume|node)')
+        self.assertNotIn('survives', state)
 
     def test_waits(self):
         state = self.state(volumes=[volume(parts=('primary', 'away', 'away'), writes=False)])
         text = self.check(state, 2, 'Writes to the volume work wait')
-        self.assertIn('Reads are answered; changes wait', text)
+        self.assertIn('changes wait: 1 of 3 replicas', text)
         self.assertNotIn('rescue', text)
         one, two = volume(serves=False, writes=False), volume('mail')
         del two['serves'], two['writes']
         text = self.check(self.state(volumes=[one, two]), 2, 'The volumes work, mail do not answer')
-        self.assertIn('pactfs volume rescue', text.replace('volume --home', 'volume'))
+        self.assertIn('pactfs doctor', text)
 
     def test_repair(self):
         rows = [volume(name, parts=('primary', 'backup', 'joining')) for name in ('work', 'mail')]
         rows[0]['replicas'][2].update(lag_bytes=5 << 20, repair={'left_ms': MINUTE})
         state = self.state(volumes=rows)
-        text = self.check(state, 1, 'c is catching up')
+        text = self.check(state, 1, 'Replicas of work, mail are catching up')
         self.assertEqual(state['headline'], 'Available; the cell is repairing itself')
-        for words in ('replicas of work, mail', '5.0 MiB are left', f'"at_ms": {NOW + MINUTE}'):
+        for words in ('5.0 MiB of work are left for c', f'"at_ms": {NOW + MINUTE}'):
             self.assertIn(words, text)
 
     def test_move(self):
         move = {'from': 'a', 'to': 'd', 'phase': 'copying', 'bytes': 1 << 20, 'total_bytes': 4 << 20, 'left_ms': 2500}
         state = self.state(volumes=[volume(move=move)])
-        text = self.check(state, 1, 'work is moving from a to d')
+        text = self.check(state, 1, 'work is moving')
         self.assertEqual(state['volumes'][0]['state'], 'Moving to d')
-        for words in ('1.0 MiB of 4.0 MiB, 3 s left', 'pactfs volume move --cancel work'):
+        for words in ('from a to d', '1.0 MiB of 4.0 MiB, 3 s left', 'pactfs volume move --cancel work'):
             self.assertIn(words, text)
 
     def test_nodes(self):
-        text = self.check(self.state(node(1, 'a', disk_available=1 << 30), node(2, 'b', certificate={'not_after': NOW // 1000 + 86400}),
+        text = self.check(self.state(node(1, 'a', free=1 << 30), node(2, 'b', certificate={'not_after': NOW // 1000 + 86400}),
                                      node(3, 'c', leaving=True), node(4, 'd', load={'calls': 9, 'took_us': 900_000, 'waits_for': 'a disk'})), 1,
-                          'The disk of a is nearly full', 'The certificate of b was not renewed', 'c is leaving the cell', 'd is slow')
+                          'A disk of a is nearly full', 'The certificate of b was not renewed', 'c is leaving the cell', 'd is slow')
         self.assertIn('latency is 900 ms, most of it waiting for a disk', text)
 
     def test_full_disk_names_its_volumes(self):
-        state = self.state(node(1, 'a'), node(2, 'b'), node(3, 'c', disk_available=1 << 30),
+        state = self.state(node(1, 'a'), node(2, 'b'), node(3, 'c', free=1 << 30),
                            volumes=[volume(), volume('elsewhere', parts=('primary', 'backup'))])
         [steps] = [matter['steps'] for matter in state['matters'] if 'nearly full' in matter['title']]
         self.assertEqual([step['command'].split()[-1] for step in steps], ['work'])
@@ -113,10 +128,11 @@ class Dashboard(unittest.TestCase):
     def test_volumes(self):
         """Many of the same kind are one matter; the worst comes first."""
         rows = [volume(f'v{i}', missing=1, parts=('primary', 'backup')) for i in range(6)]
-        rows += [volume('hurt', problems=3), volume('odd', troubles=[{'node': 2, 'text': 'Its disk is gone.'}]), volume('full', full=True)]
-        text = self.check(self.state(volumes=rows), 2, 'There is no space left for full', 'The replica of odd on b is not running',
-                          'Too few nodes for all replicas of v0, v1, v2, v3 and 2 more', 'Damaged data was found in hurt')
-        for words in ('Its disk is gone.', 'pactfs invite', 'pactfs scrub', '1 more has to join'):
+        rows += [volume('hurt', problems=3), volume('odd', evidence=[{}, {'name': 'b', 'state': 'failed', 'trouble': 'Its disk is gone.'}]),
+                 volume('full', full=True)]
+        text = self.check(self.state(volumes=rows), 2, 'There is no space left for full', 'Too few nodes for all replicas of v0, v1, v2, v3 and 2 more',
+                          'Damaged data was found in hurt', 'odd has a bad replica', 'A replica of odd is not running')
+        for words in ('Its disk is gone.', 'pactfs clean full', 'pactfs scrub', '1 node is missing'):
             self.assertIn(words, text)
 
     def test_evidence(self):
@@ -139,9 +155,10 @@ class Dashboard(unittest.TestCase):
         lagging['replicas'][2]['witness'] = True
         slow = volume(evidence=[{'state': 'complete', 'stalls': {'count': count, 'ms': 600 * count}} for count in (0, 20, 0)])
         quorum = {'wanted': 3, 'members': [{'node': i + 1, 'name': 'abc'[i], 'state': state} for i, state in enumerate(('works', 'works', 'out'))]}
-        state = self.state(node(1, 'a', unreachable=[2]), node(2, 'b'), node(3, 'c'), volumes=[lagging, slow], registry={'quorum': quorum})
-        text = self.check(state, 1, 'a cannot reach b', 'The registry member on c does not take part', 'A slow disk holds back work',
-                          'A replica lags in mirror')
+        state = self.state(node(1, 'a', unreachable=[2]), node(2, 'b'), node(3, 'c'), volumes=[lagging, slow],
+                           registry={'reachable': True, 'quorum': quorum})
+        text = self.check(state, 1, 'a cannot reach a running node', 'A member of the registry does not take part', 'A replica lags in mirror',
+                          'A slow disk holds back work')
         self.assertIn('the disk of b is slow', text)
         self.assertEqual([row['tolerance']['failures'] for row in state['volumes']], [0, 1])
 
@@ -153,8 +170,8 @@ class Dashboard(unittest.TestCase):
 
     def test_registry(self):
         text = self.check(self.state(registry={'reachable': False, 'members': [1, 2, 3]}), 1, 'The registry is unreachable')
-        self.assertIn('A majority of a, b, c must be running', text)
-        self.assertIn('--rescue-registry', text)
+        self.assertIn('most members of the registry run', text)
+        self.assertNotIn('--rescue-registry', text)
 
     def test_strange(self):
         """Of a newer version, or refused."""

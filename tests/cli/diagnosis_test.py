@@ -63,6 +63,10 @@ def replica(us, **more):
     return {'uuid': 'V', 'name': 'v', 'state': 'complete', 'last_us': us, 'contents_us': us, **more}
 
 
+def wait(**more):
+    return {'subject': 'v', 'node': 3, 'text': 'n3 lacks space', 'age_s': 30, **more}
+
+
 def advice(step):
     return '; '.join(' '.join(command['argv'][1:]) for command in step['commands']) or step['code']
 
@@ -92,6 +96,8 @@ FAULTS = [
     (lambda c: c.volume.update(health='degraded', evidence=[{'stalls': {'count': n, 'ms': 600 * n}} for n in (0, 20, 0)]), ['inspect-disk']),
     (lambda c: c.copy_home(2, 200), ['down /2']),
     (lambda c: c.nodes[2].update(clock_ms=-60_000), ['set-clock']),
+    (lambda c: c.status[2].update(clock={'state': 'outvoted', 'skew_ms': 900_000}), ['set-clock']),
+    (lambda c: c.status[2].update(waits=[wait(remedy='Make room.', command=['clean', 'v'])]), ['clean v --home /1']),
     (lambda c: c.status[2].update(wire={'version': 3}), ['upgrade']),
     (lambda c: c.status[2].update(certificate={'not_after': NOW + DAY}), ['down /2; up /2']),
     (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'ok', 'total': 100, 'available': 1}]), ['free-space']),
@@ -153,6 +159,41 @@ class Diagnosis(unittest.TestCase):
                 self.assertIsNone(steps[0]['loses'], steps)
             for step in steps:
                 self.assertEqual(bool(step['loses']), any(word in advice(step) for word in ('rescue', 'leave', 'quarantine delete', '--files')), step)
+
+    def test_causes_come_first(self):
+        (cell := Cell(4)).lose(2, 3)
+        cell.lose_registry()
+        cell.nodes[3]['alive'] = True
+        cell.status[1].update(unreachable=[3], waits=[wait(remedy='Wait.')])
+        cell.status[4].update(certificate={'not_after': NOW + DAY})
+        cell.volume.update(health='unavailable')
+        self.assertEqual([(one['code'], one['subject'], [cause['subject'] for cause in one['causes']]) for one in cell.diagnose()['findings']],
+                         [('node-silent', 'n2', []), ('node-silent', 'n3', []), ('registry-down', 'cell', ['n2', 'n3']),
+                          ('volume-unavailable', 'v', ['cell', 'n2', 'n3']), ('certificate-ends', 'n4', []), ('waiting', 'v', ['cell', 'n3'])])
+
+    def test_a_wait_is_a_warning_only_if_it_lasts_and_needs_help(self):
+        for one, severities in (wait(age_s=9, remedy='Act.'), []), (wait(), ['notice']), (wait(remedy='Act.'), ['warning']):
+            cell = Cell()
+            for status in cell.status.values():
+                status['waits'] = [one]
+            self.assertEqual([finding['severity'] for finding in cell.diagnose()['findings']], severities)
+
+    def test_two_nodes_are_told_about_the_registry(self):
+        cell = Cell(2)
+        cell.status[1]['registry']['quorum'] = {'wanted': 1, 'members': [{'node': 1, 'name': 'n1', 'state': 'works'}]}
+        found = cell.diagnose()
+        self.assertEqual((found['state'], [one['code'] for one in found['findings']]), ('healthy', ['registry-single']))
+
+    def test_unknown_is_no_fault(self):
+        """Each member of a sound cell's status is missing in turn, or has a type of a later release."""
+        sound = {'certificate': {'not_after': NOW + 300 * DAY, 'authority_key': True}, 'up_seconds': 99, 'wire': {'version': 4},
+                 'disks': [{'path': '/d', 'home': True, 'state': 'ok', 'total': 100, 'available': 90}]}
+        for part, value in itertools.product((sound, sound['certificate'], sound['disks'][0]), (None, 'later', -1, [[]])):
+            for member in set(part) - {'home'}:
+                kept, part[member] = part[member], value
+                (cell := Cell()).status[1].update(sound)
+                self.assertEqual(cell.diagnose()['findings'], [], (member, value))
+                part[member] = kept
 
     def test_dead_cell(self):
         cell = Cell()

@@ -9,7 +9,9 @@ int doctor_tool(void); /* the linker takes it for main */
 int doctor_tool(void)
 {
     for (json_t *facts; (facts = json_loadf(stdin, JSON_DISABLE_EOF_CHECK, NULL));) {
-        json_t *diagnosis = doctor_diagnose(facts);
+        LOCAL_ARENA(arena);
+        const struct diagnosis result = diagnose(REPORT_OF(cell_facts, facts, &arena), &arena);
+        json_t *diagnosis = doctor_json(&result);
         json_dumpf(diagnosis, stdout, 0);
         putchar('\n');
         fflush(stdout);

@@ -128,23 +128,25 @@ function makeMatter() {
 
 function showMatter(element, matter) {
   judge(element, matter.level);
+  element.classList.toggle('consequence', matter.consequence);
   write(element.querySelector('h3'), matter.title);
   const since = element.querySelector('.since');
   since.hidden = !matter.since_ms;
   if (matter.since_ms) write(since, `since ${clock(matter.since_ms)}, for ${lasting(state.at_ms - matter.since_ms)}`);
   keepTexts(element.querySelector('.now'), matter.now.map(one => one.at_ms ? `${one.text} ${clock(one.at_ms)}.` : one.text), () => make('p'));
-  keep(element.querySelector('.steps'), matter.steps, step => step.text, makeStep, (item, step) => {
+  keep(element.querySelector('.steps'), matter.steps, step => step.text + step.command, makeStep, (item, step) => {
     write(item.firstElementChild, step.text);
     write(item.querySelector('code'), step.command);
   });
 }
 
 function showVerdict() {
-  const {matters, nodes, volumes, more} = state, titles = matters.map(matter => matter.title), all = volumes.length + more;
+  const {matters, nodes, volumes, more} = state, titles = matters.filter(matter => matter.level).map(matter => matter.title), all = volumes.length + more;
   judge(find('verdict'), state.level);
   write(find('headline'), state.headline);
   write(find('reason'), titles.length ? titles.slice(0, 2).join('. ') + (titles.length > 2 ? `, and ${titles.length - 2} more.` : '.')
     : `${nodes.length} ${nodes.length === 1 ? 'node runs' : 'nodes run'}; ${all} ${all === 1 ? 'volume is' : 'volumes are'} healthy.`);
+  write(find('survives'), state.survives || '');
   write(find('cell'), state.cell.name);
   document.title = `${['✓', '!', '✕'][state.level]} ${titles[0] || 'healthy'} · ${state.cell.name}`;
   find('attention').hidden = !matters.length;
@@ -406,6 +408,7 @@ function doubt(headline, reason) {
   document.body.classList.add('stale');
   judge(find('verdict'), 1);
   write(find('headline'), headline);
+  write(find('survives'), '');
   write(find('reason'), reason);
   document.title = `? ${headline}`;
 }

@@ -10,20 +10,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "core/cell/candidates.h"
 #include "core/cell/enrolment.h"
 #include "core/cell/members.h"
 #include "core/cell/presence.h"
 #include "core/contract/pages.h"
 #include "core/contract/traits.h"
-#include "core/store/snapshots.h"
 #include "io/json.h"
-#include "io/json_name.h"
 #include "node/cell/access/access.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/chunks/disks.h"
-#include "node/cell/chunks/report.h"
 #include "node/cell/health/evidence.h"
 #include "node/cell/health/home_disk.h"
 #include "node/cell/health/vitals.h"
@@ -41,10 +37,7 @@
 #include "node/cell/registry/moved.h"
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
-#include "node/cell/volumes/eviction.h"
 #include "node/cell/volumes/host.h"
-#include "node/cell/volumes/last_backup.h"
-#include "node/cell/volumes/relocate.h"
 #include "node/cell/volumes/survey.h"
 #include "node/cell/volumes/trusted.h"
 #include "node/cell/waits.h"
@@ -54,39 +47,23 @@
 
 #define STATE_MS 1500u
 
-static json_t *numbers(const uint32_t *list, uint32_t count)
-{
-    json_t *array = json_array();
-    for (uint32_t i = 0; i < count; i++)
-        json_array_append_new(array, json_number(list[i]));
-    return array;
-}
-
 json_t *report_view(const struct view *view)
 {
-    if (!view->number)
-        return json_null();
-    return json_pack("{s:o, s:o, s:o}", "number", json_number(view->number), "primary",
-                     json_number(view->primary), "members", numbers(view->members, view->count));
+    LOCAL_ARENA(arena);
+    const struct view_report report = view_report_of(view, &arena);
+    return report.known ? REPORT_WRITE(view_report, &report) : json_null();
 }
 
 json_t *report_stamp(struct stamp stamp)
 {
-    return json_pack("{s:o, s:o, s:o}", "us", json_number(stamp.time >> 12), "counter",
-                     json_number(stamp.time & 0xfff), "node", json_number(stamp.node));
+    const struct stamp_report report = stamp_report_of(stamp);
+    return REPORT_WRITE(stamp_report, &report);
 }
 
 struct stamp report_stamp_read(const json_t *json)
 {
-    uint64_t us = (uint64_t)json_get_integer(json, "us");
-    uint64_t counter = (uint64_t)json_get_integer(json, "counter");
-    return (struct stamp){us << 12 | (counter & 0xfff), (uint32_t)json_get_integer(json, "node")};
-}
-
-static const char *name_of(struct cell *cell, uint32_t node)
-{
-    const struct cell_node *row = cell_node(cell, node);
-    return row ? row->record.name : "";
+    LOCAL_ARENA(arena);
+    return stamp_of_report(REPORT_OF(stamp_report, json, &arena));
 }
 
 /* --- nodes --- */
@@ -101,41 +78,40 @@ static bool is_joining(const struct cell *cell, const struct cell_node *node)
 }
 
 /* Releases before 0.4 record only their wire version, which is their minor number. */
-static json_t *release_json(const struct cell *cell, const struct cell_node *node)
+static const char *release_of(const struct cell *cell, const struct cell_node *node,
+                              struct arena *arena)
 {
     if (node->record.release[0])
-        return json_string(node->record.release);
+        return node->record.release;
     if (node_is_as_enrolled(&node->record) && (!node->total || is_joining(cell, node)))
-        return json_string("unknown");
-    return json_sprintf("0.%u", node->record.wire_version);
+        return "unknown";
+    return report_text(arena, "0.%u", node->record.wire_version);
 }
 
 json_t *report_nodes(struct cell *cell)
 {
-    json_t *nodes = json_array();
+    LOCAL_ARENA(arena);
+    ROWS_OF(struct node_report) rows = {.known = true};
     for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
         const struct cell_node *node = &cell->catalog->nodes[i];
-        json_array_append_new(
-            nodes,
-            json_pack(
-                "{s:o, s:s, s:s, s:b, s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "number",
-                json_number(node->record.number), "name", node->record.name, "address",
-                node->record.address, "alive", node_alive(cell, node->record.number), "registry",
-                node->revision && node->record.registry, "leaving", node->record.leaving,
-                "wire_version", json_number(node->record.wire_version), "disk_total",
-                json_number(node->total ? node->total : node->record.disk_total), "disk_available",
-                json_number(node->total ? node->available : node->record.disk_available),
-                "replicas", json_number(replicas_of(cell, node->record.number)), "version",
-                release_json(cell, node)));
-        const char *fault = member_fault_name((enum member_fault)node->record.member_fault);
-        if (fault)
-            json_object_set_new(json_array_get(nodes, i), "member_fault", json_string(fault));
-        if (is_joining(cell, node))
-            json_object_set_new(json_array_get(nodes, i), "joining", json_true());
-        if (node_read_only(cell, node->record.number))
-            json_object_set_new(json_array_get(nodes, i), "read_only", json_true());
+        const struct record_node *record = &node->record;
+        *ADD_ROW(&arena, rows) = (struct node_report){
+            .number = record->number,
+            .name = record->name,
+            .address = record->address,
+            .alive = flag_of(node_alive(cell, record->number)),
+            .registry = flag_of(node->revision && record->registry),
+            .leaving = flag_of(record->leaving),
+            .wire_version = count_of(record->wire_version),
+            .disk_total = count_of(node->total ? node->total : record->disk_total),
+            .disk_available = count_of(node->total ? node->available : record->disk_available),
+            .replicas = count_of(replicas_of(cell, record->number)),
+            .version = release_of(cell, node, &arena),
+            .member_fault = member_fault_name((enum member_fault)record->member_fault),
+            .joining = is_joining(cell, node),
+            .read_only = node_read_only(cell, record->number)};
     }
-    return nodes;
+    return REPORT_WRITE_ROWS(node_report, rows);
 }
 
 /* With their labels, which are not for guests. */
@@ -155,15 +131,16 @@ static json_t *selected_nodes(const struct ask *ask, const char *selector)
 }
 
 /* {"bytes", "clients", "snapshots"?}. NULL: the report is not from a replica that serves. */
-static json_t *usage_in(const json_t *report)
+static json_t *usage_in(const json_t *json)
 {
-    if (!json_get_true(report, "serves") || !json_object_get(report, "live_bytes"))
+    LOCAL_ARENA(arena);
+    const struct volume_report *report = REPORT_OF(volume_report, json, &arena);
+    if (!report->serves.yes || !report->live_bytes.known)
         return NULL;
-    const json_int_t bytes = json_get_integer(report, "live_bytes") +
-                             json_get_integer(json_object_get(report, "chunks"), "bytes");
-    return json_pack("{s:I, s:I, s:O*}", "bytes", bytes, "clients",
-                     json_get_integer(report, "sessions"), "snapshots",
-                     json_object_get(report, "snapshot_count"));
+    return json_pack("{s:o, s:o, s:o*}", "bytes",
+                     json_number(report->live_bytes.n + report->chunks.bytes.n), "clients",
+                     json_number(report->sessions.n), "snapshots",
+                     report->snapshot_count.known ? json_number(report->snapshot_count.n) : NULL);
 }
 
 static void add_health(struct ask *ask, json_t *answer, const json_t *reports)
@@ -217,117 +194,9 @@ void request_nodes(struct ask *ask)
 
 /* --- volumes --- */
 
-static json_t *places(struct cell *cell, const struct placement_on *on)
-{
-    json_t *list = json_array();
-    for (uint32_t i = 0; i < on->count; i++)
-        json_array_append_new(list, json_pack("{s:o, s:s}", "node", json_number(on->nodes[i]),
-                                              "name", name_of(cell, on->nodes[i])));
-    return list;
-}
-
-/* If the contract's size is reached: that, and what holds the space. */
-static void add_size_reached(json_t *line, const struct cell_volume *volume)
-{
-    struct chunk_overview chunks = {.current = false};
-    struct space_use use = {{0}};
-    if (!space_size_reached(host_store(volume), &volume->contract))
-        return;
-    (void)chunks_overview(volume, &chunks); /* only the primary counts them */
-    space_add_volume(&use, host_store(volume), &volume->contract, chunks.counts.bytes);
-    json_object_set_new(line, "size_reached", json_true());
-    json_object_set_new(line, "volume_use", space_use_json(&use));
-}
-
-/* How much it has, where a whole copy is here. */
-static void add_size(json_t *line, const struct cell *cell, const struct places_view *view)
-{
-    struct store *store = host_store(view->volume);
-    struct store_status status;
-    if (!store || !view->known || !view->status.whole || places_is_witness(view, cell->file.node))
-        return;
-    store_status(store, &status);
-    json_object_set_new(line, "live_bytes", json_number(status.live_bytes));
-    add_size_reached(line, view->volume);
-}
-
 static bool is_lazy(const struct cell_volume *volume)
 {
     return volume->sound && contract_is_lazy(&volume->contract);
-}
-
-/* Bit i stands for the view's member i. */
-static json_t *members_in(const struct places_view *view, uint32_t bits)
-{
-    json_t *list = json_array();
-    for (uint32_t i = 0; i < view->volume->view.count; i++)
-        if (bits >> i & 1)
-            json_array_append_new(list, json_integer((json_int_t)view->volume->view.members[i]));
-    return list;
-}
-
-/* NULL: the replicas do not vote. */
-static json_t *places_json(const struct places_view *view)
-{
-    if (!places_vote(view->volume))
-        return NULL;
-    return json_pack("{s:I, s:I, s:I, s:I, s:I, s:o, s:o}", "all", (json_int_t)view->votes, "there",
-                     (json_int_t)view->votes_there, "read", (json_int_t)view->read, "write",
-                     (json_int_t)view->write, "copies", (json_int_t)view->copies_there, "away",
-                     members_in(view, view->away), "witnesses", members_in(view, view->witnesses));
-}
-
-/* Where each replica answers alone: who is away, and what the one here has alone. */
-static void add_alone(json_t *line, const struct places_view *view)
-{
-    json_object_set_new(line, "away", members_in(view, view->away));
-    if (!view->known)
-        return;
-    json_object_set_new(line, "unsent", json_number(view->status.unsent));
-    json_object_set_new(line, "tentative", json_number(view->status.tentative));
-    json_object_set_new(line, "undone", json_number(view->status.undone));
-}
-
-/* Nodes whose disk other data has filled. */
-static void add_full(json_t *line, struct cell *cell, const struct rm_status *status)
-{
-    struct placement_on full = {.count = status->full_count};
-    memcpy(full.nodes, status->full, sizeof *status->full * full.count);
-    if (full.count)
-        json_object_set_new(line, "no_space", places(cell, &full));
-}
-
-static json_t *volume_line(struct cell *cell, const struct places_view *view)
-{
-    const struct cell_volume *volume = view->volume;
-    char uuid[33];
-    record_uuid_print(volume->record.identity.uuid, uuid);
-    json_t *line =
-        json_pack("{s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o}", "name", volume->record.name, "uuid",
-                  uuid, "contract", volume->text, "view", report_view(&volume->view), "replicas",
-                  numbers(volume->record.replicas, volume->record.replica_count), "created",
-                  json_number((uint64_t)volume->record.created / 1000000000u), "deleted",
-                  json_number((uint64_t)volume->record.deleted / 1000000000u), "made_by",
-                  json_number(volume->record.made_by));
-    uint32_t replicas = volume->sound ? volume->contract.replicas : 0;
-    json_t *votes = places_json(view);
-    json_object_set_new(line, "missing",
-                        json_number(places_missing(cell->catalog, &volume->on, replicas)));
-    if (volume->on.count)
-        json_object_set_new(line, "on", places(cell, &volume->on));
-    labels_report_placement(cell, volume, line);
-    relocate_report(cell, view, line);
-    migration_report(cell, volume, line);
-    if (votes)
-        json_object_set_new(line, "votes", votes);
-    if (is_lazy(volume))
-        add_alone(line, view);
-    trusted_add(line, &volume->record);
-    add_size(line, cell, view);
-    add_full(line, cell, &view->status);
-    last_backup_report(cell, volume, line);
-    chunks_report(cell, volume, line);
-    return line;
 }
 
 /* Whoever says after which volume an answer shall begin ("" at first) gets a part of the list, in
@@ -379,9 +248,7 @@ void request_volume_list(struct ask *ask)
     struct listed *list = listed_after(ask, after ? after : "", selector, &count);
     json_t *volumes = json_array();
     for (; i < count && (!after || bytes < PART_MOST); i++) {
-        struct places_view view;
-        places_look(&cell->plane, list[i].volume, &view);
-        json_t *line = volume_line(cell, &view);
+        json_t *line = report_volume_row(cell, list[i].volume);
         json_object_set_new(line, "labels", labels_json(labels_of_volume(cell, list[i].volume)));
         bytes += after ? json_dumpb(line, NULL, 0, JSON_COMPACT) : 0;
         json_array_append_new(volumes, line);
@@ -474,9 +341,7 @@ void request_resolve(struct ask *ask)
                  volume->record.name, volume->record.name);
         return;
     }
-    struct places_view view;
-    places_look(&cell->plane, volume, &view);
-    json_t *answer = volume_line(cell, &view), *nodes = json_array();
+    json_t *answer = report_volume_row(cell, volume), *nodes = json_array();
     simplify(answer, volume);
     access_report(ask, volume, answer);
     if (volume->sound && volume->contract.apart && ask->role >= GATE_CLIENT)
@@ -495,171 +360,6 @@ void request_resolve(struct ask *ask)
 }
 
 /* --- one volume, live --- */
-
-static uint64_t away_ms(const struct cell_volume *volume, uint32_t node, uint64_t now)
-{
-    for (uint32_t i = 0; i < volume->away_count; i++)
-        if (volume->away[i].node == node)
-            return (now - volume->away[i].since_ns) / CELL_MS;
-    return 0;
-}
-
-static const struct rm_peer *peer_in(const struct rm_status *status, uint32_t node)
-{
-    for (uint32_t i = 0; status && i < status->peer_count; i++)
-        if (status->peers[i].node == node)
-            return &status->peers[i];
-    return NULL;
-}
-
-static const char *part_of(const struct places_view *view, const struct rm_peer *peer,
-                           uint32_t node)
-{
-    const struct cell_volume *volume = view->volume;
-    enum standing standing = replica_standing(&volume->contract, places_there(view, node), peer);
-    if (standing != STANDING_MEMBER)
-        return standing == STANDING_JOINING ? "joining" : "away";
-    if (is_lazy(volume) || trusts_nobody(volume))
-        return "replica";
-    if (volume->view.number && volume->view.primary == node)
-        return "primary";
-    return places_is_witness(view, node) ? "witness" : "backup";
-}
-
-static json_t *repair_json(const struct rm_peer *peer)
-{
-    uint64_t ms = peer->repair_ns / CELL_MS;
-    bool known = peer->repair_left_ns != UINT64_MAX;
-    return json_pack("{s:o, s:o, s:o, s:I}", "objects", json_number(peer->repaired_objects),
-                     "bytes", json_number(peer->repaired_bytes), "rate",
-                     json_number(ms ? peer->repaired_bytes * 1000 / ms : 0), "left_ms",
-                     known ? (json_int_t)(peer->repair_left_ns / CELL_MS) : (json_int_t)-1);
-}
-
-static json_t *replica_json(struct cell *cell, const struct places_view *view,
-                            const struct rm_place *place)
-{
-    const struct cell_volume *volume = view->volume;
-    uint32_t node = place->node;
-    const struct rm_peer *peer = peer_in(places_knows(view) ? &view->status : NULL, node);
-    json_t *json = json_pack("{s:o, s:s, s:s, s:b, s:o}", "node", json_number(node), "name",
-                             name_of(cell, node), "part", part_of(view, peer, node), "alive",
-                             node_alive(cell, node), "away_ms",
-                             json_number(away_ms(volume, node, cell_now(cell))));
-    if (view->votes) {
-        json_object_set_new(json, "votes", json_number(place->votes));
-        json_object_set_new(json, "witness", json_boolean(places_is_witness(view, node)));
-    }
-    if (peer && node != cell->file.node) {
-        bool heard = peer->heard_ns != UINT64_MAX;
-        json_object_set_new(json, "last", report_stamp(peer->durable));
-        json_object_set_new(json, "lag_bytes", json_number(peer->behind_bytes));
-        json_object_set_new(
-            json, "lag_ms",
-            json_number(peer->behind_bytes && heard ? peer->heard_ns / CELL_MS : 0));
-        uint64_t lag_ms =
-            replica_watch_lag_ms(&volume->host->watch, cell_now(cell), &volume->contract, peer);
-        if (lag_ms)
-            json_object_set_new(json, "commit_lag_ms", json_number(lag_ms));
-        if (is_lazy(volume))
-            json_object_set_new(json, "lacks", json_number(peer->lacks));
-        if (peer->needs_transfer)
-            json_object_set_new(json, "needs_transfer", json_true());
-        if (peer->joining)
-            json_object_set_new(json, "repair", repair_json(peer));
-    }
-    return json;
-}
-
-/* Who has signed two things that contradict each other. */
-static json_t *liars_json(const struct rm_status *status)
-{
-    json_t *list = json_array();
-    for (uint32_t i = 0; i < status->liar_count; i++)
-        json_array_append_new(
-            list, json_pack("{s:o, s:o, s:s}", "node", json_number(status->liars[i].node), "place",
-                            json_number(status->liars[i].place), "what", status->liars[i].what));
-    return list;
-}
-
-/* What only the replica manager and the store of this node know. */
-static void add_live(json_t *json, const struct rm_status *status, struct store *store)
-{
-    struct store_status s;
-    store_status(store, &s);
-    json_t *live = json_pack(
-        "{s:s, s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b}", "here",
-        status->part, "serves", status->serves, "writes", status->writes, "sessions",
-        json_number(status->sessions), "requests", json_number(status->requests), "repeated",
-        json_number(status->repeated), "leases", json_number(status->leases), "recalled",
-        json_number(status->recalled), "mended", json_number(status->mended), "view_changes",
-        json_number(status->view_changes), "live_bytes", json_number(s.live_bytes), "log_bytes",
-        json_number(s.log_bytes), "disk_available", json_number(s.disk_available), "problems",
-        json_number(s.problems), "full", s.full, "failed", s.failed);
-    json_object_set_new(live, "unrepaired", json_number(s.unrepaired));
-    if (status->role != RM_WITNESS) {
-        json_object_set_new(live, "snapshot_count", json_number(store_snapshot_count(store)));
-        json_object_set_new(live, "incomplete_snapshots",
-                            json_number(store_snapshots_incomplete(store)));
-    }
-    json_object_set_new(live, "locks", json_number(status->locks));
-    json_object_set_new(live, "whole", json_boolean(status->whole));
-    if (status->fenced)
-        json_object_set_new(live, "fenced", json_true());
-    if (status->fenced == FENCE_OLD_HOME)
-        json_object_set_new(live, "old_home", json_true());
-    if (status->doubts_view)
-        json_object_set_new(live, "doubts_view", json_true());
-    json_object_set_new(live, "recovers", json_true()); /* release 0.3 asks for it */
-    if (status->liar_count)
-        json_object_set_new(live, "liars", liars_json(status));
-    if (status->leads)
-        json_object_set_new(live, "limits", json_boolean(status->limits));
-    json_object_set_new(live, "last", report_stamp(status->last));
-    json_object_update(json, live);
-    json_decref(live);
-}
-
-json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
-{
-    struct places_view view;
-    struct rm_place at[GROUP_MAX];
-    places_look(&cell->plane, volume, &view);
-    json_t *replicas = json_array(), *json = volume_line(cell, &view);
-    uint32_t count = places_of(&cell->plane, volume, at);
-    for (uint32_t i = 0; i < count; i++)
-        json_array_append_new(replicas, replica_json(cell, &view, &at[i]));
-    json_object_set_new(json, "ok", json_true());
-    json_object_set_new(json, "replicas", replicas);
-    json_object_set_new(
-        json, "spares",
-        json_number(candidate_spares(cell->catalog, volume, cell->home_disk.read_only)));
-    json_object_set_new(json, "registry", json_boolean(registry_outage(cell)[0] == '\0'));
-    if (host_manager(volume))
-        json_object_set_new(json, "generation", json_number(volume->host->lineage.view.number));
-    if (host_manager(volume) && volume->host->charter.epoch)
-        json_object_set_new(json, "charter_epoch", json_number(volume->host->charter.epoch));
-    if (host_trouble(volume)[0])
-        json_object_set_new(json, "trouble", json_string(host_trouble(volume)));
-    if (volume->host && cell->home_disk.read_only)
-        json_object_set_new(json, "read_only", json_true());
-    if (volume->host && volume->host->hosting.damaged)
-        json_object_set_new(json, "damaged_log", json_true());
-    if (view.known && host_scrub_failed(volume->host))
-        json_object_set_new(json, "scrub_failed", json_true());
-    eviction_report(volume, json);
-    vitals_report(cell, volume, json);
-    if (view.known)
-        add_live(json, &view.status, host_store(volume));
-    else if (!volume->host)
-        json_object_set_new(json, "here", json_string("none"));
-    if (view.known && !view.status.leads && !is_lazy(volume) &&
-        !trusts_nobody(volume)) { /* who may answer is the leader's to say */
-        json_object_del(json, "serves");
-        json_object_del(json, "writes");
-    }
-    return json;
-}
 
 void request_volume_state(struct ask *ask)
 {
@@ -725,68 +425,98 @@ void request_volume_show(struct ask *ask)
 
 /* --- status --- */
 
-json_t *report_registry(const struct cell *cell)
+static struct registry_report registry_of(const struct cell *cell, struct arena *arena)
 {
-    static const char *const kinds[] = {"embedded", "etcd", "external"};
-    json_t *members = json_array(), *away = json_array();
+    static const enum registry_word kinds[] = {KIND_IS_EMBEDDED, KIND_IS_ETCD, KIND_IS_EXTERNAL};
+    const struct registry_facts quorum = vitals_registry(cell);
+    const char *lost = lost_trouble(cell->machines.lost);
+    const char *trouble = lost[0] ? lost : registry_outage(cell);
+    struct registry_report report = {.known = true,
+                                     .kind.is = kinds[cell->file.registry],
+                                     .reachable = flag_of(trouble[0] == '\0'),
+                                     .trouble = trouble,
+                                     .members.known = true,
+                                     .away.known = true,
+                                     .space_alarm = flag_of(registry_space_alarm(cell)),
+                                     .quorum = quorum_report_of(&quorum, arena)};
     for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
         uint32_t node = cell->catalog->nodes[i].record.number;
         if (!cell->catalog->nodes[i].revision || !catalog_is_member(cell->catalog, node))
             continue;
-        json_array_append_new(members, json_number(node));
+        *ADD_ROW(arena, report.members) = node;
         if (cell->catalog->known && !node_alive(cell, node))
-            json_array_append_new(away, json_number(node));
+            *ADD_ROW(arena, report.away) = node;
     }
-    const char *trouble = lost_trouble(cell->machines.lost);
-    if (!trouble[0])
-        trouble = registry_outage(cell);
-    const struct registry_facts quorum = vitals_registry(cell);
-    return json_pack("{s:s, s:b, s:s, s:o, s:o, s:b, s:o, s:o}", "kind", kinds[cell->file.registry],
-                     "reachable", trouble[0] == '\0', "trouble", trouble, "members", members,
-                     "away", away, "space_alarm", registry_space_alarm(cell), "quorum",
-                     registry_facts_json(&quorum), "faults", registry_member_faults(cell));
+    registry_report_faults(cell, arena, &report);
+    return report;
 }
 
-static json_t *refused_json(const struct cell *cell)
+json_t *report_registry(const struct cell *cell)
+{
+    LOCAL_ARENA(arena);
+    const struct registry_report report = registry_of(cell, &arena);
+    return REPORT_WRITE(registry_report, &report);
+}
+
+static void add_network(const struct cell *cell, struct status_report *status)
 {
     struct transport_status t;
     transport_status(cell->transport, &t);
-    return json_pack("{s:o, s:o, s:o, s:o}", "certificate", json_number(t.refused_certificate),
-                     "message",
-                     json_number(t.refused_message + cell->refused.malformed + cell->refused.kinds),
-                     "rights", json_number(cell->refused.rights), "full",
-                     json_number(t.refused_full + cell->refused.full));
+    status->isolated = flag_of(cell->partition.deaf || cell->partition.mute);
+    status->refused = (struct refused_report){
+        .known = true,
+        .certificate = count_of(t.refused_certificate),
+        .message = count_of(t.refused_message + cell->refused.malformed + cell->refused.kinds),
+        .rights = count_of(cell->refused.rights),
+        .full = count_of(t.refused_full + cell->refused.full)};
+    status->wire = (struct wire_report){.known = true,
+                                        .version = count_of(wire_version()),
+                                        .common = count_of(versions_common(&cell->versions)),
+                                        .greetings = count_of(cell->greetings),
+                                        .unknown = count_of(cell->refused.unknown)};
+    status->traffic = (struct traffic_report){.known = true,
+                                              .peers = count_of(t.peers),
+                                              .guests = count_of(t.guests),
+                                              .public_guests = count_of(t.public_guests),
+                                              .messages_in = count_of(t.messages_in),
+                                              .messages_out = count_of(t.messages_out),
+                                              .bytes_in = count_of(t.bytes_in),
+                                              .bytes_out = count_of(t.bytes_out),
+                                              .data_connections = count_of(t.data_connections)};
 }
 
-static json_t *wire_json(const struct cell *cell)
+/* All that a guest or a restricted client may know: whom it talks to. */
+static struct status_report least_status(const struct cell *cell, char uuid[33])
 {
-    return json_pack("{s:o, s:o, s:o, s:o}", "version", json_number(wire_version()), "common",
-                     json_number(versions_common(&cell->versions)), "greetings",
-                     json_number(cell->greetings), "unknown", json_number(cell->refused.unknown));
-}
-
-static json_t *traffic_json(const struct cell *cell)
-{
-    struct transport_status t;
-    transport_status(cell->transport, &t);
-    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "peers", json_number(t.peers),
-                     "guests", json_number(t.guests), "public_guests", json_number(t.public_guests),
-                     "messages_in", json_number(t.messages_in), "messages_out",
-                     json_number(t.messages_out), "bytes_in", json_number(t.bytes_in), "bytes_out",
-                     json_number(t.bytes_out), "data_connections", json_number(t.data_connections));
-}
-
-/* What a guest or a restricted client may know: who it talks to. */
-static void tell_guest(struct ask *ask)
-{
-    const struct cell *cell = ask->cell;
-    char uuid[33];
     record_uuid_print(cell->file.uuid, uuid);
-    const char *role = ask->role == GATE_RESTRICTED ? "restricted" : "guest";
-    ask_finish(ask, json_pack("{s:b, s:b, s:b, s:{s:s, s:s}, s:{s:o, s:s, s:s}, s:[]}", "ok", 1,
-                              "running", 1, role, 1, "cell", "uuid", uuid, "name", cell->file.name,
-                              "node", "number", json_number(cell->file.node), "name",
-                              cell->file.self, "address", cell->file.listen, "volumes"));
+    return (struct status_report){
+        .running = true,
+        .cell = {true, uuid, cell->file.name},
+        .node = {true, cell->file.node, cell->file.self, cell->file.listen},
+        .volumes.known = true};
+}
+
+static void add_node(struct cell *cell, struct arena *arena, struct status_report *status)
+{
+    status->version = PACTFS_VERSION;
+    status->pid = count_of((uint64_t)getpid());
+    status->up_seconds = count_of((cell_now(cell) - cell->started_ns) / 1000000000u);
+    status->home = cell->home.path;
+    status->resident_bytes = count_of(resident_bytes());
+    status->registry = registry_of(cell, arena);
+    status->certificate = (struct certificate_report){
+        .known = true,
+        .not_after = count_of((uint64_t)cell->machines.renewal.not_after),
+        .authority_key = flag_of(certificate_authority(cell)),
+        .former_address = flag_of(moved_needs_key(cell))};
+    status->read_only = flag_of(cell->home_disk.read_only);
+    status->clock = cell_clock_report(cell);
+    status->load = overview_load(cell->overview);
+    add_network(cell, status);
+    registry_report_history(cell, arena, status);
+    clones_report(cell, arena, status);
+    disks_report(cell, arena, status);
+    vitals_of_node(cell, arena, status);
 }
 
 static bool is_led_here(const struct cell_volume *volume)
@@ -810,42 +540,28 @@ static json_t *volumes_here(struct cell *cell, bool led)
 
 void request_status(struct ask *ask)
 {
+    LOCAL_ARENA(arena);
     struct cell *cell = ask->cell;
     char uuid[33];
-    if (ask->role < GATE_CLIENT) {
-        tell_guest(ask);
+    struct status_report status = least_status(cell, uuid);
+    const bool trusted = ask->role >= GATE_CLIENT;
+    status.restricted = !trusted && ask->role == GATE_RESTRICTED;
+    status.guest = !trusted && !status.restricted;
+    if (trusted)
+        add_node(cell, &arena, &status);
+    json_t *json = REPORT_WRITE(status_report, &status);
+    json_object_set_new(json, "ok", json_true());
+    if (!trusted) {
+        ask_finish(ask, json);
         return;
     }
     json_t *volumes = volumes_here(cell, json_get_true(ask->json, "led"));
     for (size_t i = 0; json_get_true(ask->json, "brief") && i < json_array_size(volumes); i++)
         evidence_abridge(json_array_get(volumes, i));
-    record_uuid_print(cell->file.uuid, uuid);
-    json_t *json = json_pack(
-        "{s:b, s:b, s:{s:s, s:s}, s:{s:o, s:s, s:s}, s:s, s:I, s:o, s:o, s:o}", "ok", 1, "running",
-        1, "cell", "uuid", uuid, "name", cell->file.name, "node", "number",
-        json_number(cell->file.node), "name", cell->file.self, "address", cell->file.listen,
-        "version", PACTFS_VERSION, "pid", (json_int_t)getpid(), "up_seconds",
-        json_number((cell_now(cell) - cell->started_ns) / 1000000000u), "home",
-        json_name(cell->home.path), "resident_bytes", json_number(resident_bytes()));
-    json_t *rest =
-        json_pack("{s:o, s:o, s:o, s:o, s:o, s:{s:o, s:b, s:b}, s:b}", "registry",
-                  report_registry(cell), "volumes", volumes, "refused", refused_json(cell),
-                  "traffic", traffic_json(cell), "wire", wire_json(cell), "certificate",
-                  "not_after", json_number((uint64_t)cell->machines.renewal.not_after),
-                  "authority_key", certificate_authority(cell), "former_address",
-                  moved_needs_key(cell), "isolated", cell->partition.deaf || cell->partition.mute);
-    json_object_update(json, rest);
-    json_decref(rest);
-    json_object_set_new(json, "read_only", json_boolean(cell->home_disk.read_only));
-    registry_report_history(cell, json);
-    json_object_set_new(json, "clones", clones_report(cell));
-    json_object_set_new(json, "clock", cell_clock_report(cell));
-    json_object_set_new(json, "load", overview_load(cell->overview));
-    json_object_set_new(json, "disks", disks_report(cell));
+    json_object_set_new(json, "volumes", volumes);
     json_object_set_new(json, "workers", worker_notes_read(cell->home.path));
     json_object_set_new(json, "quarantine", quarantined_report(cell));
     json_object_set_new(json, "waits", waits_json(cell));
     ldap_sync_report(cell->ldap, json);
-    vitals_report(cell, NULL, json);
     finish_list(ask, json);
 }

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT
  *
- * report.h: what is known of volumes, as JSON.
+ * report.h: what is known of the cell, as JSON.
  */
 #ifndef PACTFS_NODE_CELL_REPORT_H
 #define PACTFS_NODE_CELL_REPORT_H
 
 #include <jansson.h>
 
-#include "node/cell/cell_private.h"
+#include "node/cell/volumes/report.h"
 
 /* {"number", "primary", "members"}, or null. */
 json_t *report_view(const struct view *view);
@@ -19,8 +19,5 @@ struct stamp report_stamp_read(const json_t *json);
 /* What `nodes` says of them, in the order of numbers. */
 json_t *report_nodes(struct cell *cell);
 json_t *report_registry(const struct cell *cell);
-/* A volume, as this node sees it; an answer that is whole. Only the node that leads it says whether
- * it "serves". */
-json_t *report_volume(struct cell *cell, const struct cell_volume *volume);
 
 #endif

@@ -19,6 +19,13 @@ DECLARE_REPORT(address_report, ADDRESS_REPORT);
     F(TEXT, member_fault) F(MARK, joining) F(MARK, read_only)
 DECLARE_REPORT(node_report, NODE_REPORT);
 
+#define NODES_REPORT(F) F(ROWS, nodes, node_report) F(FLAG, current)
+DECLARE_REPORT(nodes_report, NODES_REPORT);
+
+/* A part of the list of volumes. The next one begins after `next`. */
+#define LIST_REPORT(F) F(ROWS, volumes, volume_report) F(FLAG, current) F(TEXT, next)
+DECLARE_REPORT(list_report, LIST_REPORT);
+
 /* Why a controller stands still. `subject` is the node or volume that waits, or "cell", and `node`
  * is to blame. With a `remedy`, an administrator must act. `command` has the words after "pactfs",
  * and `loses` says what that costs. */

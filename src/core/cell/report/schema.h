@@ -7,7 +7,7 @@
  *     DECLARE_REPORT(stalls_report, STALLS_REPORT);
  *
  *     kind           in C            unknown is        and is written as
- *     FLAG           struct flag     !known            nothing
+ *     FLAG           struct truth     !known            nothing
  *     MARK           bool            (absent is false, in every release)
  *     COUNT          struct count    !known            nothing
  *     ESTIMATE       struct count    !known            -1
@@ -35,7 +35,7 @@
 #include "core/base/arena.h"
 #include "core/cell/health_space.h"
 
-struct flag {
+struct truth {
     bool known, yes;
 };
 
@@ -64,12 +64,12 @@ typedef ROWS_OF(void) any_rows;
 typedef ROWS_OF(uint32_t) node_rows;
 typedef ROWS_OF(const char *) text_rows;
 
-static inline struct flag flag_of(bool yes)
+static inline struct truth flag_of(bool yes)
 {
-    return (struct flag){true, yes};
+    return (struct truth){true, yes};
 }
 
-static inline bool is_no(struct flag flag)
+static inline bool is_no(struct truth flag)
 {
     return flag.known && !flag.yes;
 }
@@ -97,7 +97,7 @@ static inline const char *or_empty(const char *text)
 /* NOLINTBEGIN(bugprone-macro-parentheses) */
 
 #define EACH_ROW(item, rows) \
-    for (__typeof__((rows).at) item = (rows).at; item && item < (rows).at + (rows).count; item++)
+    for (__typeof__(*(rows).at) *item = (rows).at; item && item < (rows).at + (rows).count; item++)
 /* Appends a zeroed row, and returns it. Earlier rows may move. */
 #define ADD_ROW(arena, rows) \
     ((__typeof__((rows).at))rows_add(arena, (any_rows *)&(rows), sizeof *(rows).at))
@@ -114,7 +114,7 @@ static inline const char *or_empty(const char *text)
     const struct report_schema *name##_schema(void)
 
 #define REPORT_MEMBER(kind, ...)           MEMBER_IN_C_##kind(__VA_ARGS__);
-#define MEMBER_IN_C_FLAG(name)             struct flag name
+#define MEMBER_IN_C_FLAG(name)             struct truth name
 #define MEMBER_IN_C_MARK(name)             bool name
 #define MEMBER_IN_C_COUNT(name)            struct count name
 #define MEMBER_IN_C_ESTIMATE(name)         struct count name

@@ -674,30 +674,30 @@ void request_disk_remove(struct ask *ask)
 
 /* --- reports --- */
 
-static json_t *row_of(const char *path, const char *state, struct env_space space)
+static struct disk_report row_of(const char *path, const char *state, struct env_space space)
 {
-    return json_pack("{s:o, s:s, s:o, s:o}", "path", json_name(path), "state", state, "total",
-                     json_number(space.total), "available", json_number(space.available));
+    return (struct disk_report){.path = path,
+                                .state.text = state,
+                                .total = count_of(space.total),
+                                .available = count_of(space.available)};
 }
 
-json_t *disks_report(struct cell *cell)
+void disks_report(struct cell *cell, struct arena *arena, struct status_report *status)
 {
     struct env_space space = {0, 0};
-    json_t *list = json_array();
     bool there = cell->env->ops->dir_space(cell->env, cell->home.path, &space) == OK;
     const char *state = cell->home_disk.read_only ? "read-only" : "ok";
-    json_t *home = row_of(cell->home.path, there ? state : "unavailable", space);
-    json_object_set_new(home, "home", json_true());
-    json_array_append_new(list, home);
+    struct disk_report *row = ADD_ROW(arena, status->disks);
+    *row = row_of(cell->home.path, there ? state : "unavailable", space);
+    row->home = true;
     EACH_DISK(cell)
     {
-        json_t *row = row_of(disk->path, data_disk_state(&disk->data, is_stalled(disk)),
-                             disk->data.seen.space);
-        json_object_set_new(row, "number", json_number(disk->data.number));
-        json_object_set_new(row, "generation", json_number(disk->data.seen.generation.of_disk));
-        json_array_append_new(list, row);
+        row = ADD_ROW(arena, status->disks);
+        *row = row_of(disk->path, data_disk_state(&disk->data, is_stalled(disk)),
+                      disk->data.seen.space);
+        row->number = count_of(disk->data.number);
+        row->generation = count_of(disk->data.seen.generation.of_disk);
     }
-    return list;
 }
 
 static const struct figure disk_size = {"pactfs_node_disk_size_bytes", FIGURE_GAUGE,
@@ -710,14 +710,14 @@ static const struct figure disk_usable = {
 
 void disks_figures(struct cell *cell, struct figures *figures)
 {
-    json_t *list = disks_report(cell);
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *row = json_array_get(list, i);
-        const struct figure_label labels[] = {{"path", json_get_string(row, "path")}, {NULL, NULL}};
-        figures_add(figures, &disk_size, labels, (double)json_get_integer(row, "total"));
-        figures_add(figures, &disk_available, labels, (double)json_get_integer(row, "available"));
-        figures_add(figures, &disk_usable, labels,
-                    strcmp(json_get_string(row, "state"), "ok") == 0);
+    LOCAL_ARENA(arena);
+    struct status_report status = {.known = true};
+    disks_report(cell, &arena, &status);
+    report_complete(status_report_schema(), &status);
+    EACH_ROW (row, status.disks) {
+        const struct figure_label labels[] = {{"path", row->path}, {NULL, NULL}};
+        figures_add(figures, &disk_size, labels, (double)row->total.n);
+        figures_add(figures, &disk_available, labels, (double)row->available.n);
+        figures_add(figures, &disk_usable, labels, row->state.is == DISK_IS_OK);
     }
-    json_decref(list);
 }

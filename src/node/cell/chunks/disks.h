@@ -19,6 +19,7 @@
 #include "core/chunk/server.h"
 #include "core/metrics/figures.h"
 #include "node/cell/ask.h"
+#include "node/report_json.h"
 
 /* Reads the list, and makes the chunk server. With a sentence. */
 enum err disks_open(struct cell *cell, struct store_error *error);
@@ -31,9 +32,8 @@ struct env_space disks_fullest(const struct cell *cell, const struct cell_volume
 /* Is a data disk ahead of this home (generation.h)? */
 bool disks_are_ahead(const struct cell *cell);
 
-/* [{"path", "home", "state": ok | draining | unavailable | stalled | read-only | ahead, "total",
- * "available"}]; data disks also have "number" and "generation". */
-json_t *disks_report(struct cell *cell);
+/* Adds `disks`: the home, and then the data disks. */
+void disks_report(struct cell *cell, struct arena *arena, struct status_report *status);
 void disks_figures(struct cell *cell, struct figures *figures);
 
 /* "disk-present" {number} -> {present} */

@@ -5,8 +5,6 @@
 #include "node/cell/chunks/report.h"
 
 #include "core/replica/primary_backup/chunks.h"
-#include "io/json.h"
-#include "node/cell/chunks/returning.h"
 #include "node/cell/volumes/chunks.h"
 
 #define AWAY_TOLD 16u
@@ -23,31 +21,25 @@ bool chunks_overview(const struct cell_volume *volume, struct chunk_overview *ou
     return keeper && chunk_keeper_overview(keeper, out);
 }
 
-/* --- JSON --- */
-
-static json_t *ms_or_unknown(uint64_t ns)
-{
-    return ns == UINT64_MAX ? json_integer(-1) : json_number(ns / CELL_MS);
-}
+/* --- the report --- */
 
 /* The nodes with a disk that does not answer, and has copies or could take the missing ones. */
-static json_t *nodes_away(struct cell *cell, const struct chunk_overview *o)
+static text_rows nodes_away(struct cell *cell, const struct chunk_overview *o, struct arena *arena)
 {
-    json_t *names = json_array();
+    text_rows names = {.known = true};
     uint32_t last = 0;
     for (const struct chunk_peer *p = o->disks; p < o->disks + o->disk_count; p++) {
         const struct cell_node *node = cell_node(cell, p->node);
         bool matters = p->counted.copies || (p->eligible && o->counts.missing);
-        if (!p->away_ns || !matters || p->node == last || json_array_size(names) == AWAY_TOLD)
+        if (!p->away_ns || !matters || p->node == last || names.count == AWAY_TOLD)
             continue;
-        json_array_append_new(names, node ? json_string(node->record.name)
-                                          : json_sprintf("node %u", p->node));
+        *ADD_ROW(arena, names) = node ? node->record.name : report_text(arena, "node %u", p->node);
         last = p->node;
     }
     return names;
 }
 
-static void add_fullness(json_t *json, const struct chunk_overview *o)
+static void add_fullness(struct chunks_report *chunks, const struct chunk_overview *o)
 {
     uint64_t least = 100, most = 0, count = 0;
     for (const struct chunk_peer *p = o->disks; p < o->disks + o->disk_count; p++) {
@@ -58,60 +50,50 @@ static void add_fullness(json_t *json, const struct chunk_overview *o)
         most = percent > most ? percent : most;
         count++;
     }
-    json_object_set_new(json, "disks", json_number(count));
-    json_object_set_new(json, "emptiest_percent", json_number(count ? least : 0));
-    json_object_set_new(json, "fullest_percent", json_number(most));
+    chunks->disks = count_of(count);
+    chunks->emptiest_percent = count_of(count ? least : 0);
+    chunks->fullest_percent = count_of(most);
 }
 
-static json_t *unreadable_files(const struct chunk_counts *counts)
-{
-    json_t *inodes = json_array();
-    for (uint32_t i = 0; i < counts->file_count; i++)
-        json_array_append_new(inodes, json_sprintf("%llu", (unsigned long long)counts->files[i]));
-    return inodes;
-}
-
-void chunks_report(struct cell *cell, const struct cell_volume *volume, json_t *line)
+void chunks_report(struct cell *cell, const struct cell_volume *volume, struct arena *arena,
+                   struct volume_report *report)
 {
     struct chunk_overview o;
-    cell_return_report(cell, volume, line);
-    if (volume->record.chunks_held)
-        json_object_set_new(line, "chunks_held", json_true());
+    report->chunks_held = volume->record.chunks_held;
     if (!chunks_overview(volume, &o))
         return;
     const struct chunk_counts *n = &o.counts;
-    const struct {
-        const char *name;
-        uint64_t value;
-    } numbers[] = {{"count", n->chunks},
-                   {"bytes", n->bytes},
-                   {"coded_bytes", n->coded_bytes},
-                   {"s3_bytes", n->s3_bytes},
-                   {"missing", n->missing},
-                   {"missing_bytes", n->missing_bytes},
-                   {"fatal_failures", n->fatal_failures},
-                   {"damaged", n->damaged},
-                   {"unreadable", n->unreadable},
-                   {"lost_objects", n->lost_objects},
-                   {"misplaced", n->misplaced},
-                   {"misplaced_bytes", n->misplaced_bytes},
-                   {"unplaceable", n->unplaceable},
-                   {"copying", o.clones},
-                   {"rate", o.rate}};
-    json_t *json =
-        json_pack("{s:b, s:b, s:o, s:o, s:o, s:o}", "current", o.current, "rebalancing", o.balances,
-                  "wait_ms", ms_or_unknown(o.wait_ns), "left_ms", ms_or_unknown(o.left_ns), "away",
-                  nodes_away(cell, &o), "unreadable_inodes", unreadable_files(n));
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
-        json_object_set_new(json, numbers[i].name, json_number(numbers[i].value));
-    json_object_set_new(json, "counted", json_boolean(o.counted));
-    add_fullness(json, &o);
-    json_object_set_new(json, "searching", json_boolean(o.searches));
-    if (o.s3_failure)
-        json_object_set_new(json, "s3_failure", json_string(o.s3_failure));
-    if (o.cold_obstacle)
-        json_object_set_new(json, "cold_obstacle", json_string(o.cold_obstacle));
-    json_object_set_new(line, "chunks", json);
+    report->chunks =
+        (struct chunks_report){.known = true,
+                               .current = flag_of(o.current),
+                               .rebalancing = flag_of(o.balances),
+                               .wait_ms = count_if(o.wait_ns != UINT64_MAX, o.wait_ns / CELL_MS),
+                               .left_ms = count_if(o.left_ns != UINT64_MAX, o.left_ns / CELL_MS),
+                               .away = nodes_away(cell, &o, arena),
+                               .unreadable_inodes.known = true,
+                               .count = count_of(n->chunks),
+                               .bytes = count_of(n->bytes),
+                               .coded_bytes = count_of(n->coded_bytes),
+                               .s3_bytes = count_of(n->s3_bytes),
+                               .missing = count_of(n->missing),
+                               .missing_bytes = count_of(n->missing_bytes),
+                               .fatal_failures = count_of(n->fatal_failures),
+                               .damaged = count_of(n->damaged),
+                               .unreadable = count_of(n->unreadable),
+                               .lost_objects = count_of(n->lost_objects),
+                               .misplaced = count_of(n->misplaced),
+                               .misplaced_bytes = count_of(n->misplaced_bytes),
+                               .unplaceable = count_of(n->unplaceable),
+                               .copying = count_of(o.clones),
+                               .rate = count_of(o.rate),
+                               .counted = flag_of(o.counted),
+                               .searching = flag_of(o.searches),
+                               .s3_failure = o.s3_failure,
+                               .cold_obstacle = o.cold_obstacle};
+    for (uint32_t i = 0; i < n->file_count; i++)
+        *ADD_ROW(arena, report->chunks.unreadable_inodes) =
+            report_text(arena, "%llu", (unsigned long long)n->files[i]);
+    add_fullness(&report->chunks, &o);
 }
 
 /* --- metrics --- */

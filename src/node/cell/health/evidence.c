@@ -19,18 +19,16 @@
 #define AWAY_MS  300u /* EV3 */
 #define AGAIN_NS (100 * CELL_MS)
 
+/* For each member of SELF_REPORT. */
+#define KEY_OF(kind, name, ...)   #name,
+#define TAKE_OWN(kind, name, ...) .name = own->name,
+
 /* --- combining --- */
 
 static const char *node_key(uint32_t node, char key[16])
 {
     snprintf(key, 16, "%u", node);
     return key;
-}
-
-static bool says(const json_t *report, const char *member, const char *word)
-{
-    const char *text = json_get_string(report, member);
-    return text && strcmp(text, word) == 0;
 }
 
 json_t *evidence_request(void)
@@ -40,10 +38,8 @@ json_t *evidence_request(void)
 
 void evidence_abridge(json_t *report)
 {
-    static const char *const used[] = {
-        "uuid",        "here",      "whole",       "failed",       "unrepaired",           "last",
-        "trouble",     "read_only", "damaged_log", "scrub_failed", "incomplete_snapshots", "stalls",
-        "unreachable", "disk_use",  "full"};
+    static const char *const used[] = {SELF_REPORT(KEY_OF) "uuid", "here", "whole", "failed",
+                                       "read_only"};
     if (json_object_get(report, "serves"))
         return;
     json_t *kept = json_object();
@@ -70,37 +66,27 @@ void evidence_add(json_t *evidence, uint32_t node, json_t *answer)
     json_object_set_new(evidence, node_key(node, key), reports);
 }
 
-static enum statement statement_in(const json_t *report)
+/* `replica`: its row in the leading report. `own`: its report, which may be unknown. */
+static struct evidence_report statement(const struct replica_report *replica, bool answered,
+                                        const struct volume_report *own)
 {
-    return replica_statement((struct self_report){
-        .read_only = json_get_true(report, "read_only"),
-        .failed = json_get_true(report, "failed") || json_object_get(report, "trouble"),
-        .open = json_object_get(report, "here") && !says(report, "here", "none"),
-        .whole = !json_is_false(json_object_get(report, "whole"))});
+    const enum statement says = replica_statement(
+        (struct self_report){.read_only = own->read_only,
+                             .failed = own->failed.yes || own->trouble,
+                             .open = own->here.text[0] && own->here.is != PLAYS_NONE,
+                             .whole = !is_no(own->whole)});
+    struct evidence_report evidence = {
+        SELF_REPORT(TAKE_OWN).node = replica->node, .name = replica->name,
+        .member = flag_of(replica->part.is != PLAYS_AWAY),
+        .state.is = answered ? (enum statement_word)says : SAYS_NOTHING};
+    evidence.unrepaired = count_of(report_own_damage(own));
+    return evidence;
 }
 
-/* `replica`: its row in the leading report. `report`: its own, or NULL. */
-static json_t *statement(const json_t *replica, bool answered, const json_t *report)
-{
-    static const char *const passed[] = {
-        "last",   "trouble",     "damaged_log", "scrub_failed", "incomplete_snapshots",
-        "stalls", "unreachable", "disk_use",    "full"};
-    json_t *json =
-        json_pack("{s:O*, s:O*, s:b, s:s, s:o}", "node", json_object_get(replica, "node"), "name",
-                  json_object_get(replica, "name"), "member", !says(replica, "part", "away"),
-                  "state", statement_name(answered ? statement_in(report) : STATEMENT_SILENT),
-                  "unrepaired", json_number(replica_damage(report)));
-    for (size_t i = 0; i < sizeof passed / sizeof *passed; i++)
-        json_object_set(json, passed[i], json_object_get(report, passed[i]));
-    return json;
-}
-
-static struct leadership leadership_in(const json_t *report)
+static struct leadership leadership_in(const struct volume_report *report)
 {
     return (struct leadership){
-        .leads = json_object_get(report, "serves") != NULL,
-        .serves = json_get_true(report, "serves"),
-        .view = (uint64_t)json_get_integer(json_object_get(report, "view"), "number")};
+        .leads = report->serves.known, .serves = report->serves.yes, .view = report->view.number.n};
 }
 
 static json_t *reports_of(const json_t *evidence, uint32_t node)
@@ -119,34 +105,50 @@ static uint32_t nodes_of(const struct cell_volume *volume, uint32_t nodes[GROUP_
     return count;
 }
 
+/* Of this node's report `own`, which may be NULL, and those of the others. Not the caller's. */
+static json_t *best_informed(const struct cell_volume *volume, const char *uuid, json_t *own,
+                             const json_t *evidence)
+{
+    LOCAL_ARENA(arena);
+    uint32_t nodes[GROUP_MAX + 1], count = nodes_of(volume, nodes);
+    const struct volume_report *leader = REPORT_OF(volume_report, own, &arena);
+    json_t *best = own;
+    /* A multi-site replica speaks for itself: "safe to unplug" must be about this one. */
+    if (leader->unsent.known && (leader->writes.yes || leader->unsent.n))
+        return own;
+    for (uint32_t i = 0; i < count; i++) {
+        json_t *json = json_object_get(reports_of(evidence, nodes[i]), uuid);
+        const struct volume_report *other = REPORT_OF(volume_report, json, &arena);
+        if (leadership_outranks(leadership_in(other), leadership_in(leader))) {
+            best = json;
+            leader = other;
+        }
+    }
+    return best;
+}
+
+/* The JSON is copied, so that the members of a later release pass. */
 json_t *evidence_report(struct cell *cell, const struct cell_volume *volume, const json_t *evidence)
 {
-    uint32_t nodes[GROUP_MAX + 1], count = nodes_of(volume, nodes);
+    LOCAL_ARENA(arena);
     char uuid[33];
     record_uuid_print(volume->record.identity.uuid, uuid);
-    json_t *own = volume->host ? report_volume(cell, volume) : NULL, *best = own, *replica;
-    /* A multi-site replica speaks for itself: "safe to unplug" must be about this one. */
-    bool alone = json_object_get(own, "unsent") &&
-                 (json_get_true(own, "writes") || json_get_integer(own, "unsent"));
-    for (uint32_t i = 0; i < count && !alone; i++) {
-        json_t *report = json_object_get(reports_of(evidence, nodes[i]), uuid);
-        best = leadership_outranks(leadership_in(report), leadership_in(best)) ? report : best;
+    json_auto_t *own = volume->host ? report_volume(cell, volume) : NULL;
+    json_t *best = best_informed(volume, uuid, own, evidence);
+    json_t *combined = best ? json_copy(best) : report_volume(cell, volume);
+    const struct volume_report *leader = REPORT_OF(volume_report, combined, &arena);
+    ROWS_OF(struct evidence_report) all = {.known = true};
+    EACH_ROW (replica, leader->replicas) {
+        const json_t *reports = reports_of(evidence, replica->node);
+        const bool is_here = replica->node == cell->file.node;
+        *ADD_ROW(&arena, all) = statement(
+            replica, is_here || reports,
+            REPORT_OF(volume_report, is_here ? own : json_object_get(reports, uuid), &arena));
     }
-    json_t *combined = best ? json_copy(best) : report_volume(cell, volume), *all = json_array();
-    size_t at;
-    json_array_foreach(json_object_get(combined, "replicas"), at, replica)
-    {
-        uint32_t node = (uint32_t)json_get_integer(replica, "node");
-        const json_t *reports = reports_of(evidence, node);
-        json_array_append_new(
-            all, node == cell->file.node
-                     ? statement(replica, true, own)
-                     : statement(replica, reports != NULL, json_object_get(reports, uuid)));
-    }
-    json_object_set_new(combined, "evidence", all);
     const struct registry_facts registry = vitals_registry(cell);
-    json_object_set_new(combined, "registry_quorum", registry_facts_json(&registry));
-    json_decref(own);
+    const struct quorum_report quorum = quorum_report_of(&registry, &arena);
+    json_object_set_new(combined, "evidence", REPORT_WRITE_ROWS(evidence_report, all));
+    json_object_set_new(combined, "registry_quorum", REPORT_WRITE(quorum_report, &quorum));
     return combined;
 }
 

@@ -3,13 +3,7 @@
  * evidence.h: asks the replicas of volumes how they are, for core/cell/health.h.
  *
  * Evidence is a JSON object: by node number, and then by UUID, each node's report of a volume.
- * A combined report has "registry_quorum" (node/volume_health.h) and
- *
- *     "evidence": [{"node", "name", "member", "state", "unrepaired", "last"?, "trouble"?,
- *                   "damaged_log"?, "scrub_failed"?, "incomplete_snapshots"?,
- *                   "stalls"?, "unreachable"?, "disk_use"?, "full"?}, ...]
- *
- * where "state" is complete, incomplete, read-only, failed, closed or silent.
+ * A combined report has `evidence` and `registry_quorum` (core/cell/report/volume.h).
  *
  * Invariants
  *   EV1  Evidence is collected for one request and never kept, so it is always fresh.

@@ -14,7 +14,6 @@
 #include "node/cell/health/disk_use.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/volumes/host.h"
-#include "node/volume_health.h"
 
 struct vitals {
     struct link {
@@ -133,24 +132,40 @@ void request_stop_lock(struct ask *ask)
 
 /* --- --- */
 
-void vitals_report(const struct cell *cell, const struct cell_volume *volume, json_t *report)
+/* Of the nodes with a replica of `volume`, or of all if that is NULL. */
+static node_rows cut_links(const struct cell *cell, const struct cell_volume *volume,
+                           struct arena *arena)
 {
-    json_t *unreachable = json_array();
-    for (uint32_t i = 0; i < cell->catalog->node_count; i++)
-        if (link_is_cut(cell, i) &&
-            (!volume || volume_names(volume, cell->catalog->nodes[i].record.number)))
-            json_array_append_new(unreachable, json_number(cell->catalog->nodes[i].record.number));
-    if (json_array_size(unreachable))
-        json_object_set(report, "unreachable", unreachable);
-    json_decref(unreachable);
-    if (cell->vitals->disk.is_short)
-        json_object_set_new(report, "disk_use", space_use_json(&cell->vitals->disk.use));
-    if (!volume || !host_manager(volume))
+    node_rows nodes = {.known = false};
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        const uint32_t node = cell->catalog->nodes[i].record.number;
+        if (link_is_cut(cell, i) && (!volume || volume_names(volume, node)))
+            *ADD_ROW(arena, nodes) = node;
+    }
+    return nodes;
+}
+
+static struct held_space short_space(const struct disk_use *disk)
+{
+    return disk->is_short ? (struct held_space){true, disk->use}
+                          : (struct held_space){.known = false};
+}
+
+void vitals_of_node(const struct cell *cell, struct arena *arena, struct status_report *status)
+{
+    status->unreachable = cut_links(cell, NULL, arena);
+    status->disk_use = short_space(&cell->vitals->disk);
+}
+
+void vitals_of_volume(const struct cell *cell, const struct cell_volume *volume,
+                      struct arena *arena, struct volume_report *report)
+{
+    report->unreachable = cut_links(cell, volume, arena);
+    report->disk_use = short_space(&cell->vitals->disk);
+    if (!host_manager(volume))
         return;
     const struct disk_stalls stalls = replica_watch_stalls(&volume->host->watch);
-    json_object_set_new(
-        report, "stalls",
-        json_pack("{s:o, s:o}", "count", json_number(stalls.count), "ms", json_number(stalls.ms)));
+    report->stalls = (struct stalls_report){true, count_of(stalls.count), count_of(stalls.ms)};
 }
 
 void vitals_tick(struct cell *cell)

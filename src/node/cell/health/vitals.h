@@ -8,6 +8,7 @@
 #define PACTFS_NODE_CELL_HEALTH_VITALS_H
 
 #include "core/cell/health_facts.h"
+#include "core/cell/report/node.h"
 #include "node/cell/cell_private.h"
 
 void vitals_begin(struct cell *cell);
@@ -19,12 +20,9 @@ void request_stop_lock(struct ask *ask);
 /* Valid until control returns to the loop. */
 struct registry_facts vitals_registry(const struct cell *cell);
 
-/* Adds to a node's status, or to its report of `volume` if that is not NULL:
- *
- *     "unreachable"?: [NODE...]   nodes that run, but that this one has not reached for a while
- *     "disk_use"?: {...}          what holds the home's disk, if space is short there
- *     "stalls"?: {"count", "ms"}  of the volume's replica here
- */
-void vitals_report(const struct cell *cell, const struct cell_volume *volume, json_t *report);
+/* These add `unreachable` and `disk_use`, and for a replica that runs its `stalls`. */
+void vitals_of_node(const struct cell *cell, struct arena *arena, struct status_report *status);
+void vitals_of_volume(const struct cell *cell, const struct cell_volume *volume,
+                      struct arena *arena, struct volume_report *report);
 
 #endif

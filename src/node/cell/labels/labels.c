@@ -88,13 +88,13 @@ void request_labels(struct ask *ask)
 }
 
 void labels_report_placement(const struct cell *cell, const struct cell_volume *volume,
-                             json_t *line)
+                             struct volume_report *report)
 {
     const char *selector = selection_of(cell->catalog, volume);
     if (!selector[0])
         return;
-    json_object_set_new(line, "on_labels", json_string(selector));
-    json_object_set_new(line, "misplaced", json_number(selection_misplaced(cell->catalog, volume)));
+    report->on_labels = selector;
+    report->misplaced = count_of(selection_misplaced(cell->catalog, volume));
 }
 
 /* --- changing --- */

@@ -13,6 +13,7 @@
 #ifndef PACTFS_NODE_CELL_LABELS_H
 #define PACTFS_NODE_CELL_LABELS_H
 
+#include "core/cell/report/node.h"
 #include "core/labels/labels.h"
 #include "node/cell/ask.h"
 #include "node/cell/cell_private.h"
@@ -29,6 +30,6 @@ void request_label(struct ask *ask);
 
 /* Adds "on_labels" and "misplaced", the replicas on other nodes, if the volume has a selector. */
 void labels_report_placement(const struct cell *cell, const struct cell_volume *volume,
-                             json_t *line);
+                             struct volume_report *report);
 
 #endif

@@ -306,17 +306,18 @@ int64_t cell_clock_latest(const struct cell *cell)
     return now > settled ? now : settled;
 }
 
-json_t *cell_clock_report(const struct cell *cell)
+struct clock_report cell_clock_report(const struct cell *cell)
 {
-    static const char *const states[] = {[CLOCK_UNCONFIRMED] = "unconfirmed",
-                                         [CLOCK_ALONE] = "alone",
-                                         [CLOCK_AGREED] = "agreed",
-                                         [CLOCK_OUTVOTED] = "outvoted",
-                                         [CLOCK_DISPUTED] = "disputed"};
+    static const enum clock_word states[] = {[CLOCK_UNCONFIRMED] = TIME_UNCONFIRMED,
+                                             [CLOCK_ALONE] = TIME_ALONE,
+                                             [CLOCK_AGREED] = TIME_AGREED,
+                                             [CLOCK_OUTVOTED] = TIME_OUTVOTED,
+                                             [CLOCK_DISPUTED] = TIME_DISPUTED};
     const struct cell_time *time = &cell->machines.clock->time;
     int64_t own = system_ns(), lag = time->last > time->settled ? time->last - time->settled : 0;
-    return json_pack("{s:s, s:I, s:I, s:I}", "state", states[time->verdict], "system_ms",
-                     (json_int_t)(own / 1000000), "skew_ms",
-                     (json_int_t)((own - cell_wall(cell)) / 1000000), "expiry_lag_s",
-                     (json_int_t)(lag / CELL_TIME_SECOND));
+    return (struct clock_report){.known = true,
+                                 .state.is = states[time->verdict],
+                                 .system_ms = offset_of(own / 1000000),
+                                 .skew_ms = offset_of((own - cell_wall(cell)) / 1000000),
+                                 .expiry_lag_s = count_of((uint64_t)(lag / CELL_TIME_SECOND))};
 }

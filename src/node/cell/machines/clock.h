@@ -8,6 +8,7 @@
 #ifndef PACTFS_NODE_CELL_MACHINES_CLOCK_H
 #define PACTFS_NODE_CELL_MACHINES_CLOCK_H
 
+#include "core/cell/report/node.h"
 #include "node/cell/ask.h"
 
 /* After nodes_begin, and before any replica is opened. */
@@ -20,8 +21,7 @@ bool cell_clock_pending(const struct cell *cell);
  * second errs late: a lifetime begins with it. */
 int64_t cell_clock_earliest(const struct cell *cell);
 int64_t cell_clock_latest(const struct cell *cell);
-/* {"state", "system_ms", "skew_ms", "expiry_lag_s"}, for `status`. */
-json_t *cell_clock_report(const struct cell *cell);
+struct clock_report cell_clock_report(const struct cell *cell);
 
 /* Answers {"system_ns"}. */
 void request_clock(struct ask *ask);

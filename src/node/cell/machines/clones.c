@@ -232,20 +232,18 @@ static void note(struct cell *cell, const struct cell_node *node, const char *ad
     snprintf(entry->address, sizeof entry->address, "%s", address);
 }
 
-json_t *clones_report(struct cell *cell)
+void clones_report(struct cell *cell, struct arena *arena, struct status_report *status)
 {
-    json_t *list = json_array();
+    status->clones.known = true;
     for (uint32_t i = 0; i < NOTES_MAX; i++) {
         const struct clone_note *entry = &cell->machines.clones->notes[i];
         const struct cell_node *node = cell_node(cell, entry->node);
         uint64_t age = cell_now(cell) - entry->at_ns;
         if (node && age < SHOWN_NS)
-            json_array_append_new(
-                list, json_pack("{s:o, s:s, s:s, s:o}", "node", json_number(entry->node), "name",
-                                node->record.name, "address", entry->address, "seconds_ago",
-                                json_number(age / (1000 * CELL_MS))));
+            *ADD_ROW(arena, status->clones) =
+                (struct clone_report){true, entry->node, node->record.name, entry->address,
+                                      count_of(age / (1000 * CELL_MS))};
     }
-    return list;
 }
 
 static void told(void *ctx, enum err err, json_t *answer)

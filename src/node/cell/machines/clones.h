@@ -17,6 +17,7 @@
 
 #include "core/cell/incarnation.h"
 #include "core/cell/registration.h"
+#include "core/cell/report/node.h"
 #include "node/cell_file.h"
 
 #define CLONE_FILE "clone"
@@ -48,8 +49,8 @@ bool node_process_read(const json_t *json, struct node_process *out);
  * True: it is a clone. */
 bool clones_observe(struct cell *cell, uint32_t node, struct sightings *sightings,
                     const struct node_process *process);
-/* [{"node", "name", "address", "seconds_ago"}] of the clones refused in the last hour. */
-json_t *clones_report(struct cell *cell);
+/* Adds the clones that were refused in the last hour. */
+void clones_report(struct cell *cell, struct arena *arena, struct status_report *status);
 
 void request_node_starts(struct ask *ask);
 void request_clone_found(struct ask *ask);

@@ -12,11 +12,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/cell/report/verdict.h"
 #include "core/migration/standby.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/migration/private.h"
-#include "node/cell/report.h"
 #include "node/cell/volumes/blockers.h"
 #include "node/cell/volumes/host.h"
 
@@ -264,18 +264,16 @@ json_t *move_json(const struct move *move)
 }
 
 /* For a rescue. A standby's replica that is not following yet counts as opening. */
-static void report_arrival(const struct move *move, const struct host *host, json_t *line)
+static void report_arrival(const struct host *host, struct volume_report *report)
 {
-    if (move_role(move) == STANDBY_TARGET)
-        json_object_del(line, "whole");
     if (!host || !host->arrival)
         return;
     struct stamp last = store_last_stamp(host->store);
     const bool whole = migration_stands_by(arrival_record(host->arrival))
                            ? standby_is_eligible(host->arrival, &last)
                            : arrival_is_whole(host->arrival);
-    json_object_set_new(line, "whole", json_boolean(whole));
-    json_object_set_new(line, "last", report_stamp(last));
+    report->whole = flag_of(whole);
+    report->last = stamp_report_of(last);
 }
 
 void migration_report(const struct cell *cell, const struct cell_volume *volume, json_t *line)
@@ -287,11 +285,15 @@ void migration_report(const struct cell *cell, const struct cell_volume *volume,
              (view_is_away(&volume->view) || migration_departs(cell, volume) ||
               move_is_importing(move) || is_taken_back(move)))
         json_object_set_new(line, "migration", move_json(move));
+}
+
+void migration_report_absence(const struct cell_volume *volume, struct volume_report *report)
+{
     if (!view_is_away(&volume->view))
         return;
-    json_object_set_new(line, "elsewhere", json_true());
-    json_object_set_new(line, "view", json_null()); /* its member is no node */
-    report_arrival(move, volume->host, line);
+    report->elsewhere = true;
+    report->view = (struct view_report){.known = false}; /* its member is no node */
+    report_arrival(volume->host, report);
 }
 
 void migration_each_forwarded(const struct cell *cell,

@@ -180,20 +180,19 @@ static void note_figures(struct overview *overview)
     overview->looked_ns = at;
 }
 
-json_t *overview_load(const struct overview *overview)
+struct load_report overview_load(const struct overview *overview)
 {
     const struct rates *rates = &overview->rates;
     enum wait_cause most = WAIT_NONE;
     for (enum wait_cause wait = WAIT_NONE + 1; wait < WAIT_COUNT; wait++)
         if (rates->waited_us[wait] > rates->waited_us[most])
             most = wait;
-    json_t *json = json_pack("{s:I}", "calls", (json_int_t)(rates->calls + 0.5));
+    struct load_report load = {.known = true, .calls = count_of((uint64_t)(rates->calls + 0.5))};
     if (rates->calls >= 0.5)
-        json_object_set_new(json, "took_us",
-                            json_integer((json_int_t)(rates->took_us / rates->calls)));
+        load.took_us = count_of((uint64_t)(rates->took_us / rates->calls));
     if (rates->calls >= 0.5 && rates->waited_us[most] > rates->took_us / 2)
-        json_object_set_new(json, "waits_for", json_string(wait_text(most)));
-    return json;
+        load.waits_for = wait_text(most);
+    return load;
 }
 
 void overview_tick(struct overview *overview)
@@ -213,11 +212,20 @@ void overview_tick(struct overview *overview)
 /* What a node has said of itself, beside what all know of it. */
 static void add_node(struct cell *cell, json_t *row, const struct gathered *said)
 {
-    static const char *const taken[] = {"version", "up_seconds",  "resident_bytes",
-                                        "load",    "certificate", "workers",
-                                        "disks",   "unreachable", "disk_use"};
+    static const char *const taken[] = {
+        "version",      "up_seconds",   "resident_bytes", "load",
+        "certificate",  "workers",      "disks",          "unreachable",
+        "disk_use",     "home",         "wire",           "clock",
+        "clones",       "quarantine",   "saved_registry", "registry_refused",
+        "unregistered", "written_back", "waits"};
     struct cell_node *node = cell_node(cell, (uint32_t)json_get_integer(row, "number"));
     json_object_set_new(row, "answers", json_boolean(said && said->answer));
+    if (said && said->answer) {
+        LOCAL_ARENA(arena);
+        json_object_set_new(
+            row, "current",
+            json_boolean(status_has_registry(REPORT_OF(status_report, said->answer, &arena))));
+    }
     if (node && said) {
         node->silent_ns = said->answer ? 0 : cell_now(cell);
         look_at_node(cell->overview, node);

@@ -9,6 +9,8 @@
 #ifndef PACTFS_NODE_CELL_OVERVIEW_OVERVIEW_H
 #define PACTFS_NODE_CELL_OVERVIEW_OVERVIEW_H
 
+#include "core/cell/report/node.h"
+
 #include <jansson.h>
 
 struct cell;
@@ -17,8 +19,7 @@ struct overview;
 struct overview *overview_new(struct cell *cell);
 /* Once a second: looks what has changed, and notes this node's figures. */
 void overview_tick(struct overview *overview);
-/* Of the calls that clients make here, of late: {"calls": in a second, "took_us": one of them,
- * "waits_for": what takes most of that, for people}; the last two only when there is any. */
-json_t *overview_load(const struct overview *overview);
+/* `calls` in a second. `took_us` is the mean of one, and `waits_for` what takes most of that. */
+struct load_report overview_load(const struct overview *overview);
 
 #endif

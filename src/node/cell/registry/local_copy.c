@@ -274,9 +274,9 @@ void local_copy_end(struct cell *cell)
     cell->env->ops->timer_stop(cell->env, &copy->timer);
 }
 
-json_t *local_copy_report(const struct cell *cell)
+struct saved_report local_copy_report(const struct cell *cell)
 {
     const struct local_copy *copy = cell->local_copy;
-    return json_pack("{s:o, s:o}", "revision", json_number(copy->saved_revision), "trouble",
-                     json_name(copy->trouble.text));
+    return (struct saved_report){
+        .known = true, .revision = count_of(copy->saved_revision), .trouble = copy->trouble.text};
 }

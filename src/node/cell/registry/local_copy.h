@@ -16,6 +16,7 @@
 #include <jansson.h>
 
 #include "core/cell/registry_rescue.h"
+#include "core/cell/report/node.h"
 
 struct cell;
 
@@ -36,7 +37,7 @@ void local_copy_end(struct cell *cell);
 void local_copy_save_soon(struct cell *cell);
 /* Writes unsaved changes before it returns. */
 void local_copy_flush(struct cell *cell);
-/* {"revision", "trouble"} of the file. */
-json_t *local_copy_report(const struct cell *cell);
+/* Without the history. */
+struct saved_report local_copy_report(const struct cell *cell);
 
 #endif

@@ -16,6 +16,7 @@
 #ifndef PACTFS_NODE_CELL_REGISTRY_MANAGER_H
 #define PACTFS_NODE_CELL_REGISTRY_MANAGER_H
 
+#include "core/cell/report/node.h"
 #include "node/cell/cell_private.h"
 
 /* Opens what cell.json says; sets cell->registry. Blocking, before the loop runs. */
@@ -43,7 +44,8 @@ bool registry_hello_is_due(const struct cell *cell, uint32_t node, const struct 
 /* No node that joins gets a smaller number, whatever the registry says. */
 uint32_t registry_least_node(const struct cell *cell);
 /* Adds to the node's status its copy, why it refuses the registry, and what it has written back. */
-void registry_report_history(const struct cell *cell, json_t *status);
+void registry_report_history(const struct cell *cell, struct arena *arena,
+                             struct status_report *status);
 /* How long the requests to the registry took (io/registry/switch.h). */
 const struct registry_switch_status *registry_timings(const struct cell *cell);
 
@@ -59,8 +61,9 @@ bool registry_is_displaced(const struct cell *cell);
 const char *registry_outage(const struct cell *cell);
 /* The version of the nodes' own etcd cluster, as in core/cell/members.h; 0: none, or not known. */
 uint32_t registry_cluster_version(const struct cell *cell);
-/* Why running nodes have no member that works: [{"name", "fault", "text"}]. The caller's. */
-json_t *registry_member_faults(const struct cell *cell);
+/* Adds why running nodes have no member that works. */
+void registry_report_faults(const struct cell *cell, struct arena *arena,
+                            struct registry_report *report);
 /* This node has found etcd's space alarm, and not cleared it yet. */
 bool registry_space_alarm(const struct cell *cell);
 

@@ -479,18 +479,19 @@ uint32_t registry_cluster_version(const struct cell *cell)
                                                        : manager->installed_version;
 }
 
-json_t *registry_member_faults(const struct cell *cell)
+void registry_report_faults(const struct cell *cell, struct arena *arena,
+                            struct registry_report *report)
 {
     const struct catalog *catalog = cell->catalog;
-    json_t *faults = json_array();
+    report->faults.known = true;
     for (const struct cell_node *n = catalog->nodes; n < catalog->nodes + catalog->node_count;
          n++) {
         enum member_fault fault = (enum member_fault)n->record.member_fault;
         if (member_fault_name(fault) && fault != MEMBER_FAULT_REPLACED && !n->record.leaving &&
             node_alive(cell, n->record.number))
-            json_array_append_new(faults, json_pack("{s:s, s:s, s:s}", "name", n->record.name,
-                                                    "fault", member_fault_name(fault), "text",
-                                                    member_fault_text(fault)));
+            *ADD_ROW(arena, report->faults) =
+                (struct member_fault_report){.name = n->record.name,
+                                             .fault.text = member_fault_name(fault),
+                                             .text = member_fault_text(fault)};
     }
-    return faults;
 }

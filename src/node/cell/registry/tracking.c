@@ -13,6 +13,7 @@
 #include "node/cell/registry/local_copy.h"
 #include "node/cell/registry/manager_private.h"
 #include "node/saved_registry.h"
+#include "node/volume_health.h"
 
 static struct tracker_facts look(void *ctx)
 {
@@ -62,7 +63,8 @@ void registry_answer_hello(struct cell *cell, json_t *answer)
     if (!cell->registry_manager->tracker)
         return;
     tracker_report(cell->registry_manager->tracker, &report);
-    json_object_set_new(answer, "history", registry_history_json(&report));
+    LOCAL_ARENA(arena);
+    json_object_set_new(answer, "history", json_string(saved_history_text(&report, &arena)));
     json_object_set_new(answer, "registry", cell_registry_json(&cell->file));
 }
 
@@ -88,7 +90,7 @@ void registry_hear_hello(struct cell *cell, uint32_t node, const json_t *answer)
 {
     struct registry_manager *manager = cell->registry_manager;
     struct hello_report report;
-    if (!manager->tracker || !registry_history_read(json_get_string(answer, "history"), &report))
+    if (!manager->tracker || !saved_history_read(json_get_string(answer, "history"), &report))
         return;
     const enum hello_advice advice = tracker_hear(manager->tracker, node, &report);
     if (advice == HELLO_FOLLOW && !manager->growing)
@@ -117,37 +119,37 @@ uint32_t registry_least_node(const struct cell *cell)
 /* --- for reports --- */
 
 /* An administrator ends the report by deleting the superseded copy. */
-static json_t *written_back(const struct cell *cell)
+static struct writeback_report written_back(const struct cell *cell, struct arena *arena)
 {
     char key[REGISTRY_KEY_MAX + 1], path[HOME_PATH_MAX + 32];
     struct writeback_note note;
     record_key_number(key, "merged", cell->file.node);
     snprintf(path, sizeof path, "%s/" SAVED_REGISTRY_SUPERSEDED, cell->home.path);
     if (!writeback_note_decode(catalog_key(cell->catalog, key), &note) || access(path, F_OK) != 0)
-        return NULL;
-    return json_pack("{s:o, s:o, s:o, s:o}", "changes", json_number(note.written), "conflicts",
-                     json_number(note.conflicts), "conflict_keys", json_name(note.conflict_keys),
-                     "copy", json_name(path));
+        return (struct writeback_report){.known = false};
+    return (struct writeback_report){.known = true,
+                                     .changes = count_of(note.written),
+                                     .conflicts = count_of(note.conflicts),
+                                     .conflict_keys = report_text(arena, "%s", note.conflict_keys),
+                                     .copy = report_text(arena, "%s", path)};
 }
 
-void registry_report_history(const struct cell *cell, json_t *status)
+void registry_report_history(const struct cell *cell, struct arena *arena,
+                             struct status_report *status)
 {
     const struct tracker *tracker = cell->registry_manager->tracker;
     const enum acceptance verdict = tracker ? tracker_verdict(tracker) : ACCEPTANCE_ACCEPT;
-    json_t *note = written_back(cell), *saved = local_copy_report(cell);
+    status->written_back = written_back(cell, arena);
+    status->saved_registry = local_copy_report(cell);
     if (tracker) {
         struct hello_report report;
         tracker_report(tracker, &report);
-        json_object_set_new(saved, "history", registry_history_json(&report));
+        status->saved_registry.history = saved_history_text(&report, arena);
     }
-    json_object_set_new(status, "saved_registry", saved);
     if (verdict == ACCEPTANCE_INCOMPLETE ||
         (cell->catalog->known && !catalog_is_own(cell->catalog))) /* catalog.h, CT3 */
-        json_object_set_new(status, "unregistered", json_true());
+        status->unregistered = true;
     else if (acceptance_text(verdict)[0])
-        json_object_set_new(status, "registry_refused", json_string(acceptance_text(verdict)));
-    if (verdict == ACCEPTANCE_DISPLACED)
-        json_object_set_new(status, "registry_displaced", json_true());
-    if (note)
-        json_object_set_new(status, "written_back", note);
+        status->registry_refused = acceptance_text(verdict);
+    status->registry_displaced = verdict == ACCEPTANCE_DISPLACED;
 }

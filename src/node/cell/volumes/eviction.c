@@ -17,44 +17,38 @@
 struct selection {
     const char *client; /* NULL: all */
     bool evicts;
-    json_t *rows;
+    struct arena *arena;
+    struct volume_report *report;
 };
 
 static bool select_client(void *ctx, const struct silent_client *client)
 {
     const struct selection *selection = ctx;
-    char session[17];
-    snprintf(session, sizeof session, "%016" PRIx64, client->session);
+    const char *session = report_text(selection->arena, "%016" PRIx64, client->session);
     const char *name = record_name_sound(client->machine) ? client->machine : session;
     if (selection->client && strcasecmp(selection->client, name) != 0 &&
         strcasecmp(selection->client, session) != 0)
         return false;
-    json_array_append_new(selection->rows,
-                          json_pack("{s:s, s:s, s:o, s:o, s:b, s:b}", "machine", name, "session",
-                                    session, "silent_ms", json_number(client->silent_ns / CELL_MS),
-                                    "left_ms", json_number(client->left_ns / CELL_MS), "changes",
-                                    client->has_changes, "locks", client->has_locks));
+    *ADD_ROW(selection->arena, selection->report->silent_clients) =
+        (struct silent_client_report){.machine = report_text(selection->arena, "%s", name),
+                                      .session = session,
+                                      .silent_ms = count_of(client->silent_ns / CELL_MS),
+                                      .left_ms = count_of(client->left_ns / CELL_MS),
+                                      .changes = flag_of(client->has_changes),
+                                      .locks = flag_of(client->has_locks)};
     return selection->evicts;
 }
 
-/* NULL: there is none. */
-static json_t *select_clients(const struct cell_volume *volume, struct selection selection)
+static void select_clients(const struct cell_volume *volume, struct selection selection)
 {
-    struct replica_manager *manager = host_manager(volume);
-    selection.rows = json_array();
-    if (manager)
-        rm_each_silent(manager, select_client, &selection);
-    if (json_array_size(selection.rows))
-        return selection.rows;
-    json_decref(selection.rows);
-    return NULL;
+    if (host_manager(volume))
+        rm_each_silent(host_manager(volume), select_client, &selection);
 }
 
-void eviction_report(const struct cell_volume *volume, json_t *report)
+void eviction_report(const struct cell_volume *volume, struct arena *arena,
+                     struct volume_report *report)
 {
-    json_t *rows = select_clients(volume, (struct selection){0});
-    if (rows)
-        json_object_set_new(report, "silent_clients", rows);
+    select_clients(volume, (struct selection){.arena = arena, .report = report});
 }
 
 void request_volume_evict(struct ask *ask)
@@ -67,9 +61,10 @@ void request_volume_evict(struct ask *ask)
         ask_forward(ask, volume->view.primary, FORWARD_MS);
         return;
     }
-    json_t *rows =
-        select_clients(volume, (struct selection){.client = client, .evicts = !ask->dry_run});
-    if (!rows) {
+    LOCAL_ARENA(arena);
+    struct volume_report found = {.known = true};
+    select_clients(volume, (struct selection){client, !ask->dry_run, &arena, &found});
+    if (!found.silent_clients.count) {
         ask_fail(ask, ERR_NOENT,
                  "'%s' waits for no silent client '%.64s', so nothing was evicted. See: pactfs "
                  "volume show %s",
@@ -79,5 +74,6 @@ void request_volume_evict(struct ask *ask)
     if (!ask->dry_run)
         journal("volume %s: the silent client %s is evicted on request", volume->record.name,
                 client);
-    ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "evicted", rows));
+    ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "evicted",
+                              REPORT_WRITE_ROWS(silent_client_report, found.silent_clients)));
 }

@@ -7,9 +7,11 @@
 #define PACTFS_NODE_CELL_VOLUMES_EVICTION_H
 
 #include "node/cell/ask.h"
+#include "node/report_json.h"
 
-/* Adds that member, unless it would be empty. */
-void eviction_report(const struct cell_volume *volume, json_t *report);
+/* Adds `silent_clients`, unless it would be empty. */
+void eviction_report(const struct cell_volume *volume, struct arena *arena,
+                     struct volume_report *report);
 /* "volume-evict" {volume, client}: a machine's name or a session. Answers {"evicted": [...]}. */
 void request_volume_evict(struct ask *ask);
 

@@ -30,12 +30,12 @@ uint64_t last_backup_s(const struct cell *cell, const struct cell_volume *volume
     return strtoull((const char *)catalog_key(cell->catalog, key)->value.data, NULL, 10);
 }
 
-void last_backup_report(const struct cell *cell, const struct cell_volume *volume, json_t *line)
+void last_backup_report(const struct cell *cell, const struct cell_volume *volume,
+                        struct volume_report *report)
 {
     const uint64_t last = last_backup_s(cell, volume), now = now_s(cell);
-    json_object_set_new(line, "last_backup", json_number(last));
-    if (last)
-        json_object_set_new(line, "last_backup_age_s", json_number(now > last ? now - last : 0));
+    report->last_backup = count_of(last);
+    report->last_backup_age_s = count_if(last > 0, now > last ? now - last : 0);
 }
 
 static enum err recording_make(struct edit *edit)

@@ -11,12 +11,14 @@
 #ifndef PACTFS_NODE_CELL_LAST_BACKUP_H
 #define PACTFS_NODE_CELL_LAST_BACKUP_H
 
+#include "core/cell/report/node.h"
 #include "node/cell/ask.h"
 
 /* 0: none is recorded. */
 uint64_t last_backup_s(const struct cell *cell, const struct cell_volume *volume);
 /* Adds "last_backup" and, unless that is 0, "last_backup_age_s". */
-void last_backup_report(const struct cell *cell, const struct cell_volume *volume, json_t *line);
+void last_backup_report(const struct cell *cell, const struct cell_volume *volume,
+                        struct volume_report *report);
 /* "backup-done" {volume} */
 void request_backup_done(struct ask *ask);
 

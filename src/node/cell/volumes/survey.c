@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cell/report/verdict.h"
 #include "io/json.h"
 #include "node/cell/calls.h"
 #include "node/cell/report.h"
@@ -25,34 +26,28 @@ static bool is_silent(const struct survey_call *call, uint32_t node)
     return call->cell->catalog->known && !node_alive(call->cell, node);
 }
 
-/* A report between nodes has only the word. */
-static enum rm_role role_of(const char *here)
-{
-    return strcmp(here, "witness") == 0   ? RM_WITNESS
-           : strcmp(here, "joining") == 0 ? RM_JOINING
-                                          : RM_ORDINARY;
-}
-
 static void read_row(struct copy_row *row, const json_t *answer)
 {
-    const char *here = json_get_string(answer, "here"),
-               *trouble = json_get_string(answer, "trouble");
-    struct rm_status status = {.part = here ? here : "",
-                               .role = role_of(here ? here : ""),
-                               .whole = json_get_true(answer, "whole"),
-                               .doubts_view = json_get_true(answer, "doubts_view"),
-                               .serves = json_get_true(answer, "serves"),
-                               .writes = json_get_true(answer, "writes"),
-                               .last = report_stamp_read(json_object_get(answer, "last"))};
-    if (json_get_true(answer, "fenced"))
-        status.fenced = json_get_true(answer, "old_home") ? FENCE_OLD_HOME : FENCE_CLONE;
-    if (json_is_boolean(json_object_get(answer, "whole"))) {
+    LOCAL_ARENA(arena);
+    const struct volume_report *report = REPORT_OF(volume_report, answer, &arena);
+    struct rm_status status = {.part = report->here.text,
+                               .role = report->here.is == PLAYS_WITNESS   ? RM_WITNESS
+                                       : report->here.is == PLAYS_JOINING ? RM_JOINING
+                                                                          : RM_ORDINARY,
+                               .whole = report->whole.yes,
+                               .doubts_view = report->doubts_view,
+                               .serves = report->serves.yes,
+                               .writes = report->writes.yes,
+                               .last = stamp_of_report(&report->last)};
+    if (report->fenced)
+        status.fenced = report->old_home ? FENCE_OLD_HOME : FENCE_CLONE;
+    if (report->whole.known) {
         survey_note(row, &status);
-    } else if (strcmp(status.part, "none") == 0) {
+    } else if (report->here.is == PLAYS_NONE) {
         row->state = COPY_TORN;
     } else {
-        row->state = trouble ? COPY_FAILED : COPY_OPENS;
-        snprintf(row->trouble, sizeof row->trouble, "%s", trouble ? trouble : "");
+        row->state = report->trouble ? COPY_FAILED : COPY_OPENS;
+        snprintf(row->trouble, sizeof row->trouble, "%s", or_empty(report->trouble));
     }
 }
 
@@ -125,7 +120,8 @@ static void add_cause(struct survey *survey)
 void survey_answer(struct ask *ask, const struct cell_volume *volume, json_t *report,
                    uint32_t silent)
 {
-    if (!survey_may_strand(volume) || json_get_true(report, "writes")) {
+    LOCAL_ARENA(arena);
+    if (!survey_may_strand(volume) || REPORT_OF(volume_report, report, &arena)->writes.yes) {
         ask_finish(ask, report);
         return;
     }
