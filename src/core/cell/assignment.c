@@ -138,7 +138,7 @@ static void step_ended(struct cell_volume *volume, enum err err)
 }
 
 /* A step that has failed is taken again at once, and until one succeeds the volume waits. */
-static struct step under_way(const struct cell_volume *volume)
+static struct controller_step under_way(const struct cell_volume *volume)
 {
     if (volume->failed.err == OK)
         return step_acted();
@@ -284,8 +284,8 @@ static bool is_given_up(struct plane *plane, const struct cell_volume *volume)
     return true;
 }
 
-static struct step hand_over(struct plane *plane, struct cell_volume *volume,
-                             const struct places_view *there, uint32_t to)
+static struct controller_step hand_over(struct plane *plane, struct cell_volume *volume,
+                                        const struct places_view *there, uint32_t to)
 {
     struct store_error clients = {""};
     INVARIANT(view_has(&there->status.view, to) && places_is_current(there, to)); /* AS4 */
@@ -296,8 +296,8 @@ static struct step hand_over(struct plane *plane, struct cell_volume *volume,
     return clients.text[0] ? step_waits_because(AWAIT_CLIENT, 0, clients.text) : under_way(volume);
 }
 
-static struct step place(struct plane *plane, struct cell_volume *volume,
-                         const struct places_view *there, bool may_balance)
+static struct controller_step place(struct plane *plane, struct cell_volume *volume,
+                                    const struct places_view *there, bool may_balance)
 {
     struct placement_node nodes[CELL_NODES_MAX];
     struct placement p = placement_of(plane, volume, there, &volume->on, nodes);
@@ -312,17 +312,17 @@ static struct step place(struct plane *plane, struct cell_volume *volume,
         assignment_change(plane, volume, &p, &move);
         return under_way(volume);
     }
-    const struct step shortfall = shortfall_of(plane, there, &p);
+    const struct controller_step shortfall = shortfall_of(plane, there, &p);
     if (move.to)
         return shortfall;
-    const struct step balance = balance_step(plane, volume, there, &p, may_balance);
+    const struct controller_step balance = balance_step(plane, volume, there, &p, may_balance);
     return shortfall.outcome == STEP_WAITS && balance.outcome != STEP_ACTED
                ? shortfall
                : step_of(balance, CONTROLLER_BALANCE, volume);
 }
 
 /* The first replica founds a volume. If its disk has turned out to refuse writes, another must. */
-static struct step found(struct plane *plane, struct cell_volume *volume)
+static struct controller_step found(struct plane *plane, struct cell_volume *volume)
 {
     const struct catalog *catalog = &plane->catalog;
     const uint32_t founder = volume->record.replicas[0];
@@ -354,7 +354,7 @@ static bool is_led_here(const struct cell_volume *volume, const struct places_vi
 
 /* No primary here can act. If a move or a departure depends on one, the node that the view names
  * says why, or else the leader. Without those, the volume's health tells all. */
-static struct step unled(const struct plane *plane, const struct places_view *there)
+static struct controller_step unled(const struct plane *plane, const struct places_view *there)
 {
     const struct catalog *catalog = &plane->catalog;
     const struct cell_volume *volume = there->volume;
@@ -376,8 +376,8 @@ static struct step unled(const struct plane *plane, const struct places_view *th
     return step_waits(AWAIT_PRIMARY, primary);
 }
 
-static struct step step_volume(struct plane *plane, struct cell_volume *volume,
-                               const struct places_view *there, bool may_balance)
+static struct controller_step step_volume(struct plane *plane, struct cell_volume *volume,
+                                          const struct places_view *there, bool may_balance)
 {
     if (!volume_is_live(volume))
         return step_idle();
@@ -393,8 +393,9 @@ static struct step step_volume(struct plane *plane, struct cell_volume *volume,
 }
 
 /* The same steps serve a departure, a move and a repair. */
-static struct step with_purpose(const struct catalog *catalog, const struct cell_volume *volume,
-                                struct step step)
+static struct controller_step with_purpose(const struct catalog *catalog,
+                                           const struct cell_volume *volume,
+                                           struct controller_step step)
 {
     step.wait.leaver = departure_leaver(catalog, volume);
     return step_of(step,
@@ -412,7 +413,7 @@ void assignment_tick(struct plane *plane)
         places_look(plane, v, &there);
         note_away(plane, v, &there);
         note_move(plane, v, &v->record.move);
-        struct step step = step_volume(plane, v, &there, may_balance);
+        struct controller_step step = step_volume(plane, v, &there, may_balance);
         if (step.wait.controller == CONTROLLER_BALANCE)
             may_balance &= step.outcome != STEP_ACTED;
         else if (step.outcome == STEP_WAITS)
@@ -423,8 +424,9 @@ void assignment_tick(struct plane *plane)
 
 /* --- a dry run --- */
 
-static struct step foresee(struct plane *plane, struct cell_volume *volume,
-                           const struct places_view *there, uint32_t leaver, uint32_t successor)
+static struct controller_step foresee(struct plane *plane, struct cell_volume *volume,
+                                      const struct places_view *there, uint32_t leaver,
+                                      uint32_t successor)
 {
     struct placement_node nodes[CELL_NODES_MAX];
     struct placement_on on = volume->on;
@@ -443,16 +445,16 @@ static struct step foresee(struct plane *plane, struct cell_volume *volume,
     return step_idle();
 }
 
-struct step assignment_foresee(struct plane *plane, struct cell_volume *volume, uint32_t leaver,
-                               uint32_t successor)
+struct controller_step assignment_foresee(struct plane *plane, struct cell_volume *volume,
+                                          uint32_t leaver, uint32_t successor)
 {
     struct places_view there;
     if (!volume_is_live(volume) || trusts_nobody(volume) || !volume_names(volume, leaver))
         return step_idle();
     places_look(plane, volume, &there);
-    struct step step = is_led_here(volume, &there)
-                           ? foresee(plane, volume, &there, leaver, successor)
-                           : step_idle();
+    struct controller_step step = is_led_here(volume, &there)
+                                      ? foresee(plane, volume, &there, leaver, successor)
+                                      : step_idle();
     step.wait.leaver = leaver;
     return step_of(step, CONTROLLER_DEPARTURE, volume);
 }

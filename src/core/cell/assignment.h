@@ -31,9 +31,9 @@ uint64_t assignment_unannounced_ns(const struct plane *plane, const struct place
 uint64_t assignment_unknown_ns(const struct plane *plane, const struct places_view *view,
                                uint32_t node);
 
-/* For a dry run: what the volume would wait for if that node left. Pins pass from it to `successor`,
- * unless that is 0. Only the primary's node answers with a wait. */
-struct step assignment_foresee(struct plane *plane, struct cell_volume *volume, uint32_t leaver,
-                               uint32_t successor);
+/* For a dry run: what the volume would wait for if that node left. Pins pass from it to
+ * `successor`, unless that is 0. Only the primary's node answers with a wait. */
+struct controller_step assignment_foresee(struct plane *plane, struct cell_volume *volume,
+                                          uint32_t leaver, uint32_t successor);
 
 #endif

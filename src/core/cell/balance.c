@@ -91,8 +91,8 @@ static uint32_t better_primary(const struct plane *plane, const struct places_vi
     return fewest + 2 <= own && !MUTANT(primaries_unbalanced) ? best : 0; /* BL1 */
 }
 
-static struct step hand_over(struct plane *plane, struct cell_volume *volume, uint32_t to,
-                             const char *why)
+static struct controller_step hand_over(struct plane *plane, struct cell_volume *volume,
+                                        uint32_t to, const char *why)
 {
     INVARIANT(view_has(&volume->view, to) && volume->contract.versions == VERSIONS_NONE);
     plane_log(plane, PLANE_INFO, "volume %s: the primary role goes to node %u, %s",
@@ -155,8 +155,9 @@ static struct replica_move better_place(const struct catalog *catalog,
     return best;
 }
 
-static struct step move_replica(struct plane *plane, struct cell_volume *volume,
-                                const struct placement *p, struct step hindrance)
+static struct controller_step move_replica(struct plane *plane, struct cell_volume *volume,
+                                           const struct placement *p,
+                                           struct controller_step hindrance)
 {
     uint64_t now = plane_now(plane), replace_ns = volume->contract.replace_ns;
     if (!replace_ns || p->count == GROUP_MAX)
@@ -183,7 +184,7 @@ static struct step move_replica(struct plane *plane, struct cell_volume *volume,
 }
 
 /* What a step would have to wait for; idle: nothing. */
-static struct step hindrance_of(const struct catalog *catalog, bool may_begin)
+static struct controller_step hindrance_of(const struct catalog *catalog, bool may_begin)
 {
     const uint32_t upgrading = upgrading_node(catalog);
     if (upgrading) /* BL4 */
@@ -191,8 +192,9 @@ static struct step hindrance_of(const struct catalog *catalog, bool may_begin)
     return may_begin ? step_idle() : step_waits(AWAIT_CALM, 0);
 }
 
-struct step balance_step(struct plane *plane, struct cell_volume *volume,
-                         const struct places_view *there, const struct placement *p, bool may_begin)
+struct controller_step balance_step(struct plane *plane, struct cell_volume *volume,
+                                    const struct places_view *there, const struct placement *p,
+                                    bool may_begin)
 {
     const struct catalog *catalog = &plane->catalog;
     const uint8_t *uuid = volume->record.identity.uuid;
@@ -203,7 +205,7 @@ struct step balance_step(struct plane *plane, struct cell_volume *volume,
         volume->contract.versions != VERSIONS_NONE || /* BL4 */
         (export != EXPORT_NONE && export != EXPORT_STANDBY))
         return step_idle();
-    const struct step hindrance = hindrance_of(catalog, ready && may_begin);
+    const struct controller_step hindrance = hindrance_of(catalog, ready && may_begin);
     const struct key_entry *choice = catalog_key(catalog, record_key_uuid(key, "chosen", uuid));
     const bool is_chosen = choice->revision && !MUTANT(choice_ignored); /* BL2 */
     const uint32_t to = is_chosen ? (uint32_t)strtoul((const char *)choice->value.data, NULL, 10)

@@ -23,21 +23,22 @@ void assignment_hand_over(struct plane *plane, struct cell_volume *volume, uint3
 
 /* For a volume that this node leads, and for which placement has no step. With `may_begin` false
  * it only observes. */
-struct step balance_step(struct plane *plane, struct cell_volume *volume,
-                         const struct places_view *there, const struct placement *p,
-                         bool may_begin);
+struct controller_step balance_step(struct plane *plane, struct cell_volume *volume,
+                                    const struct places_view *there, const struct placement *p,
+                                    bool may_begin);
 
 /* --- shortfall.c --- */
 
 /* For a volume that this node leads, and for which placement has no step. Idle: it needs none. */
-struct step shortfall_of(const struct plane *plane, const struct places_view *there,
-                         const struct placement *p);
+struct controller_step shortfall_of(const struct plane *plane, const struct places_view *there,
+                                    const struct placement *p);
 /* Why that replica is not current. */
-struct step shortfall_of_replica(const struct plane *plane, const struct places_view *there,
-                                 uint32_t node);
+struct controller_step shortfall_of_replica(const struct plane *plane,
+                                            const struct places_view *there, uint32_t node);
 /* Why there is no spare. `leaver` is about to leave, or is 0. */
-struct step shortfall_of_spares(const struct plane *plane, const struct cell_volume *volume,
-                                const struct placement *p, uint32_t leaver);
+struct controller_step shortfall_of_spares(const struct plane *plane,
+                                           const struct cell_volume *volume,
+                                           const struct placement *p, uint32_t leaver);
 uint32_t shortfall_staying(const struct placement *p); /* replicas */
 
 /* --- log_return.c --- */

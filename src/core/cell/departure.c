@@ -296,7 +296,7 @@ static void begin_removal(struct plane *plane, uint32_t node, bool unreplaced)
     plane->ops->retire(plane, node);
 }
 
-static struct step awaits_member(const struct catalog *catalog, uint32_t absent)
+static struct controller_step awaits_member(const struct catalog *catalog, uint32_t absent)
 {
     if (!absent)
         return step_waits(AWAIT_HEIR, 0);
@@ -304,7 +304,7 @@ static struct step awaits_member(const struct catalog *catalog, uint32_t absent)
 }
 
 /* Until a removal succeeds, all wait for what has made the last one fail. */
-static struct step removing(const struct plane *plane)
+static struct controller_step removing(const struct plane *plane)
 {
     if (!is_leaving(&plane->catalog, plane->refused.node))
         return step_acted();
@@ -313,15 +313,15 @@ static struct step removing(const struct plane *plane)
     return step_waits_because(AWAIT_REGISTRY, 0, err_text(plane->refused.err));
 }
 
-static struct step awaits_chunks(const struct drained *chunks)
+static struct controller_step awaits_chunks(const struct drained *chunks)
 {
-    struct step step = step_waits(AWAIT_CHUNKS, 0);
+    struct controller_step step = step_waits(AWAIT_CHUNKS, 0);
     step.wait.bytes = chunks->bytes;
     step.wait.progress = chunks->bytes + chunks->copies;
     return step;
 }
 
-static struct step depart(struct plane *plane, uint32_t node)
+static struct controller_step depart(struct plane *plane, uint32_t node)
 {
     if (catalog_load(&plane->catalog, node).replicas)
         return step_idle(); /* assignment.c answers for each of them */
@@ -333,7 +333,7 @@ static struct step depart(struct plane *plane, uint32_t node)
     return removing(plane);
 }
 
-static struct step of_leaver(struct step step, uint32_t node)
+static struct controller_step of_leaver(struct controller_step step, uint32_t node)
 {
     step.wait.leaver = node;
     return step_of(step, CONTROLLER_DEPARTURE, NULL);
@@ -349,13 +349,14 @@ void departure_tick(struct plane *plane)
         const struct cell_node *node = &catalog->nodes[(first + i) % catalog->node_count];
         if (!node->record.leaving || !node->revision)
             continue;
-        const struct step step = of_leaver(depart(plane, node->record.number), node->record.number);
+        const struct controller_step step =
+            of_leaver(depart(plane, node->record.number), node->record.number);
         waits_note(plane, &step);
     }
 }
 
 /* As ME3 of members.h will judge, unless a spare takes over first. */
-struct step departure_foresee(const struct plane *plane, uint32_t node)
+struct controller_step departure_foresee(const struct plane *plane, uint32_t node)
 {
     const struct catalog *catalog = &plane->catalog;
     if (!plane_leads(plane) || !catalog_is_member(catalog, node) || !catalog_alive(catalog, node))

@@ -26,7 +26,7 @@ void departure_retired(struct plane *plane, const uint64_t *serials, uint32_t co
  * because that of the node `absent` does not work, or with 0 because it is the only one. */
 void departure_refused(struct plane *plane, enum err err, uint32_t absent);
 /* For a dry run, at the leader: what the removal of the node's registry member would wait for. */
-struct step departure_foresee(const struct plane *plane, uint32_t node);
+struct controller_step departure_foresee(const struct plane *plane, uint32_t node);
 /* For a node at which an administrator waits for that departure: removes the node now, if it is
  * dead and waiting would protect nothing. */
 void departure_hasten(struct plane *plane, uint32_t node);

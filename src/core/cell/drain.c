@@ -58,7 +58,7 @@ static void note_obstacle(struct drain *drain, const struct drain_count *count)
 {
     const struct catalog *catalog = &drain->plane->catalog;
     const struct cell_volume *volume = catalog_volume(catalog, drain->volume);
-    struct step step;
+    struct controller_step step;
     if (!volume || !volume->view.number)
         return; /* it was purged during the round */
     const uint32_t primary = volume->view.primary;

@@ -27,9 +27,9 @@ struct drained {
     bool empty;         /* DR1 */
     bool counted;       /* every primary has answered */
     uint64_t copies, bytes;
-    uint64_t deletions;   /* private: DR3 */
-    uint64_t bytes_most;  /* that were counted so far */
-    struct step obstacle; /* a wait if it does not get on by itself; otherwise zeros */
+    uint64_t deletions;              /* private: DR3 */
+    uint64_t bytes_most;             /* that were counted so far */
+    struct controller_step obstacle; /* a wait if it does not get on by itself; otherwise zeros */
 };
 
 /* The last result, and a new round of questions if that is due. Call it again until it is empty. */

@@ -515,20 +515,20 @@ static bool speaks_for_all(const struct census *c)
 }
 
 /* For a node that runs no voter that works. `entry` may be NULL. */
-static struct step awaits_node(const struct members_node *node, const struct members_entry *entry,
-                               enum awaited otherwise)
+static struct controller_step awaits_node(const struct members_node *node,
+                                          const struct members_entry *entry, enum awaited otherwise)
 {
     if (!node->alive)
         return step_waits(AWAIT_NODE_DOWN, node->number);
     if (is_unfit(node->fault) || node->fault == MEMBER_FAULT_CRASHES)
         return step_waits_because(AWAIT_ETCD, node->number, member_fault_text(node->fault));
-    struct step step = step_waits(otherwise, node->number);
+    struct controller_step step = step_waits(otherwise, node->number);
     if (entry)
         memcpy(step.wait.ports, entry->ports, sizeof step.wait.ports);
     return step;
 }
 
-static struct step awaits_vacancy(const struct census *c)
+static struct controller_step awaits_vacancy(const struct census *c)
 {
     const struct members_facts *f = c->facts;
     const struct members_node *next = NULL, *unable = NULL;
@@ -551,7 +551,7 @@ static struct step awaits_vacancy(const struct census *c)
 
 /* No learner is promoted beside a voter that does not work (ME2), so such a voter is the first
  * cause. One that has failed is not, if a candidate replaces it. */
-static struct step shortfall(const struct census *c)
+static struct controller_step shortfall(const struct census *c)
 {
     const struct members_facts *f = c->facts;
     if (!speaks_for_all(c))
@@ -565,7 +565,7 @@ static struct step shortfall(const struct census *c)
     return awaits_vacancy(c);
 }
 
-struct step members_step(const struct members_state *s, uint64_t now_ns)
+struct controller_step members_step(const struct members_state *s, uint64_t now_ns)
 {
     const bool is_recent = s->probed_ns && now_ns - s->probed_ns < 3 * MEMBER_LIST_NS;
     return step_of(is_recent ? s->step : step_idle(), CONTROLLER_MEMBERS, NULL);

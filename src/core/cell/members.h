@@ -146,7 +146,7 @@ struct members_state {
     uint64_t listed_ns, listed_revision;
     uint64_t changed_ns, digest; /* of the list */
     uint32_t replaced;           /* the node whose voter this one removed last */
-    struct step step;            /* ME11, by the last probe */
+    struct controller_step step; /* ME11, by the last probe */
     uint64_t probed_ns;
     /* this node's member */
     uint64_t launched_ns, unreachable_ns, unlisted_ns;
@@ -163,7 +163,7 @@ struct members_state {
 struct members_action members_decide(struct members_state *state,
                                      const struct members_facts *facts);
 /* For waits_note, once a second. Without a majority it is idle: no member can be judged. */
-struct step members_step(const struct members_state *state, uint64_t now_ns);
+struct controller_step members_step(const struct members_state *state, uint64_t now_ns);
 /* This node's etcd process was launched, or has exited. */
 void members_note_process(struct members_state *state, bool launched, uint64_t now_ns);
 

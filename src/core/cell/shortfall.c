@@ -6,8 +6,8 @@
 #include "core/base/mark.h"
 #include "core/cell/controllers.h"
 
-struct step shortfall_of_replica(const struct plane *plane, const struct places_view *there,
-                                 uint32_t node)
+struct controller_step shortfall_of_replica(const struct plane *plane,
+                                            const struct places_view *there, uint32_t node)
 {
     const struct contract *contract = &there->volume->contract;
     const struct rm_peer *peer = places_peer(there, node);
@@ -17,7 +17,7 @@ struct step shortfall_of_replica(const struct plane *plane, const struct places_
         return step_waits(AWAIT_DISK, node);
     if (!peer || peer->heard_ns > contract->failover_ns + PLANE_TICK_NS)
         return step_waits(AWAIT_REPLICA, node);
-    struct step step = step_waits(AWAIT_COPY, node);
+    struct controller_step step = step_waits(AWAIT_COPY, node);
     /* Lazy replicas copy from any peer, so the primary sees only that they keep asking. */
     step.wait.progress = contract_is_lazy(contract) && peer->joining
                              ? plane_now(plane)
@@ -45,8 +45,9 @@ static enum hindrance hindrance_of(const struct catalog *catalog, const struct c
     return MUTANT(wait_misses_space) ? HAS_REPLICA_OR_LEAVES : HAS_NO_SPACE;
 }
 
-struct step shortfall_of_spares(const struct plane *plane, const struct cell_volume *volume,
-                                const struct placement *p, uint32_t leaver)
+struct controller_step shortfall_of_spares(const struct plane *plane,
+                                           const struct cell_volume *volume,
+                                           const struct placement *p, uint32_t leaver)
 {
     static const enum awaited causes[] = {
         [HAS_REPLICA_OR_LEAVES] = AWAIT_NODES, [NOT_PINNED] = AWAIT_PINS,
@@ -63,7 +64,7 @@ struct step shortfall_of_spares(const struct plane *plane, const struct cell_vol
             best = node;
         }
     }
-    struct step step =
+    struct controller_step step =
         step_waits(causes[least], best && awaited_blames(causes[least]) ? best->number : 0);
     step.wait.bytes = p->room;
     return step;
@@ -88,22 +89,22 @@ uint32_t shortfall_staying(const struct placement *p)
 }
 
 /* A replica that is lost also waits for a spare, which matters if the cell has one in sight. */
-static struct step of_absent(const struct plane *plane, const struct places_view *there,
-                             const struct placement *p, uint32_t at)
+static struct controller_step of_absent(const struct plane *plane, const struct places_view *there,
+                                        const struct placement *p, uint32_t at)
 {
     if (p->lost >> at & 1 && !placement_spare(p)) {
-        const struct step spare = shortfall_of_spares(plane, there->volume, p, 0);
+        const struct controller_step spare = shortfall_of_spares(plane, there->volume, p, 0);
         if (spare.wait.cause != AWAIT_NODES && spare.wait.cause != AWAIT_NODE_DOWN)
             return spare;
     }
     return shortfall_of_replica(plane, there, p->replicas[at]);
 }
 
-struct step shortfall_of(const struct plane *plane, const struct places_view *there,
-                         const struct placement *p)
+struct controller_step shortfall_of(const struct plane *plane, const struct places_view *there,
+                                    const struct placement *p)
 {
     const uint32_t target = there->volume->record.move.to, staying = shortfall_staying(p);
-    struct step copy = step_idle();
+    struct controller_step copy = step_idle();
     if (target && !view_has(&p->view, target))
         return shortfall_of_replica(plane, there, target);
     if (staying < p->wanted)
@@ -112,7 +113,7 @@ struct step shortfall_of(const struct plane *plane, const struct places_view *th
     for (uint32_t i = 0; i < p->count; i++) {
         if (!stays(p, p->replicas[i]) || view_has(&p->view, p->replicas[i]))
             continue;
-        const struct step absent = of_absent(plane, there, p, i);
+        const struct controller_step absent = of_absent(plane, there, p, i);
         if (absent.wait.cause != AWAIT_COPY)
             return absent;
         const uint64_t others = copy.wait.progress;

@@ -142,7 +142,7 @@ static struct advice advise_volume(const struct plane *plane, const struct cell_
     if (wait->cause == AWAIT_PURGE && volume->record.deleted)
         return (struct advice){" Otherwise purge it.", "volume purge $I",
                                MUTANT(advice_hides_loss) ? ""
-                                                         : "the deleted volume '$V', for good"};
+                                                         : "the deleted volume '$V', permanently"};
     if (!volume_is_live(volume))
         return no_advice;
     if (wait->cause == AWAIT_RELEASE && volume->record.chunks_held)

@@ -11,21 +11,22 @@
 #include "core/cell/plane.h"
 #include "core/cell/report/node.h"
 
-struct step step_waits(enum awaited cause, uint32_t node)
+struct controller_step step_waits(enum awaited cause, uint32_t node)
 {
     INVARIANT(cause != AWAIT_NOTHING && (node != 0) == awaited_blames(cause)); /* WA1 */
-    return (struct step){.outcome = STEP_WAITS, .wait = {.cause = cause, .node = node}};
+    return (struct controller_step){.outcome = STEP_WAITS, .wait = {.cause = cause, .node = node}};
 }
 
-struct step step_waits_because(enum awaited cause, uint32_t node, const char *detail)
+struct controller_step step_waits_because(enum awaited cause, uint32_t node, const char *detail)
 {
-    struct step step = step_waits(cause, node);
+    struct controller_step step = step_waits(cause, node);
     (void)snprintf(step.wait.detail, sizeof step.wait.detail, "%.*s", (int)WAITS_DETAIL_MAX - 1,
                    detail);
     return step;
 }
 
-struct step step_of(struct step step, enum controller controller, const struct cell_volume *volume)
+struct controller_step step_of(struct controller_step step, enum controller controller,
+                               const struct cell_volume *volume)
 {
     step.wait.controller = controller;
     step.wait.of_replicas = volume && controller != CONTROLLER_DRAIN;
@@ -59,7 +60,7 @@ static void log_once(struct plane *plane, struct cell_wait *wait)
     arena_free(&arena);
 }
 
-void waits_note(struct plane *plane, const struct step *step)
+void waits_note(struct plane *plane, const struct controller_step *step)
 {
     const struct cell_wait *wait = &step->wait;
     uint32_t at = 0;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
- * waits.h: why a controller does not take its step. A step function returns a struct step, so it
- * cannot leave work undone without naming a cause. The plane keeps the waits, and commands, the log
- * and the diagnosis only present them.
+ * waits.h: why a controller does not take its step. A step function returns a controller_step, so
+ * it cannot leave work undone without naming a cause. The plane keeps the waits, and commands, the
+ * log and the diagnosis only present them.
  *
  * Invariants
  *   WA1  A wait has a cause. If a node is to blame for such a cause, the wait names that node.
@@ -102,7 +102,7 @@ struct cell_wait {
     bool renewed, logged;
 };
 
-struct step {
+struct controller_step {
     enum step_outcome {
         STEP_IDLE = 1, /* nothing is to be done, or another node's controller answers for it */
         STEP_ACTED,    /* a step has begun, or is under way */
@@ -111,25 +111,26 @@ struct step {
     struct cell_wait wait;
 };
 
-static inline struct step step_idle(void)
+static inline struct controller_step step_idle(void)
 {
-    return (struct step){.outcome = STEP_IDLE};
+    return (struct controller_step){.outcome = STEP_IDLE};
 }
 
-static inline struct step step_acted(void)
+static inline struct controller_step step_acted(void)
 {
-    return (struct step){.outcome = STEP_ACTED};
+    return (struct controller_step){.outcome = STEP_ACTED};
 }
 
 /* --- waits.c --- */
 
-struct step step_waits(enum awaited cause, uint32_t node);
-struct step step_waits_because(enum awaited cause, uint32_t node, const char *detail);
+struct controller_step step_waits(enum awaited cause, uint32_t node);
+struct controller_step step_waits_because(enum awaited cause, uint32_t node, const char *detail);
 /* Says whose step it is. `volume` may be NULL: one that the wait has already then stays. */
-struct step step_of(struct step step, enum controller controller, const struct cell_volume *volume);
+struct controller_step step_of(struct controller_step step, enum controller controller,
+                               const struct cell_volume *volume);
 
 /* Each controller's step goes here, once for each subject and tick. */
-void waits_note(struct plane *plane, const struct step *step);
+void waits_note(struct plane *plane, const struct controller_step *step);
 /* WA3; at the end of a tick. */
 void waits_sweep(struct plane *plane);
 uint64_t waits_age_ns(const struct plane *plane, const struct cell_wait *wait);

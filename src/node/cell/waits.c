@@ -44,7 +44,7 @@ json_t *wait_sentences(const struct cell *cell, const struct cell_wait *wait)
     return json_name(waits_sentences(&report, &arena));
 }
 
-static void add_step(const struct cell *cell, const struct step *step, json_t *rows)
+static void add_step(const struct cell *cell, const struct controller_step *step, json_t *rows)
 {
     if (step->outcome == STEP_WAITS && json_array_size(rows) < LISTED_MOST)
         json_array_append_new(rows, wait_json(cell, &step->wait));
@@ -53,7 +53,7 @@ static void add_step(const struct cell *cell, const struct step *step, json_t *r
 static json_t *foreseen_json(struct cell *cell, uint32_t leaver, uint32_t successor)
 {
     json_t *rows = json_array();
-    struct step step = departure_foresee(&cell->plane, leaver);
+    struct controller_step step = departure_foresee(&cell->plane, leaver);
     add_step(cell, &step, rows);
     for (struct cell_volume *v = cell->catalog->volumes; v; v = v->next) {
         step = assignment_foresee(&cell->plane, v, leaver, successor);

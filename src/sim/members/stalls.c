@@ -84,7 +84,8 @@ void model_check_stalls(struct model *model)
         const struct members_entry *entry = model_entry(model, m->number);
         if (!m->env)
             continue;
-        const struct step step = members_step(&m->state, m->env->ops->mono_ns(m->env) + 1);
+        const struct controller_step step =
+            members_step(&m->state, m->env->ops->mono_ns(m->env) + 1);
         judges += entry && model_works(model, entry) && !m->hidden;
         waits += step.outcome == STEP_WAITS;
         if (step.outcome == STEP_WAITS && !is_true(model, m, &step.wait))

@@ -157,7 +157,7 @@ static void expect_wait(const char *letters, uint32_t self, enum awaited cause, 
     struct trial t;
     set_up(&t, letters, self);
     decide_after(&t, 0);
-    const struct step step = members_step(&t.state, t.facts.now_ns);
+    const struct controller_step step = members_step(&t.state, t.facts.now_ns);
     assert_int_equal(step.wait.cause, cause);
     assert_int_equal(step.wait.node, node);
 }

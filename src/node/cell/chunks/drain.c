@@ -35,7 +35,7 @@ void drain_ask_primary(struct drain *drain, const struct cell_volume *volume)
 
 json_t *drain_progress(const struct cell *cell, const struct drained *drained)
 {
-    const struct step *obstacle = &drained->obstacle;
+    const struct controller_step *obstacle = &drained->obstacle;
     json_t *waits_for =
         obstacle->outcome == STEP_WAITS ? wait_sentences(cell, &obstacle->wait) : NULL;
     INVARIANT(drained->bytes <= drained->bytes_most);

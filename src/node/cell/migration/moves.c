@@ -411,7 +411,7 @@ void migration_tick(struct cell *cell)
 {
     for (struct move *move = cell->migration->moves; move; move = move->next) {
         settle_link(move);
-        const struct step step = move_step(move);
+        const struct controller_step step = move_step(move);
         waits_note(&cell->plane, &step);
         if (move->link && move_imports(move))
             link_call(move->link, 0, ORIGIN_NODES);

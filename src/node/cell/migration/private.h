@@ -151,7 +151,7 @@ bool move_is_importing(const struct move *move);
 bool move_source_is_silent(const struct move *move);
 
 /* waits.c: for waits_note. */
-struct step move_step(const struct move *move);
+struct controller_step move_step(const struct move *move);
 
 /* poll.c: any message of a peer. */
 void poll_note_client(struct cell *cell, uint32_t from, const struct identity *identity,

@@ -10,7 +10,7 @@
 #include "node/cell/volumes/blockers.h"
 
 /* Each new replica notices the source's silence, and the first that runs reports it. */
-static struct step arrives(const struct move *move)
+static struct controller_step arrives(const struct move *move)
 {
     if (!move->link || move_running_replica(move) != move->cell->file.node)
         return step_idle();
@@ -18,18 +18,19 @@ static struct step arrives(const struct move *move)
                                        : step_acted();
 }
 
-static struct step awaits_clients(const struct move *move, const struct cell_volume *volume)
+static struct controller_step awaits_clients(const struct move *move,
+                                             const struct cell_volume *volume)
 {
     json_t *blocked = clearance_blockers(move, volume);
     const enum awaited cause = blocked ? AWAIT_ACCESS : AWAIT_CLIENT;
     blocked = blocked ? blocked : blockers_json(move->cell, volume, 0);
-    const struct step step =
+    const struct controller_step step =
         blocked ? step_waits_because(cause, 0, json_get_string(blocked, "text")) : step_idle();
     json_decref(blocked);
     return step;
 }
 
-static struct step departs(const struct move *move, const struct cell_volume *volume)
+static struct controller_step departs(const struct move *move, const struct cell_volume *volume)
 {
     struct departure_progress now;
     departure_progress(move->departure, &now);
@@ -37,7 +38,7 @@ static struct step departs(const struct move *move, const struct cell_volume *vo
         return step_idle();
     if (now.heard < move->out.count)
         return step_waits_because(AWAIT_TARGET, 0, move->out.other.name);
-    struct step step = awaits_clients(move, volume);
+    struct controller_step step = awaits_clients(move, volume);
     if (step.outcome == STEP_WAITS)
         return step;
     if (now.obstacle)
@@ -49,7 +50,7 @@ static struct step departs(const struct move *move, const struct cell_volume *vo
     return step;
 }
 
-static struct step next_step(const struct move *move, const struct cell_volume *volume)
+static struct controller_step next_step(const struct move *move, const struct cell_volume *volume)
 {
     if (move_arrives(move))
         return migration_stands_by(&move->in) ? step_idle() : arrives(move);
@@ -62,7 +63,7 @@ static struct step next_step(const struct move *move, const struct cell_volume *
                : step_idle();
 }
 
-struct step move_step(const struct move *move)
+struct controller_step move_step(const struct move *move)
 {
     const struct cell_volume *volume = volume_of(move->cell, move->uuid);
     if (!volume || volume->record.deleted)

@@ -448,7 +448,7 @@ void members_tick(struct cell *cell)
     revoked_list_tick(manager);
     members_check_version(manager);
     step(manager, MEMBERS_CACHED);
-    const struct step last = members_step(&manager->controller, cell_now(cell));
+    const struct controller_step last = members_step(&manager->controller, cell_now(cell));
     waits_note(&cell->plane, &last);
 }
 
