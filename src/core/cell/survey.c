@@ -23,8 +23,8 @@ static void add_row(struct survey *survey, const struct places_view *places, uin
     if (survey_row(survey, node)) /* SV1 */
         return;
     INVARIANT(survey->count < SURVEY_ROWS);
-    survey->rows[survey->count++] = (struct copy_row){
-        .survey = survey, .node = node, .witness = places_is_witness(places, node)};
+    survey->rows[survey->count++] =
+        (struct copy_row){.node = node, .witness = places_is_witness(places, node)};
 }
 
 void survey_init(struct survey *survey, struct plane *plane, const struct cell_volume *volume)

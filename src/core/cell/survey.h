@@ -32,7 +32,6 @@ static inline bool copy_waits(enum copy_state state)
 }
 
 struct copy_row {
-    struct survey *survey;
     uint32_t node;
     enum copy_state state;
     bool serves, writes, joins;

@@ -69,51 +69,35 @@ static void tidy(struct edit *edit)
 
 /* --- AH2 --- */
 
-struct confirmation {
-    struct access_change *change;
-    char node[RECORD_NAME_MAX];
-};
-
-static void count_down(struct access_change *change)
+static void confirmed(void *ctx, const struct call_set *all)
 {
-    INVARIANT(change->awaited > 0);
-    if (--change->awaited > 0)
-        return;
+    struct access_change *change = ctx;
+    const struct catalog *catalog = change->ask->cell->catalog;
+    for (const struct gathered *one = all->of; one < all->of + all->count; one++)
+        if (!json_get_true(one->answer, "ok"))
+            json_array_append_new(json_object_get(change->answer, "silent"),
+                                  json_string(catalog_node_name(catalog, one->node)));
     ask_finish(change->ask, change->answer);
     free(change);
 }
 
-static void confirmed(void *ctx, enum err err, json_t *answer)
-{
-    struct confirmation *confirmation = ctx;
-    struct access_change *change = confirmation->change;
-    if (err != OK || !json_get_true(answer, "ok"))
-        json_array_append_new(json_object_get(change->answer, "silent"),
-                              json_string(confirmation->node));
-    free(confirmation);
-    count_down(change);
-}
-
-static void confirm_at(struct access_change *change, const struct record_node *node)
+static void confirm(struct access_change *change)
 {
     struct cell *cell = change->edit.cell;
-    if (node->number != cell->file.node && !wire_has(node->wire_version, WIRE_FEATURE_GRANTS))
-        return; /* it admits no restricted client */
-    if (!node_alive(cell, node->number)) {
-        json_array_append_new(json_object_get(change->answer, "away"), json_string(node->name));
-        return;
+    struct call_set nodes = {0};
+    for (uint32_t i = 0; !change->edit.dry_run && i < cell->catalog->node_count; i++) {
+        const struct record_node *node = &cell->catalog->nodes[i].record;
+        if (node->number != cell->file.node && !wire_has(node->wire_version, WIRE_FEATURE_GRANTS))
+            continue; /* it admits no restricted client */
+        if (node_alive(cell, node->number))
+            call_set_add(&nodes, node->number, CONFIRM_MS);
+        else
+            json_array_append_new(json_object_get(change->answer, "away"), json_string(node->name));
     }
-    struct confirmation *confirmation = zalloc(sizeof *confirmation);
-    confirmation->change = change;
-    snprintf(confirmation->node, sizeof confirmation->node, "%s", node->name);
-    change->awaited++;
-    call_node(
-        cell, node->number,
-        &(struct call_options){.json = json_pack("{s:s, s:o}", "request", "access-await",
-                                                 "revision", json_number(change->edit.revision)),
-                               .timeout_ms = CONFIRM_MS,
-                               .done = confirmed,
-                               .ctx = confirmation});
+    call_nodes(cell, &nodes,
+               json_pack("{s:s, s:o}", "request", "access-await", "revision",
+                         json_number(change->edit.revision)),
+               confirmed, change);
 }
 
 static void await_again(struct env_timer *timer)
@@ -159,7 +143,6 @@ static enum err make_edit(struct edit *edit)
 static void edited(struct edit *edit, enum err err)
 {
     struct access_change *change = (struct access_change *)edit;
-    struct cell *cell = edit->cell;
     if (err != OK) {
         if (change->error.text[0])
             ask_fail(change->ask, err, "%s", change->error.text);
@@ -172,10 +155,7 @@ static void edited(struct edit *edit, enum err err)
     json_object_set_new(change->answer, "ok", json_true());
     json_object_set_new(change->answer, "away", json_array());
     json_object_set_new(change->answer, "silent", json_array());
-    change->awaited = 1;
-    for (uint32_t i = 0; !edit->dry_run && i < cell->catalog->node_count; i++)
-        confirm_at(change, &cell->catalog->nodes[i].record);
-    count_down(change);
+    confirm(change);
 }
 
 void access_change(struct ask *ask, enum err (*make)(struct access_change *change))

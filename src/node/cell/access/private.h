@@ -61,7 +61,6 @@ struct access_change {
     enum err (*make)(struct access_change *change);
     json_t *answer;
     struct store_error error;
-    uint32_t awaited; /* nodes that have not confirmed it yet */
 };
 
 /* Makes a change, one at a time in the cell, and answers when all running nodes enforce it. The

@@ -154,19 +154,13 @@ json_t *evidence_report(struct cell *cell, const struct cell_volume *volume, con
 
 /* --- collecting --- */
 
-struct respondent {
-    struct collection *collection;
-    uint32_t node, timeout_ms;
-};
-
 struct collection {
     struct ask *ask;
     json_t *answer, *evidence;
     evidence_done *done;
     struct env_timer timer;
     uint64_t began_ns;
-    uint32_t timeout_ms, count, pending;
-    struct respondent respondents[CELL_NODES_MAX];
+    uint32_t timeout_ms, count; /* count: the nodes that were asked */
 };
 
 static const json_t *rows_of(const struct collection *c)
@@ -215,10 +209,15 @@ static void release(struct collection *c)
     free(c);
 }
 
-static void end_round(struct collection *c)
+static void end_round(void *ctx, const struct call_set *all)
 {
+    struct collection *c = ctx;
     struct cell *cell = c->ask->cell;
-    INVARIANT(c->pending == 0);
+    json_object_clear(c->evidence); /* EV1 */
+    c->count = all->count;
+    for (const struct gathered *one = all->of; one < all->of + all->count; one++)
+        if (one->answer)
+            evidence_add(c->evidence, one->node, one->answer);
     if (cell->stopping) { /* the way back may be closed */
         json_decref(c->answer);
         release(c);
@@ -239,32 +238,9 @@ static void end_round(struct collection *c)
     json_decref(reports);
 }
 
-static void answered(void *ctx, enum err err, json_t *answer)
-{
-    struct respondent *respondent = ctx;
-    struct collection *c = respondent->collection;
-    INVARIANT(c->pending > 0);
-    if (err == OK)
-        evidence_add(c->evidence, respondent->node, answer);
-    if (--c->pending == 0)
-        end_round(c);
-}
-
 /* EV2 */
-static void add_respondent(struct collection *c, uint32_t node, uint32_t timeout_ms)
-{
-    struct respondent *one = c->respondents;
-    while (one < c->respondents + c->count && one->node != node)
-        one++;
-    if (one == c->respondents + c->count) {
-        INVARIANT(c->count < CELL_NODES_MAX);
-        c->respondents[c->count++] = (struct respondent){c, node, timeout_ms};
-    } else if (one->timeout_ms < timeout_ms) {
-        one->timeout_ms = timeout_ms;
-    }
-}
-
-static void add_replicas(struct collection *c, const struct cell_volume *volume)
+static void add_replicas(struct call_set *set, const struct collection *c,
+                         const struct cell_volume *volume)
 {
     struct cell *cell = c->ask->cell;
     uint32_t nodes[GROUP_MAX + 1], count = nodes_of(volume, nodes);
@@ -274,7 +250,7 @@ static void add_replicas(struct collection *c, const struct cell_volume *volume)
         bool expected =
             places_there(&places, nodes[i]) && !transport_trouble(cell->transport, nodes[i])[0];
         if (nodes[i] != cell->file.node && cell_node(cell, nodes[i]))
-            add_respondent(c, nodes[i], expected ? c->timeout_ms : AWAY_MS); /* EV3 */
+            call_set_add(set, nodes[i], expected ? c->timeout_ms : AWAY_MS); /* EV3 */
     }
 }
 
@@ -284,23 +260,16 @@ static void begin_round(struct env_timer *timer)
     struct cell *cell = c->ask->cell;
     size_t rows = json_array_size(rows_of(c));
     bool alone = cell->stopping || cell->partition.deaf || cell->partition.mute;
-    json_object_clear(c->evidence); /* EV1 */
-    c->count = 0;
+    struct call_set set = {0};
     for (size_t i = 0; i < rows && !alone; i++) {
         const struct cell_volume *volume = volume_at(c, i);
         if (volume && !volume->record.deleted)
-            add_replicas(c, volume);
+            add_replicas(&set, c, volume);
     }
-    c->pending = c->count;
-    for (struct respondent *one = c->respondents; one < c->respondents + c->count; one++) {
-        struct call_options call = {.timeout_ms = one->timeout_ms, .done = answered, .ctx = one};
-        call.json =
-            rows > 1 ? evidence_request()
-                     : json_pack("{s:s, s:s}", "request", "volume-state", "volume", uuid_at(c, 0));
-        call_node(cell, one->node, &call);
-    }
-    if (c->count == 0)
-        end_round(c);
+    json_t *request =
+        rows == 1 ? json_pack("{s:s, s:s}", "request", "volume-state", "volume", uuid_at(c, 0))
+                  : evidence_request();
+    call_nodes(cell, &set, request, end_round, c);
 }
 
 void evidence_collect(struct ask *ask, json_t *answer, uint32_t timeout_ms, evidence_done *done)

@@ -168,69 +168,37 @@ void request_guests_here(struct ask *ask)
     ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "guests", guests));
 }
 
-struct gathering {
-    struct ask *ask;
-    uint32_t awaited;
-    json_t *guests, *silent; /* nodes that have not answered, but those of older versions */
-    json_t *known;           /* the serials of `guests`: each is connected to several nodes */
-};
-
-struct gathered {
-    struct gathering *gathering;
-    uint32_t node;
-};
-
-static void take(struct gathering *gathering, const json_t *guests)
+/* `known` has the serials of `all`: each guest is connected to several nodes. */
+static void take(json_t *all, json_t *known, const json_t *guests)
 {
-    size_t i;
-    json_t *guest;
-    json_array_foreach((json_t *)(uintptr_t)guests, i, guest)
-    {
-        const char *serial = json_get_string(guest, "serial");
-        if (!serial || json_object_get(gathering->known, serial) ||
-            json_array_size(gathering->guests) >= LISTED_MAX)
+    for (size_t i = 0; i < json_array_size(guests) && json_array_size(all) < LISTED_MAX; i++) {
+        const char *serial = json_get_string(json_array_get(guests, i), "serial");
+        if (!serial || json_object_get(known, serial))
             continue;
-        json_object_set_new(gathering->known, serial, json_true());
-        json_array_append(gathering->guests, guest);
+        json_object_set_new(known, serial, json_true());
+        json_array_append(all, json_array_get(guests, i));
     }
 }
 
-static void answered(void *ctx, enum err err, json_t *answer)
+/* A node of an older version refuses the request, and does not count as silent. */
+static void answered(void *ask, const struct call_set *all)
 {
-    struct gathered *gathered = ctx;
-    struct gathering *gathering = gathered->gathering;
-    if (err == OK)
-        take(gathering, json_object_get(answer, "guests"));
-    else
-        json_array_append_new(gathering->silent, json_number(gathered->node));
-    free(gathered);
-    if (--gathering->awaited > 0)
-        return;
-    ask_finish(gathering->ask, json_pack("{s:b, s:o, s:o}", "ok", 1, "guests", gathering->guests,
-                                         "silent", gathering->silent));
-    json_decref(gathering->known);
-    free(gathering);
+    json_t *guests = json_array(), *silent = json_array(), *known = json_object();
+    for (const struct gathered *one = all->of; one < all->of + all->count; one++)
+        if (one->answer)
+            take(guests, known, json_object_get(one->answer, "guests"));
+        else
+            json_array_append_new(silent, json_number(one->node));
+    ask_finish(ask, json_pack("{s:b, s:o, s:o}", "ok", 1, "guests", guests, "silent", silent));
+    json_decref(known);
 }
 
 void request_guests(struct ask *ask)
 {
     struct cell *cell = ask->cell;
-    struct gathering *gathering = zalloc(sizeof *gathering);
-    *gathering = (struct gathering){
-        .ask = ask, .guests = json_array(), .silent = json_array(), .known = json_object()};
-    uint32_t nodes[CELL_NODES_MAX], count = 0;
+    struct call_set nodes = {0};
     for (uint32_t i = 0; i < cell->catalog->node_count; i++)
         if (node_alive(cell, cell->catalog->nodes[i].record.number))
-            nodes[count++] = cell->catalog->nodes[i].record.number;
-    INVARIANT(count > 0); /* this one */
-    gathering->awaited = count;
-    for (uint32_t i = 0; i < count; i++) {
-        struct gathered *gathered = zalloc(sizeof *gathered);
-        *gathered = (struct gathered){gathering, nodes[i]};
-        call_node(cell, nodes[i],
-                  &(struct call_options){.json = json_pack("{s:s}", "request", "guests-here"),
-                                         .timeout_ms = CELL_ANSWER_MS / 2,
-                                         .done = answered,
-                                         .ctx = gathered});
-    }
+            call_set_add(&nodes, cell->catalog->nodes[i].record.number, CELL_ANSWER_MS / 2);
+    call_nodes(cell, &nodes, json_pack("{s:s}", "request", "guests-here"), answered, ask);
 }

@@ -17,16 +17,10 @@
 /* --- a round --- */
 
 struct round {
-    json_t *stranded;
-    uint32_t awaited;
+    struct cell *cell;
+    bool needs_all; /* other nodes may have clients that the primary does not hear */
     void (*done)(void *ctx, json_t *stranded); /* consumes it */
     void *ctx;
-};
-
-struct leg {
-    struct round *round;
-    char node[RECORD_NAME_MAX];
-    bool needed; /* the node may have clients that the primary does not hear */
 };
 
 /* A client is connected to several nodes. */
@@ -38,69 +32,50 @@ static void add_once(json_t *list, json_t *row)
     json_array_append(list, row);
 }
 
-static void round_step(struct round *round)
+static void add_answer(json_t *stranded, const struct round *round, const struct gathered *one)
 {
-    INVARIANT(round->awaited > 0);
-    if (--round->awaited)
-        return;
-    round->done(round->ctx, round->stranded);
-    free(round);
-}
-
-static void node_answered(void *ctx, enum err err, json_t *answer)
-{
-    struct leg *leg = ctx;
-    const json_t *rows = err == OK ? json_object_get(answer, "stranded") : NULL;
+    const json_t *rows = json_object_get(one->answer, "stranded");
     for (size_t i = 0; i < json_array_size(rows); i++)
         if (json_get_string(json_array_get(rows, i), "machine") &&
             json_get_string(json_array_get(rows, i), "why"))
-            add_once(leg->round->stranded, json_array_get(rows, i));
-    if (!rows && leg->needed)
+            add_once(stranded, json_array_get(rows, i));
+    if (!rows && (round->needs_all || one->node == round->cell->file.node))
         json_array_append_new(
-            leg->round->stranded,
-            json_pack("{s:s, s:s}", "machine", leg->node, "why",
-                      err == OK ? "this node cannot list the volume's mounts. Upgrade PactFS there"
-                                : "this node does not answer. See: pactfs nodes"));
-    round_step(leg->round);
-    free(leg);
+            stranded,
+            json_pack(
+                "{s:s, s:s}", "machine", catalog_node_name(round->cell->catalog, one->node), "why",
+                one->answer ? "this node cannot list the volume's mounts. Upgrade PactFS there"
+                            : "this node does not answer. See: pactfs nodes"));
 }
 
-/* `request` is consumed. round->done may run before this returns. */
-static void round_begin(struct cell *cell, const struct cell_volume *volume, json_t *request,
-                        struct round *round)
+static void answered(void *ctx, const struct call_set *all)
 {
-    bool stateless = volume->contract.server == SERVER_STATELESS;
-    round->stranded = json_array();
-    round->awaited = 1;
-    for (uint32_t i = 0; i < volume->record.replica_count; i++) {
-        const struct cell_node *node = cell_node(cell, volume->record.replicas[i]);
-        bool self = volume->record.replicas[i] == cell->file.node;
-        if (!node || !(self || node_alive(cell, node->record.number)))
-            continue;
-        struct leg *leg = zalloc(sizeof *leg);
-        leg->round = round;
-        leg->needed = self || (stateless && !json_get_true(request, "force"));
-        memcpy(leg->node, node->record.name, sizeof leg->node);
-        round->awaited++;
-        call_node(cell, node->record.number,
-                  &(struct call_options){.json = json_deep_copy(request),
-                                         .timeout_ms = NODE_MS,
-                                         .done = node_answered,
-                                         .ctx = leg});
-    }
-    json_decref(request);
-    round_step(round);
+    struct round *round = ctx;
+    json_t *stranded = json_array();
+    for (uint32_t i = 0; i < all->count; i++)
+        add_answer(stranded, round, &all->of[i]);
+    round->done(round->ctx, stranded);
+    free(round);
 }
 
+/* `done` may run before this returns. */
 static void collect(struct cell *cell, const struct ring_location *target, bool forced,
                     void (*done)(void *ctx, json_t *stranded), void *ctx)
 {
+    const struct cell_volume *volume = volume_of(cell, target->subject);
     struct round *round = zalloc(sizeof *round);
-    *round = (struct round){.done = done, .ctx = ctx};
-    round_begin(cell, volume_of(cell, target->subject),
-                json_pack("{s:s, s:o, s:b}", "request", "migration-poll-here", "target",
-                          pointer_json(target), "force", forced),
-                round);
+    struct call_set nodes = {0};
+    *round =
+        (struct round){cell, volume->contract.server == SERVER_STATELESS && !forced, done, ctx};
+    for (uint32_t i = 0; i < volume->record.replica_count; i++) {
+        const uint32_t node = volume->record.replicas[i];
+        if (cell_node(cell, node) && (node == cell->file.node || node_alive(cell, node)))
+            call_set_add(&nodes, node, NODE_MS);
+    }
+    call_nodes(cell, &nodes,
+               json_pack("{s:s, s:o, s:b}", "request", "migration-poll-here", "target",
+                         pointer_json(target), "force", forced),
+               answered, round);
 }
 
 /* --- for the command --- */

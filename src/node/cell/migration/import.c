@@ -18,7 +18,6 @@
 struct survey {
     struct ask *ask;
     json_t *answer;
-    uint32_t awaited;
     struct import_space space;
 };
 
@@ -37,12 +36,12 @@ static uint64_t space_of(const json_t *status)
     return sum;
 }
 
-static void node_answered(void *ctx, enum err err, json_t *status)
+static void nodes_answered(void *ctx, const struct call_set *all)
 {
     struct survey *survey = ctx;
-    bool fits = import_space_add(&survey->space, err == OK ? space_of(status) : 0);
-    if (--survey->awaited)
-        return;
+    bool fits = !survey->space.needed;
+    for (uint32_t i = 0; i < all->count; i++)
+        fits = import_space_add(&survey->space, space_of(all->of[i].answer));
     if (fits)
         ask_finish(survey->ask, json_incref(survey->answer));
     else
@@ -60,23 +59,18 @@ void import_answer_if_fits(struct ask *ask, const struct contract *contract, jso
 {
     struct cell *cell = ask->cell;
     struct survey *survey = zalloc(sizeof *survey);
-    *survey = (struct survey){.ask = ask, .answer = answer, .awaited = 1};
+    *survey = (struct survey){.ask = ask, .answer = answer};
+    struct call_set nodes = {0};
     const json_t *offer = json_object_get(ask->json, "offer");
     survey->space = import_space(contract, (uint64_t)json_get_integer(offer, "chunk_bytes"),
                                  (uint64_t)json_get_integer(offer, "cold_bytes"));
     for (uint32_t i = 0; survey->space.needed && i < cell->catalog->node_count; i++) {
         const struct record_node *node = &cell->catalog->nodes[i].record;
-        if (node->leaving || !node_alive(cell, node->number))
-            continue;
-        survey->awaited++;
-        call_node(
-            cell, node->number,
-            &(struct call_options){.json = json_pack("{s:s, s:b}", "request", "status", "led", 1),
-                                   .timeout_ms = MIGRATION_ASK_MS,
-                                   .done = node_answered,
-                                   .ctx = survey});
+        if (!node->leaving && node_alive(cell, node->number))
+            call_set_add(&nodes, node->number, MIGRATION_ASK_MS);
     }
-    node_answered(survey, OK, NULL); /* all have been asked */
+    call_nodes(cell, &nodes, json_pack("{s:s, s:b}", "request", "status", "led", 1), nodes_answered,
+               survey);
 }
 
 /* --- progress --- */

@@ -10,6 +10,7 @@
 #ifndef PACTFS_NODE_CELL_OVERVIEW_GATHER_H
 #define PACTFS_NODE_CELL_OVERVIEW_GATHER_H
 
+#include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
 
 #define GATHER_FRESH_MS 250u
@@ -17,12 +18,6 @@
 #define GATHER_AT_ONCE  64u
 
 struct gathering;
-
-struct gathered {
-    uint32_t node;
-    json_t *answer;       /* NULL: it did not */
-    struct gathering *of; /* gather.c's */
-};
 
 /* `question` is consumed. `compose` makes the answer, a new object, of what came back, which is in
  * the order of nodes. Lives as long as the cell. */

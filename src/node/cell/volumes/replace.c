@@ -137,54 +137,31 @@ void request_volume_replace(struct ask *ask)
 
 /* --- which amendment each replica runs with --- */
 
-struct polling {
-    struct ask *ask;
-    json_t *rows;
-    uint32_t waiting;
-    struct polled {
-        struct polling *polling;
-        json_t *row;
-    } replicas[GROUP_MAX];
-};
-
-static void state_answered(void *ctx, enum err err, json_t *answer)
+static void epochs_answered(void *ctx, const struct call_set *all)
 {
-    const struct polled *replica = ctx;
-    struct polling *polling = replica->polling;
-    json_object_set_new(replica->row, "reachable", json_boolean(err == OK));
-    json_object_set_new(replica->row, "epoch",
-                        json_integer(err == OK ? json_get_integer(answer, "charter_epoch") : 0));
-    if (--polling->waiting)
-        return;
-    ask_finish(polling->ask, json_pack("{s:b, s:o}", "ok", 1, "replicas", polling->rows));
-    free(polling);
+    struct ask *ask = ctx;
+    json_t *rows = json_array();
+    for (const struct gathered *one = all->of; one < all->of + all->count; one++)
+        json_array_append_new(rows, json_pack("{s:s, s:b, s:I}", "name",
+                                              catalog_node_name(ask->cell->catalog, one->node),
+                                              "reachable", one->err == OK, "epoch",
+                                              json_get_integer(one->answer, "charter_epoch")));
+    ask_finish(ask, json_pack("{s:b, s:o}", "ok", 1, "replicas", rows));
 }
 
 void request_volume_epochs(struct ask *ask)
 {
     const struct cell_volume *volume = ask_volume(ask);
     struct store_error why;
-    char uuid[33];
+    struct call_set nodes = {0};
     if (!volume)
         return;
     if (amendment_applies(volume, &why) != OK || !volume->record.replica_count) {
         ask_fail(ask, ERR_NOTSUP, "'%s' has no Byzantine replicas.", volume->record.name);
         return;
     }
-    const struct record_volume *record = &volume->record;
-    struct polling *polling = zalloc(sizeof *polling);
-    *polling = (struct polling){.ask = ask, .rows = json_array(), .waiting = record->replica_count};
-    record_uuid_print(record->identity.uuid, uuid);
-    for (uint32_t i = 0; i < record->replica_count; i++) {
-        json_t *row =
-            json_pack("{s:s}", "name", catalog_node_name(ask->cell->catalog, record->replicas[i]));
-        json_array_append_new(polling->rows, row);
-        polling->replicas[i] = (struct polled){polling, row};
-        call_node(ask->cell, record->replicas[i],
-                  &(struct call_options){
-                      .json = json_pack("{s:s, s:s}", "request", "volume-state", "volume", uuid),
-                      .timeout_ms = CELL_ANSWER_MS,
-                      .done = state_answered,
-                      .ctx = &polling->replicas[i]});
-    }
+    for (uint32_t i = 0; i < volume->record.replica_count; i++)
+        call_set_add(&nodes, volume->record.replicas[i], CELL_ANSWER_MS);
+    call_nodes(ask->cell, &nodes, volume_state_request(volume->record.identity.uuid),
+               epochs_answered, ask);
 }

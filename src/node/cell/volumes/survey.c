@@ -51,38 +51,35 @@ static void read_row(struct copy_row *row, const json_t *answer)
     }
 }
 
-static void row_answered(void *ctx, enum err err, json_t *answer)
+static void answered(void *ctx, const struct call_set *all)
 {
-    struct copy_row *row = ctx;
-    struct survey_call *call = OWNER(row->survey, struct survey_call, survey);
-    row->wire_version = versions_of(&call->cell->versions, row->node);
-    if (err == OK)
-        read_row(row, answer);
-    else if (call->silent_count < SURVEY_ROWS)
-        call->silent[call->silent_count++] = row->node;
-    if (--call->waits == 0)
-        call->done(&call->survey);
+    struct survey_call *call = ctx;
+    struct copy_row *row = call->survey.rows;
+    for (const struct gathered *one = all->of; one < all->of + all->count; one++) {
+        while (row->node != one->node) /* they are in the same order */
+            row++;
+        row->wire_version = versions_of(&call->cell->versions, row->node);
+        if (one->answer)
+            read_row(row, one->answer);
+        else if (call->silent_count < SURVEY_ROWS)
+            call->silent[call->silent_count++] = row->node;
+    }
+    call->done(&call->survey);
 }
 
 void survey_begin(struct survey_call *call, const struct cell_volume *volume)
 {
     struct cell *cell = call->cell;
     struct survey *survey = &call->survey;
+    struct call_set nodes = {0};
     survey_init(survey, &cell->plane, volume);
-    call->waits = 1;
     for (uint32_t i = 0; i < survey->count; i++) {
-        struct copy_row *row = &survey->rows[i];
-        uint32_t ms = node_alive(cell, row->node) ? CELL_ANSWER_MS : GONE_MS;
-        if (call->quick && row->node != cell->file.node && is_silent(call, row->node))
-            continue;
-        call->waits++;
-        call_volume_state(cell, row->node, survey->uuid,
-                          &(struct call_options){.timeout_ms = call->quick ? QUICK_MS : ms,
-                                                 .done = row_answered,
-                                                 .ctx = row});
+        const uint32_t node = survey->rows[i].node;
+        const uint32_t ms = node_alive(cell, node) ? CELL_ANSWER_MS : GONE_MS;
+        if (!call->quick || node == cell->file.node || !is_silent(call, node))
+            call_set_add(&nodes, node, call->quick ? QUICK_MS : ms);
     }
-    if (--call->waits == 0)
-        call->done(survey);
+    call_nodes(cell, &nodes, volume_state_request(survey->uuid), answered, call);
 }
 
 /* --- questions that name the cause --- */

@@ -17,7 +17,6 @@ struct survey_call {
     uint32_t silent_count, silent[SURVEY_ROWS]; /* in and out, if quick */
     /* out */
     struct survey survey;
-    uint32_t waits;
 };
 
 void survey_begin(struct survey_call *call, const struct cell_volume *volume);

@@ -56,48 +56,34 @@ void request_replica_key(struct ask *ask)
 
 /* --- the first record of a new volume --- */
 
-struct gathering {
-    struct trusted_wish wish;
-    uint32_t waiting;
-    char trouble[300];
-    struct keeper {
-        struct gathering *gathering;
-        struct charter_member *member;
-    } keepers[GROUP_MAX];
-};
-
-static void key_answered(void *ctx, enum err err, json_t *answer)
+static void keys_answered(void *ctx, const struct call_set *all)
 {
-    const struct keeper *keeper = ctx;
-    struct gathering *g = keeper->gathering;
-    const char *key = json_get_string(answer, "key"), *why = json_get_string(answer, "error");
-    if (err != OK || !key || !signer_key_read(key, keeper->member->key))
-        snprintf(g->trouble, sizeof g->trouble,
-                 "All %u replicas must report their public keys, and node %u does not: %.160s",
-                 g->wish.charter.count, keeper->member->node,
-                 err != OK ? err_text(err)
-                 : why     ? why
-                           : "its key is invalid");
-    if (--g->waiting)
-        return;
-    if (!g->trouble[0] && !charter_sound(&g->wish.charter))
-        snprintf(g->trouble, sizeof g->trouble, "Two nodes have the same key (tls/replica.key).");
-    g->wish.done(g->wish.ctx, g->trouble[0] ? NULL : &g->wish.charter, g->trouble);
-    free(g);
+    struct trusted_wish *wish = ctx;
+    char trouble[300] = "";
+    for (uint32_t i = 0; i < all->count; i++) {
+        const struct gathered *one = &all->of[i];
+        const char *key = json_get_string(one->answer, "key");
+        const char *why =
+            one->err != OK ? err_text(one->err) : json_get_string(one->answer, "error");
+        if (!key || !signer_key_read(key, wish->charter.members[i].key))
+            snprintf(trouble, sizeof trouble,
+                     "All %u replicas must report their public keys, and node %u does not: %.160s",
+                     wish->charter.count, one->node, why ? why : "its key is invalid");
+    }
+    if (!trouble[0] && !charter_sound(&wish->charter))
+        snprintf(trouble, sizeof trouble, "Two nodes have the same key (tls/replica.key).");
+    wish->done(wish->ctx, trouble[0] ? NULL : &wish->charter, trouble);
+    free(wish);
 }
 
 void trusted_gather(const struct trusted_wish *wish)
 {
-    struct gathering *g = zalloc(sizeof *g);
-    uint32_t count = wish->charter.count;
-    g->wish = *wish;
-    g->waiting = count;
-    for (uint32_t i = 0; i < count; i++) {
-        g->keepers[i] = (struct keeper){g, &g->wish.charter.members[i]};
-        call_node(wish->cell, wish->charter.members[i].node,
-                  &(struct call_options){.json = json_pack("{s:s}", "request", "replica-key"),
-                                         .timeout_ms = CELL_ANSWER_MS,
-                                         .done = key_answered,
-                                         .ctx = &g->keepers[i]});
-    }
+    struct trusted_wish *own = allocated(malloc(sizeof *own));
+    struct call_set nodes = {0};
+    *own = *wish;
+    for (uint32_t i = 0; i < wish->charter.count; i++)
+        call_set_add(&nodes, wish->charter.members[i].node, CELL_ANSWER_MS);
+    INVARIANT(nodes.count == wish->charter.count);
+    call_nodes(wish->cell, &nodes, json_pack("{s:s}", "request", "replica-key"), keys_answered,
+               own);
 }
