@@ -35,6 +35,7 @@
 #include "core/base/assert.h"
 #include "core/base/same_bytes.h"
 #include "core/client/refs.h"
+#include "core/fs/db_files.h"
 #include "core/replica/reconcile/replay.h"
 #include "io/fuse/private.h"
 
@@ -57,12 +58,12 @@ struct connection {
     enum level level; /* that it has asked for */
     uint64_t version; /* this and the header: when it took its lock */
     uint8_t header[HEADER_BYTES];
-    uint64_t journal;   /* that it has created since, or its write-ahead log; or 0 */
-    const char *suffix; /* of that journal; NULL: there is none, or it was removed here */
-    uint64_t index;     /* the log's "-shm" file; or 0 */
-    bool begins;        /* it has taken the log's write lock, and not written yet */
-    bool fenced, torn;  /* torn: DB4 */
-    uint64_t dir;       /* 0: it has no name yet */
+    uint64_t journal;  /* that it has created since, or its write-ahead log; or 0 */
+    enum db_file kind; /* of that journal; DB_MAIN: there is none, or it was removed here */
+    uint64_t index;    /* the log's "-shm" file; or 0 */
+    bool begins;       /* it has taken the log's write lock, and not written yet */
+    bool fenced, torn; /* torn: DB4 */
+    uint64_t dir;      /* 0: it has no name yet */
     uint8_t length, name[FS_NAME_MAX];
     uint32_t record, name_records[NAME_PIECES]; /* in the ledger, or 0 */
 };
@@ -74,7 +75,7 @@ struct check {
     void (*next)(struct call *call);
     uint64_t serial; /* of the connection, which may close meanwhile */
     uint64_t version;
-    uint8_t header[HEADER_BYTES], name[FS_NAME_MAX + sizeof "-journal"];
+    uint8_t header[HEADER_BYTES], name[FS_NAME_MAX + DB_SUFFIX_MAX];
     uint64_t holder; /* of the database's name; 0: nothing has it */
     enum err refusal;
 };
@@ -110,8 +111,8 @@ static void save(struct mount *mount, struct connection *one)
                                        .dir = one->dir,
                                        .thread = one->thread,
                                        .level = (uint8_t)one->level,
-                                       .has_journal = one->suffix != NULL,
-                                       .has_log = one->suffix && strcmp(one->suffix, "-wal") == 0,
+                                       .has_journal = one->kind != DB_MAIN,
+                                       .has_log = one->kind == DB_WAL,
                                        .begins = one->begins,
                                        .fenced = one->fenced,
                                        .torn = one->torn};
@@ -142,7 +143,7 @@ void databases_restore(struct mount *mount)
                                    .torn = record->torn,
                                    .record = number};
         if (record->has_journal)
-            one->suffix = record->has_log ? "-wal" : "-journal";
+            one->kind = record->has_log ? DB_WAL : DB_JOURNAL;
         memcpy(one->header, record->header, HEADER_BYTES);
         for (uint32_t i = 0; i < NAME_PIECES && record->name[i]; i++) {
             const struct name_record *piece = ledger_get(ledger, LEDGER_NAMES, record->name[i]);
@@ -162,11 +163,6 @@ void databases_restore(struct mount *mount)
 static struct bytes name_of(const struct connection *connection)
 {
     return (struct bytes){connection->name, connection->length};
-}
-
-static struct bytes database_of(struct bytes journal)
-{
-    return (struct bytes){journal.data, journal.len - set_journal_end(journal)};
 }
 
 static bool is_shared_range(const struct lock *lock)
@@ -197,7 +193,7 @@ static bool concerns_journal(const struct call *call, const struct connection *c
     if (!connection->dir)
         return its_thread;
     return call->request.err == OK && call->request.result.attr.ino != connection->journal &&
-           connection->dir == call->node && same_bytes(name_of(connection), database_of(op->name));
+           connection->dir == call->node && same_bytes(name_of(connection), db_main_name(op->name));
 }
 
 static bool concerns(const struct call *call, const struct connection *connection)
@@ -254,23 +250,22 @@ static bool may_read(const struct check *check, struct connection *connection, b
         memcpy(connection->header, check->header, HEADER_BYTES);
     connection->level = LEVEL_SHARED;
     connection->journal = connection->index = 0;
-    connection->suffix = NULL;
+    connection->kind = DB_MAIN;
     return true;
 }
 
 static void note_journal(struct connection *connection, const struct request *request)
 {
-    const struct bytes name = request->op.name;
-    const size_t length = set_journal_end(name);
-    const struct bytes end = {name.data + name.len - length, length};
-    const char *suffix =
-        request->op.code == FS_MKNOD && length > strlen("-wal") ? "-journal" : "-wal";
-    if (request->err == OK && same_bytes(end, bytes_from("-shm")))
-        connection->index = request->result.attr.ino;
-    if (request->err != OK || !connection->dir || !same_bytes(end, bytes_from(suffix)))
+    const enum db_file file = db_file_of(request->op.name);
+    if (request->err != OK)
         return;
-    connection->journal = request->result.attr.ino;
-    connection->suffix = suffix;
+    if (file == DB_SHM)
+        connection->index = request->result.attr.ino;
+    if (connection->dir &&
+        (file == DB_WAL || (file == DB_JOURNAL && request->op.code == FS_MKNOD))) {
+        connection->journal = request->result.attr.ino;
+        connection->kind = file;
+    }
 }
 
 static bool may_go_on(const struct check *check, struct connection *connection, bool displaced)
@@ -301,7 +296,7 @@ static void judge(struct check *check, struct connection *connection, uint64_t h
     const struct call *call = check->call;
     /* Threads of another PID namespace all have the number 0. */
     if (!connection->dir && holder && (call->who || holder == check->version)) {
-        const struct bytes name = database_of(call->request.op.name);
+        const struct bytes name = db_main_name(call->request.op.name);
         INVARIANT(call->request.op.code != FS_LOCK && name.len <= FS_NAME_MAX);
         connection->dir = call->node;
         connection->length = (uint8_t)name.len;
@@ -347,9 +342,10 @@ static struct connection *take_lookup(struct check *check, uint64_t *found)
     return NULL;
 }
 
-static void find_beside(struct check *check, const struct connection *connection,
-                        struct bytes suffix, void (*done)(struct request *request))
+static void find_beside(struct check *check, const struct connection *connection, enum db_file file,
+                        void (*done)(struct request *request))
 {
+    const struct bytes suffix = bytes_from(db_suffix(file));
     const struct bytes name = {check->name, connection->length + suffix.len};
     INVARIANT(connection->dir && name.len <= sizeof check->name);
     memcpy(check->name + connection->length, suffix.data, suffix.len);
@@ -379,10 +375,10 @@ static void journal_found(struct request *request)
     struct check *check = (struct check *)(void *)request;
     uint64_t journal;
     struct connection *connection = take_lookup(check, &journal);
-    if (connection && connection->suffix)
+    if (connection && connection->kind != DB_MAIN)
         connection->fenced |= journal != connection->journal;
     if (connection && connection->index)
-        find_beside(check, connection, bytes_from("-shm"), index_found);
+        find_beside(check, connection, DB_SHM, index_found);
     else
         conclude(check, connection);
 }
@@ -391,8 +387,8 @@ static void name_found(struct request *request)
 {
     struct check *check = (struct check *)(void *)request;
     struct connection *connection = take_lookup(check, &check->holder);
-    if (connection && connection->suffix && connection->level != LEVEL_UNLOCKED)
-        find_beside(check, connection, bytes_from(connection->suffix), journal_found);
+    if (connection && connection->kind != DB_MAIN && connection->level != LEVEL_UNLOCKED)
+        find_beside(check, connection, connection->kind, journal_found);
     else
         conclude(check, connection);
 }
@@ -423,7 +419,7 @@ static void header_read(struct request *request)
     } else if (connection->dir) {
         find_name(check, connection->dir, name_of(connection));
     } else if (call->request.op.code != FS_LOCK) {
-        find_name(check, call->node, database_of(call->request.op.name));
+        find_name(check, call->node, db_main_name(call->request.op.name));
     } else {
         judge(check, connection, 0);
         check_next(check);
@@ -528,7 +524,7 @@ void databases_lock(struct call *call, void (*next)(struct call *call))
     if (connection) {
         connection->thread = call->who;
         if (connection->level == LEVEL_EXCLUSIVE && lock->type != LOCK_EXCLUSIVE)
-            connection->torn |= connection->suffix != NULL;
+            connection->torn |= connection->kind != DB_MAIN;
         if (lock->type == LOCK_NONE && lock->first <= SHARED_FIRST && lock->last >= SHARED_LAST)
             connection->level = LEVEL_UNLOCKED;
         else if (lock->type == LOCK_EXCLUSIVE && lock->first == RESERVED_BYTE &&
@@ -546,7 +542,7 @@ static void note_removed(struct mount *mount, uint64_t journal)
         if (one->journal != journal && one->index != journal)
             continue;
         if (one->journal == journal)
-            one->suffix = NULL;
+            one->kind = DB_MAIN;
         if (one->index == journal)
             one->index = 0;
         save(mount, one);
@@ -562,7 +558,7 @@ void databases_reply(struct call *call)
         return;
     }
     if (!names || !expects_merges(call->mount) || op->name.len > FS_NAME_MAX ||
-        !set_journal_end(op->name)) {
+        db_file_of(op->name) == DB_MAIN) {
         call->reply(call);
         return;
     }

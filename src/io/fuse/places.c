@@ -53,12 +53,6 @@ uint64_t parent_of(const struct call *call)
     return ((const struct fuse_in_header *)(const void *)call->buffer->data)->nodeid;
 }
 
-bool place_is_other(const struct call *call)
-{
-    enum fs_code code = call->request.op.code;
-    return (code == FS_GETATTR || code == FS_SETATTR) && parent_of(call) >> PLACE_SHIFT;
-}
-
 bool place_is_known(const struct call *call, const struct fs_attr *attr)
 {
     const struct mount *mount = call->mount;

@@ -20,9 +20,6 @@ static inline uint64_t place_inode(uint64_t number)
 /* By which number the kernel shall know the inode. */
 uint64_t place_number(const struct mount *mount, const struct fs_attr *attr);
 
-/* Is the request about an inode that the kernel knows by another number than the inode's own? */
-bool place_is_other(const struct call *call);
-
 /* The file, which is open, is another one to the kernel for whoever finds it from now on. */
 void place_split(struct mount *mount, uint64_t ino);
 

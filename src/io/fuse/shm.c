@@ -28,6 +28,7 @@
 
 #include "core/base/assert.h"
 #include "core/client/refs.h"
+#include "core/fs/db_files.h"
 #include "core/lock/table.h"
 #include "io/fuse/private.h"
 
@@ -63,12 +64,6 @@ struct shm_guard {
     struct call *last;      /* that released the last lock: answered when the guard is released */
 };
 
-static bool ends_in(struct bytes name, const char *suffix)
-{
-    size_t len = strlen(suffix);
-    return name.len >= len && memcmp(name.data + name.len - len, suffix, len) == 0;
-}
-
 uint64_t shm_database(uint64_t dir, struct bytes name)
 {
     return checksum64(name.data, name.len, dir) | 1;
@@ -76,11 +71,11 @@ uint64_t shm_database(uint64_t dir, struct bytes name)
 
 void shm_named(struct mount *mount, const struct fs_attr *attr, uint64_t dir, struct bytes name)
 {
-    bool shm = ends_in(name, "-shm"), wal = ends_in(name, "-wal");
+    bool shm = db_file_of(name) == DB_SHM, wal = db_file_of(name) == DB_WAL;
     struct ref_note *note = shm || wal ? agent_note(mount->agent, attr->ino) : NULL;
     if (!note || S_ISDIR(attr->mode))
         return;
-    uint64_t database = shm_database(dir, (struct bytes){name.data, name.len - strlen("-shm")});
+    uint64_t database = shm_database(dir, db_main_name(name));
     bool first = !note->shm && !note->wal;
     note->database = first || note->database == database ? database : 0;
     note->shm = note->shm || shm;

@@ -134,19 +134,6 @@ struct store *stopped_load(struct env *env, struct stopped_replica *replica)
     return store;
 }
 
-void stopped_inspect(const char *path, struct stopped_replica *out)
-{
-    uv_loop_t loop;
-    INVARIANT(uv_loop_init(&loop) == 0);
-    struct env *env = read_only_env_new(&loop, true);
-    struct store *store = stopped_identify(env, path, out) ? stopped_load(env, out) : NULL;
-    if (store)
-        store_abandon(store);
-    read_only_env_free(env);
-    uv_run(&loop, UV_RUN_DEFAULT);
-    INVARIANT(uv_loop_close(&loop) == 0);
-}
-
 static struct past clock_of(const struct stopped_replica *replica)
 {
     return (struct past){replica->clock.floor, replica->clock.count,

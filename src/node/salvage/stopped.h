@@ -42,15 +42,12 @@ struct stopped_replica {
     } clock;
 };
 
-/* Says how new the store at `path` (HOME/volumes/UUID/store) is. Takes as long as the replica's
- * start, takes no lock, and leaves nothing open. */
-void stopped_inspect(const char *path, struct stopped_replica *out);
 /* Of two replicas of one volume. >0: `a` is the better one: more complete, newer, less damaged. */
 int stopped_compare(const struct stopped_replica *a, const struct stopped_replica *b);
 /* Does `other` have updates of a multi-site volume that `replica` lacks? */
 bool stopped_lacks(const struct stopped_replica *replica, const struct stopped_replica *other);
 
-/* --- in steps, for a caller that reads the store --- */
+/* --- reading a store: HOME/volumes/UUID/store. It takes no lock. --- */
 
 /* Sets path, name and identity. False, with `error`: it is not known which volume this is. */
 bool stopped_identify(struct env *env, const char *path, struct stopped_replica *out);

@@ -11,14 +11,13 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/client/offline/apart_private.h"
+#include "core/fs/db_files.h"
 #include "core/fs/dir.h"
 #include "core/replica/reconcile/repository.h"
 #include "core/replica/reconcile/trace.h"
 
 #define DEPTH_MOST 2048u
 #define PLACES     1024u /* directories whose set is remembered */
-
-static const char *const ends[] = {"-journal", "-wal", "-shm"};
 
 struct set {
     uint64_t ino, dir; /* 0: there is none */
@@ -136,26 +135,13 @@ static struct set set_above(struct looking *l, uint64_t dir)
     return set;
 }
 
-static struct bytes with_end(struct looking *l, struct bytes name, const char *end)
-{
-    size_t len = strlen(end);
-    uint8_t *out = arena_alloc(&l->arena, name.len + len + 1);
-    memcpy(out, name.data, name.len);
-    memcpy(out + name.len, end, len);
-    return (struct bytes){out, name.len + len};
-}
-
 /* A file with a journal beside it, or such a journal. */
 static struct set database(struct looking *l, uint64_t dir, struct bytes name)
 {
-    bool journal = false;
-    for (uint32_t i = 0; i < sizeof ends / sizeof *ends && !journal; i++) {
-        size_t len = strlen(ends[i]);
-        journal = name.len > len && !memcmp(name.data + name.len - len, ends[i], len);
-        name.len -= journal ? len : 0;
-    }
-    for (uint32_t i = 0; i < 2 && !journal; i++)
-        journal = find(l, dir, with_end(l, name, ends[i])) != 0;
+    bool journal = db_file_of(name) != DB_MAIN;
+    name = db_main_name(name);
+    for (enum db_file i = DB_JOURNAL; i < DB_SHM && !journal; i++)
+        journal = find(l, dir, db_name(&l->arena, name, i)) != 0;
     uint64_t ino = journal ? find(l, dir, name) : 0;
     return ino ? (struct set){.ino = ino, .dir = dir, .name = name, .file = true} : (struct set){0};
 }
@@ -316,8 +302,8 @@ static void add_database(struct whole *w, const struct apart_change *set)
     bool saved = set->op.code == FS_WRITE && set->op.ino == set->set && w->like.source;
     add_one(w, set->set_dir, set->set_name, saved ? w->like.source : set->set);
     /* Also "-shm": a program that has it mapped would get SIGBUS without it. */
-    for (uint32_t i = 0; i < sizeof ends / sizeof *ends; i++) {
-        struct bytes name = with_end(w->l, set->set_name, ends[i]);
+    for (enum db_file i = DB_JOURNAL; i < DB_FILES; i++) {
+        struct bytes name = db_name(&w->l->arena, set->set_name, i);
         uint64_t ino = find(w->l, set->set_dir, name);
         if (ino)
             add_one(w, set->set_dir, name, ino);

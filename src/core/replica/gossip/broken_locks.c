@@ -11,14 +11,14 @@
  *   WL1  Locks are broken before the update that violates them takes effect.
  *   WL2  The update's own session never loses its locks by it.
  */
+#include "core/fs/db_files.h"
 #include "core/replica/gossip/private.h"
 #include "core/replica/reconcile/trace.h"
 
 static bool writes_log(const struct apart_change *change)
 {
-    const struct bytes name = change->op.name2;
-    return change->set_file && change->op.code == FS_WRITE && name.len > strlen("-wal") &&
-           !memcmp(name.data + name.len - strlen("-wal"), "-wal", strlen("-wal"));
+    return change->set_file && change->op.code == FS_WRITE &&
+           db_file_of(change->op.name2) == DB_WAL;
 }
 
 static bool was_changed_here(const struct journal *j, const struct past *past, uint64_t database)

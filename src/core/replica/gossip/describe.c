@@ -4,6 +4,7 @@
  * the versions that it meant (reconcile/versions.h): their roots, their last changes, and the set
  * of files that they belong to. And the version that an open file goes on with.
  */
+#include "core/fs/db_files.h"
 #include "core/fs/inode.h"
 #include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/private.h"
@@ -191,11 +192,11 @@ static enum err find_companions(struct author *a)
 static enum err find_database(struct author *a, uint64_t dir, struct bytes name)
 {
     struct apart_change *change = a->change;
-    size_t end = set_journal_end(name);
+    const bool is_journal = db_file_of(name) != DB_MAIN;
     struct fs_attr attr;
-    if (change->op.code != FS_WRITE && (change->op.code != FS_MKNOD || !end))
+    if (change->op.code != FS_WRITE && (change->op.code != FS_MKNOD || !is_journal))
         return OK;
-    name.len -= end;
+    name = db_main_name(name);
     enum err err = find(a, dir, name, &attr);
     if (err != OK || (attr.mode & FS_TYPE) != FS_REG)
         return err;
@@ -204,7 +205,7 @@ static enum err find_database(struct author *a, uint64_t dir, struct bytes name)
     change->set_name = name;
     change->set_file = true;
     err = find_companions(a);
-    if (!end && !a->versions->companions[0] && !a->versions->companions[1])
+    if (!is_journal && !a->versions->companions[0] && !a->versions->companions[1])
         change->set = change->set_file = 0;
     return err;
 }

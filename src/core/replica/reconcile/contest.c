@@ -8,6 +8,7 @@
  */
 #include "core/base/bytes.h"
 #include "core/base/mutants.h"
+#include "core/fs/db_files.h"
 #include "core/fs/perm.h"
 #include "core/replica/reconcile/recent.h"
 #include "core/replica/reconcile/versions.h"
@@ -429,7 +430,7 @@ static enum err beats(struct replay *r, const struct member *m, const struct mem
     if (inode_is_dir(&m->inode) != inode_is_dir(&holder->inode))
         *yes = inode_is_dir(&m->inode);
     else if (r->change->versions && r->change->versions->revised && !barred &&
-             set_journal_end(holder->link.name) && !m->inode.size != !holder->inode.size)
+             db_file_of(holder->link.name) != DB_MAIN && !m->inode.size != !holder->inode.size)
         *yes = m->inode.size != 0; /* AV7 */
     else
         *yes =

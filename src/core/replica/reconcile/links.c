@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "core/base/date.h"
+#include "core/fs/db_files.h"
 #include "core/replica/reconcile/versions.h"
 
 #define RESTORED_MOST  10000u /* names that come back with one change, in one record */
@@ -334,7 +335,6 @@ enum err revive(struct replay *r, uint64_t ino)
 /* --- where nothing is left --- */
 
 #define EXTENSION_MOST 12u
-#define JOURNAL_ROOM   8u /* for "-journal" behind the name of a database */
 
 struct label {
     char machine[96]; /* and the time */
@@ -402,7 +402,7 @@ enum err name_of_copy(struct replay *r, struct link *link, struct stamp when, bo
     char time[DATE_TIME_MAX];
     if (!is_legacy(r->apart) && !is_dir)
         label = (struct label){.extension = extension_of(link->name),
-                               .most = FS_NAME_MAX - JOURNAL_ROOM};
+                               .most = FS_NAME_MAX - DB_SUFFIX_MAX};
     enum err err =
         r->apart->versions ? trace_get(r->ws, 0, TRACE_NODE | when.node >> 16, &machine) : OK;
     if (err == OK && !machine.name.len)

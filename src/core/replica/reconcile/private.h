@@ -232,7 +232,6 @@ enum err replay_in_set(struct replay *r, bool *asked);
 enum err open_set(struct replay *r, uint64_t set, uint64_t *room);
 /* Does anything lie beside a database without which it is none? */
 enum err has_journal(struct replay *r, const struct link *link, bool *yes);
-struct bytes name_with_end(struct arena *arena, struct bytes name, const char *end);
 enum err late_contents(struct replay *r);
 
 /* --- parted.c --- */

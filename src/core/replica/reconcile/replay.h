@@ -240,8 +240,6 @@ enum err version_of_open(struct workspace *ws, uint64_t *ino, const struct opene
 
 /* The name of one of the files that go with the set of a change; empty: it has none. */
 struct bytes set_companion(struct arena *arena, const struct apart_change *change, uint32_t which);
-/* The length of "-wal" or the like at the end of a name; 0: it is no journal's. */
-size_t set_journal_end(struct bytes name);
 /* Does a change of this name, at the top of a set, not count as a change of the set? */
 bool set_is_volatile(struct bytes set_name, struct bytes name);
 

@@ -8,6 +8,7 @@
  */
 #include "core/replica/reconcile/sets.h"
 
+#include "core/fs/db_files.h"
 #include "core/replica/reconcile/repository.h"
 #include "core/replica/reconcile/versions.h"
 
@@ -84,21 +85,10 @@ static enum err look_below(struct replay *r, uint64_t dir, uint32_t *looked, boo
     return err == OK && needs ? ERR_NEED : err;
 }
 
-static const char *const beside[] = {"", "-journal", "-wal"};
-
-struct bytes name_with_end(struct arena *arena, struct bytes name, const char *end)
+static enum err look_for(struct replay *r, const struct link *link, enum db_file file,
+                         uint64_t *ino)
 {
-    size_t len = strlen(end);
-    uint8_t *out = arena_alloc(arena, name.len + len + 1);
-    memcpy(out, name.data, name.len);
-    memcpy(out + name.len, end, len);
-    return (struct bytes){out, name.len + len};
-}
-
-static enum err look_with_end(struct replay *r, const struct link *link, const char *end,
-                              uint64_t *ino)
-{
-    struct bytes name = name_with_end(&r->ws->arena, link->name, end);
+    struct bytes name = db_name(&r->ws->arena, link->name, file);
     *ino = 0;
     enum err err = name.len > FS_NAME_MAX ? OK : look_up(r, link->dir, name, ino);
     return err == ERR_STALE ? OK : err;
@@ -106,20 +96,19 @@ static enum err look_with_end(struct replay *r, const struct link *link, const c
 
 static void want_beside(struct replay *r, const struct link *link)
 {
-    for (uint32_t i = 0; i < sizeof beside / sizeof *beside; i++)
-        place_want(&r->call, link->dir, name_with_end(&r->ws->arena, link->name, beside[i]));
+    for (enum db_file i = DB_MAIN; i < DB_SHM; i++)
+        place_want(&r->call, link->dir, db_name(&r->ws->arena, link->name, i));
 }
 
-enum { WITH_DATABASE, JOURNALS_ONLY }; /* where look_beside begins in `beside` */
-
 /* Of a database: `link` is its file. */
-static enum err look_beside(struct replay *r, const struct link *link, uint32_t first, bool *yes)
+static enum err look_beside(struct replay *r, const struct link *link, enum db_file first,
+                            bool *yes)
 {
     enum err err = OK;
     want_beside(r, link);
-    for (uint32_t i = first; err == OK && i < sizeof beside / sizeof *beside; i++) {
+    for (enum db_file i = first; err == OK && i < DB_SHM; i++) {
         uint64_t ino;
-        err = look_with_end(r, link, beside[i], &ino);
+        err = look_for(r, link, i, &ino);
         if (err == OK && ino)
             err = is_changed(r, ino, yes);
     }
@@ -130,9 +119,9 @@ enum err has_journal(struct replay *r, const struct link *link, bool *yes)
 {
     enum err err = OK;
     *yes = false;
-    for (uint32_t i = 1; err == OK && i < sizeof beside / sizeof *beside; i++) {
+    for (enum db_file i = DB_JOURNAL; err == OK && i < DB_SHM; i++) {
         uint64_t ino;
-        err = look_with_end(r, link, beside[i], &ino);
+        err = look_for(r, link, i, &ino);
         *yes |= err == OK && ino;
     }
     return err;
@@ -144,7 +133,7 @@ static enum err is_open_elsewhere(struct replay *r, const struct link *database,
     const struct apart *apart = r->apart;
     uint64_t log = 0;
     bool locked = apart->is_locked && apart->is_locked(apart->ctx, database->ino);
-    enum err err = locked ? look_with_end(r, database, "-wal", &log) : OK;
+    enum err err = locked ? look_for(r, database, DB_WAL, &log) : OK;
     *yes |= log != 0;
     return err;
 }
@@ -173,7 +162,7 @@ static enum err is_touched(struct replay *r, uint64_t set, bool *yes)
         err = locate(r, &link, &at);
     if (err == OK)
         err = is_open_elsewhere(r, &at.link, yes);
-    return err == OK ? look_beside(r, &at.link, WITH_DATABASE, yes) : err;
+    return err == OK ? look_beside(r, &at.link, DB_MAIN, yes) : err;
 }
 
 /* --- where its author's version is --- */
@@ -315,8 +304,7 @@ static enum err has_changed_journal(struct replay *r, const struct link *link,
     if (err != OK || !inode_is_file(&inode))
         return err == ERR_STALE ? OK : err;
     err = locate(r, link, at);
-    return err == OK && at->where == WHERE_HERE ? look_beside(r, &at->link, JOURNALS_ONLY, yes)
-                                                : err;
+    return err == OK && at->where == WHERE_HERE ? look_beside(r, &at->link, DB_JOURNAL, yes) : err;
 }
 
 enum err set_ask_for_database(struct replay *r, bool *asked)
@@ -350,7 +338,7 @@ enum err set_rename(struct replay *r)
 
 static struct link database_of(const struct link *link)
 {
-    struct bytes name = {link->name.data, link->name.len - set_journal_end(link->name)};
+    struct bytes name = db_main_name(link->name);
     return (struct link){link->dir, name, 0};
 }
 
@@ -358,9 +346,9 @@ static enum err is_database_kept(struct replay *r, const struct link *link, bool
 {
     struct link database = database_of(link);
     if (database.name.len == link->name.len)
-        return look_beside(r, &database, JOURNALS_ONLY, yes);
-    enum err err = look_with_end(r, &database, "", &database.ino);
-    return err == OK && database.ino ? look_beside(r, &database, WITH_DATABASE, yes) : err;
+        return look_beside(r, &database, DB_JOURNAL, yes);
+    enum err err = look_for(r, &database, DB_MAIN, &database.ino);
+    return err == OK && database.ino ? look_beside(r, &database, DB_MAIN, yes) : err;
 }
 
 static struct object_key key_of_mark(const struct replay *r, uint64_t dir)

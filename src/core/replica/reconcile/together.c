@@ -8,12 +8,14 @@
  * index with its lock. The author names them, and they are put where its version of the set is.
  */
 #include "core/base/bytes.h"
+#include "core/fs/db_files.h"
 #include "core/replica/reconcile/moves.h"
 
-static const char *const journal_ends[] = {"-wal", "-journal", "-shm"};
+/* Traces store a place in this list. */
+static const enum db_file journals[] = {DB_WAL, DB_JOURNAL, DB_SHM};
 static const char *const index_names[] = {"index", "index.lock"};
 
-#define ENDS (sizeof journal_ends / sizeof *journal_ends)
+#define ENDS (sizeof journals / sizeof *journals)
 
 uint64_t together_part(struct stamp fork)
 {
@@ -37,17 +39,7 @@ struct bytes set_companion(struct arena *arena, const struct apart_change *chang
         return set_is_volatile(change->set_name, bytes_from(index_names[which]))
                    ? bytes_from(index_names[which])
                    : (struct bytes){0};
-    return name_with_end(arena, change->set_name, journal_ends[which]);
-}
-
-size_t set_journal_end(struct bytes name)
-{
-    for (size_t i = 0; i < ENDS; i++) {
-        size_t len = strlen(journal_ends[i]);
-        if (name.len > len && !memcmp(name.data + name.len - len, journal_ends[i], len))
-            return len;
-    }
-    return 0;
+    return db_name(arena, change->set_name, journals[which]);
 }
 
 static bool names_by_second(const struct fs_op *op)
@@ -71,11 +63,9 @@ bool together_is_minor(const struct apart_change *change)
 static void note_journal(struct replay *r, uint64_t ino, struct bytes name)
 {
     struct trace trace = trace_here(r);
-    size_t len = set_journal_end(name);
     trace.ino = ino;
     for (size_t i = 0; i < ENDS; i++)
-        if (same_bytes((struct bytes){name.data + name.len - len, len},
-                       bytes_from(journal_ends[i])))
+        if (journals[i] == db_file_of(name))
             trace_put(r->ws, r->set, TRACE_JOURNAL + i, &trace);
     trace.ino = r->set;
     trace_put(r->ws, ino, TRACE_JOURNAL_OF, &trace);
@@ -104,7 +94,7 @@ static enum err put_companion(struct replay *r, struct link *to)
 static enum err find_journal(struct replay *r, const struct link *database, size_t end,
                              uint64_t *ino)
 {
-    struct bytes name = name_with_end(&r->ws->arena, database->name, journal_ends[end]);
+    struct bytes name = db_name(&r->ws->arena, database->name, journals[end]);
     struct trace own, owner = {0};
     enum err err = trace_get(r->ws, database->ino, TRACE_JOURNAL + end, &own);
     struct inode inode = {0};
@@ -127,8 +117,8 @@ enum err together_follow(struct replay *r, const struct link *from, const struct
 {
     enum err err = OK;
     for (size_t i = 0; err == OK && (r->change->past || r->apart->sets) && i < ENDS; i++) {
-        struct link at = {from->dir, name_with_end(&r->ws->arena, from->name, journal_ends[i]), 0};
-        struct link journal = {to->dir, name_with_end(&r->ws->arena, to->name, journal_ends[i]), 0};
+        struct link at = {from->dir, db_name(&r->ws->arena, from->name, journals[i]), 0};
+        struct link journal = {to->dir, db_name(&r->ws->arena, to->name, journals[i]), 0};
         if (journal.name.len <= FS_NAME_MAX)
             err = find_journal(r, from, i, &journal.ino);
         at.ino = journal.ino;
@@ -143,13 +133,11 @@ static enum err beside_database(struct replay *r, struct bytes name, struct link
 {
     const struct apart_change *change = r->change;
     struct whereabouts at;
-    char end[16] = "";
-    size_t len = set_journal_end(name);
-    memcpy(end, name.data + name.len - len, len);
     enum err err =
         version_locate(r, &(struct link){change->set_dir, change->set_name, r->set}, &at);
     if (err == OK)
-        *out = (struct link){at.link.dir, name_with_end(&r->ws->arena, at.link.name, end), 0};
+        *out =
+            (struct link){at.link.dir, db_name(&r->ws->arena, at.link.name, db_file_of(name)), 0};
     return err;
 }
 
@@ -267,8 +255,8 @@ static bool counts(const struct apart_change *change)
     const struct fs_op *op = &change->op;
     if (!change->set_file)
         return !together_is_minor(change);
-    bool shared = op->name2.len > 4 && !memcmp(op->name2.data + op->name2.len - 4, "-shm", 4);
-    return op->code == FS_WRITE && !shared && (op->ino == change->set || change->contents->size);
+    return op->code == FS_WRITE && db_file_of(op->name2) != DB_SHM &&
+           (op->ino == change->set || change->contents->size);
 }
 
 enum err together_enter(struct replay *r, struct apart_change *change)

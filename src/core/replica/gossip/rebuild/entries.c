@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "core/base/date.h"
+#include "core/fs/db_files.h"
 #include "core/fs/dir.h"
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/merging.h"
@@ -18,7 +19,6 @@
 #define EXTENSION_MAX     16u
 #define DRAFT_PREFIX      ".pactfs-salvage-node"
 #define DATABASE_NAME_MAX 180u /* leaves room for the marks of a copy and of a journal */
-#define MEMBERS           3u
 
 /* --- looking --- */
 
@@ -608,19 +608,17 @@ static struct name name_with(struct bytes stem, const char *end)
     return name;
 }
 
-static const char *const member_ends[MEMBERS] = {"", "-journal", "-wal"};
-
 /* An SQLite database and its journals. */
 struct database {
     struct bytes name;
-    struct fs_attr mine[MEMBERS], theirs[MEMBERS];
+    struct fs_attr mine[DB_SHM], theirs[DB_SHM];
 };
 
 static bool find_database(struct salvage *v, uint64_t dir, struct database *d)
 {
     bool has_journal = false;
-    for (uint32_t i = 0; i < MEMBERS; i++) {
-        const struct name name = name_with(d->name, member_ends[i]);
+    for (enum db_file i = DB_MAIN; i < DB_SHM; i++) {
+        const struct name name = name_with(d->name, db_suffix(i));
         const struct fs_op op = {
             .code = FS_LOOKUP, .ino = v->frames[v->depth - 1].attr.ino, .name = bytes_of(&name)};
         struct fs_result mine;
@@ -635,7 +633,7 @@ static bool find_database(struct salvage *v, uint64_t dir, struct database *d)
 static bool database_has_changed(struct salvage *v, const struct database *d)
 {
     bool changed = false;
-    for (uint32_t i = 0; i < MEMBERS && !changed; i++)
+    for (enum db_file i = DB_MAIN; i < DB_SHM && !changed; i++)
         changed = d->theirs[i].ino && !salvage_is_unchanged(v, &d->theirs[i]) &&
                   !has_same_contents(v, &d->mine[i], &d->theirs[i]);
     return changed;
@@ -644,7 +642,7 @@ static bool database_has_changed(struct salvage *v, const struct database *d)
 static void copy_database(struct salvage *v, uint64_t dir, const struct database *d)
 {
     struct fs_attr latest = d->mine[0];
-    for (uint32_t i = 1; i < MEMBERS; i++)
+    for (enum db_file i = DB_JOURNAL; i < DB_SHM; i++)
         latest.mtime = d->mine[i].mtime > latest.mtime ? d->mine[i].mtime : latest.mtime;
     struct name copy;
     for (uint32_t attempt = 1;; attempt++) {
@@ -653,8 +651,8 @@ static void copy_database(struct salvage *v, uint64_t dir, const struct database
         if (!there.ino || has_same_contents(v, &d->mine[0], &there))
             break;
     }
-    for (uint32_t i = 0; i < MEMBERS; i++) {
-        struct spot spot = {.dir = dir, .name = name_with(bytes_of(&copy), member_ends[i])};
+    for (enum db_file i = DB_MAIN; i < DB_SHM; i++) {
+        struct spot spot = {.dir = dir, .name = name_with(bytes_of(&copy), db_suffix(i))};
         const struct fs_attr there = salvage_look_up(v, dir, bytes_of(&spot.name));
         spot.conflicts = i == 0;
         spot.replaces = there.ino; /* by an interrupted salvage, before further changes here */
@@ -666,7 +664,7 @@ static void copy_database(struct salvage *v, uint64_t dir, const struct database
 
 bool salvage_merge_database(struct salvage *v, const struct item *item)
 {
-    struct database d = {.name = {item->name.data, item->name.len - set_journal_end(item->name)}};
+    struct database d = {.name = db_main_name(item->name)};
     if (type_of(&item->mine) != FS_REG || d.name.len > DATABASE_NAME_MAX || !is_written(item))
         return false;
     uint64_t dir = their_directory(v);
