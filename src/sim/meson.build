@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # PURE, as the core is: a world in memory.
 sim_sources = files('buckets.c', 'clock.c', 'content.c', 'disk.c', 'faults.c', 'files.c', 'flow.c',
-  'index.c', 'links.c', 'network.c', 'queue.c', 'signer.c', 'world.c')
+  'index.c', 'links.c', 'network.c', 'node.c', 'queue.c', 'signer.c', 'world.c')
 # what is tried, and one run of it
 sim_sources += files('scenario/scenario.c', 'scenario/scenario_contract.c', 'scenario/scenario_fit.c', 'scenario/scenario_keys.c',
   'scenario/scenario_print.c', 'scenario/scenario_vary.c', 'scenario/scenario_words.c', 'scenario/shrink.c')

@@ -67,9 +67,9 @@ void cells_backups_observe(struct cells_backups *b, const struct cluster_node *n
     if (!b)
         return;
     struct commit_observer *o = &b->observers[node->number - CLUSTER_FIRST];
-    *o = (struct commit_observer){{before_commit, after_commit}, b, node->store, STAMP_ZERO};
-    store_observe(node->store, NULL);
-    store_observe(node->store, &o->observer);
+    *o = (struct commit_observer){{before_commit, after_commit}, b, node->base.store, STAMP_ZERO};
+    store_observe(node->base.store, NULL);
+    store_observe(node->base.store, &o->observer);
 }
 
 static bool is_in_history(const struct cells_backups *b, struct stamp record, struct stamp state)
@@ -108,7 +108,7 @@ static void back_up(struct cells_backups *b, uint32_t cell)
     struct rm_status status;
     if (!primary)
         return;
-    rm_status(primary->manager, &status);
+    rm_status(primary->base.manager, &status);
     if (!status.committed.time ||
         (status.committed.time == own->at && status.view.number == own->view))
         return;
@@ -116,7 +116,7 @@ static void back_up(struct cells_backups *b, uint32_t cell)
         {.number = ++b->made, .at = status.committed.time, .view = status.view.number},
         status.committed};
     memcpy(next.begin.id, &b->made, sizeof b->made);
-    ancestry_of_store(primary->store, &next.begin.ancestry);
+    ancestry_of_store(primary->base.store, &next.begin.ancestry);
     for (uint32_t i = 0; i < b->cells->count; i++)
         if (b->last[i].begin.number)
             judge(b, &b->last[i], &next, status.view.lapse);

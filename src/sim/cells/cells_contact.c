@@ -114,8 +114,8 @@ bool contact_link_reaches(const struct cells *cells, uint32_t node)
 
 static bool runs(const struct caller *caller)
 {
-    return caller->node->up && !caller->node->ending && !sim_crashed(caller->node->env) &&
-           !sim_paused(caller->node->env);
+    return caller->node->base.up && !caller->node->base.ending &&
+           !sim_crashed(caller->node->base.env) && !sim_paused(caller->node->base.env);
 }
 
 static bool are_connected(const struct caller *from, const struct caller *to)

@@ -278,9 +278,8 @@ static void repair_due(struct env_timer *timer)
 
 static void crash(struct cluster_node *node, uint64_t down_ns)
 {
-    struct env *env = cluster_env(node->cluster);
     node_die(node, run_below(cluster_run(node->cluster), 2), "crashes");
-    env->ops->timer_start(env, &node->start_timer, down_ns);
+    sim_node_start_later(&node->base, down_ns);
 }
 
 /* `fault` as in cluster_node.registry_fault; `only` NULL: of all nodes. */

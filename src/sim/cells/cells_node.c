@@ -49,7 +49,7 @@ static struct cell_host *host_of(const struct replica_manager *rm)
 
 struct arrival *cells_arrival(const struct cluster_node *node)
 {
-    const struct cell_host *host = host_of(node->manager);
+    const struct cell_host *host = host_of(node->base.manager);
     return host && host->lent ? host->arrival : NULL;
 }
 
@@ -315,7 +315,7 @@ static void take_report(struct cell_host *host, uint32_t from, const struct mess
 void cells_hear_promotion(const struct cluster_node *node, uint64_t serial,
                           const struct migration_packet *report)
 {
-    const struct cell_host *host = host_of(node->manager);
+    const struct cell_host *host = host_of(node->base.manager);
     if (!host || !host->departure)
         return;
     departure_hear_promotion(host->departure, serial, report);

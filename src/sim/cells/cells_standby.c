@@ -41,7 +41,7 @@ static struct cluster *target_of(const struct cells *cells)
 /* NULL: the node takes no part in the present standby now. */
 static struct arrival *arrival_of(const struct cells *cells, const struct cluster_node *node)
 {
-    struct arrival *arrival = node->up ? cells_arrival(node) : NULL;
+    struct arrival *arrival = node->base.up ? cells_arrival(node) : NULL;
     return arrival && migration_stands_by(arrival_record(arrival)) &&
                    arrival_record(arrival)->serial == cells->standby.serial
                ? arrival
@@ -54,7 +54,7 @@ static int64_t latest_clock(const struct cluster *cluster)
 {
     uint64_t latest = 0;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
-        struct env *env = cluster->nodes[i].env;
+        struct env *env = cluster->nodes[i].base.env;
         if (env && env->ops->wall_ns(env) > latest)
             latest = env->ops->wall_ns(env);
     }
@@ -69,7 +69,7 @@ static void note_commit(struct cells *cells)
     struct rm_status status;
     if (!primary)
         return;
-    rm_status(primary->manager, &status);
+    rm_status(primary->base.manager, &status);
     if (status.view.lapse != s->lapse)
         s->commit_count = s->shown_count = 0;
     s->lapse = status.view.lapse;
@@ -89,10 +89,10 @@ static void note_shown(struct cells_standby *s, int64_t as_of)
 
 static bool has_what_was_shown(const struct cells_standby *s, const struct cluster_node *node)
 {
-    const struct bytes note = store_note(node->store);
+    const struct bytes note = store_note(node->base.store);
     return note.len && note.data[0] == 'W' &&
            (!s->shown_count ||
-            !stamp_less(store_last_stamp(node->store), s->commits[s->shown_count - 1].stamp));
+            !stamp_less(store_last_stamp(node->base.store), s->commits[s->shown_count - 1].stamp));
 }
 
 /* A node that is down is judged when it has started again. */
@@ -107,7 +107,8 @@ static void check_whole_copy(struct cells *cells)
             note_shown(&cells->standby, standby_state(arrival).as_of);
     }
     for (uint32_t i = 0; i < target->node_count; i++)
-        exists |= !target->nodes[i].up || has_what_was_shown(&cells->standby, &target->nodes[i]);
+        exists |=
+            !target->nodes[i].base.up || has_what_was_shown(&cells->standby, &target->nodes[i]);
     if (stands_by && cells->standby.has_shown && !exists)
         run_broken(cells->system.run, "standby", "no replica is whole, and as new as was shown");
 }
@@ -223,9 +224,9 @@ void standby_rescue_former(struct cells *cells)
     for (struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++) {
         const struct cluster_node *node = &source->nodes[row->node - source->place.first];
         struct rm_status status;
-        if (!node->up || !node->manager)
+        if (!node->base.up || !node->base.manager)
             continue;
-        rm_status(node->manager, &status);
+        rm_status(node->base.manager, &status);
         survey_note(row, &status);
     }
     if (volume_rescue_choose(&forcing->rescue) != OK) {

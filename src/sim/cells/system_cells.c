@@ -82,7 +82,7 @@ static bool reaches_cell(const struct cells_client *client)
     struct sim *sim = cluster_run(cluster)->sim;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         const struct cluster_node *node = &cluster->nodes[i];
-        if (node->up && !sim_net_is_cut(sim, client->agent->number, node->number) &&
+        if (node->base.up && !sim_net_is_cut(sim, client->agent->number, node->number) &&
             !sim_net_is_cut(sim, node->number, client->agent->number))
             return true;
     }

@@ -38,6 +38,7 @@
 #include "sim/cluster/home.h"
 #include "sim/mount/journal.h"
 #include "sim/mount/mount.h"
+#include "sim/node.h"
 #include "sim/registry/registry.h"
 #include "sim/run/system.h"
 
@@ -48,30 +49,18 @@
 struct cluster;
 
 struct cluster_node {
+    struct sim_node base; /* first */
     struct cluster *cluster;
     uint32_t number;
-    struct sim_disk *disk, *old; /* old: as it was once; or NULL */
-    struct env *env;             /* of the living process, or NULL */
-    struct store *store;
-    struct replica_manager *manager;
+    struct sim_disk *old; /* its disk as it was once; or NULL */
     struct sim_home home;
-    struct store_options options;
-    struct arena arena;  /* of the message that is delivered */
-    bool up;             /* everything is open */
-    bool held;           /* a fault keeps it down; its end starts it again */
-    bool in_accident;    /* an accident keeps it down, or paused */
-    bool formatted;      /* the disk has a store */
-    bool lost;           /* it has lost what it stored, and has not been seen whole again */
-    bool restart;        /* the process is to die: its store has failed */
-    bool ending, closed; /* an orderly end is under way; has closed the store */
-    bool retires;        /* that end is the replica's; the process stays */
-    bool disposed;       /* its guard has let the replica go */
-    bool disk_erred;     /* since the last power cut */
-    struct env_timer start_timer, tend_timer; /* start: of the clients' env */
-    uint32_t registry_fault, registry_cut;    /* bits: 1: the way there, 2: back */
-    struct store_sync upkeep;
-    bool upkeep_busy;
-    uint64_t last_orphan; /* that the final inspection has found here; or 0 */
+    struct arena arena; /* of the message that is delivered */
+    bool in_accident;   /* an accident keeps it down, or paused */
+    bool lost;          /* it has lost what it stored, and has not been seen whole again */
+    bool retires;       /* an orderly end is the replica's; the process stays */
+    bool disposed;      /* its guard has let the replica go */
+    uint32_t registry_fault, registry_cut; /* bits: 1: the way there, 2: back */
+    uint64_t last_orphan;                  /* that the final inspection has found here; or 0 */
     struct hoard_net hoard_net;
     struct cluster_rot rot;
     bool rotten;          /* a bit has flipped, and no scrub has found all clean since */
@@ -210,7 +199,6 @@ void node_end(struct cluster_node *node);
 void node_lose(struct cluster_node *node, const char *why);
 /* After each event: what died in it is buried. */
 void node_stepped(struct cluster_node *node);
-void node_bury(struct cluster_node *node); /* lets go of a process without a word */
 /* A process that only opens the store, which is made when there is none. */
 enum err node_open_store(struct cluster_node *node, struct store_error *error);
 

@@ -106,9 +106,9 @@ static void cut_power(struct cluster *cluster)
 /* Returns the disk that the node had. It is down. */
 static struct sim_disk *swap_disk(struct cluster_node *node, struct sim_disk *disk)
 {
-    struct sim_disk *former = node->disk;
-    INVARIANT(!node->env);
-    node->disk = disk;
+    struct sim_disk *former = node->base.disk;
+    INVARIANT(!node->base.env);
+    node->base.disk = disk;
     return former;
 }
 
@@ -152,7 +152,7 @@ static void restore_registry(struct cluster_accidents *a)
 /* Such a home is fenced again at its next start, even if its replica has just caught up. */
 static bool is_outdated(struct cluster *cluster, const struct cluster_node *node)
 {
-    const struct incarnation_home home = home_on_disk(node->disk);
+    const struct incarnation_home home = home_on_disk(node->base.disk);
     return incarnation_outdates(home_registered(&cluster->homes, node->number), &home);
 }
 
@@ -161,7 +161,7 @@ static bool has_recovered(struct cluster *cluster)
 {
     (void)cluster_has_other(cluster, cluster->nodes); /* it looks at `lost` anew */
     for (uint32_t i = 0; i < cluster->node_count; i++)
-        if (cluster->nodes[i].lost || home_is_fenced(cluster->nodes[i].disk) ||
+        if (cluster->nodes[i].lost || home_is_fenced(cluster->nodes[i].base.disk) ||
             is_outdated(cluster, &cluster->nodes[i]))
             return false;
     return true;
@@ -172,7 +172,7 @@ static bool has_all_nodes(struct cluster *cluster)
     struct view view;
     bool all = cluster_view(cluster, &view) && view.count == cluster->node_count;
     for (uint32_t i = 0; i < cluster->node_count; i++)
-        all = all && cluster->nodes[i].up && !cluster->nodes[i].ending &&
+        all = all && cluster->nodes[i].base.up && !cluster->nodes[i].base.ending &&
               cluster_has_other(cluster, &cluster->nodes[i]);
     return all;
 }
@@ -221,7 +221,7 @@ static bool begin_restore(struct cluster_accidents *a)
     struct cluster_node *stale = any_node(a);
     for (uint32_t i = 0; i < a->cluster->node_count; i++)
         if (!a->images[i]) {
-            a->images[i] = sim_disk_clone(a->cluster->nodes[i].disk);
+            a->images[i] = sim_disk_clone(a->cluster->nodes[i].base.disk);
             sim_disk_crash(a->images[i], run_random(run_of(a)));
         }
     /* Nothing tells a younger image from a crash: core/cell/incarnation.h */
@@ -257,10 +257,10 @@ static void check_alone(struct cluster_accidents *a)
 {
     struct rm_status status = {.leads = false};
     for (uint32_t i = 0; i < a->cluster->node_count; i++)
-        if (a->cluster->nodes[i].env && &a->cluster->nodes[i] != a->node)
+        if (a->cluster->nodes[i].base.env && &a->cluster->nodes[i] != a->node)
             return;
-    if (a->node->manager)
-        rm_status(a->node->manager, &status);
+    if (a->node->base.manager)
+        rm_status(a->node->base.manager, &status);
     if (status.leads)
         run_broken(run_of(a), "alone", "node %u runs from an old image, and leads alone",
                    a->node->number - CLUSTER_FIRST);
@@ -285,13 +285,13 @@ static void start_clone(struct cluster_accidents *a)
 static bool begin_clone(struct cluster_accidents *a)
 {
     struct cluster_node *node = a->node;
-    if (node->ending || node->lost || sim_paused(node->env))
+    if (node->base.ending || node->lost || sim_paused(node->base.env))
         return false;
     node->in_accident = true;
-    sim_pause(node->env);
-    sim_net_yield(node->env, true);
+    sim_pause(node->base.env);
+    sim_net_yield(node->base.env, true);
     node_copy(node, &a->clone);
-    sim_disk_crash(a->clone.disk, run_random(run_of(a)));
+    sim_disk_crash(a->clone.base.disk, run_random(run_of(a)));
     then(a, start_clone, CLONE_MS);
     return true;
 }
@@ -300,7 +300,7 @@ static bool begin_clone(struct cluster_accidents *a)
 static bool clone_is_spare(struct cluster_accidents *a)
 {
     struct cluster_node *node = a->node, *clone = &a->clone;
-    const struct incarnation_home original = home_on_disk(node->disk);
+    const struct incarnation_home original = home_on_disk(node->base.disk);
     cluster_note_proposal(clone);
     if (clone->proposed.number > node->proposed.number)
         node->proposed = clone->proposed;
@@ -316,11 +316,11 @@ static void end_clone(struct cluster_accidents *a)
     *home_of(a) = &node->home;
     if (!resumes) {
         hold(node, "is given up for its clone");
-        clone->disk = swap_disk(node, clone->disk);
+        clone->base.disk = swap_disk(node, clone->base.disk);
         node->lost = false;
-    } else if (node->env) {
-        sim_net_yield(node->env, false);
-        sim_resume(node->env);
+    } else if (node->base.env) {
+        sim_net_yield(node->base.env, false);
+        sim_resume(node->base.env);
     }
     node_free(clone);
 }
@@ -344,9 +344,10 @@ static void end_history(struct cluster_accidents *a)
     struct rm_status status;
     if (primary && run_of(a)->scenario->workload == WORKLOAD_SET &&
         cluster->contract.durable == DURABLE_ANSWERED) {
-        rm_status(primary->manager, &status);
+        rm_status(primary->base.manager, &status);
         a->last = status.committed;
-        (void)store_each(primary->store, note_name, a); /* what it cannot read is not demanded */
+        (void)store_each(primary->base.store, note_name,
+                         a); /* what it cannot read is not demanded */
     }
     for (uint32_t i = 0; i < cluster->agent_count; i++) {
         absence_fault(&cluster->agents[i], FAULT_CLIENT_DEATH, true, 0);
@@ -400,8 +401,8 @@ static void find_in_quarantine(struct cluster_accidents *a, const struct quarant
     struct env *env = sim_env_add(run_of(a)->sim, kept->disk);
     struct store_error error = {""};
     struct store *store = NULL;
-    enum err err =
-        store_open(env, &cluster->nodes[kept->node - cluster->place.first].options, &store, &error);
+    enum err err = store_open(env, &cluster->nodes[kept->node - cluster->place.first].base.options,
+                              &store, &error);
     if (err == OK)
         find_names(a, store);
     else
@@ -418,7 +419,7 @@ void accidents_inspect(struct cluster *cluster)
     char text[64];
     if (!a || !primary)
         return;
-    find_names(a, primary->store);
+    find_names(a, primary->base.store);
     for (uint32_t i = 0; i < cluster->homes.quarantined && a->name_count; i++)
         find_in_quarantine(a, &cluster->homes.quarantine[i]);
     if (a->name_count)
@@ -449,7 +450,7 @@ static void await_service(struct cluster_accidents *a)
     const struct cluster_node *primary = cluster_primary(a->cluster);
     struct rm_status status = {.writes = false};
     if (primary)
-        rm_status(primary->manager, &status);
+        rm_status(primary->base.manager, &status);
     if (status.writes || !a->at_rest)
         cut_clients(a, false);
     else if (sim_now(run_of(a)->sim) < a->deadline)
@@ -492,12 +493,12 @@ static void await_stop(struct cluster_accidents *a)
 {
     const struct cluster *cluster = a->cluster;
     uint32_t members = 0;
-    if (a->stopping->env) {
+    if (a->stopping->base.env) {
         then(a, await_stop, POLL_MS);
         return;
     }
     for (uint32_t i = 0; i < HOMES_MEMBERS; i++)
-        members += cluster->nodes[i].env != NULL;
+        members += cluster->nodes[i].base.env != NULL;
     set_outage(a, cluster->inside && cluster->node_count >= HOMES_MEMBERS &&
                       2 * members < HOMES_MEMBERS);
     then(a, stop_next, run_below(run_of(a), 2) ? run_below(run_of(a), APART_MS) : APART_MS);
@@ -550,7 +551,7 @@ static void stop_first(struct cluster_accidents *a)
     a->at_rest = a->cuts_clients && is_only_fault(run_of(a)->scenario) && primary &&
                  !cluster_replicas_unrest(cluster) && has_all_nodes(cluster) &&
                  cluster->node_count > cluster->contract.least;
-    a->last = primary ? store_last_stamp(primary->store) : STAMP_ZERO;
+    a->last = primary ? store_last_stamp(primary->base.store) : STAMP_ZERO;
     a->quarantined = cluster->homes.quarantined;
     stop_next(a);
 }

@@ -125,11 +125,11 @@ const struct chunk_site *cluster_chunks_start(struct cluster_node *node, struct 
     if (!chunks)
         return NULL;
     INVARIANT(!chunks->servers[index_of(node)]);
-    chunks->servers[index_of(node)] = chunk_server_new(node->env, net, DISK);
+    chunks->servers[index_of(node)] = chunk_server_new(node->base.env, net, DISK);
     struct chunk_site *site = &chunks->sites[index_of(node)];
     *site = chunks->site;
     site->buckets =
-        sim_buckets_init(&chunks->cold.views[index_of(node)], &chunks->cold.s3, node->env);
+        sim_buckets_init(&chunks->cold.views[index_of(node)], &chunks->cold.s3, node->base.env);
     return site;
 }
 
@@ -231,10 +231,10 @@ static bool all_are_whole(struct cluster *cluster)
     struct chunk_status status;
     if (!primary)
         return false;
-    chunk_keeper_status(chunks_keeper(primary->manager), &status);
+    chunk_keeper_status(chunks_keeper(primary->base.manager), &status);
     for (const struct cluster_node *node = cluster->nodes;
          node < cluster->nodes + cluster->node_count; node++)
-        if (status.jobs || !node->up || verify_all(cluster, node->store).why)
+        if (status.jobs || !node->base.up || verify_all(cluster, node->base.store).why)
             return false;
     return true;
 }
@@ -310,8 +310,8 @@ static const char *miscount(const struct cluster_node *primary, const struct loo
 {
     struct chunk_overview overview;
     uint64_t copies = 0;
-    if (!chunk_keeper_overview(chunks_keeper(primary->manager), &overview) || !overview.current ||
-        overview.counts.missing || overview.clones)
+    if (!chunk_keeper_overview(chunks_keeper(primary->base.manager), &overview) ||
+        !overview.current || overview.counts.missing || overview.clones)
         return "the primary still counts missing copies";
     for (uint32_t i = 0; i < overview.disk_count; i++)
         copies += overview.disks[i].counted.copies;
@@ -330,9 +330,9 @@ static const char *unrest(struct cluster *cluster)
     struct chunk_status status;
     if (!primary)
         return "no node serves";
-    struct looking l = verify_all(cluster, primary->store);
+    struct looking l = verify_all(cluster, primary->base.store);
     const struct data_nodes *nodes = cluster->chunks->nodes;
-    chunk_keeper_status(chunks_keeper(primary->manager), &status);
+    chunk_keeper_status(chunks_keeper(primary->base.manager), &status);
     struct looking log = {.store = l.store};
     if (store_walk(l.store, &walk, may_stay, &log) != OK || log.why || status.files || status.jobs)
         return "data stays in the log";
@@ -376,11 +376,11 @@ bool cluster_chunks_inspect(struct cluster *cluster)
     }
     const struct cluster_node *primary = cluster_primary(cluster);
     struct chunk_status status;
-    chunk_keeper_status(chunks_keeper(primary->manager), &status);
+    chunk_keeper_status(chunks_keeper(primary->base.manager), &status);
     run_say(run, "chunks",
             "%" PRIu64 " are as their records say; this primary has repaired %" PRIu64
             " copies and moved %" PRIu64,
-            verify_all(cluster, primary->store).chunks, status.repaired, status.moved);
+            verify_all(cluster, primary->base.store).chunks, status.repaired, status.moved);
     if (cluster->chunks->editor)
         editor_inspect(cluster->chunks->editor);
     appenders_inspect(cluster->chunks->appenders);

@@ -63,7 +63,7 @@ uint32_t data_nodes_number(const struct data_nodes *all, uint32_t index)
 struct sim_disk *data_nodes_disk(const struct data_nodes *all, uint32_t number)
 {
     return number >= FIRST_NUMBER ? all->nodes[number - FIRST_NUMBER].disk
-                                  : all->cluster->nodes[index_of(all, number)].disk;
+                                  : all->cluster->nodes[index_of(all, number)].base.disk;
 }
 
 uint32_t data_nodes_domain(const struct data_nodes *all, uint32_t number)

@@ -336,7 +336,7 @@ static void blackout_due(struct env_timer *timer)
     const bool power_cut = run_below(run, 2);
     for (struct cluster_node *node = cluster->nodes; node < cluster->nodes + cluster->node_count;
          node++) {
-        if (node->held || node->in_accident)
+        if (node->base.held || node->in_accident)
             continue;
         if (all->blackout)
             node_die(node, power_cut, "dies with all others");

@@ -109,7 +109,7 @@ void hoard_begin(struct cluster_agent *agent)
     const struct store_options options = {.path = CLUSTER_PATH,
                                           .node = FOLLOWER_NODE,
                                           .identity = &cluster->identity,
-                                          .limits = cluster->nodes[0].options.limits};
+                                          .limits = cluster->nodes[0].base.options.limits};
     struct store_error error;
     char name[24];
     enum err err = agent->env->ops->dir_make(agent->env, CLUSTER_PATH);

@@ -125,7 +125,7 @@ static uint64_t traced(struct store *store, uint64_t ino, uint64_t part)
  * have open. */
 static bool must_go(struct cluster_node *node, uint64_t ino)
 {
-    struct store *store = node->store;
+    struct store *store = node->base.store;
     return !absence_holds(node->cluster, ino) &&
            traced(store, traced(store, ino, TRACE_KEPT_FOR), TRACE_CONTEST) != ino;
 }
@@ -134,7 +134,7 @@ static bool must_go(struct cluster_node *node, uint64_t ino)
  * pass the deleted ones before it. */
 static bool no_orphans_at(struct cluster_node *node)
 {
-    struct store *store = node->store;
+    struct store *store = node->base.store;
     struct object_version version;
     const struct object_key last = {OBJECT_ORPHAN, 0, node->last_orphan};
     if (last.sub && store_get(store, last, STAMP_MAX, &version) == OK && version.present &&
@@ -155,7 +155,7 @@ static bool no_orphans(struct cluster *cluster)
     struct cluster_node *primary = cluster_primary(cluster);
     bool none = primary && no_orphans_at(primary);
     for (uint32_t i = 0; none && cluster_is_lazy(cluster) && i < cluster->node_count; i++)
-        none = cluster->nodes[i].up && no_orphans_at(&cluster->nodes[i]);
+        none = cluster->nodes[i].base.up && no_orphans_at(&cluster->nodes[i]);
     return none;
 }
 
@@ -215,7 +215,7 @@ static void compare_agents(struct cluster *cluster)
 {
     const struct cluster_node *primary = cluster_primary(cluster);
     for (uint32_t i = 0; i < cluster->agent_count && primary; i++) {
-        struct cached cached = {&cluster->agents[i], primary->store};
+        struct cached cached = {&cluster->agents[i], primary->base.store};
         struct remote_status status;
         remote_status(cluster->agents[i].stack.remote, &status);
         run_say(cluster_run(cluster), "agent",
@@ -242,12 +242,12 @@ static void scrub(struct cluster_node *node)
 {
     struct run *run = cluster_run(node->cluster);
     struct look_scrub look = {.problem = scrub_problem, .ctx = node};
-    enum err err = look_scrub(run, node->store, &look);
+    enum err err = look_scrub(run, node->base.store, &look);
     if (err)
         run_broken(run, "scrub", "node %u: it fails: %s", node->number - CLUSTER_FIRST,
                    err_name(err));
     if (!look.over)
-        node_bury(node);
+        sim_node_bury(&node->base);
 }
 
 static bool look(struct cluster_node *node, struct look *out)
@@ -255,7 +255,7 @@ static bool look(struct cluster_node *node, struct look *out)
     struct run *run = cluster_run(node->cluster);
     char where[32];
     snprintf(where, sizeof where, "node %u: ", node->number - CLUSTER_FIRST);
-    enum err err = look_at(run, node->store, where, out);
+    enum err err = look_at(run, node->base.store, where, out);
     if (err)
         run_broken(run, "structure", "%snot everything can be read: %s", where, err_name(err));
     return !err;
@@ -269,7 +269,7 @@ static bool compare_snapshot(struct cluster *cluster, struct stamp at)
         uint64_t digest;
         if (cluster->nodes[i].witness)
             continue;
-        enum err err = look_at_snapshot(run, cluster->nodes[i].store, at, &digest);
+        enum err err = look_at_snapshot(run, cluster->nodes[i].base.store, at, &digest);
         if (err == ERR_SNAPSHOT_GONE && cluster->ever_rotted)
             continue; /* its index was rebuilt, and it says what it lacks */
         if (err || (first && digest != first)) {
@@ -298,7 +298,7 @@ static bool compare_snapshots(struct cluster *cluster)
         node++;
     for (uint64_t from = 0;;) {
         struct snapshot one = {.at = STAMP_ZERO};
-        INVARIANT(store_scan(node->store, OBJECT_ORPHAN, OBJECT_SNAPSHOTS, from, UINT64_MAX,
+        INVARIANT(store_scan(node->base.store, OBJECT_ORPHAN, OBJECT_SNAPSHOTS, from, UINT64_MAX,
                              STAMP_MAX, find_snapshot, &one) == OK);
         if (!one.at.time || !compare_snapshot(cluster, one.at))
             return !one.at.time;
@@ -318,11 +318,11 @@ static bool compare(struct cluster *cluster, uint64_t *digest)
             .to = {UINT8_MAX, UINT64_MAX, UINT64_MAX},
         };
         struct look out = {0, 0};
-        store_check(node->store);
-        rm_check(node->manager);
+        store_check(node->base.store);
+        rm_check(node->base.manager);
         if (node->witness)
             continue;
-        enum err err = store_digest(node->store, &one);
+        enum err err = store_digest(node->base.store, &one);
         if (err || !look(node, &out))
             return false;
         if (cluster_is_lazy(cluster))
@@ -350,7 +350,7 @@ static void open_again(struct cluster_node *node, bool anew, uint64_t digest)
     struct run *run = cluster_run(node->cluster);
     struct look out = {0, 0};
     struct store_error error = {""};
-    node->options.rebuild_index = anew;
+    node->base.options.rebuild_index = anew;
     enum err err = node_open_store(node, &error);
     if (err)
         run_broken(run, "rebuild", "node %u: the store does not open again: %s: %s",
@@ -358,13 +358,13 @@ static void open_again(struct cluster_node *node, bool anew, uint64_t digest)
     else if (look(node, &out) && out.digest != digest)
         run_broken(run, "rebuild", "node %u: %s gives another volume", node->number - CLUSTER_FIRST,
                    anew ? "an index made anew from the log" : "opening again");
-    node_bury(node);
+    sim_node_bury(&node->base);
 }
 
 static void rebuild(struct cluster *cluster, uint64_t digest)
 {
     for (uint32_t i = 0; i < cluster->node_count; i++)
-        node_bury(&cluster->nodes[i]);
+        sim_node_bury(&cluster->nodes[i].base);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         for (int anew = 0; anew < 2 && !cluster->nodes[i].witness; anew++)
             open_again(&cluster->nodes[i], anew, digest);

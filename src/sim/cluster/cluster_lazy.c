@@ -18,14 +18,14 @@
 
 static const struct past *past_of(const struct cluster_node *node)
 {
-    return journal_past(lazy_journal(node->manager));
+    return journal_past(lazy_journal(node->base.manager));
 }
 
 static bool is_serving(const struct cluster_node *node, struct rm_status *status)
 {
-    if (!node->up || node->ending)
+    if (!node->base.up || node->base.ending)
         return false;
-    rm_status(node->manager, status);
+    rm_status(node->base.manager, status);
     return status->serves;
 }
 
@@ -36,13 +36,13 @@ static bool has_spare(const struct cluster_node *node)
     struct rm_status status;
     if (!is_serving(node, &status))
         return false;
-    const struct journal *own = lazy_journal(node->manager);
+    const struct journal *own = lazy_journal(node->base.manager);
     for (const struct cluster_node *other = cluster->nodes;
          other < cluster->nodes + cluster->node_count; other++) {
         if (other == node || !is_serving(other, &status) ||
             stamp_compare(status.durable, status.last))
             continue;
-        const struct discarded *theirs = journal_discarded(lazy_journal(other->manager));
+        const struct discarded *theirs = journal_discarded(lazy_journal(other->base.manager));
         if (past_covers(past_of(other), past_of(node)) &&
             discarded_is_covered(journal_discarded(own), past_of(other)) &&
             !journal_fork(own, past_of(other), theirs))
@@ -54,7 +54,7 @@ static bool has_spare(const struct cluster_node *node)
 void cluster_lazy_restore(struct cluster_node *node)
 {
     struct sim_disk *image = node->old;
-    node->old = sim_disk_clone(node->disk);
+    node->old = sim_disk_clone(node->base.disk);
     if (!image)
         return;
     if (!has_spare(node)) {
@@ -62,10 +62,10 @@ void cluster_lazy_restore(struct cluster_node *node)
         return;
     }
     node_die(node, false, "is started anew from a backup");
-    sim_disk_free(node->disk);
-    node->disk = image;
+    sim_disk_free(node->base.disk);
+    node->base.disk = image;
     node->cluster->homes.may_be_outdated = true;
-    sim_disk_full(node->disk, false);
+    sim_disk_full(node->base.disk, false);
     node_start(node);
 }
 
@@ -83,11 +83,11 @@ const char *cluster_lazy_unrest(struct cluster *cluster)
         struct cluster_node *node = &cluster->nodes[i];
         struct rm_status status;
         struct store_status store;
-        if (!node->up || node->ending)
+        if (!node->base.up || node->base.ending)
             return "a node is down";
-        store_status(node->store, &store);
-        node->restart |= store.failed;
-        rm_status(node->manager, &status);
+        store_status(node->base.store, &store);
+        node->base.restart |= store.failed;
+        rm_status(node->base.manager, &status);
         if (store.failed)
             return "a store has failed";
         if (!status.serves)
@@ -106,9 +106,9 @@ const char *cluster_lazy_unrest(struct cluster *cluster)
         if (!past_covers(past_of(first), past_of(&cluster->nodes[i])) ||
             !past_covers(past_of(&cluster->nodes[i]), past_of(first)))
             return "a replica has not heard of all updates";
-    uint64_t numbered = journal_numbered(lazy_journal(first->manager));
+    uint64_t numbered = journal_numbered(lazy_journal(first->base.manager));
     for (uint32_t i = 1; i < cluster->node_count; i++)
-        if (journal_numbered(lazy_journal(cluster->nodes[i].manager)) != numbered)
+        if (journal_numbered(lazy_journal(cluster->nodes[i].base.manager)) != numbered)
             return "a replica does not know the committed order";
     if (contract_traits(&cluster->contract)->commit_order && !numbered)
         return "nothing is committed";
@@ -164,7 +164,7 @@ static bool holds_the_same(struct run *run, struct store *a, struct store *b,
 
 static bool is_same(struct cluster *cluster, uint32_t i, const struct listed *all)
 {
-    struct store *first = cluster->nodes[0].store, *store = cluster->nodes[i].store;
+    struct store *first = cluster->nodes[0].base.store, *store = cluster->nodes[i].base.store;
     struct listed own = {0};
     char text[64];
     bool same = store_each(store, list_one, &own) == OK && own.count == all->count;
@@ -187,7 +187,7 @@ static bool is_same(struct cluster *cluster, uint32_t i, const struct listed *al
 bool cluster_lazy_compare(struct cluster *cluster)
 {
     struct listed all = {0};
-    bool same = store_each(cluster->nodes[0].store, list_one, &all) == OK;
+    bool same = store_each(cluster->nodes[0].base.store, list_one, &all) == OK;
     for (uint32_t i = 1; same && i < cluster->node_count; i++)
         same = is_same(cluster, i, &all);
     free(all.keys);

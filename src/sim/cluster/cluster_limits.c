@@ -107,10 +107,10 @@ const char *limits_unrest(struct cluster *cluster)
     if (cluster->limits->asks)
         return "a limit is being set";
     enum err err =
-        store_scan(primary->store, OBJECT_SESSION, QUOTA_SESSION,
+        store_scan(primary->base.store, OBJECT_SESSION, QUOTA_SESSION,
                    quota_key(QUOTA_MARK, 0, false).sub, UINT64_MAX, STAMP_MAX, found, &marks);
     if (err == OK)
-        err = store_get(primary->store, quota_head_key(), STAMP_MAX, &version);
+        err = store_get(primary->base.store, quota_head_key(), STAMP_MAX, &version);
     if (err != OK || marks)
         return "what lies in a directory has not been counted";
     if (version.present && quota_head_decode(version.value, &head) && head.counted != UINT64_MAX)

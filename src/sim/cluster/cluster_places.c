@@ -42,7 +42,7 @@ void places_tell(struct cluster_node *node)
     for (uint32_t i = 0; i < cluster->node_count; i++)
         if (cluster->assigned[i] != cluster->places.without)
             places[count++] = places_at(cluster, i);
-    rm_assigned(node->manager, places, count);
+    rm_assigned(node->base.manager, places, count);
 }
 
 static void shall_be_without(struct cluster *cluster, uint32_t number)
@@ -52,7 +52,7 @@ static void shall_be_without(struct cluster *cluster, uint32_t number)
     cluster->places.unassigned = false;
     cluster->places.without = number;
     for (uint32_t i = 0; i < cluster->node_count; i++)
-        if (cluster->nodes[i].up && cluster->nodes[i].manager)
+        if (cluster->nodes[i].base.up && cluster->nodes[i].base.manager)
             places_tell(&cluster->nodes[i]);
 }
 
@@ -80,9 +80,10 @@ void places_removed(struct cluster_node *node)
 static void leave(struct cluster *cluster, struct cluster_node *node)
 {
     struct view view;
-    if (node == cluster_primary(cluster) && !node->ending)
-        rm_hand_over(node->manager, 0, ignore, NULL);
-    if (!cluster_view(cluster, &view) || view_has(&view, node->number) || !node->up || node->ending)
+    if (node == cluster_primary(cluster) && !node->base.ending)
+        rm_hand_over(node->base.manager, 0, ignore, NULL);
+    if (!cluster_view(cluster, &view) || view_has(&view, node->number) || !node->base.up ||
+        node->base.ending)
         return;
     if (!scenario_option_number(cluster_run(cluster)->scenario, "guarded", 0)) {
         places_removed(node);

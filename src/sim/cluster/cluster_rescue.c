@@ -94,7 +94,8 @@ static void end_round(struct cluster_rescues *r)
 
 static bool has_data(const struct cluster_node *node)
 {
-    return node->up && replica_contents(node->manager, node->store) == CONTENTS_WHOLE;
+    return node->base.up &&
+           replica_contents(node->base.manager, node->base.store) == CONTENTS_WHOLE;
 }
 
 static void check_choice(struct cluster_rescues *r, enum err err, bool is_needed)
@@ -113,7 +114,7 @@ static void check_choice(struct cluster_rescues *r, enum err err, bool is_needed
         if (!chosen && is_needed && (!wished || wished == node->number))
             BROKEN(r, "rescue", "node %u could go on, but: %s", i, r->rescue.why.text);
         if (chosen && !wished &&
-            stamp_less(store_last_stamp(chosen->store), store_last_stamp(node->store)))
+            stamp_less(store_last_stamp(chosen->base.store), store_last_stamp(node->base.store)))
             BROKEN(r, "rescue", "node %u has more than the replica that is to go on", i);
     }
 }
@@ -162,9 +163,9 @@ static const struct cell_volume *take_survey(struct cluster_rescues *r)
     survey_init(&r->survey, &r->plane, volume);
     for (struct copy_row *row = r->survey.rows; row < r->survey.rows + r->survey.count; row++) {
         struct rm_status status;
-        if (!node_of(r, row->node)->up)
+        if (!node_of(r, row->node)->base.up)
             continue;
-        rm_status(node_of(r, row->node)->manager, &status);
+        rm_status(node_of(r, row->node)->base.manager, &status);
         status.serves &= status.leads; /* only the leader reports it */
         row->wire_version = wire_version();
         survey_note(row, &status);
@@ -235,8 +236,8 @@ static void restore_image(struct cluster_rescues *r)
         return;
     run_say(cluster_run(r->cluster), "fault", "node 0 is restored from an image");
     r->cluster->homes.may_be_outdated = true;
-    sim_disk_free(node->disk);
-    node->disk = r->image;
+    sim_disk_free(node->base.disk);
+    node->base.disk = r->image;
     r->image = NULL;
     release(node);
 }
@@ -305,7 +306,7 @@ void rescues_begin(struct cluster *cluster)
     r->cluster = cluster;
     r->chance = run_stream(run, STREAM);
     r->timer.fire = step_due;
-    r->image = sim_disk_clone(cluster->nodes[0].disk);
+    r->image = sim_disk_clone(cluster->nodes[0].base.disk);
     sim_disk_crash(r->image, run_random(run));
     contract_print(&cluster->contract, r->contract, sizeof r->contract);
     cluster->homes.record.contract = bytes_from(r->contract);

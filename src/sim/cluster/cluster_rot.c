@@ -28,7 +28,7 @@ static struct cluster_node *node_of(struct env_timer *timer)
 
 static void look_later(struct cluster_node *node)
 {
-    node->env->ops->timer_start(node->env, &node->rot.timer, LOOK_NS);
+    node->base.env->ops->timer_start(node->base.env, &node->rot.timer, LOOK_NS);
 }
 
 static void synced(struct store_sync *sync, enum err err)
@@ -36,7 +36,7 @@ static void synced(struct store_sync *sync, enum err err)
     struct cluster_rot *r = OWNER(sync, struct cluster_rot, sync);
     struct cluster_node *node = r->node;
     if (r->step == CLUSTER_ROT_SYNC && !err) {
-        r->noted = store_last_stamp(node->store);
+        r->noted = store_last_stamp(node->base.store);
         r->step = CLUSTER_ROT_PROOF;
         look_later(node);
         return;
@@ -45,35 +45,35 @@ static void synced(struct store_sync *sync, enum err err)
     struct run *run = cluster_run(node->cluster);
     if (err || run->healed || !cluster_has_other(node->cluster, node)) /* C4 */
         return;
-    if (rot_flip(&r->rot, run, node->disk, r->strength))
+    if (rot_flip(&r->rot, run, node->base.disk, r->strength))
         node->rotten = node->cluster->ever_rotted = true;
 }
 
 static void look(struct env_timer *timer)
 {
     struct cluster_node *node = node_of(timer);
-    if (!node->up || node->ending) {
+    if (!node->base.up || node->base.ending) {
         node->rot.step = CLUSTER_ROT_NONE;
     } else if (node->rot.step == CLUSTER_ROT_PROOF &&
-               stamp_compare(store_last_stamp(node->store), node->rot.noted) == 0) {
+               stamp_compare(store_last_stamp(node->base.store), node->rot.noted) == 0) {
         look_later(node);
     } else {
         node->rot.sync.done = synced;
-        store_sync(node->store, &node->rot.sync);
+        store_sync(node->base.store, &node->rot.sync);
     }
 }
 
 void node_rot(struct cluster_node *node, uint32_t strength)
 {
     struct cluster_rot *r = &node->rot;
-    if (!node->up || node->ending || r->step != CLUSTER_ROT_NONE)
+    if (!node->base.up || node->base.ending || r->step != CLUSTER_ROT_NONE)
         return;
     r->node = node;
     r->step = CLUSTER_ROT_SYNC;
     r->strength = strength;
     r->timer.fire = look;
-    rot_note(&r->rot, node->disk);
-    node->env->ops->timer_start(node->env, &r->timer, 1);
+    rot_note(&r->rot, node->base.disk);
+    node->base.env->ops->timer_start(node->base.env, &r->timer, 1);
 }
 
 void node_rot_abandon(struct cluster_node *node)
@@ -103,22 +103,22 @@ static void scrubbed(struct rm_scrub *s)
 void node_scrub(struct cluster_node *node)
 {
     struct cluster_rot *r = &node->rot;
-    if (r->scrubs || !node->up || node->ending)
+    if (r->scrubs || !node->base.up || node->base.ending)
         return;
     r->node = node;
     r->scrubs = true;
     r->flips_before = r->rot.flip_count;
     r->scrub = (struct rm_scrub){.done = scrubbed};
-    rm_scrub(node->manager, &r->scrub);
+    rm_scrub(node->base.manager, &r->scrub);
 }
 
 static bool none_scrubs(struct cluster *cluster)
 {
     struct rm_status status;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
-        if (!cluster->nodes[i].up)
+        if (!cluster->nodes[i].base.up)
             return false;
-        rm_status(cluster->nodes[i].manager, &status);
+        rm_status(cluster->nodes[i].base.manager, &status);
         if (cluster->nodes[i].rot.scrubs || status.doubts)
             return false;
     }
@@ -246,7 +246,7 @@ static bool compare_all(struct cluster *cluster)
 static bool snapshots_whole(struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->node_count; i++)
-        if (!cluster->nodes[i].witness && store_snapshots_anew(cluster->nodes[i].store))
+        if (!cluster->nodes[i].witness && store_snapshots_anew(cluster->nodes[i].base.store))
             return false;
     return true;
 }
@@ -254,7 +254,7 @@ static bool snapshots_whole(struct cluster *cluster)
 static bool lacks_snapshots(const struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->node_count; i++)
-        if (!cluster->nodes[i].witness && store_snapshots_incomplete(cluster->nodes[i].store))
+        if (!cluster->nodes[i].witness && store_snapshots_incomplete(cluster->nodes[i].base.store))
             return true;
     return false;
 }
@@ -297,18 +297,18 @@ static bool falsify_and_scrub(struct cluster *cluster, bool *again)
     uint32_t copies = cluster->node_count - cluster->contract.witnesses;
     if (copies < 2 || (copies == 2 && node == cluster_primary(cluster)) || node->witness)
         return true; /* nobody could say who is right */
-    enum err err = store_walk(node->store, &walk, choose, &choosing);
-    rm_status(node->manager, &before);
+    enum err err = store_walk(node->base.store, &walk, choose, &choosing);
+    rm_status(node->base.manager, &before);
     bool of_snapshots =
-        object_is_snapshot(&choosing.key) || store_history(node->store, &choosing.key);
+        object_is_snapshot(&choosing.key) || store_history(node->base.store, &choosing.key);
     if (of_snapshots && cluster->contract.least >= copies)
         return true; /* who has lost one copies it again, and there would be too few meanwhile */
     if (!err)
         err = choosing.small && run_below(run, 2)
-                  ? alter(node->store, &choosing.key)
-                  : store_adopt_absent(node->store, &choosing.key, 1);
-    const struct stamp falsified = store_last_stamp(node->store);
-    err = err ? err : store_adopt_end(node->store, falsified);
+                  ? alter(node->base.store, &choosing.key)
+                  : store_adopt_absent(node->base.store, &choosing.key, 1);
+    const struct stamp falsified = store_last_stamp(node->base.store);
+    err = err ? err : store_adopt_end(node->base.store, falsified);
     if (err) /* a full disk, say */
         return true;
     run_say(run, "fault", "an object of node %u is made another one", node->number - CLUSTER_FIRST);
@@ -316,9 +316,9 @@ static bool falsify_and_scrub(struct cluster *cluster, bool *again)
         return false;
     if (copies == 2 && node == cluster_primary(cluster))
         return true; /* it has become the one that is believed */
-    rm_status(node->manager, &after);
-    *again =
-        after.replaced == before.replaced && overwritten(node->store, &choosing.key, falsified);
+    rm_status(node->base.manager, &after);
+    *again = after.replaced == before.replaced &&
+             overwritten(node->base.store, &choosing.key, falsified);
     if (*again)
         return true;
     sim_advance(run->sim, ROUND_NS); /* what was fetched becomes durable by itself (log.c, L4) */

@@ -45,13 +45,13 @@ void timelines_note(struct cluster_node *dying)
     struct store_walk walk = {.at = STAMP_MAX, .most = WALKED_MAX};
     struct noted_state state = {.stamp = STAMP_ZERO};
     struct rm_status status;
-    if (!dying->up || !dying->manager || dying->rotten || sim_crashed(dying->env) ||
+    if (!dying->base.up || !dying->base.manager || dying->rotten || sim_crashed(dying->base.env) ||
         (cluster->timelines && cluster->timelines->count == NOTED_MAX))
         return;
-    rm_status(dying->manager, &status);
-    ancestry_of_store(dying->store, &state.ancestry);
+    rm_status(dying->base.manager, &status);
+    ancestry_of_store(dying->base.store, &state.ancestry);
     if (!status.whole || !state.ancestry.count ||
-        store_walk(dying->store, &walk, note_newest, &state) != OK || !state.stamp.time)
+        store_walk(dying->base.store, &walk, note_newest, &state) != OK || !state.stamp.time)
         return;
     if (!cluster->timelines)
         cluster->timelines = zalloc(sizeof *cluster->timelines);
@@ -94,9 +94,9 @@ void timelines_inspect(struct cluster *cluster)
     struct ancestry ancestry;
     if (!cluster->timelines || !primary || primary->rotten)
         return;
-    ancestry_of_store(primary->store, &ancestry);
+    ancestry_of_store(primary->base.store, &ancestry);
     for (uint32_t i = 0; i < cluster->timelines->count; i++)
-        inspect_state(cluster_run(cluster), &cluster->timelines->states[i], primary->store,
+        inspect_state(cluster_run(cluster), &cluster->timelines->states[i], primary->base.store,
                       &ancestry);
 }
 

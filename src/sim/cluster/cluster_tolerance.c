@@ -74,9 +74,9 @@ static uint64_t now(const struct cluster_tolerance *t)
 
 static bool status_of(const struct cluster_node *node, struct rm_status *status)
 {
-    if (node->up && node->manager)
-        rm_status(node->manager, status);
-    return node->up && node->manager;
+    if (node->base.up && node->base.manager)
+        rm_status(node->base.manager, status);
+    return node->base.up && node->base.manager;
 }
 
 static uint32_t member_count(const struct cluster *cluster)
@@ -97,13 +97,13 @@ static void watch_node(struct cluster_tolerance *t, uint32_t i)
         w->replica = (struct replica_watch){.count = 0};
         return;
     }
-    store_status(node->store, &store);
+    store_status(node->base.store, &store);
     replica_watch_note(&w->replica, now(t), status.committed, store.sync_took);
     condition_note(&w->member_fails, w->impairment == IDLE_MEMBER, now(t));
     for (uint32_t k = 0; k < cluster->node_count; k++)
         condition_note(
             &w->links[k],
-            cluster->nodes[k].up &&
+            cluster->nodes[k].base.up &&
                 sim_net_is_cut(cluster_run(cluster)->sim, node->number, cluster->nodes[k].number),
             now(t));
 }
@@ -113,7 +113,7 @@ static void follow_registry(struct cluster_tolerance *t)
     struct cluster *cluster = t->cluster;
     uint32_t working = 0;
     for (uint32_t i = 0; i < member_count(cluster); i++)
-        working += cluster->nodes[i].up && t->nodes[i].impairment != IDLE_MEMBER;
+        working += cluster->nodes[i].base.up && t->nodes[i].impairment != IDLE_MEMBER;
     bool outage = working <= member_count(cluster) / 2;
     condition_note(&t->registry_lost, outage, now(t));
     if (outage != t->outage)
@@ -158,7 +158,7 @@ static void add_statement(const struct cluster_tolerance *t, uint32_t i, struct 
     r->statement = STATEMENT_SILENT;
     if (!status_of(node, &own))
         return;
-    store_status(node->store, &store);
+    store_status(node->base.store, &store);
     r->statement = replica_statement(
         (struct self_report){.failed = store.failed, .open = true, .whole = own.whole});
     r->store_full = store.full;
@@ -202,9 +202,9 @@ static struct registry_facts registry_facts_of(const struct cluster_tolerance *t
         bool out = condition_lasts(&t->nodes[i].member_fails, now(t));
         facts.members[facts.count++] =
             (struct voter_facts){t->cluster->nodes[i].number, t->nodes[i].name,
-                                 !t->cluster->nodes[i].up ? VOTER_DOWN
-                                 : out                    ? VOTER_OUT
-                                                          : VOTER_WORKS};
+                                 !t->cluster->nodes[i].base.up ? VOTER_DOWN
+                                 : out                         ? VOTER_OUT
+                                                               : VOTER_WORKS};
     }
     return facts;
 }
@@ -212,7 +212,7 @@ static struct registry_facts registry_facts_of(const struct cluster_tolerance *t
 static void add_storage(const struct cluster_node *leader, struct health_facts *f)
 {
     const struct chunk_keeper *keeper =
-        f->contract.data == DATA_CHUNKS ? chunks_keeper(leader->manager) : NULL;
+        f->contract.data == DATA_CHUNKS ? chunks_keeper(leader->base.manager) : NULL;
     struct chunk_overview o = {.counted = false};
     struct store_status store;
     if (keeper)
@@ -223,13 +223,13 @@ static void add_storage(const struct cluster_node *leader, struct health_facts *
                                      .missing = o.counts.missing,
                                      .misplaced = o.counts.misplaced,
                                      .fatal_failures = o.counts.fatal_failures};
-    store_status(leader->store, &store);
+    store_status(leader->base.store, &store);
     f->failed = store.failed;
     f->full = store.full;
-    f->size_reached = space_size_reached(leader->store, &f->contract);
-    space_add_volume(&f->volume_use, leader->store, &f->contract, o.counts.bytes);
-    space_add_store(&f->disk_use, leader->store, &f->contract);
-    space_add_rest(&f->disk_use, sim_disk_used(leader->disk));
+    f->size_reached = space_size_reached(leader->base.store, &f->contract);
+    space_add_volume(&f->volume_use, leader->base.store, &f->contract, o.counts.bytes);
+    space_add_store(&f->disk_use, leader->base.store, &f->contract);
+    space_add_rest(&f->disk_use, sim_disk_used(leader->base.disk));
 }
 
 static void gather(const struct cluster_tolerance *t, struct health_facts *f)
@@ -261,7 +261,7 @@ static void gather(const struct cluster_tolerance *t, struct health_facts *f)
 
 static void kill_node(struct cluster_tolerance *t, uint32_t i)
 {
-    t->cluster->nodes[i].held = true;
+    t->cluster->nodes[i].base.held = true;
     node_die(&t->cluster->nodes[i], chance_coin(&t->chance), "is killed");
     follow_registry(t);
 }
@@ -283,8 +283,8 @@ static void set_impairment(struct cluster_tolerance *t, uint32_t i, bool on)
     }
     if (kind == FULL_DISK) {
         /* Other data fills a large disk; the volume itself is taken to fill one of unknown size. */
-        sim_disk_capacity(node->disk, on && chance_coin(&t->chance) ? UINT64_C(1) << 32 : 0);
-        sim_disk_full(node->disk, on);
+        sim_disk_capacity(node->base.disk, on && chance_coin(&t->chance) ? UINT64_C(1) << 32 : 0);
+        sim_disk_full(node->base.disk, on);
         run->result->fired[FAULT_DISK_FULL] += on; /* which explains the clients' errors */
     }
 }
@@ -317,7 +317,7 @@ static void repair_all(struct cluster_tolerance *t)
     for (uint32_t i = 0; i < t->cluster->node_count; i++) {
         set_impairment(t, i, false);
         t->nodes[i].impairment = SOUND;
-        t->cluster->nodes[i].held = false;
+        t->cluster->nodes[i].base.held = false;
         node_start(&t->cluster->nodes[i]);
     }
     follow_registry(t);
@@ -334,7 +334,7 @@ static uint32_t choose_victim(struct cluster_tolerance *t, const struct health_f
                          : (uint32_t)chance_below(&t->chance, cluster->node_count);
     for (uint32_t k = 0; k < cluster->node_count; k++) {
         uint32_t i = (first + k) % cluster->node_count;
-        if (cluster->nodes[i].up &&
+        if (cluster->nodes[i].base.up &&
             !(needed_by && tolerance_needs(needed_by, cluster->nodes[i].number)))
             return i;
     }
@@ -459,9 +459,9 @@ static void tick(struct env_timer *timer)
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         if (t->ticks % (SECOND / TICK_NS) == 0)
             watch_node(t, i);
-        if (t->nodes[i].impairment == STALLING_DISK && cluster->nodes[i].up &&
+        if (t->nodes[i].impairment == STALLING_DISK && cluster->nodes[i].base.up &&
             t->ticks % STALL_TICKS == 0)
-            sim_disk_stall(cluster->nodes[i].env, STALL_NS);
+            sim_disk_stall(cluster->nodes[i].base.env, STALL_NS);
     }
     step(t);
     cluster_env(cluster)->ops->timer_start(cluster_env(cluster), timer, TICK_NS);

@@ -22,7 +22,7 @@ static void come_back(struct cluster *cluster)
     struct cluster_node *node = node_of_number(cluster, turns->away);
     switch ((enum away)turns->kind) {
     case AWAY_KILLED:
-        node->held = false;
+        node->base.held = false;
         node_start(node);
         break;
     case AWAY_SILENT:
@@ -31,8 +31,8 @@ static void come_back(struct cluster *cluster)
         cluster_registry_cuts(cluster);
         break;
     default:
-        if (node->env)
-            sim_resume(node->env);
+        if (node->base.env)
+            sim_resume(node->base.env);
         break;
     }
     turns->away = 0;
@@ -47,7 +47,7 @@ static void go_away(struct cluster *cluster, uint32_t number)
     run_say(cluster_run(cluster), "fault", "node %u is away", number - CLUSTER_FIRST);
     switch ((enum away)turns->kind) {
     case AWAY_KILLED:
-        node->held = true;
+        node->base.held = true;
         node_die(node, run_below(cluster_run(cluster), 2), "is killed");
         break;
     case AWAY_SILENT:
@@ -56,8 +56,8 @@ static void go_away(struct cluster *cluster, uint32_t number)
         cluster_registry_cuts(cluster);
         break;
     default:
-        if (node->env)
-            sim_pause(node->env);
+        if (node->base.env)
+            sim_pause(node->base.env);
         break;
     }
 }

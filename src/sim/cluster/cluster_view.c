@@ -26,21 +26,21 @@ bool cluster_view(const struct cluster *cluster, struct view *view)
 static void look_at_lost(struct cluster_node *node, const struct view *view)
 {
     struct rm_status status;
-    if (!node->lost || !node->up || node->in_accident || !node->manager ||
+    if (!node->lost || !node->base.up || node->in_accident || !node->base.manager ||
         !view_has(view, node->number))
         return;
-    rm_status(node->manager, &status);
+    rm_status(node->base.manager, &status);
     if (status.member && !status.leads && status.view.number == view->number &&
-        !home_is_fenced(node->disk))
+        !home_is_fenced(node->base.disk))
         node->lost = false;
 }
 
 void cluster_note_proposal(struct cluster_node *node)
 {
     struct rm_status status;
-    if (!node->manager)
+    if (!node->base.manager)
         return;
-    rm_status(node->manager, &status);
+    rm_status(node->base.manager, &status);
     node->torn = !status.whole;
     if (status.proposed.number)
         node->proposed = status.proposed;
@@ -70,14 +70,14 @@ static bool has_latest(struct cluster *cluster, const struct cluster_node *but)
     struct rm_status here, status;
     if (!cluster->contract.witnesses || but->witness)
         return true;
-    if (!but->up || !but->manager)
+    if (!but->base.up || !but->base.manager)
         return false;
-    rm_status(but->manager, &here);
+    rm_status(but->base.manager, &here);
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         const struct cluster_node *node = &cluster->nodes[i];
-        if (node == but || node->witness || !node->up || !node->manager)
+        if (node == but || node->witness || !node->base.up || !node->base.manager)
             continue;
-        rm_status(node->manager, &status);
+        rm_status(node->base.manager, &status);
         if (status.view.number >= here.view.number && stamp_compare(status.durable, here.last) >= 0)
             return true;
     }
@@ -107,9 +107,10 @@ struct cluster_node *cluster_primary(struct cluster *cluster)
     struct rm_status status;
     uint64_t view = 0;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
-        if (!cluster->nodes[i].up || !cluster->nodes[i].manager) /* it ends: its store closes yet */
+        if (!cluster->nodes[i].base.up ||
+            !cluster->nodes[i].base.manager) /* it ends: its store closes yet */
             continue;
-        rm_status(cluster->nodes[i].manager, &status);
+        rm_status(cluster->nodes[i].base.manager, &status);
         if (!status.leads || !status.serves || status.view.number <= view)
             continue; /* where copies vote, an earlier one may not know yet that it leads no more */
         view = status.view.number;
@@ -148,11 +149,11 @@ static const char *node_unrest(struct cluster_node *node, const struct view *vie
 {
     struct rm_status status;
     struct store_status store;
-    if (!node->up || node->ending)
+    if (!node->base.up || node->base.ending)
         return "a node is down";
-    store_status(node->store, &store);
-    node->restart |= store.failed;
-    rm_status(node->manager, &status);
+    store_status(node->base.store, &store);
+    node->base.restart |= store.failed;
+    rm_status(node->base.manager, &status);
     node->witness = status.role == RM_WITNESS;
     if (store.failed)
         return "a store has failed";
@@ -193,7 +194,7 @@ const char *cluster_replicas_unrest(struct cluster *cluster)
     const struct cluster_node *primary = cluster_primary(cluster);
     if (!primary)
         return "no node serves";
-    rm_status(primary->manager, &status);
+    rm_status(primary->base.manager, &status);
     if (!cluster_view(cluster, &view) || view.count != cluster->node_count)
         return "the view has not all nodes";
     if (!status.writes)

@@ -140,18 +140,18 @@ static uint64_t read_tree(const struct observer *o, struct tree *tree)
 {
     const struct cluster_node *primary = cluster_primary(o->all->cluster);
     struct listing listing = {o, tree, {.ino = FS_ROOT_INO, .is_dir = true}, {0}};
-    bool good = primary && !primary->ending;
+    bool good = primary && !primary->base.ending;
     tree->count = 0;
     arena_init(&listing.arena);
     for (uint32_t next = 0; good; listing.dir = tree->items[next++]) {
-        good =
-            !listing.dir.is_dir || store_scan(primary->store, OBJECT_DIRENT, listing.dir.ino, 0,
-                                              UINT64_MAX, STAMP_MAX, list_bucket, &listing) == OK;
+        good = !listing.dir.is_dir ||
+               store_scan(primary->base.store, OBJECT_DIRENT, listing.dir.ino, 0, UINT64_MAX,
+                          STAMP_MAX, list_bucket, &listing) == OK;
         if (next == tree->count)
             break;
     }
     arena_free(&listing.arena);
-    return good ? stamp_wall_ns(store_last_stamp(primary->store)) : 0;
+    return good ? stamp_wall_ns(store_last_stamp(primary->base.store)) : 0;
 }
 
 /* --- events --- */
@@ -232,9 +232,9 @@ static bool is_committed(const struct observer *o, const struct event *event)
     struct cluster *cluster = o->all->cluster;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         struct rm_status status = {0};
-        if (!cluster->nodes[i].up || cluster->nodes[i].ending)
+        if (!cluster->nodes[i].base.up || cluster->nodes[i].base.ending)
             return true; /* it may have been the primary */
-        rm_status(cluster->nodes[i].manager, &status);
+        rm_status(cluster->nodes[i].base.manager, &status);
         if (!status.member || stamp_wall_ns(status.committed) >= event->time_ns)
             return true;
     }

@@ -282,7 +282,7 @@ static void on_found(void *ctx, enum err err)
     cluster->founded = !unsure;
     cluster->found_again |= unsure;
     if (unsure)
-        rm_found(cluster->nodes[0].manager, on_found, cluster);
+        rm_found(cluster->nodes[0].base.manager, on_found, cluster);
 }
 
 static bool is_founded(struct cluster *cluster)
@@ -332,7 +332,7 @@ static bool begin(struct cluster *cluster)
         node_begin(cluster, i);
     if (run->result->broken || cluster->place.awaits)
         return !run->result->broken;
-    rm_found(cluster->nodes[0].manager, on_found, cluster);
+    rm_found(cluster->nodes[0].base.manager, on_found, cluster);
     bool good = cluster_wait(cluster, is_founded, run->scenario->heal_ns);
     for (uint32_t i = 0; i < cluster->agent_count; i++)
         agent_begin(cluster, i);
@@ -432,11 +432,11 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
     };
     cluster->registry = place->registry ? place->registry : sim_registry_new(run->sim, &options);
     for (uint32_t i = 0; i < SCENARIO_NODES_MAX; i++) {
-        set_limits(&cluster->nodes[i].options.limits, s);
+        set_limits(&cluster->nodes[i].base.options.limits, s);
         if (cluster_hoards(cluster) &&
-            cluster->nodes[i].options.limits.segment_bytes < SEGMENT_HOARDS)
-            cluster->nodes[i].options.limits.segment_bytes = SEGMENT_HOARDS;
-        cluster->nodes[i].options.policy = cluster->options.versions;
+            cluster->nodes[i].base.options.limits.segment_bytes < SEGMENT_HOARDS)
+            cluster->nodes[i].base.options.limits.segment_bytes = SEGMENT_HOARDS;
+        cluster->nodes[i].base.options.policy = cluster->options.versions;
     }
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++) {
         cluster->clients[i].cluster = cluster;
@@ -472,12 +472,12 @@ static uint64_t new_inode(struct system *system)
 
 static void power_cut(struct cluster_node *node, bool begins, uint32_t strength)
 {
-    node->held = begins;
+    node->base.held = begins;
     if (!begins) {
         node_die(node, true, "the power fails"); /* unless it has */
         node_start(node);
     } else if (strength % 4 < CUT_LATER) {
-        sim_crash_at(node->env, 1 + strength / 4 % CUT_WITHIN);
+        sim_crash_at(node->base.env, 1 + strength / 4 % CUT_WITHIN);
     } else {
         node_die(node, true, "the power fails");
     }
@@ -492,8 +492,8 @@ static void on_handed(void *ctx, enum err err)
 void cluster_hand_over(struct cluster *cluster, uint32_t to)
 {
     struct cluster_node *primary = cluster_primary(cluster);
-    if (primary && !primary->ending)
-        rm_hand_over(primary->manager, to == primary->number ? 0 : to, on_handed, cluster);
+    if (primary && !primary->base.ending)
+        rm_hand_over(primary->base.manager, to == primary->number ? 0 : to, on_handed, cluster);
 }
 
 static void lose_disk(struct cluster_node *node)
@@ -536,7 +536,7 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
         break;
     case FAULT_KILL:
     case FAULT_RESTART:
-        node->held = begins;
+        node->base.held = begins;
         if (!begins)
             node_start(node);
         else if (kind == FAULT_KILL)
@@ -551,8 +551,8 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
         accident_fault(node, kind, begins);
         break;
     case FAULT_DISK_ERROR:
-        node->disk_erred = cluster->ever_erred = true;
-        sim_io_error_at(node->env, 1 + strength % ERROR_WITHIN);
+        node->base.disk_erred = cluster->ever_erred = true;
+        sim_io_error_at(node->base.env, 1 + strength % ERROR_WITHIN);
         break;
     case FAULT_DISK_LOST:
         lose_disk(node);
@@ -575,12 +575,12 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
 static struct env *node_env(struct system *system, uint32_t node)
 {
     const struct cluster_node *n = &cluster_of(system)->nodes[node];
-    return n->up && !n->in_accident ? n->env : NULL;
+    return n->base.up && !n->in_accident ? n->base.env : NULL;
 }
 
 static struct sim_disk *node_disk(struct system *system, uint32_t node)
 {
-    return cluster_of(system)->nodes[node].disk;
+    return cluster_of(system)->nodes[node].base.disk;
 }
 
 static void stepped(struct system *system)

@@ -24,6 +24,7 @@
 #include "sim/acts/acts.h"
 #include "sim/acts/share.h"
 #include "sim/cluster/home.h"
+#include "sim/node.h"
 #include "sim/registry/registry.h"
 #include "sim/run/system.h"
 
@@ -34,20 +35,14 @@ struct bft;
 struct bft_owner;
 
 struct bft_node {
+    struct sim_node base; /* first */
     struct bft *bft;
     uint32_t number;
-    struct sim_disk *disk;
-    struct env *env; /* NULL: it is down */
-    struct store *store;
-    struct replica_manager *manager;
     struct sim_home home;
     struct signer *signer;
     struct net *liar; /* or NULL */
     struct arena arena;
-    struct store_options options;
-    bool held, formatted, restart, ending, closed, erred;
     bool lost; /* its disk was lost, and it has not been seen to have all since */
-    struct env_timer start_timer;
 };
 
 struct bft_client {

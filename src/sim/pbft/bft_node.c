@@ -9,27 +9,16 @@
 #include "sim/pbft/bft.h"
 #include "sim/signer.h"
 
-#define MS       UINT64_C(1000000)
-#define RETRY_MS 100u
-
 static struct run *run_of(const struct bft_node *node)
 {
     return bft_run(node->bft);
 }
 
-static void on_line(void *ctx, const char *line)
-{
-    const struct bft_node *node = ctx;
-    char who[24];
-    snprintf(who, sizeof who, "node %u", node->number - BFT_FIRST);
-    run_say(run_of(node), who, "%s", line);
-}
-
 static void on_failed(void *ctx, enum err err)
 {
     struct bft_node *node = ctx;
-    on_line(ctx, err_text(err));
-    node->restart = true;
+    sim_node_say(ctx, err_text(err));
+    node->base.restart = true;
 }
 
 static void trace(const struct bft_node *node, uint32_t from, const struct message *message)
@@ -44,97 +33,61 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     struct bft_node *node = ctx;
     struct message m;
     arena_reset(&node->arena);
-    if (!node->manager || wire_decode(bytes, &node->arena, &m) != OK)
+    if (!node->base.manager || wire_decode(bytes, &node->arena, &m) != OK)
         return;
     if (node->bft->traced)
         trace(node, from, &m);
-    rm_deliver(node->manager, from, &m);
+    rm_deliver(node->base.manager, from, &m);
 }
 
 /* --- the end of a process --- */
 
-static void bury(struct bft_node *node)
+static void abandon(struct sim_node *base)
 {
-    node->restart = node->ending = node->closed = false;
-    if (!node->env)
-        return;
-    sim_stop(node->env);
-    if (node->manager)
-        rm_abandon(node->manager);
-    if (node->store)
-        store_abandon(node->store);
+    struct bft_node *node = OWNER(base, struct bft_node, base);
+    if (base->manager)
+        rm_abandon(base->manager);
     home_bury(&node->home);
     liar_free(node->liar);
     node->liar = NULL;
-    node->manager = NULL;
-    node->store = NULL;
-    node->env = NULL;
-}
-
-static void start_later(struct bft_node *node, uint64_t ms)
-{
-    struct env *env = bft_env(node->bft);
-    env->ops->timer_start(env, &node->start_timer, ms * MS);
 }
 
 void bft_node_die(struct bft_node *node, bool cut, const char *why)
 {
-    if (!node->env)
-        return;
-    if (cut)
-        sim_crash(node->env);
-    bury(node);
-    on_line(node, why);
+    if (node->base.env)
+        sim_node_die(&node->base, cut, why);
 }
 
 void bft_node_lose(struct bft_node *node)
 {
-    bury(node);
-    sim_disk_lose(node->disk);
+    sim_node_bury(&node->base);
+    sim_disk_lose(node->base.disk);
     home_renew(&node->home);
-    node->formatted = false;
+    node->base.formatted = false;
     node->lost = true;
-    on_line(node, "loses its disk");
+    sim_node_say(node, "loses its disk");
     bft_node_start(node);
-}
-
-static void on_closed(void *ctx, enum err err)
-{
-    struct bft_node *node = ctx;
-    (void)err; /* a full disk, say */
-    node->closed = true;
-}
-
-static void on_stopped(void *ctx)
-{
-    struct bft_node *node = ctx;
-    rm_free(node->manager);
-    node->manager = NULL;
-    store_close(node->store, on_closed, node);
 }
 
 void bft_node_end(struct bft_node *node)
 {
-    if (!node->env || node->ending)
+    if (!node->base.env || node->base.ending)
         return;
-    on_line(node, "ends");
-    home_closes(&node->home, node->manager, node->store);
-    node->ending = true;
-    rm_stop(node->manager, on_stopped, node);
+    sim_node_say(node, "ends");
+    home_closes(&node->home, node->base.manager, node->base.store);
+    sim_node_end(&node->base);
 }
 
 void bft_node_stepped(struct bft_node *node)
 {
-    if (node->closed) {
-        node->store = NULL;
-        bury(node);
-        if (!node->held)
-            start_later(node, RETRY_MS);
-    } else if (node->env && (node->restart || sim_crashed(node->env))) {
-        bft_node_die(node, sim_crashed(node->env), "its store has failed, or the power");
-        if (!node->held)
-            start_later(node, RETRY_MS);
-    }
+    if (node->base.closed)
+        sim_node_bury(&node->base);
+    else if (sim_node_is_doomed(&node->base))
+        bft_node_die(node, sim_crashed(node->base.env), "its store has failed, or the power");
+    else
+        return;
+    if (!node->base.held)
+        sim_node_start_later(&node->base, SIM_NODE_RETRY_NS);
 }
 
 /* --- for its home --- */
@@ -142,20 +95,20 @@ void bft_node_stepped(struct bft_node *node)
 static void look_at_replica(struct sim_home *home, struct guard_facts *facts)
 {
     const struct bft_node *node = OWNER(home, struct bft_node, home);
-    facts->state = node->manager && !node->ending ? REPLICA_OPEN : REPLICA_CHANGING;
-    facts->store = facts->state == REPLICA_OPEN ? node->store : NULL;
-    facts->manager = node->manager;
-    facts->stopping = node->ending;
+    facts->state = node->base.manager && !node->base.ending ? REPLICA_OPEN : REPLICA_CHANGING;
+    facts->store = facts->state == REPLICA_OPEN ? node->base.store : NULL;
+    facts->manager = node->base.manager;
+    facts->stopping = node->base.ending;
 }
 
 static struct sim_disk *disk_of_home(struct sim_home *home)
 {
-    return OWNER(home, struct bft_node, home)->disk;
+    return OWNER(home, struct bft_node, home)->base.disk;
 }
 
 static void restart_process(struct sim_home *home)
 {
-    OWNER(home, struct bft_node, home)->restart = true;
+    OWNER(home, struct bft_node, home)->base.restart = true;
 }
 
 void bft_homes_begin(struct bft *bft)
@@ -184,24 +137,10 @@ void bft_homes_end(struct bft *bft)
 
 /* --- starting --- */
 
-static enum err open_store(struct bft_node *node, struct store_error *error)
-{
-    const struct env_ops *ops = node->env->ops;
-    enum err err = OK;
-    if (!node->formatted) {
-        err = ops->dir_make(node->env, BFT_PATH);
-        err = err == ERR_EXIST ? OK : err;
-        err = err ? err : ops->dir_sync(node->env, "/");
-        err = err ? err : store_format(node->env, &node->options, error);
-        node->formatted = !err;
-    }
-    return err ? err : store_open(node->env, &node->options, &node->store, error);
-}
-
 static struct net *net_of(struct bft_node *node)
 {
-    struct net *net = sim_net(node->env, node->number);
-    struct liar_options options = {.env = node->env,
+    struct net *net = sim_net(node->base.env, node->number);
+    struct liar_options options = {.env = node->base.env,
                                    .net = net,
                                    .signer = node->signer,
                                    .charter = &node->bft->charter,
@@ -215,26 +154,27 @@ static struct net *net_of(struct bft_node *node)
 static enum err open_all(struct bft_node *node, struct store_error *error)
 {
     struct bft *bft = node->bft;
-    node->env = sim_env_add(run_of(node)->sim, node->disk);
-    sim_log_to(node->env, on_line, node);
-    enum err err = open_store(node, error);
+    node->base.env = sim_env_add(run_of(node)->sim, node->base.disk);
+    sim_log_to(node->base.env, sim_node_say, node);
+    enum err err = sim_node_format(&node->base, error);
+    err = err ? err : store_open(node->base.env, &node->base.options, &node->base.store, error);
     if (err)
         return err;
-    store_set_most(node->store, bft->options.size_bytes);
+    store_set_most(node->base.store, bft->options.size_bytes);
     struct net *net = net_of(node);
     const struct rm_options options = {
-        .env = node->env,
+        .env = node->base.env,
         .net = net,
         .identity = &bft->identity,
         .contract = &bft->contract,
-        .say = on_line,
+        .say = sim_node_say,
         .failed = on_failed,
         .ctx = node,
-        .guard = home_start(&node->home, node->env, node->store),
+        .guard = home_start(&node->home, node->base.env, node->base.store),
         .signer = node->signer,
         .charter = bft_charter_for(node),
     };
-    err = byzantine_scheme.make(&options, node->store, &node->manager);
+    err = byzantine_scheme.make(&options, node->base.store, &node->base.manager);
     if (!err)
         net->ops->listen(net, deliver, node);
     return err;
@@ -243,50 +183,47 @@ static enum err open_all(struct bft_node *node, struct store_error *error)
 void bft_node_start(struct bft_node *node)
 {
     struct store_error error = {""};
-    struct env *clients = bft_env(node->bft);
-    struct run *run = run_of(node);
-    clients->ops->timer_stop(clients, &node->start_timer);
-    if (node->env || node->held || run->result->broken)
+    if (!sim_node_may_start(&node->base))
         return;
     enum err err = open_all(node, &error);
     if (!err) {
-        on_line(node, "is up");
+        sim_node_say(node, "is up");
         return;
     }
-    bool crashed = sim_crashed(node->env);
-    bury(node);
+    bool crashed = sim_crashed(node->base.env);
+    sim_node_bury(&node->base);
     if (crashed || err == ERR_NOSPC || err == ERR_AGAIN)
-        start_later(node, RETRY_MS);
+        sim_node_start_later(&node->base, SIM_NODE_RETRY_NS);
     else
-        run_broken(run, "start", "%s: %s", err_name(err), error.text);
+        run_broken(run_of(node), "start", "%s: %s", err_name(err), error.text);
 }
 
-static void start_due(struct env_timer *timer)
+static void start(struct sim_node *base)
 {
-    bft_node_start(OWNER(timer, struct bft_node, start_timer));
+    bft_node_start(OWNER(base, struct bft_node, base));
 }
 
 void bft_node_begin(struct bft *bft, uint32_t index)
 {
+    static const struct sim_node_ops ops = {.start = start, .abandon = abandon};
     struct bft_node *node = &bft->nodes[index];
+    node->base.ops = &ops;
+    node->base.run = bft_run(bft);
+    node->base.index = index;
     node->bft = bft;
     node->number = BFT_FIRST + index;
-    node->disk = sim_disk_new();
+    node->base.disk = sim_disk_new();
     node->signer = sim_signer_new(bft->world, node->number);
-    node->start_timer.fire = start_due;
-    node->options.path = BFT_PATH;
-    node->options.node = node->number;
-    node->options.identity = &bft->identity;
+    node->base.options.path = BFT_PATH;
+    node->base.options.node = node->number;
+    node->base.options.identity = &bft->identity;
     arena_init(&node->arena);
     bft_node_start(node);
 }
 
 void bft_node_free(struct bft_node *node)
 {
-    struct env *clients = bft_env(node->bft);
-    clients->ops->timer_stop(clients, &node->start_timer);
-    bury(node);
-    sim_disk_free(node->disk);
+    sim_node_free(&node->base);
     arena_free(&node->arena);
     free(node->signer);
 }

@@ -157,7 +157,7 @@ static struct system *make(struct run *run)
     make_charter(bft);
     bft_homes_begin(bft);
     for (uint32_t i = 0; i < bft->node_count; i++) {
-        set_limits(&bft->nodes[i].options.limits, s);
+        set_limits(&bft->nodes[i].base.options.limits, s);
         bft_node_begin(bft, i);
     }
     for (uint32_t i = 0; i < bft->client_count; i++)
@@ -179,9 +179,9 @@ static uint64_t new_inode(struct system *system)
 static bool is_whole(const struct bft_node *node)
 {
     struct rm_status status;
-    if (!node->manager || node->ending)
+    if (!node->base.manager || node->base.ending)
         return false;
-    rm_status(node->manager, &status);
+    rm_status(node->base.manager, &status);
     return status.whole;
 }
 
@@ -194,7 +194,7 @@ static void lose_disk(struct bft_node *node)
         struct bft_node *other = &bft->nodes[i];
         struct rm_status status;
         if (other->lost && is_whole(other)) {
-            rm_status(other->manager, &status);
+            rm_status(other->base.manager, &status);
             other->lost = status.last.time < bft->newest;
         }
         faulty += other != node && other->lost;
@@ -212,7 +212,7 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
         lose_disk(node);
         return;
     }
-    node->held = begins;
+    node->base.held = begins;
     if (!begins)
         bft_node_start(node);
     else if (kind == FAULT_RESTART)
@@ -223,12 +223,12 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
 
 static struct env *node_env(struct system *system, uint32_t node)
 {
-    return of(system)->nodes[node].env;
+    return of(system)->nodes[node].base.env;
 }
 
 static struct sim_disk *node_disk(struct system *system, uint32_t node)
 {
-    return of(system)->nodes[node].disk;
+    return of(system)->nodes[node].base.disk;
 }
 
 static void stepped(struct system *system)
@@ -245,10 +245,10 @@ static const char *unrest(struct bft *bft)
     struct rm_status first = {0}, status;
     for (uint32_t i = 0; i < bft->node_count; i++) {
         struct bft_node *node = &bft->nodes[i];
-        if (!node->manager || node->ending)
+        if (!node->base.manager || node->base.ending)
             return "a node is down";
-        rm_status(node->manager, &status);
-        rm_check(node->manager);
+        rm_status(node->base.manager, &status);
+        rm_check(node->base.manager);
         if (!status.whole)
             return "a node copies the volume";
         if (i == 0)
@@ -308,7 +308,7 @@ static bool last_change(struct bft *bft)
 static void look_at_liars(struct bft *bft, const struct bft_node *node)
 {
     struct rm_status status;
-    rm_status(node->manager, &status);
+    rm_status(node->base.manager, &status);
     for (uint32_t i = 0; i < status.liar_count; i++)
         if (status.liars[i].node - BFT_FIRST >= bft->liars)
             run_broken(bft_run(bft), "blame", "node %u is said to have %s, and is honest",
@@ -326,14 +326,14 @@ static void compare_volumes(struct bft *bft)
     struct store_pin pins[GROUP_MAX];
     uint64_t digests[GROUP_MAX];
     for (uint32_t i = 0; i < bft->node_count; i++)
-        store_pin(bft->nodes[i].store, store_last_stamp(bft->nodes[i].store), &pins[i]);
+        store_pin(bft->nodes[i].base.store, store_last_stamp(bft->nodes[i].base.store), &pins[i]);
     for (uint32_t i = 0; i < bft->node_count; i++) {
-        enum err err = look_at_snapshot(run, bft->nodes[i].store, pins[i].at, &digests[i]);
+        enum err err = look_at_snapshot(run, bft->nodes[i].base.store, pins[i].at, &digests[i]);
         if (err)
             run_broken(run, "structure", "node %u: cannot be read: %s", i, err_name(err));
         else if (digests[i] != digests[0])
             run_broken(run, "convergence", "node %u has another volume than node 0", i);
-        store_unpin(bft->nodes[i].store, &pins[i]);
+        store_unpin(bft->nodes[i].base.store, &pins[i]);
     }
 }
 
@@ -342,8 +342,8 @@ static uint64_t stamps_lead_ns(const struct bft *bft)
 {
     uint64_t newest = 0, slowest = UINT64_MAX;
     for (const struct bft_node *node = bft->nodes; node < bft->nodes + bft->node_count; node++) {
-        uint64_t stamp = node->store ? stamp_wall_ns(store_last_stamp(node->store)) : 0;
-        uint64_t clock = node->env->ops->wall_ns(node->env);
+        uint64_t stamp = node->base.store ? stamp_wall_ns(store_last_stamp(node->base.store)) : 0;
+        uint64_t clock = node->base.env->ops->wall_ns(node->base.env);
         newest = stamp > newest ? stamp : newest;
         slowest = clock < slowest ? clock : slowest;
     }
@@ -365,7 +365,7 @@ static void inspect(struct system *system)
         struct look out = {0, 0};
         char where[32];
         snprintf(where, sizeof where, "node %u: ", i);
-        enum err err = look_at(run, bft->nodes[i].store, where, &out);
+        enum err err = look_at(run, bft->nodes[i].base.store, where, &out);
         if (err)
             run_broken(run, "structure", "%scannot be read: %s", where, err_name(err));
         if (out.orphans)

@@ -84,7 +84,7 @@ static void knobs(struct scenario *s, struct chance *chance)
 
 static void set_limits(struct volume *v, const struct scenario *s)
 {
-    struct store_limits *limits = &v->options.limits;
+    struct store_limits *limits = &v->base.options.limits;
     *limits = store_limits_default();
     limits->segment_bytes = (uint32_t)option(s, "segment-bytes", SEGMENT_MIN * 2);
     limits->pending_bytes = option(s, "pending-bytes", 512u << 10);
@@ -98,13 +98,10 @@ static void set_limits(struct volume *v, const struct scenario *s)
 static void volume_free(struct system *system)
 {
     struct volume *v = volume_of(system);
-    struct env *clients = sim_env(system->run->sim);
-    clients->ops->timer_stop(clients, &v->start_timer);
-    volume_bury(v);
+    sim_node_free(&v->base);
     for (uint32_t i = 0; i < SCENARIO_CLIENTS_MAX; i++)
         deed_free(&v->slots[i].deed);
     acts_end(&v->acts);
-    sim_disk_free(v->disk);
     free(v);
 }
 
@@ -112,8 +109,8 @@ static struct system *make(struct run *run)
 {
     struct volume *v = zalloc(sizeof *v);
     v->system = (struct system){&system_volume, run};
-    v->disk = sim_disk_new();
-    v->options = (struct store_options){.path = VOLUME_PATH, .node = VOLUME_NODE};
+    v->base.disk = sim_disk_new();
+    v->base.options = (struct store_options){.path = VOLUME_PATH, .node = VOLUME_NODE};
     acts_begin(&v->acts, run, option(run->scenario, "pad", 0));
     set_limits(v, run->scenario);
     if (scenario_has_contract(run->scenario))
@@ -131,19 +128,19 @@ static struct system *make(struct run *run)
 static uint64_t new_inode(struct system *system)
 {
     struct volume *v = volume_of(system);
-    if (v->up)
+    if (v->base.up)
         return agent_new_ino(v->agent);
     return INO_UNUSED + v->down_inos++; /* nothing will be made */
 }
 
 static void power_cut(struct volume *v, bool begins, uint32_t strength)
 {
-    v->held = begins;
+    v->base.held = begins;
     if (!begins) {
         volume_die(v, true, "the power fails"); /* unless it has */
         volume_start(v);
     } else if (strength % 4 < CUT_LATER) {
-        sim_crash_at(v->env, 1 + strength / 4 % CUT_WITHIN);
+        sim_crash_at(v->base.env, 1 + strength / 4 % CUT_WITHIN);
     } else {
         volume_die(v, true, "the power fails");
     }
@@ -159,18 +156,18 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t node, bo
         power_cut(v, begins, strength);
         break;
     case FAULT_KILL:
-        v->held = begins;
+        v->base.held = begins;
         if (begins)
             volume_die(v, false, "is killed");
         else
             volume_start(v);
         break;
     case FAULT_DISK_ERROR:
-        v->disk_erred = v->ever_erred = true;
-        sim_io_error_at(v->env, 1 + strength % ERROR_WITHIN);
+        v->base.disk_erred = v->ever_erred = true;
+        sim_io_error_at(v->base.env, 1 + strength % ERROR_WITHIN);
         break;
     case FAULT_ROT:
-        if (v->up)
+        if (v->base.up)
             volume_rot(v, strength);
         break;
     default:
@@ -182,18 +179,18 @@ static struct env *node_env(struct system *system, uint32_t node)
 {
     struct volume *v = volume_of(system);
     (void)node;
-    return v->up ? v->env : NULL;
+    return v->base.up ? v->base.env : NULL;
 }
 
 static struct sim_disk *node_disk(struct system *system, uint32_t node)
 {
     (void)node;
-    return volume_of(system)->disk;
+    return volume_of(system)->base.disk;
 }
 
 static void give_up(struct system *system)
 {
-    volume_bury(volume_of(system));
+    sim_node_bury(&volume_of(system)->base);
     volume_drop_all(volume_of(system));
 }
 
@@ -203,13 +200,13 @@ static bool at_rest(struct system *system)
     struct volume *v = volume_of(system);
     struct replica_status replica;
     struct store_status store;
-    if (!v->up || v->rot_step != ROT_NONE)
+    if (!v->base.up || v->rot_step != ROT_NONE)
         return false;
     replica_status(v->replica, &replica);
     if (replica.in_flight || replica.orphans)
         return false;
-    store_status(v->store, &store);
-    v->restart |= store.failed;
+    store_status(v->base.store, &store);
+    v->base.restart |= store.failed;
     return !store.failed;
 }
 

@@ -27,6 +27,7 @@
 #include "core/client/local.h"
 #include "sim/acts/acts.h"
 #include "sim/acts/rot.h"
+#include "sim/node.h"
 #include "sim/run/system.h"
 
 #define VOLUME_NODE 3u
@@ -52,20 +53,13 @@ enum rot_step { ROT_NONE, ROT_SYNC, ROT_PROOF };
 
 struct volume {
     struct system system; /* comes first */
-    struct sim_disk *disk;
-    struct env *env; /* of the living process, or NULL */
-    struct store *store;
+    struct sim_node base;
     struct replica *replica;
     struct local_executor executor;
     struct agent *agent;
-    struct store_options options;
     uint64_t size_bytes; /* of its contract */
-    bool up, held;
-    bool restart;                 /* the process is to die and start again: its store has failed */
-    bool disk_erred;              /* since the last power cut */
-    bool ever_erred;              /* a disk error was asked for */
-    bool ever_rotted;             /* a bit was flipped */
-    struct env_timer start_timer; /* of the clients' env */
+    bool ever_erred;     /* a disk error was asked for */
+    bool ever_rotted;    /* a bit was flipped */
     struct volume_slot slots[SCENARIO_CLIENTS_MAX];
     struct volume_slot *waiting; /* for room */
     bool room_asked;
@@ -73,10 +67,6 @@ struct volume {
     uint64_t held_inos[VOLUME_HELD];
     uint32_t held_at;
     uint64_t down_inos; /* numbers of inodes that were asked for while it was down */
-    /* looking after the store */
-    struct env_timer tend_timer;
-    struct store_sync upkeep;
-    bool upkeep_busy;
     /* rot */
     struct request rot_request;
     struct env_timer rot_timer;
@@ -99,8 +89,6 @@ void volume_start(struct volume *volume);
 /* The process dies now: by the power, or (cut is false) alone. */
 void volume_die(struct volume *volume, bool cut, const char *why);
 void volume_stepped(struct system *system);
-/* Lets go of a process without a word in the history. */
-void volume_bury(struct volume *volume);
 
 /* --- volume_acts.c: transactions --- */
 

@@ -57,9 +57,9 @@ static bool is_expected(const struct volume_slot *slot, enum err err)
         return v->ever_rotted;
     case ERR_IO:
     case ERR_FAILED:
-        return v->ever_erred || sim_crashed(v->env);
+        return v->ever_erred || sim_crashed(v->base.env);
     case ERR_CRASHED:
-        return sim_crashed(v->env);
+        return sim_crashed(v->base.env);
     default:
         return false;
     }
@@ -190,8 +190,8 @@ void volume_submit(struct system *system, uint32_t client, uint32_t txn, bool du
     deed_begin(&slot->deed, txn);
     slot->durable = durable;
     slot->arrival.fire = arrive;
-    if (v->up)
-        v->env->ops->timer_start(v->env, &slot->arrival, ARRIVAL_NS);
+    if (v->base.up)
+        v->base.env->ops->timer_start(v->base.env, &slot->arrival, ARRIVAL_NS);
     else
         slot_end(slot, OUTCOME_FAILED); /* nobody is there */
 }

@@ -36,7 +36,7 @@ static bool let_go(struct volume *v)
     if (look_wait(v->system.run, &drained))
         return true;
     run_broken(v->system.run, "progress", "orphans are never reclaimed");
-    volume_bury(v); /* the agent would tell a variable that is gone */
+    sim_node_bury(&v->base); /* the agent would tell a variable that is gone */
     return false;
 }
 
@@ -51,7 +51,7 @@ static enum err commit(struct volume *v)
     request.op.set = FS_SET_MTIME_NOW;
     enum err err = volume_do(v, &request);
     if (err == ERR_TIMEOUT)
-        volume_bury(v); /* it is still under way */
+        sim_node_bury(&v->base); /* it is still under way */
     request_abandon(&request);
     return err;
 }
@@ -78,7 +78,7 @@ static void structure(struct volume *v)
     struct run *run = v->system.run;
     struct agent_status status;
     struct look look;
-    enum err err = look_at(run, v->store, "", &look);
+    enum err err = look_at(run, v->base.store, "", &look);
     agent_status(v->agent, &status);
     /* One that could not be reclaimed (a full disk) waits for the next start. */
     if (err)
@@ -118,9 +118,9 @@ static uint32_t rot_in_use(struct volume *v)
     struct checkpointing waiting = {.sync.done = checkpointed};
     if (!volume_rot_left(v))
         return 0;
-    store_checkpoint(v->store, &waiting.sync);
+    store_checkpoint(v->base.store, &waiting.sync);
     if (!look_wait(v->system.run, &waiting.over))
-        volume_bury(v); /* the store would tell a variable that is gone */
+        sim_node_bury(&v->base); /* the store would tell a variable that is gone */
     return volume_rot_left(v);
 }
 
@@ -128,10 +128,10 @@ static void scrub(struct volume *v)
 {
     struct run *run = v->system.run;
     struct look_scrub look = {.problem = scrub_problem, .ctx = v};
-    enum err err = look_scrub(run, v->store, &look);
+    enum err err = look_scrub(run, v->base.store, &look);
     if (!look.over) {
         run_broken(run, "scrub", "it does not end");
-        volume_bury(v);
+        sim_node_bury(&v->base);
     } else if (err && !v->ever_rotted) {
         run_broken(run, "scrub", "it fails: %s", err_name(err));
     } else if (!look.scrub.problems && rot_in_use(v)) {
@@ -156,23 +156,23 @@ static void closed(void *ctx, enum err err)
 static bool close_volume(struct volume *v)
 {
     struct closing closing = {false, OK};
-    v->env->ops->timer_stop(v->env, &v->tend_timer);
+    v->base.env->ops->timer_stop(v->base.env, &v->base.tend_timer);
     if (v->agent)
         agent_free(v->agent);
     if (v->replica)
         replica_free(v->replica);
     v->agent = NULL;
     v->replica = NULL;
-    store_close(v->store, closed, &closing);
+    store_close(v->base.store, closed, &closing);
     if (look_wait(v->system.run, &closing.over)) {
-        v->store = NULL;
+        v->base.store = NULL;
         if (closing.err)
             run_broken(v->system.run, "rebuild", "the store does not close: %s",
                        err_name(closing.err));
         return !closing.err;
     }
     run_broken(v->system.run, "progress", "the store does not close");
-    volume_bury(v);
+    sim_node_bury(&v->base);
     return false;
 }
 
@@ -180,15 +180,15 @@ static bool open_again(struct volume *v, bool rebuild, uint64_t before)
 {
     struct store_error error = {""};
     struct look look = {0, 0};
-    v->options.rebuild_index = rebuild;
-    enum err err = store_open(v->env, &v->options, &v->store, &error);
+    v->base.options.rebuild_index = rebuild;
+    enum err err = store_open(v->base.env, &v->base.options, &v->base.store, &error);
     if (err) {
         run_broken(v->system.run, "rebuild", "the store does not open again: %s: %s", err_name(err),
                    error.text);
         return false;
     }
-    store_check(v->store);
-    err = look_at(v->system.run, v->store, "", &look);
+    store_check(v->base.store);
+    err = look_at(v->system.run, v->base.store, "", &look);
     if (err || look.digest != before)
         run_broken(v->system.run, "rebuild", "%s gives another volume%s%s",
                    rebuild ? "an index made anew from the log" : "closing and opening",
@@ -199,7 +199,7 @@ static bool open_again(struct volume *v, bool rebuild, uint64_t before)
 static void rebuild(struct volume *v)
 {
     struct look look;
-    if (look_at(v->system.run, v->store, "", &look) == OK && close_volume(v) &&
+    if (look_at(v->system.run, v->base.store, "", &look) == OK && close_volume(v) &&
         open_again(v, false, look.digest) && close_volume(v))
         open_again(v, true, look.digest);
 }
@@ -208,10 +208,10 @@ void volume_inspect(struct system *system)
 {
     struct volume *v = volume_of(system);
     uint32_t inspect = system->run->scenario->inspect;
-    INVARIANT(v->up);
+    INVARIANT(v->base.up);
     if (!let_go(v) || !last_commit(v))
         return;
-    store_check(v->store);
+    store_check(v->base.store);
     if ((inspect & INSPECT_STRUCTURE) && !v->ever_rotted)
         structure(v);
     if (inspect & INSPECT_SCRUB)

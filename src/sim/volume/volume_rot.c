@@ -8,12 +8,12 @@
 
 static void flip(struct volume *v)
 {
-    v->ever_rotted |= rot_flip(&v->rot, v->system.run, v->disk, v->rot_strength);
+    v->ever_rotted |= rot_flip(&v->rot, v->system.run, v->base.disk, v->rot_strength);
 }
 
 uint32_t volume_rot_left(const struct volume *v)
 {
-    return rot_left(&v->rot, v->disk);
+    return rot_left(&v->rot, v->base.disk);
 }
 
 /* --- the steps --- */
@@ -52,7 +52,7 @@ static void step(struct volume *v)
         flip(v);
         return;
     }
-    rot_note(&v->rot, v->disk);
+    rot_note(&v->rot, v->base.disk);
     v->rot_step = ROT_PROOF;
     if (prove(v))
         step(v);
@@ -74,7 +74,7 @@ void volume_rot(struct volume *v, uint32_t strength)
     v->rot_step = ROT_SYNC;
     v->rot_strength = strength;
     v->rot_timer.fire = begin;
-    v->env->ops->timer_start(v->env, &v->rot_timer, 1);
+    v->base.env->ops->timer_start(v->base.env, &v->rot_timer, 1);
 }
 
 void volume_rot_abandon(struct volume *v)

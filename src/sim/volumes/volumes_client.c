@@ -179,8 +179,8 @@ static bool doubts(const struct cluster_node *node, uint64_t txn)
 {
     struct object_version head;
     struct staged staged;
-    return node->store &&
-           store_get(node->store, staged_key(txn, STAGED_HEAD), STAMP_MAX, &head) == OK &&
+    return node->base.store &&
+           store_get(node->base.store, staged_key(txn, STAGED_HEAD), STAMP_MAX, &head) == OK &&
            head.present && staged_decode(head.value, &staged) == OK && !staged_is_done(&staged);
 }
 
