@@ -18,7 +18,7 @@ fuzz_targets = {
   'chunk': [core_dep, '100000'], 'grpc': [csi_requests_dep, '100000'],
   'etcd': [etcd_dep, '200000'], 's3': [s3_dep, '20000'],
   'clock_file': [cell_dep, '50000'], 'incarnation': [core_dep, '20000'],
-  'saved_registry': [node_dep, '50000'], 'etcd_proxy': [etcd_dep, '50000'],
+  'reports': [node_dep, '5000'], 'saved_registry': [node_dep, '50000'], 'etcd_proxy': [etcd_dep, '50000'],
   'quota': [core_dep, '200000'], 'range_set': [core_dep, '2000'], 'mountinfo': [os_dep, '200000'],
   'transport': [tls_dep, '100000'], 'segments': [tls_dep, '50000'], 'certificate': [tls_dep, '50000'],
   'scenario': [sim_dep, '200000'], 'order': [node_dep, '200000'], 'cell': [cell_dep, '200000'], 'history': [history_dep, '200000'],
