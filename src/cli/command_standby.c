@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * command_standby.c: see command_standby.h; node/cell/migration/standby.c describes a "state".
+ * command_standby.c: see command_standby.h; a "state" is a standby_report, or a refusal.
  */
 #include "cli/command_standby.h"
 
@@ -18,6 +18,7 @@
 #include "cli/volume_migrate.h"
 #include "io/control/refusal.h"
 #include "io/json.h"
+#include "node/report_json.h"
 
 #define REQUEST_MS 20000
 #define POLL_MS    200u
@@ -56,9 +57,17 @@ static json_t *state_of(const struct standby_call *call)
     return cell_ask_patiently(call->home, request_of(call, "standby-state"), REQUEST_MS);
 }
 
-static bool has_role(const json_t *state, const char *role)
+/* It points into the answer, and has no rows that would need an arena. */
+static struct standby_report standby_in(const json_t *state)
 {
-    return strcmp(answer_text(state, "role"), role) == 0;
+    struct standby_report report;
+    REPORT_READ(standby_report, state, NULL, &report);
+    return report;
+}
+
+static bool has_role(const json_t *state, enum standby_word role)
+{
+    return standby_in(state).role.is == role;
 }
 
 /* Consumes `old`. */
@@ -72,16 +81,16 @@ static json_t *replace(json_t *old, json_t *new)
 
 static const char *role_text(const json_t *state)
 {
-    return has_role(state, "source")     ? "source; the standby is in the cell"
-           : has_role(state, "standby")  ? "standby; the source is in the cell"
-           : has_role(state, "promoted") ? "promoted; the source was in the cell"
-           : has_role(state, "split")    ? "split; the volume is also in the cell"
-                                         : "former source; the volume is in the cell";
+    return has_role(state, ROLE_IS_SOURCE)     ? "source; the standby is in the cell"
+           : has_role(state, ROLE_IS_STANDBY)  ? "standby; the source is in the cell"
+           : has_role(state, ROLE_IS_PROMOTED) ? "promoted; the source was in the cell"
+           : has_role(state, ROLE_IS_SPLIT)    ? "split; the volume is also in the cell"
+                                               : "former source; the volume is in the cell";
 }
 
 static void print_as_of(const char *before, const json_t *state)
 {
-    const time_t as_of = (time_t)json_real_value(json_object_get(state, "as_of"));
+    const time_t as_of = (time_t)standby_in(state).as_of.s;
     char text[64];
     struct tm parts;
     if (as_of && strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S %Z", localtime_r(&as_of, &parts)))
@@ -93,11 +102,11 @@ static int print_state(const struct standby_call *call, json_t *state)
 {
     if (call->json || !answer_ok(state))
         return print_answer(state);
-    printf("volume    %s\nrole      %s '%s'\nstate     %s\n", answer_text(state, "volume"),
-           role_text(state), answer_text(state, "cell"), answer_text(state, "text"));
+    printf("volume    %s\nrole      %s '%s'\nstate     %s\n", standby_in(state).volume,
+           role_text(state), standby_in(state).cell, standby_in(state).text);
     print_as_of("as of     ", state);
-    if (json_object_get(state, "remedy"))
-        printf("next      %s\n", answer_text(state, "remedy"));
+    if (standby_in(state).remedy)
+        printf("next      %s\n", or_empty(standby_in(state).remedy));
     json_decref(state);
     return EXIT_DONE;
 }
@@ -150,7 +159,7 @@ static int list(const struct standby_call *call)
 
 static bool is_complete(const json_t *state)
 {
-    return answer_number(state, "whole_replicas") == answer_number(state, "replicas");
+    return standby_in(state).whole_replicas.n == standby_in(state).replicas.n;
 }
 
 /* Comparing equal replicas sends nothing, so a standby that answers counts as progressing. */
@@ -162,18 +171,19 @@ static json_t *await_copy(const struct standby_call *call)
     for (struct wait wait = {.interval_ms = POLL_MS, .silence_ms = SILENT_MS};
          !done && wait_next(&wait);) {
         state = replace(state, state_of(call));
-        done = has_role(state, "source") && (!waits || is_complete(state));
-        if (answer_number(state, "heard_replicas") == answer_number(state, "replicas") &&
-            answer_ok(state) && !json_get_true(state, "held_up"))
+        done = has_role(state, ROLE_IS_SOURCE) && (!waits || is_complete(state));
+        if (standby_in(state).heard_replicas.n == standby_in(state).replicas.n &&
+            answer_ok(state) && !standby_in(state).held_up.yes)
             wait_heard(&wait);
-        if (!call->json && !done && has_role(state, "source") && wait_announce(&wait, SETTLE_MS)) {
+        if (!call->json && !done && has_role(state, ROLE_IS_SOURCE) &&
+            wait_announce(&wait, SETTLE_MS)) {
             backup_progress(NULL);
             complain("waiting for the standby (%s). If that does not change, run `doctor` in the "
                      "cell '%s'",
-                     answer_text(state, "text"), answer_text(state, "cell"));
+                     standby_in(state).text, standby_in(state).cell);
         }
         if (!call->json)
-            backup_progress(answer_text(state, "text"));
+            backup_progress(standby_in(state).text);
     }
     backup_progress(NULL);
     if (done || !answer_ok(state))
@@ -181,7 +191,7 @@ static json_t *await_copy(const struct standby_call *call)
     return replace(state, refusal_new(ERR_TIMEOUT,
                                       "The standby makes no progress (%s). It continues without "
                                       "this command; see: pactfs standby show %s",
-                                      answer_text(state, "text"), call->name));
+                                      standby_in(state).text, call->name));
 }
 
 static int create(const struct standby_call *call)
@@ -216,15 +226,15 @@ static json_t *wrong_cell(json_t *state)
 {
     return replace(state,
                    refusal_new(ERR_INVAL, "Run this command in the cell '%s', which serves '%s'.",
-                               answer_text(state, "cell"), answer_text(state, "volume")));
+                               standby_in(state).cell, standby_in(state).volume));
 }
 
 /* Is the other cell of a standby silent, for no known reason? */
 static bool is_silent(const json_t *state)
 {
-    return (has_role(state, "source") || has_role(state, "standby")) &&
-           !json_get_true(state, "connected") && !json_get_true(state, "forgotten") &&
-           !json_get_true(state, "outdated") && !json_object_get(state, "split");
+    return (has_role(state, ROLE_IS_SOURCE) || has_role(state, ROLE_IS_STANDBY)) &&
+           !standby_in(state).connected.yes && !standby_in(state).forgotten &&
+           !standby_in(state).outdated && !standby_in(state).split;
 }
 
 static json_t *await_contact(const struct standby_call *call)
@@ -246,12 +256,12 @@ static json_t *renew(const struct standby_call *call)
 /* Of a standby that exists. Consumes `state`. */
 static json_t *confirm_standby(const struct standby_call *call, json_t *state)
 {
-    if (!json_get_true(state, "connected"))
+    if (!standby_in(state).connected.yes)
         return replace(
             state,
             refusal_new(ERR_UNREACHABLE, "'%s' has a standby already, which does not work (%s). %s",
-                        call->name, answer_text(state, "text"), answer_text(state, "remedy")));
-    if (has_role(state, "source"))
+                        call->name, standby_in(state).text, or_empty(standby_in(state).remedy)));
+    if (has_role(state, ROLE_IS_SOURCE))
         state = replace(state, await_copy(call));
     if (answer_ok(state) && !call->json)
         printf("'%s' has a standby already; nothing was changed\n", call->name);
@@ -263,21 +273,21 @@ static json_t *confirm_standby(const struct standby_call *call, json_t *state)
 static int rejoin(const struct standby_call *call)
 {
     json_t *state = await_contact(call);
-    if (json_get_true(state, "outdated"))
+    if (standby_in(state).outdated)
         state = replace(state,
                         refusal_new(ERR_CONFLICT, "This cell has gone back to an earlier state. %s",
-                                    answer_text(state, "remedy")));
-    else if (has_role(state, "former"))
+                                    or_empty(standby_in(state).remedy)));
+    else if (has_role(state, ROLE_IS_FORMER))
         state = wrong_cell(state);
-    else if (json_object_get(state, "split"))
+    else if (standby_in(state).split)
         state = replace(state, refusal_new(ERR_CONFLICT, "The cell '%s' serves '%s' too. %s",
-                                           answer_text(state, "split"), call->name,
-                                           answer_text(state, "remedy")));
-    else if (has_role(state, "source") && json_get_true(state, "forgotten"))
+                                           or_empty(standby_in(state).split), call->name,
+                                           or_empty(standby_in(state).remedy)));
+    else if (has_role(state, ROLE_IS_SOURCE) && standby_in(state).forgotten)
         state = replace(state, renew(call));
-    else if (has_role(state, "source") || has_role(state, "standby"))
+    else if (has_role(state, ROLE_IS_SOURCE) || has_role(state, ROLE_IS_STANDBY))
         state = confirm_standby(call, state);
-    else if (has_role(state, "promoted") || refusal_code(state) == ERR_NOENT)
+    else if (has_role(state, ROLE_IS_PROMOTED) || refusal_code(state) == ERR_NOENT)
         state = replace(state, reverse(call));
     return print_state(call, state);
 }
@@ -292,13 +302,13 @@ static json_t *request_switch(const struct standby_call *call)
     json_t *state = NULL;
     double least_age = 1e18;
     struct store_error shown = {""};
-    while ((!state || has_role(state, "standby")) && wait_next(&wait) && wait_next(&absent)) {
+    while ((!state || has_role(state, ROLE_IS_STANDBY)) && wait_next(&wait) && wait_next(&absent)) {
         state =
             replace(state, cell_ask(call->home, request_of(call, "standby-promote"), REQUEST_MS));
-        const double age = json_real_value(json_object_get(state, "age_s"));
-        if (json_get_true(state, "connected"))
+        const double age = standby_in(state).age_s.s;
+        if (standby_in(state).connected.yes)
             wait_heard(&absent);
-        const char *reason = answer_text(state, "reason");
+        const char *reason = or_empty(standby_in(state).reason);
         if (!call->json && reason[0] && strcmp(reason, shown.text) != 0) {
             err_say(&shown, OK, "%s", reason);
             complain("%s", reason);
@@ -315,33 +325,32 @@ static json_t *request_switch(const struct standby_call *call)
 static json_t *await_expiry(const struct standby_call *call, json_t *last)
 {
     for (struct wait wait = {.interval_ms = POLL_MS, .deadline_ms = EXPIRY_MS};
-         !has_role(last, "promoted") && wait_next(&wait);) {
+         !has_role(last, ROLE_IS_PROMOTED) && wait_next(&wait);) {
         json_t *state = state_of(call);
-        last = has_role(state, "promoted") ? replace(last, state) : replace(state, last);
+        last = has_role(state, ROLE_IS_PROMOTED) ? replace(last, state) : replace(state, last);
     }
     return last;
 }
 
 static json_t *not_switched(const struct standby_call *call, json_t *state)
 {
-    if (json_get_true(state, "outdated") || json_get_true(state, "forgotten"))
+    if (standby_in(state).outdated || standby_in(state).forgotten)
         return replace(state,
                        refusal_new(ERR_CONFLICT, "A planned promotion is impossible (%s). %s",
-                                   answer_text(state, "text"), answer_text(state, "remedy")));
-    if (json_get_true(state, "connected") && json_object_get(state, "reason"))
+                                   standby_in(state).text, or_empty(standby_in(state).remedy)));
+    if (standby_in(state).connected.yes && standby_in(state).reason)
         return replace(state, refusal_new(ERR_TIMEOUT, "The source has not handed '%s' over: %s",
-                                          call->name, answer_text(state, "reason")));
-    if (json_get_true(state, "connected"))
+                                          call->name, or_empty(standby_in(state).reason)));
+    if (standby_in(state).connected.yes)
         return replace(state,
                        refusal_new(ERR_TIMEOUT,
                                    "The source has not handed '%s' over (%s). The log of its "
                                    "primary says why; try again.",
-                                   call->name, answer_text(state, "text")));
-    return replace(state,
-                   refusal_new(ERR_UNREACHABLE,
-                               "A planned promotion needs the cell '%s' (%s). If that is "
-                               "lost: pactfs standby promote %s --force",
-                               answer_text(state, "cell"), answer_text(state, "text"), call->name));
+                                   call->name, standby_in(state).text));
+    return replace(state, refusal_new(ERR_UNREACHABLE,
+                                      "A planned promotion needs the cell '%s' (%s). If that is "
+                                      "lost: pactfs standby promote %s --force",
+                                      standby_in(state).cell, standby_in(state).text, call->name));
 }
 
 /* The name of a replica in that state, in the plan of a rescue; or NULL. */
@@ -433,13 +442,13 @@ static int rehearse(const struct standby_call *call, json_t *state)
 {
     json_t *answer =
         call->force ? rescue(call)
-        : !json_get_true(state, "connected")
+        : !standby_in(state).connected.yes
             ? not_switched(call, json_incref(state))
             : cell_ask(call->home,
                        dry_run_request(call->arguments, request_of(call, "standby-promote")),
                        REQUEST_MS);
     const int code = dry_run_report(call->arguments, answer, "promote the standby of '%s' (%s)",
-                                    call->name, answer_text(state, "text"));
+                                    call->name, standby_in(state).text);
     json_decref(state);
     return code;
 }
@@ -448,24 +457,24 @@ static int rehearse(const struct standby_call *call, json_t *state)
 static int promote(const struct standby_call *call)
 {
     json_t *state = state_of(call);
-    if (has_role(state, "source"))
+    if (has_role(state, ROLE_IS_SOURCE))
         state = replace(state, refusal_new(ERR_INVAL,
                                            "This cell already serves '%s', so nothing was changed. "
                                            "The same command in the cell '%s', which has the "
                                            "standby, moves the volume there, and so reverses an "
                                            "earlier promotion.",
-                                           call->name, answer_text(state, "cell")));
-    if (has_role(state, "split"))
+                                           call->name, standby_in(state).cell));
+    if (has_role(state, ROLE_IS_SPLIT))
         state = replace(state, refusal_new(ERR_INVAL, "This cell is no standby. %s",
-                                           answer_text(state, "remedy")));
-    if (has_role(state, "former"))
+                                           or_empty(standby_in(state).remedy)));
+    if (has_role(state, ROLE_IS_FORMER))
         state = replace(state, refusal_new(ERR_INVAL, "This cell is no standby yet. %s",
-                                           answer_text(state, "remedy")));
-    if (json_is_false(json_object_get(state, "forced")) && !dry_run(call->arguments)) {
+                                           or_empty(standby_in(state).remedy)));
+    if (is_no(standby_in(state).forced) && !dry_run(call->arguments)) {
         json_decref(state); /* an earlier command was interrupted, or the cell was restored */
         return finish_switch(call, "was promoted earlier");
     }
-    if (!has_role(state, "standby"))
+    if (!has_role(state, ROLE_IS_STANDBY))
         return print_state(call, state);
     if (dry_run(call->arguments))
         return rehearse(call, state);
@@ -475,14 +484,14 @@ static int promote(const struct standby_call *call)
         json_decref(state);
         return EXIT_FAILED;
     }
-    json_t *after = call->force && !json_get_true(state, "connected") ? json_incref(state)
-                                                                      : request_switch(call);
-    if (call->force && !has_role(after, "promoted"))
+    json_t *after =
+        call->force && !standby_in(state).connected.yes ? json_incref(state) : request_switch(call);
+    if (call->force && !has_role(after, ROLE_IS_PROMOTED))
         return force_promotion(call,
                                answer_ok(after) ? replace(state, after) : replace(after, state));
     json_decref(state);
     after = await_expiry(call, after);
-    if (!has_role(after, "promoted"))
+    if (!has_role(after, ROLE_IS_PROMOTED))
         return print_answer(answer_ok(after) ? not_switched(call, after) : after);
     json_decref(after);
     return finish_switch(call, "is promoted, and nothing was lost");
@@ -494,12 +503,12 @@ static int promote(const struct standby_call *call)
 static bool warn_of_promotion(const struct standby_call *call)
 {
     json_t *state = cell_ask(call->home, request_of(call, "standby-state"), REQUEST_MS);
-    const bool warns = has_role(state, "source") && !json_get_true(state, "connected");
+    const bool warns = has_role(state, ROLE_IS_SOURCE) && !standby_in(state).connected.yes;
     if (warns)
         complain("warning: the standby in the cell '%s' does not answer, and may have been "
                  "promoted. Once it is deleted, it cannot stop this cell, and both would serve "
                  "'%s'. `doctor` reports that when the cells meet",
-                 answer_text(state, "cell"), call->name);
+                 standby_in(state).cell, call->name);
     json_decref(state);
     return warns;
 }

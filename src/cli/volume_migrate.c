@@ -287,12 +287,12 @@ json_t *volume_begin_standby(const struct arguments *arguments, const struct cel
 
 /* --- watching --- */
 
-static void show_progress(const json_t *state, char last[SHOWN_MAX])
+static void show_progress(const struct migration_report *state, char last[SHOWN_MAX])
 {
     char line[SHOWN_MAX + 100], done[32], total[32];
-    uint64_t bytes = answer_number(state, "bytes"), all = answer_number(state, "live_bytes");
-    bool held = json_get_true(state, "stalled") || json_object_get(state, "blocked");
-    const char *phase = answer_text(state, held ? "text" : "phase");
+    uint64_t bytes = state->bytes.n, all = state->live_bytes.n;
+    bool held = state->stalled.yes || state->blocked.known;
+    const char *phase = held ? state->text : state->phase.text;
     int width = (int)strlen(BAR), full = all ? (int)(bytes * (uint64_t)width / all) : width;
     snprintf(line, sizeof line, "[%-*.*s] %.500s: %s of %s", width, full, BAR, phase,
              print_bytes(bytes, done, sizeof done), print_bytes(all, total, sizeof total));
@@ -303,13 +303,14 @@ static void show_progress(const json_t *state, char last[SHOWN_MAX])
     snprintf(last, SHOWN_MAX, "%s", phase);
 }
 
-/* `state`: the last one that was seen, or NULL. */
-static json_t *outcome(const struct moving *moving, const char *phase, const json_t *state)
+/* `state`: the last one that was seen, which may be unknown. */
+static json_t *outcome(const struct moving *moving, enum move_phase phase,
+                       const struct migration_report *state)
 {
     const char *here = moving->home->file.name;
-    bool moved = strcmp(phase, "done") == 0, imports = strcmp(phase, "importing") == 0;
-    bool left = moved || imports || strcmp(phase, "decided") == 0;
-    bool stays = strcmp(phase, "cancelled") == 0;
+    bool moved = phase == MOVE_IS_DONE, imports = phase == MOVE_IS_IMPORTING;
+    bool left = moved || imports || phase == MOVE_IS_DECIDED;
+    bool stays = phase == MOVE_IS_CANCELLED;
     struct store_error why;
     if (stays)
         err_say(&why, ERR_CONFLICT, "The move was cancelled; '%s' stays in the cell '%s'.",
@@ -333,12 +334,12 @@ static json_t *outcome(const struct moving *moving, const char *phase, const jso
             SILENT_S, moving->name, here, moving->name);
     json_t *answer = moved ? json_pack("{s:b}", "ok", 1)
                            : json_refusal(stays ? ERR_CONFLICT : ERR_TIMEOUT, why.text);
-    if (imports && json_object_get(state, "remedy"))
+    if (imports && state->remedy)
         json_object_set_new(
             answer, "error",
             json_sprintf(
                 "'%s' has %s. Keep this cell running; the move continues without this command. %s",
-                moving->name, answer_text(state, "text"), answer_text(state, "remedy")));
+                moving->name, state->text, state->remedy));
     json_t *more = json_pack("{s:b, s:s, s:s, s:s, s:s, s:s}", "moved", moved, "volume",
                              moving->name, "uuid", moving->uuid, "from", here, "to", moving->cell,
                              "cell", left ? moving->cell : here);
@@ -347,53 +348,46 @@ static json_t *outcome(const struct moving *moving, const char *phase, const jso
     return answer;
 }
 
-static json_t *give_up(const struct moving *moving, const json_t *state)
+static json_t *give_up(const struct moving *moving, const struct migration_report *state)
 {
-    json_t *blocked = json_object_get(state, "blocked");
-    json_t *refusal = take_back(
-        moving, refusal_new(ERR_BUSY, "The move was given up while it waited for %s. %s",
-                            answer_text(blocked, "text"), answer_text(blocked, "remedy")));
-    json_t *whereabouts = outcome(moving, "cancelled", state);
+    json_t *refusal =
+        take_back(moving, refusal_new(ERR_BUSY, "The move was given up while it waited for %s. %s",
+                                      state->blocked.text, state->blocked.remedy));
+    json_auto_t *whereabouts = outcome(moving, MOVE_IS_CANCELLED, state);
     json_object_update_missing(refusal, whereabouts);
-    json_object_set(refusal, "blocked", blocked);
-    json_decref(whereabouts);
+    json_object_set_new(refusal, "blocked", REPORT_WRITE(blocked_report, &state->blocked));
     return refusal;
-}
-
-static bool is_overdue(const json_t *state)
-{
-    return json_get_true(json_object_get(state, "blocked"), "overdue");
 }
 
 static json_t *watch(const struct moving *moving)
 {
-    char phase[32] = "", shown[SHOWN_MAX] = "";
-    json_t *last = NULL;
+    LOCAL_ARENA(arena);
+    json_auto_t *kept = NULL; /* `last` points into it */
+    struct migration_report last = {.known = false};
+    enum move_phase phase = move_phase_unknown;
+    char shown[SHOWN_MAX] = "";
     struct wait wait = {.interval_ms = POLL_MS, .silence_ms = SILENT_S * UINT64_C(1000)};
-    while (strcmp(phase, "done") != 0 && strcmp(phase, "cancelled") != 0 && !is_overdue(last) &&
+    while (phase != MOVE_IS_DONE && phase != MOVE_IS_CANCELLED && !last.blocked.overdue.yes &&
            wait_next(&wait)) {
-        json_t *answer = ask_source(moving, "migration-state", json_object());
-        const json_t *state = json_object_get(answer, "migration");
-        uint64_t ticket = answer_number(state, "ticket");
-        bool out = strcmp(answer_text(state, "direction"), "out") == 0;
-        if (out && ticket >= moving->ticket)
-            snprintf(phase, sizeof phase, "%s",
-                     ticket == moving->ticket ? answer_text(state, "phase") : "cancelled");
-        if (out && ticket == moving->ticket) {
-            json_decref(last);
-            last = json_incref(json_object_get(answer, "migration"));
-        }
-        if (out && ticket == moving->ticket &&
-            (!json_get_true(state, "stalled") || json_object_get(state, "blocked")))
+        json_auto_t *answer = ask_source(moving, "migration-state", json_object());
+        struct migration_report seen;
+        const struct migration_report *state =
+            REPORT_READ(migration_report, json_object_get(answer, "migration"), &arena, &seen);
+        if (state->direction.is != DIRECTION_OUT || state->ticket.n < moving->ticket)
+            continue;
+        phase = state->ticket.n == moving->ticket ? state->phase.is : MOVE_IS_CANCELLED;
+        if (state->ticket.n != moving->ticket)
+            continue;
+        json_decref(kept);
+        kept = json_incref(answer);
+        last = *state;
+        if (!state->stalled.yes || state->blocked.known)
             wait_heard(&wait);
-        if (ticket == moving->ticket && json_object_get(state, "bytes") && !moving->json)
+        if (state->bytes.known && !moving->json)
             show_progress(state, shown);
-        json_decref(answer);
     }
     backup_progress(NULL);
-    json_t *result = is_overdue(last) ? give_up(moving, last) : outcome(moving, phase, last);
-    json_decref(last);
-    return result;
+    return last.blocked.overdue.yes ? give_up(moving, &last) : outcome(moving, phase, &last);
 }
 
 /* --- the command --- */

@@ -20,12 +20,6 @@
 #include "io/json.h"
 #include "node/volume_health.h"
 
-static const char *phase_of(const json_t *move, char words[256])
-{
-    LOCAL_ARENA(arena);
-    return move_words(REPORT_OF(move_report, move, &arena), words);
-}
-
 #define REQUEST_MS   60000
 #define HAND_OVER_MS 30000u /* of attempts that fail for a passing reason */
 #define AGAIN_MS     500u
@@ -33,31 +27,32 @@ static const char *phase_of(const json_t *move, char words[256])
 
 /* --- progress --- */
 
-static void draw_bar(const json_t *move)
+static void draw_bar(const struct move_report *move)
 {
     char line[400], words[256];
-    uint64_t done = answer_number(move, "bytes"), total = answer_number(move, "total_bytes");
+    const uint64_t done = move->bytes.n, total = move->total_bytes.n;
     int width = (int)strlen(BAR), full = 0;
-    if (strcmp(answer_text(move, "phase"), "switching") == 0 || (total && done >= total))
+    if (move->phase.is == MOVE_IS_SWITCHING || (total && done >= total))
         full = width;
     else if (total)
         full = (int)((double)width * (double)done / (double)total);
-    snprintf(line, sizeof line, "[%-*.*s] %s", width, full, BAR, phase_of(move, words));
+    snprintf(line, sizeof line, "[%-*.*s] %s", width, full, BAR, move_words(move, words));
     backup_progress(line);
 }
 
-void volume_move_progress(const json_t *move)
+void volume_move_progress(const json_t *json)
 {
     static char last[256];
     char words[256];
-    const char *phase =
-        answer_text(move, json_object_get(move, "waits_for") ? "waits_for" : "phase");
-    if (!move)
+    LOCAL_ARENA(arena);
+    const struct move_report *move = REPORT_OF(move_report, json, &arena);
+    const char *phase = move->waits_for ? move->waits_for : move->phase.text;
+    if (!move->known)
         backup_progress(NULL);
     else if (isatty(STDERR_FILENO))
         draw_bar(move);
     else if (strncmp(phase, last, sizeof last - 1) != 0)
-        fprintf(stderr, "%s\n", phase_of(move, words));
+        fprintf(stderr, "%s\n", move_words(move, words));
     snprintf(last, sizeof last, "%s", phase);
 }
 
@@ -73,12 +68,6 @@ struct watch {
     bool json;
 };
 
-static bool same_move(const json_t *a, const json_t *b)
-{
-    return strcmp(answer_text(a, "from"), answer_text(b, "from")) == 0 &&
-           strcmp(answer_text(a, "to"), answer_text(b, "to")) == 0;
-}
-
 static void show_reason(struct watch *watch, const char *text)
 {
     if (text[0] && strncmp(text, watch->shown, sizeof watch->shown - 1) != 0) {
@@ -88,23 +77,26 @@ static void show_reason(struct watch *watch, const char *text)
     snprintf(watch->shown, sizeof watch->shown, "%s", text);
 }
 
-static enum operation_state judge_move(void *ctx, const json_t *volume)
+static enum operation_state judge_move(void *ctx, const json_t *answer)
 {
+    LOCAL_ARENA(arena);
     struct watch *watch = ctx;
-    const json_t *move = json_object_get(volume, "move");
-    if (answer_number(volume, "revision") < watch->revision)
+    const struct volume_report *volume = REPORT_OF(volume_report, answer, &arena);
+    const struct move_report *move = &volume->move,
+                             *own = REPORT_OF(move_report, watch->move, &arena);
+    if (volume->revision.n < watch->revision)
         return OPERATION_SILENT;
-    const bool ended = !same_move(move, watch->move);
-    json_t *blocked = json_object_get(volume, "blocked"); /* it outlasts the move by seconds */
-    if (blocked || (!ended && strcmp(answer_text(move, "phase"), "cancelling") != 0)) {
+    const bool ended = strcmp(move->from, own->from) != 0 || strcmp(move->to, own->to) != 0;
+    /* `blocked` outlasts the move by seconds. */
+    if (volume->blocked.known || (!ended && move->phase.is != MOVE_IS_CANCELLING)) {
         json_decref(watch->blocked);
-        watch->blocked = json_incref(blocked);
+        watch->blocked = json_incref(json_object_get(answer, "blocked"));
     }
     if (ended)
         return OPERATION_ENDED;
     if (!watch->json) {
-        show_reason(watch, answer_text(move, "reason"));
-        volume_move_progress(move);
+        show_reason(watch, or_empty(move->reason));
+        volume_move_progress(json_object_get(answer, "move"));
     }
     return OPERATION_RUNS;
 }

@@ -361,19 +361,16 @@ void volume_name_primaries(const struct cell_home *home, json_t *volumes)
 }
 
 /* The view of a quorum volume stays when no election succeeds, so only a survey finds the cause. */
-static bool hides_cause(const json_t *volume)
+static bool hides_cause(const struct volume_report *row)
 {
-    const json_t *votes = json_object_get(volume, "votes");
-    return votes && !json_array_size(json_object_get(votes, "away")) &&
-           strcmp(answer_text(volume, "health"), "healthy") != 0;
+    return row->votes.known && !row->votes.away.count && row->health.is != IS_HEALTHY;
 }
 
 /* Only the primary knows them. */
-static bool hides_chunks(const json_t *volume)
+static bool hides_chunks(const struct volume_report *row)
 {
     struct contract c;
-    return !json_object_get(volume, "chunks") && volume_contract(volume, &c) &&
-           c.data == DATA_CHUNKS;
+    return !row->chunks.known && report_contract(row, &c) && c.data == DATA_CHUNKS;
 }
 
 void volume_add_health(const struct cell_home *home, json_t *volumes)
@@ -385,18 +382,19 @@ void volume_add_health(const struct cell_home *home, json_t *volumes)
     json_t *volume;
     json_array_foreach(volumes, i, volume)
     {
-        bool judged = json_object_get(volume, "health") != NULL;
-        if (!judged)
+        LOCAL_ARENA(arena);
+        const struct volume_report *row = REPORT_OF(volume_report, volume, &arena);
+        if (!row->health.is)
             volume_health_put(volume, volume);
-        if ((judged && !hides_cause(volume) && !hides_chunks(volume)) ||
-            answer_number(volume, "deleted") || json_get_true(volume, "elsewhere") ||
-            failures >= FAILURES_MOST)
+        if ((row->health.is && !hides_cause(row) && !hides_chunks(row)) || row->deleted.n ||
+            row->elsewhere || failures >= FAILURES_MOST)
             continue;
-        json_t *answer = volume_ask(home, answer_text(volume, "uuid"));
+        json_t *answer = volume_ask(home, row->uuid);
         for (size_t k = 0; k < sizeof taken / sizeof *taken; k++)
             json_object_set(volume, taken[k], json_object_get(answer, taken[k]));
-        failures += !answer_ok(answer) ? FAILURES_MOST
-                                       : strcmp(answer_text(answer, "health"), "unknown") == 0;
+        failures += !answer_ok(answer)
+                        ? FAILURES_MOST
+                        : REPORT_OF(volume_report, answer, &arena)->health.is == IS_UNDECIDED;
         json_decref(answer);
     }
 }

@@ -149,9 +149,10 @@ static json_t *check_standby(const struct arguments *arguments, const struct cel
     const char *name = arguments->words[1];
     const bool force = option_given(arguments, "--force");
     json_t *state = cell_ask(home, cell_request("standby-state", "volume", name), RESCUE_MS);
-    const bool is_standby = strcmp(answer_text(state, "role"), "standby") == 0;
-    const bool answers = json_get_true(state, "connected");
-    snprintf(source, RECORD_NAME_MAX, "%s", is_standby ? answer_text(state, "cell") : "");
+    LOCAL_ARENA(arena);
+    const struct standby_report *standby = REPORT_OF(standby_report, state, &arena);
+    const bool is_standby = standby->role.is == ROLE_IS_STANDBY, answers = standby->connected.yes;
+    snprintf(source, RECORD_NAME_MAX, "%s", is_standby ? standby->cell : "");
     if (force && refusal_is_transient(state))
         return state;
     json_decref(state);

@@ -129,15 +129,12 @@ bool claim_list(struct rpc *call, const char *selector, struct claim **out, size
 /* A row of the list has the node's verdict, but not the evidence for it. */
 struct volume_health claim_health(const struct claim *claim)
 {
-    const char *verdict = json_get_string(claim->report, "health");
-    if (!verdict)
-        return volume_health(claim->report);
-    struct volume_health health = {.state = strcmp(verdict, "healthy") == 0    ? HEALTH_HEALTHY
-                                            : strcmp(verdict, "degraded") == 0 ? HEALTH_DEGRADED
-                                            : strcmp(verdict, "unavailable") == 0
-                                                ? HEALTH_UNAVAILABLE
-                                                : HEALTH_UNKNOWN};
-    snprintf(health.text, sizeof health.text, "%s", answer_text(claim->report, "health_text"));
+    LOCAL_ARENA(arena);
+    const struct volume_report *row = REPORT_OF(volume_report, claim->report, &arena);
+    if (!row->health.is)
+        return report_health(row);
+    struct volume_health health = {.state = (enum health_state)(row->health.is - IS_HEALTHY)};
+    snprintf(health.text, sizeof health.text, "%s", or_empty(row->health_text));
     return health;
 }
 

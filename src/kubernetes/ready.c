@@ -25,34 +25,27 @@ static int check_registry(const struct cell_home *home)
     return code;
 }
 
-static int check_replica(const struct cell_home *home, const json_t *volume)
+static int check_replica(const struct cell_home *home, const char *name)
 {
-    json_t *report = volume_ask(home, answer_text(volume, "name")), *replica;
-    int code = answer_ok(report) ? EXIT_DONE : complain_answer(report);
-    size_t i;
-    json_array_foreach(json_object_get(report, "replicas"), i, replica)
-    {
-        const char *part = answer_text(replica, "part");
-        if (answer_number(replica, "node") == home->file.node &&
-            (strcmp(part, "joining") == 0 || strcmp(part, "away") == 0))
-            code = complain("this node's replica of '%s' is %s", answer_text(volume, "name"), part);
-    }
-    json_decref(report);
-    return code;
+    LOCAL_ARENA(arena);
+    json_auto_t *answer = volume_ask(home, name);
+    const struct volume_report *volume = REPORT_OF(volume_report, answer, &arena);
+    EACH_ROW (replica, volume->replicas)
+        if (replica->node == home->file.node &&
+            (replica->part.is == PLAYS_JOINING || replica->part.is == PLAYS_AWAY))
+            return complain("this node's replica of '%s' is %s", name, replica->part.text);
+    return answer_ok(answer) ? EXIT_DONE : complain_answer(answer);
 }
 
 static int check_replicas(const struct cell_home *home)
 {
-    json_t *answer = cell_volumes_where(home, NULL, CELL_ASK_MS), *volume;
+    LOCAL_ARENA(arena);
+    json_auto_t *answer = cell_volumes_where(home, NULL, CELL_ASK_MS);
+    const struct list_report *list = REPORT_OF(list_report, answer, &arena);
     int code = answer_ok(answer) ? EXIT_DONE : complain_answer(answer);
-    size_t i;
-    json_array_foreach(json_object_get(answer, "volumes"), i, volume)
-    {
-        if (code == EXIT_DONE && !answer_number(volume, "deleted") &&
-            strcmp(answer_text(volume, "health"), "healthy") != 0)
-            code = check_replica(home, volume);
-    }
-    json_decref(answer);
+    EACH_ROW (volume, list->volumes)
+        if (code == EXIT_DONE && !volume->deleted.n && volume->health.is != IS_HEALTHY)
+            code = check_replica(home, volume->name);
     return code;
 }
 

@@ -57,6 +57,8 @@ static json_t *write_known(const struct report_member *m, const void *at)
         return json_number(((const struct count *)at)->n);
     case HOLDS_OFFSET:
         return json_integer(((const struct offset *)at)->n);
+    case HOLDS_SECONDS:
+        return json_real(((const struct seconds *)at)->s);
     case HOLDS_SPACE:
         return space_use_json(&((const struct held_space *)at)->use);
     case HOLDS_NODES:
@@ -158,6 +160,9 @@ static void read_member(const struct report_member *m, const json_t *json, struc
         break;
     case HOLDS_OFFSET:
         *(struct offset *)at = (struct offset){json_is_integer(json), json_integer_value(json)};
+        break;
+    case HOLDS_SECONDS:
+        *(struct seconds *)at = (struct seconds){json_is_number(json), json_number_value(json)};
         break;
     case HOLDS_NODE:
         *(uint32_t *)at = read_node(json);

@@ -59,12 +59,11 @@ static uint64_t live_bytes(struct plane *plane, const struct cell_volume *volume
 static bool is_held_up(struct plane *plane, const struct cell_volume *volume, uint64_t age_ns,
                        struct store_error *what)
 {
-    json_t *blocked = blockers_json(plane->cell, volume, age_ns);
-    bool overdue = json_get_true(blocked, "overdue");
-    if (blocked)
-        err_say(what, ERR_HELD, "%s", json_get_string(blocked, "text"));
-    json_decref(blocked);
-    return overdue;
+    LOCAL_ARENA(arena);
+    const struct blocked_report blocked = blockers_of(plane->cell, volume, age_ns, &arena);
+    if (blocked.known)
+        err_say(what, ERR_HELD, "%s", blocked.text);
+    return blocked.overdue.yes;
 }
 
 struct handing {

@@ -28,6 +28,7 @@
 #define SCHEMA_COUNT(name)              SCHEMA_AT(name, COUNT)
 #define SCHEMA_ESTIMATE(name)           SCHEMA_AT(name, ESTIMATE)
 #define SCHEMA_OFFSET(name)             SCHEMA_AT(name, OFFSET)
+#define SCHEMA_SECONDS(name)            SCHEMA_AT(name, SECONDS)
 #define SCHEMA_NODE(name)               SCHEMA_AT(name, NODE)
 #define SCHEMA_TEXT(name)               SCHEMA_AT(name, TEXT)
 #define SCHEMA_NAME(name)               SCHEMA_AT(name, NAME)

@@ -12,6 +12,7 @@
  *     COUNT          struct count    !known            nothing
  *     ESTIMATE       struct count    !known            -1
  *     OFFSET         struct offset   !known            nothing
+ *     SECONDS        struct seconds  !known            nothing
  *     NODE           uint32_t        0                 nothing
  *     TEXT           const char *    NULL              nothing
  *     NAME           const char *    ""                ""
@@ -47,6 +48,11 @@ struct count {
 struct offset {
     bool known;
     long long n;
+};
+
+struct seconds {
+    bool known;
+    double s;
 };
 
 struct held_space {
@@ -119,6 +125,7 @@ static inline const char *or_empty(const char *text)
 #define MEMBER_IN_C_COUNT(name)            struct count name
 #define MEMBER_IN_C_ESTIMATE(name)         struct count name
 #define MEMBER_IN_C_OFFSET(name)           struct offset name
+#define MEMBER_IN_C_SECONDS(name)          struct seconds name
 #define MEMBER_IN_C_NODE(name)             uint32_t name
 #define MEMBER_IN_C_TEXT(name)             const char *name
 #define MEMBER_IN_C_NAME(name)             const char *name
@@ -143,6 +150,7 @@ enum member_kind {
     HOLDS_COUNT,
     HOLDS_ESTIMATE,
     HOLDS_OFFSET,
+    HOLDS_SECONDS,
     HOLDS_NODE,
     HOLDS_TEXT,
     HOLDS_NAME,

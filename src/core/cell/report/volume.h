@@ -84,6 +84,15 @@ DECLARE_REPORT(quorum_report, QUORUM_REPORT);
     F(COUNT, fullest_percent) F(FLAG, searching) F(TEXT, s3_failure) F(TEXT, cold_obstacle)
 DECLARE_REPORT(chunks_report, CHUNKS_REPORT);
 
+#define BLOCKER_REPORT(F) F(NAME, machine) F(NAME, why)
+DECLARE_REPORT(blocker_report, BLOCKER_REPORT);
+
+/* The machines for which a planned move waits; `text` is the first one in words. `overdue`: the
+ * move has waited for the contract's `replace` time, and is to be given up. */
+#define BLOCKED_REPORT(F) \
+    F(ROWS, machines, blocker_report) F(NAME, text) F(NAME, remedy) F(FLAG, overdue)
+DECLARE_REPORT(blocked_report, BLOCKED_REPORT);
+
 #define MOVE_PHASES(W) \
     W(MOVE_IS_STARTING, "starting") W(MOVE_IS_WAITING, "waiting") W(MOVE_IS_COPYING, "copying") \
     W(MOVE_IS_ANNOUNCING, "announcing") W(MOVE_IS_SWITCHING, "switching") \
@@ -93,19 +102,22 @@ DECLARE_REPORT(chunks_report, CHUNKS_REPORT);
     W(MOVE_IS_CANCELLED, "cancelled")
 DECLARE_WORDS(move_phase, MOVE_PHASES);
 
-/* Of a replica, within the cell. */
+/* Of a replica, within the cell. Only the primary's node knows the numbers and the `reason`. */
 #define MOVE_REPORT(F) \
     F(NAME, from) F(NAME, to) F(WORD, phase, move_phase) F(TEXT, waits_for) F(COUNT, bytes) \
-    F(COUNT, total_bytes) F(COUNT, left_ms)
+    F(COUNT, total_bytes) F(COUNT, left_ms) F(TEXT, reason)
 DECLARE_REPORT(move_report, MOVE_REPORT);
 
 #define DIRECTIONS(W) W(DIRECTION_IN, "in") W(DIRECTION_OUT, "out")
 DECLARE_WORDS(direction, DIRECTIONS);
 
-/* Of a volume, to or from the other `cell`. `loses`: what the last resort of `remedy` costs. */
+/* Of a volume, to or from the other `cell`. `loses`: what the last resort of `remedy` costs.
+ * With chunks, the phase `importing` takes the place of `decided`, in both cells. */
 #define MIGRATION_REPORT(F) \
     F(WORD, direction, direction) F(NAME, cell) F(WORD, phase, move_phase) F(NAME, text) \
-    F(FLAG, stalled) F(TEXT, remedy) F(TEXT, loses) F(MARK, taken_back)
+    F(FLAG, stalled) F(TEXT, remedy) F(TEXT, loses) F(MARK, taken_back) F(COUNT, ticket) \
+    F(COUNT, replicas) F(COUNT, heard) F(COUNT, bytes) F(COUNT, live_bytes) \
+    F(PART, blocked, blocked_report)
 DECLARE_REPORT(migration_report, MIGRATION_REPORT);
 
 #define STANDBY_ROLES(W) \
@@ -113,14 +125,18 @@ DECLARE_REPORT(migration_report, MIGRATION_REPORT);
     W(ROLE_IS_FORMER, "former") W(ROLE_IS_SPLIT, "split")
 DECLARE_WORDS(standby_word, STANDBY_ROLES);
 
-/* `split`: a cell that serves the volume too. */
+/* `cell` is the other one, and `split` one that serves the volume too. `as_of` is a Unix time.
+ * `reason`: what a promotion waits for. `forgotten`: the other cell knows no such standby.
+ * `outdated`: it knows a later one. */
 #define STANDBY_REPORT(F) \
     F(WORD, role, standby_word) F(NAME, cell) F(TEXT, split) F(NAME, text) F(FLAG, stalled) \
-    F(TEXT, remedy) F(FLAG, connected)
+    F(NAME, volume) F(COUNT, replicas) F(SECONDS, as_of) F(SECONDS, age_s) F(TEXT, remedy) \
+    F(FLAG, connected) F(FLAG, catching_up) F(TEXT, reason) F(MARK, forgotten) F(MARK, outdated) \
+    /* at the source */ \
+    F(COUNT, heard_replicas) F(COUNT, whole_replicas) F(COUNT, received_bytes) F(FLAG, held_up) \
+    /* after a promotion */ \
+    F(FLAG, forced)
 DECLARE_REPORT(standby_report, STANDBY_REPORT);
-
-#define BLOCKED_REPORT(F) F(NAME, text) F(TEXT, remedy)
-DECLARE_REPORT(blocked_report, BLOCKED_REPORT);
 
 /* A replica that has signed two things that contradict each other. */
 #define FAULTY_REPORT(F) F(NODE, node) F(COUNT, place) F(NAME, what)
@@ -159,7 +175,7 @@ DECLARE_REPORT(rescue_report, RESCUE_REPORT);
     F(COUNT, deleted) F(COUNT, made_by) F(COUNT, missing) F(ROWS, on, place_report) \
     F(TEXT, on_labels) F(COUNT, misplaced) F(COUNT, spares) F(COUNT, last_backup) \
     F(COUNT, last_backup_age_s) F(MARK, chunks_held) F(MARK, elsewhere) \
-    F(TEXT, charter) F(PART, move, move_report) F(PART, blocked, blocked_report) \
+    F(TEXT, charter) F(COUNT, revision) F(PART, move, move_report) F(PART, blocked, blocked_report) \
     F(PART, migration, migration_report) F(PART, standby, standby_report) \
     /* of the reporting node; `registry`: it reaches that */ \
     F(FLAG, registry) F(MARK, read_only) F(COUNT, generation) F(COUNT, charter_epoch) \

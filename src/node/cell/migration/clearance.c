@@ -136,12 +136,17 @@ bool clearance_given(struct move *move)
     return false;
 }
 
-json_t *clearance_blockers(const struct move *move, const struct cell_volume *volume)
+struct blocked_report clearance_blockers(const struct move *move, const struct cell_volume *volume,
+                                         struct arena *arena)
 {
     const struct clearance *clearance = &move->clearance;
+    struct blocked_report blocked = {.remedy =
+                                         "Each mount needs access to the volume in the new cell."};
     if (clearance->ticket != move->out.ticket || !clearance->refused_since)
-        return NULL;
-    return blockers_describe(volume, json_incref(clearance->stranded),
-                             cell_now(move->cell) - clearance->refused_since,
-                             "Each mount needs access to the volume in the new cell.");
+        return (struct blocked_report){.known = false};
+    for (size_t i = 0; i < json_array_size(clearance->stranded); i++)
+        REPORT_READ(blocker_report, json_array_get(clearance->stranded, i), arena,
+                    ADD_ROW(arena, blocked.machines));
+    return blockers_describe(volume, blocked, cell_now(move->cell) - clearance->refused_since,
+                             arena);
 }

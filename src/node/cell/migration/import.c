@@ -21,18 +21,16 @@ struct survey {
     struct import_space space;
 };
 
-static uint64_t space_of(const json_t *status)
+static uint64_t space_of(const json_t *answer)
 {
-    const json_t *disks = json_object_get(status, "disks");
+    LOCAL_ARENA(arena);
+    const struct status_report *status = REPORT_OF(status_report, answer, &arena);
     uint64_t sum = 0;
-    for (size_t i = 0; i < json_array_size(disks); i++) {
-        const json_t *disk = json_array_get(disks, i);
-        const char *state = json_get_string(disk, "state");
-        struct env_space space = {.total = (uint64_t)json_get_integer(disk, "total"),
-                                  .available = (uint64_t)json_get_integer(disk, "available")};
-        if (state && strcmp(state, "ok") == 0)
-            sum += copy_space_within(space).available;
-    }
+    EACH_ROW (disk, status->disks)
+        if (disk->state.is == DISK_IS_OK)
+            sum += copy_space_within(
+                       (struct env_space){.total = disk->total.n, .available = disk->available.n})
+                       .available;
     return sum;
 }
 

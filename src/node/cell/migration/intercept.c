@@ -61,28 +61,31 @@ static enum transfer_verdict judge(const struct ask *ask, const struct move *mov
 
 static void refuse_elsewhere(struct ask *ask, const char *name, const struct move *move)
 {
-    json_t *state = move_in(move) || move_out(move) ? move_json(move) : NULL;
+    LOCAL_ARENA(arena);
+    const struct migration_report state = move_in(move) || move_out(move)
+                                              ? move_report_of(move, &arena)
+                                              : (struct migration_report){.cell = "", .text = ""};
     char text[1024];
     if (move_role(move) == STANDBY_TARGET || move_role(move) == STANDBY_FORMER)
         snprintf(text, sizeof text,
                  "The volume '%s' is served by the cell '%s', and this cell %s. See: pactfs "
                  "standby show %s",
-                 name, json_get_string(state, "cell"),
-                 move_arrives(move) ? "has its standby" : "has stopped", name);
+                 name, state.cell, move_arrives(move) ? "has its standby" : "has stopped", name);
     else if (move_arrives(move))
         snprintf(text, sizeof text, "The volume '%s' is not here yet: it is %s", move->in.name,
-                 json_get_string(state, "text"));
-    else if (move_forwards(move) && json_object_get(state, "remedy"))
-        snprintf(text, sizeof text, "The volume '%s' has %s. %s", move->out.name,
-                 json_get_string(state, "text"), json_get_string(state, "remedy"));
+                 state.text);
+    else if (move_forwards(move) && state.remedy)
+        snprintf(text, sizeof text, "The volume '%s' has %s. %s", move->out.name, state.text,
+                 state.remedy);
     else if (move_forwards(move))
         snprintf(text, sizeof text, "The volume '%s' has %s. See: pactfs where %s", move->out.name,
-                 json_get_string(state, "text"), move->out.name);
+                 state.text, move->out.name);
     else
         snprintf(text, sizeof text, "The volume '%s' is in another cell.", name);
     /* Clients take NO_VOLUME for final, and fail their programs' calls. */
     json_t *answer = json_refusal(ERR_MOVED, text);
-    json_object_set_new(answer, "migration", state ? state : json_object());
+    json_object_set_new(answer, "migration",
+                        state.known ? REPORT_WRITE(migration_report, &state) : json_object());
     if (move_forwards(move)) {
         const struct ring_location pointer = partner_location(ask->cell->catalog, &move->out);
         json_object_set_new(answer, "moved", pointer_json(&pointer));

@@ -69,8 +69,8 @@ struct net *migration_origin_net(const struct cell *cell, const struct cell_volu
  * and it has been failed. `volume` is the row that `name` finds, or NULL. */
 bool migration_intercepts(struct ask *ask, const char *name, const struct cell_volume *volume);
 /* Adds "migration" to what is said of a volume that is moving, or not here; or "standby". */
-void migration_report(const struct cell *cell, const struct cell_volume *volume, json_t *line);
-void migration_report_absence(const struct cell_volume *volume, struct volume_report *report);
+void migration_report(const struct cell *cell, const struct cell_volume *volume,
+                      struct arena *arena, struct volume_report *report);
 /* Adds the names of volumes that have left, which go on being mounted under them. */
 void migration_names(const struct cell *cell, json_t *names);
 /* Has the registry told this node of all moves? */

@@ -13,6 +13,7 @@
 #include "core/migration/departure.h"
 #include "node/cell/cell_private.h"
 #include "node/cell/migration/migration.h"
+#include "node/report_json.h"
 
 #define MIGRATION_SUBJECT "migration." /* and the volume's UUID: the name in MIGRATION_LINK */
 #define MIGRATION_ASK_MS  5000u
@@ -109,7 +110,8 @@ bool link_expires_soon(const struct link *link); /* its certificate */
 /* standby.c; `move` may be NULL. */
 enum standby_role move_role(const struct move *move);
 bool standby_is_shown(const struct move *move); /* it has a role, or has left a split */
-json_t *standby_json(const struct move *move);  /* NULL: standby_is_shown is false */
+/* Unknown: standby_is_shown is false. */
+struct standby_report standby_report_of(const struct move *move, struct arena *arena);
 /* The move that the request names, if it is shown. NULL: the request has been failed. */
 struct move *standby_asked(struct ask *ask);
 
@@ -144,6 +146,7 @@ struct migration_import import_progress(const struct move *move);
 void import_answer_if_fits(struct ask *ask, const struct contract *contract, json_t *answer);
 
 /* report.c */
+struct migration_report move_report_of(const struct move *move, struct arena *arena);
 json_t *move_json(const struct move *move);
 /* Has `record` been in its state for MIGRATION_STALLED_NS? */
 bool move_is_overdue(const struct move *move, const struct migration *record);
@@ -159,7 +162,8 @@ void poll_note_client(struct cell *cell, uint32_t from, const struct identity *i
 
 /* clearance.c, at the primary of a move that copies. False: not yet; it asks the clients. */
 bool clearance_given(struct move *move);
-json_t *clearance_blockers(const struct move *move, const struct cell_volume *volume); /* or NULL */
+struct blocked_report clearance_blockers(const struct move *move, const struct cell_volume *volume,
+                                         struct arena *arena); /* or unknown */
 
 /* source.c: the volume of a request that only its primary can answer. NULL: the request has been
  * forwarded, or failed. */

@@ -2,14 +2,6 @@
  *
  * standby.c: the state of a standby (core/migration/standby.h), and the requests that show and
  * promote it.
- *
- *     {"volume", "role": "source" | "standby" | "promoted" | "former" | "split",
- *      "cell": the other one, "split"?: a cell that serves the volume too,
- *      "text", "stalled", "replicas", "as_of"?: Unix time, "age_s"?, "remedy"?,
- *      "connected"?, "catching_up"?, "reason"?: what the source says that a promotion waits for;
- *      at the source "heard_replicas"?, "whole_replicas"?,
- *      "received_bytes"?, "held_up"?; after a promotion "forced";
- *      "forgotten"?: the other cell knows no such standby, "outdated"?: it is a later one}
  */
 #include "core/migration/standby.h"
 
@@ -17,7 +9,6 @@
 
 #include "core/base/text.h"
 #include "io/json.h"
-#include "io/json_name.h"
 #include "node/cell/migration/private.h"
 
 #define SECOND_NS  INT64_C(1000000000)
@@ -52,7 +43,8 @@ static struct arrival *standby_here(const struct move *move)
 /* --- the state --- */
 
 struct summary {
-    json_t *json;
+    struct standby_report report;
+    struct arena *arena;
     struct text text;
     bool stalled;
 };
@@ -82,8 +74,8 @@ static bool source_progress(const struct move *move, struct departure_progress *
 static void add_age(struct summary *summary, int64_t as_of, int64_t now)
 {
     const double seconds = seconds_since(as_of, now);
-    json_object_set_new(summary->json, "as_of", json_real((double)as_of / 1e9));
-    json_object_set_new(summary->json, "age_s", json_real(seconds));
+    summary->report.as_of = (struct seconds){true, (double)as_of / 1e9};
+    summary->report.age_s = (struct seconds){true, seconds};
     summary->stalled |= now - as_of > STALE_NS;
     if (seconds < 120)
         text_add(&summary->text, "complete as of %.1f s ago", seconds);
@@ -94,9 +86,13 @@ static void add_age(struct summary *summary, int64_t as_of, int64_t now)
 }
 
 /* Commands for the other cell have no "pactfs", or a hint would give them the home of this one. */
-static void add_remedy(const struct summary *summary, json_t *sentence)
+__attribute__((format(printf, 2, 3))) static void add_remedy(struct summary *summary,
+                                                             const char *format, ...)
 {
-    json_object_set_new(summary->json, "remedy", sentence);
+    va_list arguments;
+    va_start(arguments, format);
+    summary->report.remedy = report_vtext(summary->arena, format, arguments);
+    va_end(arguments);
 }
 
 /* False: the other cell is not known to have forgotten the standby. */
@@ -106,7 +102,7 @@ static bool add_forgotten(const struct move *move, const struct migration *recor
     if (!contacts_forgotten(&move->cell->migration->contacts, move->uuid, record->serial))
         return false;
     text_add(&summary->text, "; the other cell has forgotten the standby, as after a restore");
-    json_object_set_new(summary->json, "forgotten", json_true());
+    summary->report.forgotten = true;
     return true;
 }
 
@@ -130,21 +126,20 @@ static void describe_source(const struct move *move, struct summary *summary)
         text_add(&summary->text, "; on %u of %u replicas", now.whole, move->out.count);
     text_add(&summary->text, "%s%s%s", now.switches ? "; it is being promoted" : "",
              now.obstacle ? "; held up: " : "", now.obstacle ? now.obstacle : "");
-    json_object_set_new(summary->json, "connected", json_boolean(now.heard));
-    json_object_set_new(summary->json, "held_up", json_boolean(now.obstacle));
-    json_object_set_new(summary->json, "heard_replicas", json_number(now.heard));
-    json_object_set_new(summary->json, "whole_replicas", json_number(now.whole));
-    json_object_set_new(summary->json, "received_bytes", json_number(now.received));
+    summary->report.connected = flag_of(now.heard);
+    summary->report.held_up = flag_of(now.obstacle);
+    summary->report.heard_replicas = count_of(now.heard);
+    summary->report.whole_replicas = count_of(now.whole);
+    summary->report.received_bytes = count_of(now.received);
     summary->stalled |= now.silent_ns > MIGRATION_STALLED_NS || (now.obstacle && !now.switches);
     if (now.silent_ns > MIGRATION_STALLED_NS && add_forgotten(move, &move->out, summary))
-        add_remedy(summary,
-                   json_sprintf("Make the cell '%s' the standby again: pactfs standby rejoin %s",
-                                move->out.other.name, move->out.name));
+        add_remedy(summary, "Make the cell '%s' the standby again: pactfs standby rejoin %s",
+                   move->out.other.name, move->out.name);
     else if (summary->stalled)
         add_remedy(summary,
-                   json_sprintf("Check the nodes and disks of the cell '%s', and their link "
-                                "to this cell. The standby then catches up by itself.",
-                                move->out.other.name));
+                   "Check the nodes and disks of the cell '%s', and their link "
+                   "to this cell. The standby then catches up by itself.",
+                   move->out.other.name);
 }
 
 static void describe_target(const struct move *move, struct summary *summary)
@@ -169,30 +164,31 @@ static void describe_target(const struct move *move, struct summary *summary)
                               : "",
              now.full ? "; a disk here is full" : "",
              move->settings.refused ? "; this cell cannot serve the source's new contract" : "");
-    json_object_set_new(summary->json, "connected", json_boolean(connected));
+    summary->report.connected = flag_of(connected);
     if (move->promotion.told_ns && cell_now(move->cell) - move->promotion.told_ns < PRESENT_NS)
-        json_object_set_new(summary->json, "reason", json_name(move->promotion.reason.text));
-    json_object_set_new(summary->json, "catching_up", json_boolean(now.catches_up));
+        summary->report.reason = report_text(summary->arena, "%s", move->promotion.reason.text);
+    summary->report.catching_up = flag_of(now.catches_up);
     summary->stalled |= now.full || now.unserved_ns > MIGRATION_STALLED_NS;
     if (now.unserved_ns > MIGRATION_STALLED_NS && add_forgotten(move, &move->in, summary))
-        add_remedy(summary, json_sprintf("This cell may have changes that the cell '%s' has lost. "
-                                         "To serve them: pactfs standby promote %s --force",
-                                         move->in.other.name, move->in.name));
-    else if (summary->stalled && connected)
         add_remedy(summary,
-                   json_string("Check the nodes and disks of this cell, and the link's speed."));
+                   "This cell may have changes that the cell '%s' has lost. "
+                   "To serve them: pactfs standby promote %s --force",
+                   move->in.other.name, move->in.name);
+    else if (summary->stalled && connected)
+        add_remedy(summary, "Check the nodes and disks of this cell, and the link's speed.");
     else if (summary->stalled)
-        add_remedy(summary, json_sprintf("Check the cell '%s', and the link to it. If it is lost: "
-                                         "pactfs standby promote %s --force",
-                                         move->in.other.name, move->in.name));
+        add_remedy(summary,
+                   "Check the cell '%s', and the link to it. If it is lost: "
+                   "pactfs standby promote %s --force",
+                   move->in.other.name, move->in.name);
 }
 
 static void add_split(struct summary *summary, const char *cell)
 {
     summary->stalled = true;
-    json_object_set_new(summary->json, "split", json_string(cell));
-    add_remedy(summary, json_string("The two volumes diverge. Copy the changes of one to the "
-                                    "other, and delete the first."));
+    summary->report.split = report_text(summary->arena, "%s", cell);
+    add_remedy(summary, "The two volumes diverge. Copy the changes of one to the "
+                        "other, and delete the first.");
 }
 
 static void describe_promoted(const struct move *move, struct summary *summary)
@@ -208,9 +204,10 @@ static void describe_promoted(const struct move *move, struct summary *summary)
     }
     text_add(&summary->text, "served here, without a standby; the old cell %s",
              in_state(in) == IN_FORCED ? "has not heard of the promotion" : "has stopped");
-    add_remedy(summary, json_sprintf("When the cell '%s' runs, make it the standby: pactfs standby "
-                                     "rejoin %s",
-                                     in->other.name, in->name));
+    add_remedy(summary,
+               "When the cell '%s' runs, make it the standby: pactfs standby "
+               "rejoin %s",
+               in->other.name, in->name);
 }
 
 static void describe_former(const struct move *move, struct summary *summary)
@@ -221,9 +218,9 @@ static void describe_former(const struct move *move, struct summary *summary)
                                 "once its disk has room"
                               : "");
     add_remedy(summary,
-               json_sprintf("To make this cell the standby, run `standby rejoin %s` in the "
-                            "cell '%s'.",
-                            move->out.name, move->out.other.name));
+               "To make this cell the standby, run `standby rejoin %s` in the "
+               "cell '%s'.",
+               move->out.name, move->out.other.name);
 }
 
 /* Of an earlier standby, whose record is cancelled or replaced. */
@@ -252,56 +249,60 @@ static void add_outdated(const struct move *move, const struct migration *record
         return;
     summary->stalled = true;
     text_add(&summary->text, "; this cell has gone back to an earlier state, as after a restore");
-    json_object_set_new(summary->json, "outdated", json_true());
+    summary->report.outdated = true;
     add_remedy(summary,
-               json_sprintf("The cell '%s' may have changes that this one has lost. To serve them, "
-                            "run `standby promote %s --force` there. To give them up, run `standby "
-                            "delete %s --force` there.",
-                            partner.name, record->name, record->name));
+               "The cell '%s' may have changes that this one has lost. To serve them, "
+               "run `standby promote %s --force` there. To give them up, run `standby "
+               "delete %s --force` there.",
+               partner.name, record->name, record->name);
 }
 
-static json_t *describe_role(const struct move *move, struct summary *summary)
+static void describe_role(const struct move *move, struct summary *summary)
 {
     static const struct {
-        const char *name;
+        enum standby_word word;
         void (*describe)(const struct move *move, struct summary *summary);
-    } roles[] = {[STANDBY_SOURCE] = {"source", describe_source},
-                 [STANDBY_TARGET] = {"standby", describe_target},
-                 [STANDBY_PROMOTED] = {"promoted", describe_promoted},
-                 [STANDBY_FORMER] = {"former", describe_former}};
+    } roles[] = {[STANDBY_SOURCE] = {ROLE_IS_SOURCE, describe_source},
+                 [STANDBY_TARGET] = {ROLE_IS_STANDBY, describe_target},
+                 [STANDBY_PROMOTED] = {ROLE_IS_PROMOTED, describe_promoted},
+                 [STANDBY_FORMER] = {ROLE_IS_FORMER, describe_former}};
     const enum standby_role role = move_role(move);
-    void (*const describe)(const struct move *move, struct summary *summary) = roles[role].describe;
-    if (!describe)
-        return NULL;
+    INVARIANT(roles[role].describe);
     const struct migration *record =
         role == STANDBY_SOURCE || role == STANDBY_FORMER ? &move->out : &move->in;
-    summary->json =
-        json_pack("{s:s, s:s, s:s, s:o}", "volume", record->name, "role", roles[role].name, "cell",
-                  record->other.name, "replicas", json_number(record->count));
+    summary->report = (struct standby_report){.known = true,
+                                              .volume = record->name,
+                                              .role.is = roles[role].word,
+                                              .cell = record->other.name,
+                                              .replicas = count_of(record->count)};
     if (migration_decided(record))
-        json_object_set_new(summary->json, "forced", json_boolean(record->forced));
-    describe(move, summary);
+        summary->report.forced = flag_of(record->forced);
+    roles[role].describe(move, summary);
     add_outdated(move, record, summary);
-    return summary->json;
 }
 
-json_t *standby_json(const struct move *move)
+struct standby_report standby_report_of(const struct move *move, struct arena *arena)
 {
-    struct summary summary = {.json = NULL};
+    struct summary summary = {.arena = arena};
     struct partner partner;
     if (!move || !standby_is_shown(move))
-        return NULL;
+        return summary.report;
     const bool splits = is_split(move, &partner);
-    if (!describe_role(move, &summary) && splits)
-        summary.json = json_pack("{s:s, s:s, s:s, s:i}", "volume",
-                                 volume_of(move->cell, move->uuid)->record.name, "role", "split",
-                                 "cell", partner.name, "replicas", 0);
+    if (move_role(move) != STANDBY_NONE)
+        describe_role(move, &summary);
+    else if (splits)
+        summary.report =
+            (struct standby_report){.known = true,
+                                    .volume = volume_of(move->cell, move->uuid)->record.name,
+                                    .role.is = ROLE_IS_SPLIT,
+                                    .cell = report_text(arena, "%s", partner.name),
+                                    .replicas = count_of(0)};
     if (splits && (move_role(move) != STANDBY_PROMOTED || partner.serial != move->in.serial))
         describe_split(&partner, &summary);
-    json_object_set_new(summary.json, "text", json_name(text_string(&summary.text)));
-    json_object_set_new(summary.json, "stalled", json_boolean(summary.stalled));
+    summary.report.text = report_text(arena, "%s", text_string(&summary.text));
+    summary.report.stalled = flag_of(summary.stalled);
     text_free(&summary.text);
-    return summary.json;
+    return summary.report;
 }
 
 /* Without a recovery point, the standby is as old as its record. */
@@ -381,9 +382,10 @@ static struct move *at_expert(struct ask *ask)
 
 static void answer_state(struct ask *ask, const struct move *move)
 {
-    json_t *answer = json_pack("{s:b}", "ok", 1), *state = standby_json(move);
-    json_object_update(answer, state);
-    json_decref(state);
+    LOCAL_ARENA(arena);
+    const struct standby_report state = standby_report_of(move, &arena);
+    json_t *answer = REPORT_WRITE(standby_report, &state);
+    json_object_set_new(answer, "ok", json_true());
     ask_finish(ask, answer);
 }
 

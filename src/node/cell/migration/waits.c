@@ -21,13 +21,12 @@ static struct controller_step arrives(const struct move *move)
 static struct controller_step awaits_clients(const struct move *move,
                                              const struct cell_volume *volume)
 {
-    json_t *blocked = clearance_blockers(move, volume);
-    const enum awaited cause = blocked ? AWAIT_ACCESS : AWAIT_CLIENT;
-    blocked = blocked ? blocked : blockers_json(move->cell, volume, 0);
-    const struct controller_step step =
-        blocked ? step_waits_because(cause, 0, json_get_string(blocked, "text")) : step_idle();
-    json_decref(blocked);
-    return step;
+    LOCAL_ARENA(arena);
+    const struct blocked_report access = clearance_blockers(move, volume, &arena);
+    if (access.known)
+        return step_waits_because(AWAIT_ACCESS, 0, access.text);
+    const struct blocked_report clients = blockers_of(move->cell, volume, 0, &arena);
+    return clients.known ? step_waits_because(AWAIT_CLIENT, 0, clients.text) : step_idle();
 }
 
 static struct controller_step departs(const struct move *move, const struct cell_volume *volume)

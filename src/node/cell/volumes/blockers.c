@@ -4,7 +4,8 @@
  */
 #include "node/cell/volumes/blockers.h"
 
-#include "core/base/text.h"
+#include <string.h>
+
 #include "core/cell/assignment.h"
 #include "core/replica/primary_backup/planned.h"
 #include "io/json.h"
@@ -12,7 +13,8 @@
 
 struct gathering {
     const struct cell *cell;
-    json_t *machines;
+    struct arena *arena;
+    struct blocked_report blocked;
 };
 
 static const char *cause_of(const struct move_blocker *blocker)
@@ -31,45 +33,41 @@ static const char *cause_of(const struct move_blocker *blocker)
 
 static void add_blocker(void *ctx, const struct move_blocker *blocker)
 {
-    const struct gathering *gathering = ctx;
+    struct gathering *gathering = ctx;
     const struct identity *who = transport_who(gathering->cell->transport, blocker->peer);
-    json_t *row = json_pack("{s:s, s:s}", "machine", who ? who->name : "a disconnected client",
-                            "why", cause_of(blocker));
-    bool known = false;
-    for (size_t i = 0; i < json_array_size(gathering->machines); i++)
-        known = known || json_equal(json_array_get(gathering->machines, i), row);
-    if (!known)
-        json_array_append(gathering->machines, row);
-    json_decref(row);
+    const struct blocker_report row = {true, who ? who->name : "a disconnected client",
+                                       cause_of(blocker)};
+    EACH_ROW (other, gathering->blocked.machines)
+        if (strcmp(other->machine, row.machine) == 0 && strcmp(other->why, row.why) == 0)
+            return;
+    *ADD_ROW(gathering->arena, gathering->blocked.machines) = row;
 }
 
-json_t *blockers_describe(const struct cell_volume *volume, json_t *machines, uint64_t waited_ns,
-                          const char *remedy)
+struct blocked_report blockers_describe(const struct cell_volume *volume,
+                                        struct blocked_report blocked, uint64_t waited_ns,
+                                        struct arena *arena)
 {
-    const json_t *first = json_array_get(machines, 0);
-    uint64_t deadline = assignment_deadline_ns(&volume->contract);
-    struct text text = {0};
-    INVARIANT(first != NULL);
-    text_add(&text, "%s: %s", json_get_string(first, "machine"), json_get_string(first, "why"));
-    if (json_array_size(machines) > 1)
-        text_add(&text, " (and %zu more)", json_array_size(machines) - 1);
-    json_t *json = json_pack("{s:o, s:s, s:s, s:b}", "machines", machines, "text", text.data,
-                             "remedy", remedy, "overdue", waited_ns >= deadline);
-    text_free(&text);
-    return json;
+    const size_t count = blocked.machines.count;
+    INVARIANT(count > 0 && blocked.remedy);
+    blocked.known = true;
+    blocked.text =
+        report_text(arena, "%s: %s%s", blocked.machines.at->machine, blocked.machines.at->why,
+                    count > 1 ? report_text(arena, " (and %zu more)", count - 1) : "");
+    blocked.overdue = flag_of(waited_ns >= assignment_deadline_ns(&volume->contract));
+    return blocked;
 }
 
-json_t *blockers_json(const struct cell *cell, const struct cell_volume *volume, uint64_t age_ns)
+struct blocked_report blockers_of(const struct cell *cell, const struct cell_volume *volume,
+                                  uint64_t age_ns, struct arena *arena)
 {
     struct replica_manager *manager = host_manager(volume);
-    struct gathering gathering = {cell, json_array()};
+    struct gathering gathering = {
+        cell, arena, {.remedy = "Close the files or end the programs there."}};
     uint64_t waited_ns = manager ? planned_blockers(manager, add_blocker, &gathering) : 0;
-    if (json_array_size(gathering.machines))
-        return blockers_describe(volume, gathering.machines,
-                                 waited_ns < age_ns ? waited_ns : age_ns,
-                                 "Close the files or end the programs there.");
-    json_decref(gathering.machines);
-    return NULL;
+    return gathering.blocked.machines.count
+               ? blockers_describe(volume, gathering.blocked,
+                                   waited_ns < age_ns ? waited_ns : age_ns, arena)
+               : (struct blocked_report){.known = false};
 }
 
 static uint64_t leave_age_ns(struct cell *cell)
@@ -86,11 +84,13 @@ void request_move_blockers(struct ask *ask)
 {
     const uint64_t age_ns = leave_age_ns(ask->cell);
     for (const struct cell_volume *v = ask->cell->catalog->volumes; v; v = v->next) {
-        bool leads = v->view.primary == ask->cell->file.node;
-        json_t *blocked = leads ? blockers_json(ask->cell, v, age_ns) : NULL;
-        if (blocked) {
+        LOCAL_ARENA(arena);
+        if (v->view.primary != ask->cell->file.node)
+            continue;
+        const struct blocked_report blocked = blockers_of(ask->cell, v, age_ns, &arena);
+        if (blocked.known) {
             ask_finish(ask, json_pack("{s:b, s:s, s:o}", "ok", 1, "volume", v->record.name,
-                                      "blocked", blocked));
+                                      "blocked", REPORT_WRITE(blocked_report, &blocked)));
             return;
         }
     }

@@ -18,16 +18,16 @@ static void refuse_blocked(struct ask *ask)
     const struct cell_volume *volume = ask_volume(ask);
     if (!volume)
         return;
-    json_t *blocked = blockers_json(ask->cell, volume, MOVE_AGE_UNKNOWN);
-    if (!blocked) {
+    LOCAL_ARENA(arena);
+    const struct blocked_report blocked = blockers_of(ask->cell, volume, MOVE_AGE_UNKNOWN, &arena);
+    if (!blocked.known) {
         ask_fail(ask, ERR_TIMEOUT,
                  "Requests did not end in time, so the primary stays. Try again.");
         return;
     }
     json_t *answer = refusal_new(ERR_BUSY, "The primary of '%s' cannot move now because of %s. %s",
-                                 volume->record.name, json_get_string(blocked, "text"),
-                                 json_get_string(blocked, "remedy"));
-    json_object_set_new(answer, "blocked", blocked);
+                                 volume->record.name, blocked.text, blocked.remedy);
+    json_object_set_new(answer, "blocked", REPORT_WRITE(blocked_report, &blocked));
     ask_finish(ask, answer);
 }
 

@@ -31,7 +31,7 @@ static uint32_t awaited(const struct cell *cell, const struct cell_volume *volum
     return wait && (wait->cause == AWAIT_NODE_DOWN || wait->cause == AWAIT_DISK) ? wait->node : 0;
 }
 
-static void add_progress(const struct places_view *view, json_t *json)
+static void add_progress(const struct places_view *view, struct move_report *move)
 {
     for (uint32_t i = 0; places_knows(view) && i < view->status.peer_count; i++) {
         const struct rm_peer *peer = &view->status.peers[i];
@@ -39,32 +39,34 @@ static void add_progress(const struct places_view *view, json_t *json)
             continue;
         /* Changes made meanwhile are sent too, so more than the volume's size may travel. */
         uint64_t size = store_live_bytes(host_store(view->volume)), done = peer->repaired_bytes;
-        json_object_set_new(json, "bytes", json_number(done));
-        json_object_set_new(json, "total_bytes", json_number(size > done ? size : done));
+        move->bytes = count_of(done);
+        move->total_bytes = count_of(size > done ? size : done);
         if (done && size > done) {
             double left_ns = (double)peer->repair_ns * (double)(size - done) / (double)done;
-            json_object_set_new(json, "left_ms", json_number((uint64_t)(left_ns / CELL_MS)));
+            move->left_ms = count_of((uint64_t)(left_ns / CELL_MS));
         }
     }
 }
 
-static json_t *move_json(struct cell *cell, const struct replica_move *move, const char *phase)
+static struct move_report move_of(struct cell *cell, const struct replica_move *move,
+                                  enum move_phase phase)
 {
     INVARIANT(move->to != 0);
-    return json_pack("{s:s, s:s, s:s}", "from", name_of(cell, move->from), "to",
-                     name_of(cell, move->to), "phase", move->cancelled ? "cancelling" : phase);
+    return (struct move_report){.known = true,
+                                .from = name_of(cell, move->from),
+                                .to = name_of(cell, move->to),
+                                .phase.is = move->cancelled ? MOVE_IS_CANCELLING : phase};
 }
 
-void relocate_report(struct cell *cell, const struct places_view *view, json_t *report)
+void relocate_report(struct cell *cell, const struct places_view *view, struct arena *arena,
+                     struct volume_report *report)
 {
     const struct cell_volume *volume = view->volume;
     const struct replica_move *move = &volume->record.move;
-    json_object_set_new(report, "revision", json_number(volume->revision));
+    report->revision = count_of(volume->revision);
     uint64_t age_ns = move->to ? assignment_move_age_ns(&cell->plane, volume) : MOVE_AGE_UNKNOWN;
-    json_t *blocked = places_knows(view) ? blockers_json(cell, volume, age_ns) : NULL;
-    const json_t *blocker = json_array_get(json_object_get(blocked, "machines"), 0);
-    if (blocked)
-        json_object_set_new(report, "blocked", blocked);
+    if (places_knows(view))
+        report->blocked = blockers_of(cell, volume, age_ns, arena);
     if (!move->to || volume->record.deleted)
         return;
     const struct cell_wait *wait = waits_of_volume(&cell->plane, volume, CONTROLLER_MOVE);
@@ -73,23 +75,24 @@ void relocate_report(struct cell *cell, const struct places_view *view, json_t *
     uint64_t unannounced = places_there(view, move->to) && !move->cancelled
                                ? assignment_unannounced_ns(&cell->plane, view)
                                : 0;
-    json_t *json = move_json(cell, move,
-                             waits_for || blocker              ? "waiting"
-                             : !volume_names(volume, move->to) ? "starting"
-                             : unannounced                     ? "announcing"
-                             : places_there(view, move->to)    ? "switching"
-                                                               : "copying");
+    report->move = move_of(cell, move,
+                           waits_for || report->blocked.known ? MOVE_IS_WAITING
+                           : !volume_names(volume, move->to)  ? MOVE_IS_STARTING
+                           : unannounced                      ? MOVE_IS_ANNOUNCING
+                           : places_there(view, move->to)     ? MOVE_IS_SWITCHING
+                                                              : MOVE_IS_COPYING);
     if (waits_for)
-        json_object_set_new(json, "waits_for", json_string(name_of(cell, waits_for)));
-    else if (blocker)
-        json_object_set_new(json, "waits_for", json_string(json_get_string(blocked, "text")));
+        report->move.waits_for = name_of(cell, waits_for);
+    else if (report->blocked.known)
+        report->move.waits_for = report->blocked.text;
     else if (unannounced)
-        json_object_set_new(json, "left_ms", json_number(unannounced / CELL_MS));
+        report->move.left_ms = count_of(unannounced / CELL_MS);
     else if (!move->cancelled)
-        add_progress(view, json);
-    if (wait && waits_age_ns(&cell->plane, wait) >= WAITS_SHOWN_NS && !waits_is_routine(wait))
-        json_object_set_new(json, "reason", wait_sentences(cell, wait));
-    json_object_set_new(report, "move", json);
+        add_progress(view, &report->move);
+    if (!wait || waits_age_ns(&cell->plane, wait) < WAITS_SHOWN_NS || waits_is_routine(wait))
+        return;
+    const struct wait_report reason = waits_report(&cell->plane, wait, arena);
+    report->move.reason = waits_sentences(&reason, arena);
 }
 
 /* --- the request --- */
@@ -97,13 +100,15 @@ void relocate_report(struct cell *cell, const struct places_view *view, json_t *
 static void recorded(struct edit *edit, enum err err)
 {
     struct order *order = (struct order *)edit;
-    if (err == OK)
-        order_finish(order,
-                     json_pack("{s:b, s:o, s:o}", "ok", 1, "revision", json_number(edit->revision),
-                               "move",
-                               move_json(edit->cell, &order->command.record.move, "starting")));
-    else
+    if (err != OK) {
         order_fail(order, err);
+        return;
+    }
+    const struct move_report move =
+        move_of(edit->cell, &order->command.record.move, MOVE_IS_STARTING);
+    order_finish(order,
+                 json_pack("{s:b, s:o, s:o}", "ok", 1, "revision", json_number(edit->revision),
+                           "move", REPORT_WRITE(move_report, &move)));
 }
 
 static void primary_answered(void *ctx, enum err err, json_t *answer)

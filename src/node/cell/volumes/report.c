@@ -116,7 +116,8 @@ static void add_row(struct reporter *r)
     for (uint32_t i = 0; i < r->view.status.full_count; i++)
         *ADD_ROW(&r->arena, r->report.no_space) = place_of(r, r->view.status.full[i]);
     labels_report_placement(r->cell, volume, &r->report);
-    migration_report_absence(volume, &r->report);
+    relocate_report(r->cell, &r->view, &r->arena, &r->report);
+    migration_report(r->cell, volume, &r->arena, &r->report);
     add_votes(r);
     add_size(r);
     last_backup_report(r->cell, volume, &r->report);
@@ -126,8 +127,6 @@ static void add_row(struct reporter *r)
 static json_t *finish(struct reporter *r)
 {
     json_t *json = REPORT_WRITE(volume_report, &r->report);
-    relocate_report(r->cell, &r->view, json);
-    migration_report(r->cell, r->volume, json);
     trusted_add(json, &r->volume->record);
     cell_return_report(r->cell, r->volume, json);
     arena_free(&r->arena);
