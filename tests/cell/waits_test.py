@@ -29,7 +29,6 @@ class Waits(Moves):
         node.start()
         self.wait_for('the small node', lambda: any(row['name'] == 'tiny' and row['alive'] and not row.get('joining')
                                                     for row in self.good(lab[0], 'nodes')['nodes']))
-        return small
 
     @unittest.skipIf(os.geteuid() != 0, 'needs root')
     def test_a_departure_lacks_space(self):
@@ -87,6 +86,7 @@ class Waits(Moves):
         wait, = self.good(target[0], 'waits')['waits']
         self.assertEqual((wait['subject'], wait['cause']), ('work', 'source-cell'))
         self.assertIn('`volume move work --cancel --force`', wait['remedy'])
+        self.wait_for('a finding', lambda: wait['text'] in self.start(target[0].home, 'doctor', '--json').stdout.read())
         self.pactfs(target[0].home, 'volume', 'move', 'work', '--cancel', '--force')
         self.wait_for('the end of the wait', lambda: not self.good(target[0], 'waits')['waits'])
 

@@ -254,6 +254,20 @@ class Diagnosis(unittest.TestCase):
         self.check(cell, 'start-machine', 'leave n3 --home /1')
         cell.volume.update(on=[{'node': number} for number in (1, 2, 3)], contract='preset = mirror\nwitness = n3')
         self.check(cell, 'start-machine', 'volume set v witness=n4 --on n1,n2,n4 --home /1')
+        cell.nodes[4]['joining'] = True
+        self.check(cell, 'start-machine', 'wait')
+
+    def test_the_new_witness_is_among_the_pins(self):
+        (cell := Cell(5)).lose(3)
+        cell.volume.update(on=[{'node': number} for number in (1, 2, 3, 5)], contract='preset = mirror\nwitness = n3')
+        self.check(cell, 'start-machine', 'volume set v witness=n4 --on n1,n2,n4,n5 --home /1')
+
+    def test_a_successor_cannot_leave(self):
+        (cell := Cell(5)).lose(4)
+        cell.volume.update(on=[{'node': number} for number in (1, 2, 3, 4)], on_labels='fast')
+        self.check(cell, 'start-machine', 'leave n4 --home /1')
+        cell.nodes[3]['leaving'] = True
+        self.check(cell, 'start-machine', 'move-replica')
 
 
 if __name__ == '__main__':

@@ -204,6 +204,15 @@ static bool is_lost(const struct placement *p, uint32_t node)
     return false;
 }
 
+/* Without a spare, a surplus witness is the only successor for a replica with data, and must first
+ * give up its place. Until then, the replicas with data count as staying. */
+static void postpone_departures(const struct placement *p, struct placement_node *nodes)
+{
+    for (struct placement_node *node = nodes; node < nodes + p->node_count; node++)
+        if (!node->witness && view_has(&p->view, node->number))
+            node->leaving = false;
+}
+
 void places_keep_roles(const struct catalog *catalog, const struct places_view *view,
                        struct placement *p, struct placement_node *nodes)
 {
@@ -211,6 +220,7 @@ void places_keep_roles(const struct catalog *catalog, const struct places_view *
     const struct contract *contract = &volume->contract;
     const uint32_t named = places_named_witness(catalog, contract);
     uint32_t copies = 0, witnesses = has_named_witness(catalog, volume);
+    bool has_surplus = false;
     for (struct placement_node *node = nodes; node < nodes + p->node_count; node++) {
         node->witness = places_is_witness(view, node->number);
         if (node->number == named && node->available >= ASSIGNMENT_ROOM_EXTRA)
@@ -224,7 +234,10 @@ void places_keep_roles(const struct catalog *catalog, const struct places_view *
             node->named = true; /* a surplus is among the replicas with data */
         else
             node->leaving = true;
+        has_surplus |= node->leaving;
     }
+    if (has_surplus && !placement_spare(p))
+        postpone_departures(p, nodes);
     if (witnesses < contract->witnesses && copies >= contract->replicas - contract->witnesses &&
         !volume->record.move.to)
         p->room = ASSIGNMENT_ROOM_EXTRA; /* the next replica is a witness */

@@ -37,11 +37,20 @@ struct controller_step step_of(struct controller_step step, enum controller cont
     return step;
 }
 
+/* The same steps of assignment.c serve these three, so a volume has one wait for them all. */
+static bool is_of_placement(const struct cell_wait *wait)
+{
+    return wait->controller == CONTROLLER_DEPARTURE || wait->controller == CONTROLLER_MOVE ||
+           wait->controller == CONTROLLER_REPAIR;
+}
+
 static bool same_subject(const struct cell_wait *a, const struct cell_wait *b)
 {
-    return a->controller == b->controller && a->leaver == b->leaver &&
-           a->of_replicas == b->of_replicas &&
-           (!a->of_replicas || memcmp(a->uuid, b->uuid, sizeof a->uuid) == 0);
+    if (!a->of_replicas || !b->of_replicas)
+        return a->of_replicas == b->of_replicas && a->controller == b->controller &&
+               a->leaver == b->leaver;
+    return memcmp(a->uuid, b->uuid, sizeof a->uuid) == 0 &&
+           (a->controller == b->controller || (is_of_placement(a) && is_of_placement(b)));
 }
 
 uint64_t waits_age_ns(const struct plane *plane, const struct cell_wait *wait)

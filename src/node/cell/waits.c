@@ -65,21 +65,18 @@ static json_t *foreseen_json(struct cell *cell, uint32_t leaver, uint32_t succes
 /* --- of all nodes --- */
 
 struct gathering {
-    json_t *rows;
-    uint32_t awaited;
     void (*done)(void *ctx, json_t *rows);
     void *ctx;
 };
 
-static void node_answered(void *ctx, enum err err, json_t *answer)
+static void nodes_answered(void *ctx, const struct call_set *set)
 {
     struct gathering *gathering = ctx;
-    if (err == OK && json_array_size(gathering->rows) < GATHERED_MOST)
-        json_array_extend(gathering->rows, json_object_get(answer, "waits"));
-    if (--gathering->awaited)
-        return;
-    gathering->done(gathering->ctx, gathering->rows);
-    json_decref(gathering->rows);
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < set->count && json_array_size(rows) < GATHERED_MOST; i++)
+        json_array_extend(rows, json_object_get(set->of[i].answer, "waits"));
+    gathering->done(gathering->ctx, rows);
+    json_decref(rows);
     free(gathering);
 }
 
@@ -88,21 +85,15 @@ static void gather(struct cell *cell, json_t *request, void (*done)(void *ctx, j
                    void *ctx)
 {
     struct gathering *gathering = zalloc(sizeof *gathering);
-    *gathering = (struct gathering){.rows = json_array(), .done = done, .ctx = ctx};
+    struct call_set set = {.count = 0};
+    *gathering = (struct gathering){done, ctx};
     json_object_set_new(request, "request", json_string("waits"));
     json_object_set_new(request, "here", json_true());
-    for (uint32_t i = 0; i <= cell->catalog->node_count; i++) {
-        const uint32_t node = i ? cell->catalog->nodes[i - 1].record.number : cell->file.node;
-        if (i && (node == cell->file.node || !node_alive(cell, node)))
-            continue;
-        gathering->awaited++;
-        call_node(cell, node,
-                  &(struct call_options){.json = json_copy(request),
-                                         .timeout_ms = CELL_ANSWER_MS,
-                                         .done = node_answered,
-                                         .ctx = gathering});
-    }
-    json_decref(request);
+    call_set_add(&set, cell->file.node, CELL_ANSWER_MS);
+    for (uint32_t i = 0; i < cell->catalog->node_count && set.count < CELL_NODES_MAX; i++)
+        if (node_alive(cell, cell->catalog->nodes[i].record.number))
+            call_set_add(&set, cell->catalog->nodes[i].record.number, CELL_ANSWER_MS);
+    call_nodes(cell, &set, request, nodes_answered, gathering);
 }
 
 void waits_gather(struct cell *cell, void (*done)(void *ctx, json_t *rows), void *ctx)

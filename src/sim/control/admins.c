@@ -282,14 +282,10 @@ static void begin_request(struct env_timer *timer)
         COMMAND_RENAME, COMMAND_RENAME,   COMMAND_DELETE, COMMAND_RESTORE,     COMMAND_PURGE,
         COMMAND_CHOOSE, COMMAND_RELOCATE, COMMAND_LEAVE,  COMMAND_CANCEL_LEAVE};
     struct admin *admin = OWNER(timer, struct admin, timer);
-    if (admin->follows_advice) {
-        if (run_of(admin)->healed || !advice_follow(admin))
-            rest(admin);
-        return;
-    }
     admin->at = run_of(admin)->healed ? NULL : machine_any(admin->world, &admin->chance);
-    if (!admin->at) {
-        rest(admin);
+    if (!admin->at || admin->follows_advice) {
+        if (!admin->at || !advice_follow(admin))
+            rest(admin);
         return;
     }
     enum command_kind kind = (enum command_kind)kinds[below(admin, sizeof kinds)];

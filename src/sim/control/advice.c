@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * advice.c: with the option `advice`, one more administrator reads the findings, and runs whatever
- * they advise. It takes the words as the command line would.
+ * advice.c: with the option `advice`, one more administrator reads the diagnosis, and runs whatever
+ * it advises: the next step, its alternative, a hint, or the command of a wait.
  *
  * Promise
  *   advice   An advised command is accepted in the state in which it was advised. Unless the advice
@@ -14,92 +14,183 @@
 
 #define BROKEN(admin, ...) run_broken((admin)->world->system.run, "advice", __VA_ARGS__)
 
-static const struct form {
-    const char *pattern;
-    enum command_kind kind;
-} forms[] = {
-    {"leave NODE", COMMAND_LEAVE},
-    {"leave NODE --cancel", COMMAND_CANCEL_LEAVE},
-    {"volume move VOLUME --cancel", COMMAND_RELOCATE},
-    {"volume set VOLUME --on any", COMMAND_SET},
-    {"volume purge VOLUME", COMMAND_PURGE},
-    {"volume rescue VOLUME --release", COMMAND_RELEASE},
+/* --- the command line --- */
+
+struct command_line {
+    const char *words[4]; /* without options */
+    uint32_t count;
+    const char *on, *witness;
+    bool cancel, release;
 };
 
-/* The word that stands for the pattern's capitals; NULL: the words have another form. */
-static const char *match(const char *pattern, text_rows words)
+static struct command_line parse(text_rows argv)
 {
-    const char *name = NULL, *at = pattern;
-    for (size_t i = 0; i < words.count; i++) {
-        const size_t length = strcspn(at, " ");
-        if (*at >= 'A' && *at <= 'Z')
-            name = words.at[i];
-        else if (strlen(words.at[i]) != length || strncmp(at, words.at[i], length) != 0)
-            return NULL;
-        at += length + (at[length] == ' ');
+    struct command_line line = {.words = {"", "", "", ""}};
+    for (size_t i = 0; i < argv.count; i++) {
+        const char *word = argv.at[i];
+        line.cancel |= strcmp(word, "--cancel") == 0;
+        line.release |= strcmp(word, "--release") == 0;
+        if (strcmp(word, "--on") == 0)
+            line.on = argv.at[++i];
+        else if (strcmp(word, "--home") == 0)
+            i++;
+        else if (key_begins(word, "witness="))
+            line.witness = word + strlen("witness=");
+        else if (word[0] != '-' && strcmp(word, "pactfs") != 0 && line.count < 4)
+            line.words[line.count++] = word;
     }
-    return *at ? NULL : name;
+    return line;
 }
 
-static void run_form(struct admin *admin, enum command_kind kind, const char *name)
+static bool is(const struct command_line *line, const char *noun, const char *verb)
+{
+    return strcmp(line->words[0], noun) == 0 && (!verb || strcmp(line->words[1], verb) == 0);
+}
+
+/* These change nothing in the registry, or need a machine that this world does not offer. */
+static bool is_simulated(const struct command_line *line)
+{
+    return !is(line, "volume", "show") && !is(line, "up", NULL) && !is(line, "invite", NULL) &&
+           !is(line, "join", NULL) && !is(line, "clean", NULL) && !is(line, "down", NULL);
+}
+
+/* COMMAND_KINDS: it is no known command. */
+static enum command_kind kind_of(const struct command_line *line)
+{
+    if (is(line, "leave", NULL))
+        return line->cancel ? COMMAND_CANCEL_LEAVE : COMMAND_LEAVE;
+    return is(line, "volume", "set")                       ? COMMAND_SET
+           : is(line, "volume", "purge")                   ? COMMAND_PURGE
+           : is(line, "volume", "move") && line->cancel    ? COMMAND_RELOCATE
+           : is(line, "volume", "rescue") && line->release ? COMMAND_RELEASE
+                                                           : COMMAND_KINDS;
+}
+
+/* A name that the cell lacks becomes node 0, which the command refuses. */
+static void read_pins(const struct catalog *catalog, const char *names, struct placement_on *on)
+{
+    char name[RECORD_NAME_MAX];
+    for (const char *at = names; *at && on->count < GROUP_MAX; at += *at == ',') {
+        const int length = (int)strcspn(at, ",");
+        (void)snprintf(name, sizeof name, "%.*s", length, at);
+        const struct cell_node *node = catalog_node_named(catalog, name);
+        on->nodes[on->count++] = node ? node->record.number : 0;
+        at += length;
+    }
+}
+
+static void read_setting(struct admin *admin, const struct command_line *line,
+                         const struct cell_volume *volume, struct cell_command *command)
+{
+    struct contract contract = volume->contract;
+    if (line->witness)
+        (void)snprintf(contract.witness, sizeof contract.witness, "%s", line->witness);
+    contract_print(&contract, admin->contract, sizeof admin->contract);
+    command->contract = admin->contract;
+    command->replaces_on = line->on != NULL;
+    if (line->on && strcmp(line->on, "any") != 0)
+        read_pins(&admin->at->plane->catalog, line->on, &command->on);
+}
+
+static bool run_line(struct admin *admin, const struct command_line *line)
 {
     const struct catalog *catalog = &admin->at->plane->catalog;
-    const bool names_node = kind >= COMMAND_LEAVE;
+    const enum command_kind kind = kind_of(line);
+    const bool names_node = is(line, "leave", NULL);
+    const char *name = line->words[names_node ? 1 : 2];
     const struct cell_node *node = names_node ? catalog_node_named(catalog, name) : NULL;
     const struct cell_volume *volume = names_node ? NULL : catalog_volume_named(catalog, name);
-    if (!node && !volume) {
-        BROKEN(admin, "`%s` is advised, but there is no '%s'", admin->advised.words, name);
-        admin->at = NULL;
-        return;
+    if (kind == COMMAND_KINDS || (!node && !volume)) {
+        BROKEN(admin, "`%s` is advised, which is no command for this cell", admin->advised.words);
+        return false;
     }
+    if (volume && trusts_nobody(volume))
+        return false; /* that is for its owner: owners.c */
     struct cell_command *command = admin_command(admin, kind, volume, name);
     command->node = node ? node->record.number : 0;
-    command->move.cancelled = true;
-    command->replaces_on = kind == COMMAND_SET;
-    if (kind == COMMAND_SET) {
-        (void)snprintf(admin->contract, sizeof admin->contract, "%s", volume->text);
-        command->contract = admin->contract;
-    }
+    command->move.cancelled = line->cancel;
+    if (kind == COMMAND_SET)
+        read_setting(admin, line, volume, command);
     edit_begin(&command->edit);
+    return true;
 }
 
-static void run_words(struct admin *admin, const struct sim_finding *finding)
+/* --- choosing --- */
+
+struct choice {
+    struct admin *admin;
+    uint32_t seen;
+    text_rows argv;
+    const char *text, *loses;
+};
+
+static void offer(struct choice *choice, text_rows argv, const char *text, const char *loses)
 {
-    const text_rows words = finding->wait.command;
-    struct text line = {0};
-    for (size_t i = 0; i < words.count; i++)
-        text_add(&line, "%s%s", i ? " " : "", words.at[i]);
-    admin->at = finding->machine;
-    admin->advised = (struct advised){.admits_loss = finding->wait.loses != NULL,
+    const struct command_line line = parse(argv);
+    if (argv.count && is_simulated(&line) &&
+        chance_below(&choice->admin->chance, ++choice->seen) == 0)
+        *choice = (struct choice){choice->admin, choice->seen, argv, text, loses};
+}
+
+static void offer_step(struct choice *choice, const struct step *step)
+{
+    for (; step; step = step->otherwise)
+        EACH_ROW (command, step->commands)
+            offer(choice, command->argv, step->text, step->loses);
+}
+
+static struct choice choose(struct admin *admin, struct arena *arena)
+{
+    const struct diagnosis diagnosis = findings_diagnose(admin->at, arena);
+    const struct sim_findings waits = findings_of_waits(admin->world, &diagnosis, arena);
+    struct choice choice = {.admin = admin};
+    offer_step(&choice, diagnosis.next);
+    EACH_ROW (finding, diagnosis.findings)
+        EACH_ROW (hint, (*finding)->hints)
+            offer_step(&choice, *hint);
+    EACH_ROW (finding, waits)
+        offer(&choice, finding->wait.command, finding->wait.text, finding->wait.loses);
+    return choice;
+}
+
+/* Facts from catalogs of different ages describe no state. */
+static bool is_one_state(const struct machine *observer)
+{
+    const struct world *world = observer->world;
+    for (const struct machine *m = world->machines; m < world->machines + world->machine_count; m++)
+        if (m->plane && (!catalog_is_own(&m->plane->catalog) ||
+                         m->plane->catalog.revision != observer->plane->catalog.revision))
+            return false;
+    return true;
+}
+
+static bool follow(struct admin *admin, const struct choice *choice)
+{
+    const struct command_line line = parse(choice->argv);
+    struct text words = {0};
+    for (size_t i = 0; i < choice->argv.count; i++)
+        text_add(&words, "%s%s", i ? " " : "", choice->argv.at[i]);
+    admin->advised = (struct advised){.admits_loss = choice->loses != NULL,
                                       .revision = admin->at->plane->catalog.revision};
-    (void)snprintf(admin->advised.words, sizeof admin->advised.words, "%s", text_string(&line));
-    text_free(&line);
-    run_say(admin->world->system.run, "adviser", "%s: pactfs %s", finding->wait.text,
-            admin->advised.words);
-    for (const struct form *form = forms; form < forms + sizeof forms / sizeof *forms; form++)
-        if (match(form->pattern, words)) {
-            run_form(admin, form->kind, match(form->pattern, words));
-            return;
-        }
-    BROKEN(admin, "`%s` is advised, which is no known command", admin->advised.words);
-    admin->at = NULL;
+    (void)snprintf(admin->advised.words, sizeof admin->advised.words, "%s", text_string(&words));
+    text_free(&words);
+    run_say(admin->world->system.run, "adviser", "`%s`: %s", admin->advised.words, choice->text);
+    return run_line(admin, &line);
 }
 
 bool advice_follow(struct admin *admin)
 {
-    const struct sim_finding *chosen = NULL;
     struct arena arena;
-    uint32_t seen = 0;
+    if (!is_one_state(admin->at))
+        return false;
     arena_init(&arena);
-    const struct sim_findings findings = findings_take(admin->world, &arena);
-    for (size_t i = 0; i < findings.count; i++)
-        if (findings.at[i].wait.command.count && chance_below(&admin->chance, ++seen) == 0)
-            chosen = &findings.at[i];
-    if (chosen)
-        run_words(admin, chosen);
+    const struct choice choice = choose(admin, &arena);
+    const bool follows = choice.seen && follow(admin, &choice);
     arena_free(&arena);
-    return admin->at != NULL;
+    return follows;
 }
+
+/* --- judging --- */
 
 /* Only a refusal has a sentence. One that rests on a later state proves nothing. */
 void advice_judge_outcome(const struct admin *admin, const struct cell_command *command,

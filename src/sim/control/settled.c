@@ -175,8 +175,6 @@ static bool volume_is_settled(const struct judgement *j)
         return (dead && !spare) || fails(j, "is still moving", volume->record.move.to);
     if (volume->on.count == 1 && is_witness(j, volume->on.nodes[0]) && count == 2)
         return true; /* the pins allow only the witness, and the data has to stay somewhere */
-    if (count > wanted && volume->on.count && has_surplus_witness(j))
-        return true; /* likewise: the pins keep a former witness */
     if (count == volume->contract.replicas && spare && has_surplus_witness(j))
         return fails(j, "has a witness in the place of its data", volume->record.replicas[0]);
     if (count > wanted)

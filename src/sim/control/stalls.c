@@ -135,26 +135,37 @@ static bool is_true_of_chunks(const struct world *world, const struct volume_sta
 
 /* --- the findings --- */
 
-/* Of a volume, or with `volume` NULL of the node `leaver`, which has no replica left. */
-static void judge(struct world *world, const struct volume_state *volume, uint32_t leaver)
-{
-    struct run *run = world->system.run;
-    const char *name = volume ? volume->record.name : world->nodes[leaver].name;
-    uint32_t count = 0;
+/* The findings of one second; they are made when the first stall needs them. */
+struct hearing {
+    struct world *world;
+    const struct machine *observer;
     struct arena arena;
-    arena_init(&arena);
-    const struct sim_findings findings = findings_take(world, &arena);
-    for (const struct sim_finding *f = findings.at; f < findings.at + findings.count; f++) {
+    bool diagnosed;
+    struct sim_findings findings;
+};
+
+/* Of a volume, or with `volume` NULL of the node `leaver`, which has no replica left. */
+static void judge(struct hearing *h, const struct volume_state *volume, uint32_t leaver)
+{
+    struct world *world = h->world;
+    struct run *run = world->system.run;
+    uint32_t count = 0;
+    if (!h->diagnosed) {
+        const struct diagnosis diagnosis = findings_diagnose(h->observer, &h->arena);
+        h->findings = findings_of_waits(world, &diagnosis, &h->arena);
+        h->diagnosed = true;
+    }
+    EACH_ROW (f, h->findings) {
         const bool of_node = f->leaver && !f->of_replicas;
-        if (volume ? f->volume != volume || of_node : f->leaver != leaver)
+        if (volume ? f->volume != volume || !f->of_replicas : f->leaver != leaver)
             continue;
         count++;
         if (!(of_node ? is_true_of_chunks : is_true)(world, f->volume, &f->wait))
             run_broken(run, "stalls", "a finding names a false cause: %s", f->wait.text);
     }
     if (!count)
-        run_broken(run, "stalls", "%s has stood still for 30 s, and no finding says why", name);
-    arena_free(&arena);
+        run_broken(run, "stalls", "%s has stood still for 30 s, and no finding says why",
+                   volume ? volume->record.name : world->nodes[leaver].name);
 }
 
 static uint64_t digest_of(const struct volume_state *v)
@@ -180,23 +191,25 @@ static bool has_work(const struct world *world, const struct volume_state *v)
            (is_led && c.is_short);
 }
 
-static bool has_leader(const struct world *world)
+static const struct machine *leader_of(const struct world *world)
 {
     for (uint32_t n = 1; n <= world->last_number; n++)
         if (stays(world, n) && world_runs(world, n))
-            return true;
-    return false;
+            return world->nodes[n].machine;
+    return NULL;
 }
 
 /* A stall that was judged is judged again after another 30 s. */
 void stalls_check(struct world *world)
 {
-    const bool judges = is_calm(world) && has_leader(world);
+    struct hearing hearing = {.world = world, .observer = leader_of(world)};
+    const bool judges = is_calm(world) && hearing.observer;
+    arena_init(&hearing.arena);
     for (struct volume_state *v = world->volumes; v < world->volumes + world->volume_count; v++) {
         if (!has_work(world, v))
             v->still.since_ns = 0;
         else if (unchanged_ns(world, &v->still, digest_of(v)) >= STILL_NS && judges) {
-            judge(world, v, 0);
+            judge(&hearing, v, 0);
             v->still.since_ns = 0;
         }
     }
@@ -205,8 +218,9 @@ void stalls_check(struct world *world)
         if (!node->leaving || node->replicas)
             node->still.since_ns = 0;
         else if (unchanged_ns(world, &node->still, world->volume_changes) >= STILL_NS && judges) {
-            judge(world, NULL, n);
+            judge(&hearing, NULL, n);
             node->still.since_ns = 0;
         }
     }
+    arena_free(&hearing.arena);
 }

@@ -6,7 +6,7 @@
 #ifndef PACTFS_SIM_CONTROL_STALLS_H
 #define PACTFS_SIM_CONTROL_STALLS_H
 
-#include "core/cell/report/node.h"
+#include "core/cell/diagnosis/diagnosis.h"
 
 struct admin;
 struct cell_command;
@@ -19,9 +19,9 @@ struct stillness {
     uint64_t digest, since_ns;
 };
 
+/* A wait that the diagnosis warns of. */
 struct sim_finding {
     struct wait_report wait;
-    struct machine *machine;           /* that reports it */
     const struct volume_state *volume; /* or NULL */
     uint32_t leaver;
     bool of_replicas; /* as in struct cell_wait */
@@ -35,8 +35,10 @@ struct sim_findings {
 
 /* --- findings.c --- */
 
-/* The waits of the running nodes that an administrator would be shown. */
-struct sim_findings findings_take(struct world *world, struct arena *arena);
+/* At a running node. The result is valid until control returns to the loop. */
+struct diagnosis findings_diagnose(const struct machine *observer, struct arena *arena);
+struct sim_findings findings_of_waits(struct world *world, const struct diagnosis *diagnosis,
+                                      struct arena *arena);
 
 /* --- stalls.c --- */
 
@@ -46,7 +48,7 @@ void stalls_check(struct world *world); /* once a second */
 
 /* The command that an administrator has been advised to run. */
 struct advised {
-    char words[200]; /* after "pactfs" */
+    char words[200];
     bool admits_loss;
     uint64_t revision; /* of the catalog on which the advice rests */
 };
@@ -57,7 +59,7 @@ struct holdings {
     uint32_t replicas;           /* that their contracts and pins ask for */
 };
 
-/* Chooses some advice, and begins its command. False: there is none. */
+/* Chooses some advice at admin->at, and begins its command. False: there is none. */
 bool advice_follow(struct admin *admin);
 void advice_judge_outcome(const struct admin *admin, const struct cell_command *command,
                           enum err err);

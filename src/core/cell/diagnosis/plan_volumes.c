@@ -403,19 +403,22 @@ static bool is_place(const struct volume_report *volume, uint32_t node)
     return !volume->on.count && report_has_replica(volume, node);
 }
 
-/* The volume's nodes that stay, and spares up to `wanted`. False: no spare is needed. */
+/* The volume's nodes that stay, its new `witness` (or NULL), and spares up to `wanted`. False: no
+ * node is new. */
 static bool list_places(const struct cell_facts *facts, const struct volume_report *volume,
-                        uint32_t wanted, struct text *on)
+                        const struct node_facts *witness, uint32_t wanted, struct text *on)
 {
-    uint32_t count = 0, kept = 0;
-    for (int spares = 0; spares < 2; spares++) {
-        kept = count;
-        EACH_ROW (node, facts->nodes)
-            if (!is_given_up(facts, node) && (spares ? count < wanted : true) &&
-                is_place(volume, node->number) != spares)
-                text_add(on, "%s%s", count++ ? "," : "", node->name);
-    }
-    return count > kept;
+    uint32_t count = 0;
+    bool adds = false;
+    for (int spares = 0; spares < 2; spares++)
+        EACH_ROW (node, facts->nodes) {
+            const bool is_kept = is_place(volume, node->number) || node == witness;
+            if (is_given_up(facts, node) || is_kept == spares || (spares && count >= wanted))
+                continue;
+            text_add(on, "%s%s", count++ ? "," : "", node->name);
+            adds |= !is_place(volume, node->number);
+        }
+    return adds;
 }
 
 /* The cell replaces neither a pinned replica, nor a named witness, nor a multi-site replica. */
@@ -427,10 +430,12 @@ static struct step *repin(const struct exam *exam, const struct volume_report *v
     struct text on = {0};
     size_t count = 3;
     bool pinned = volume->on.count && !or_empty(volume->on_labels)[0];
-    if (has_lost_witness(facts, contract) && spare_for(facts, volume))
-        words[count++] = report_text(exam->arena, "witness=%s", spare_for(facts, volume)->name);
+    const struct node_facts *witness =
+        has_lost_witness(facts, contract) ? spare_for(facts, volume) : NULL;
+    if (witness)
+        words[count++] = report_text(exam->arena, "witness=%s", witness->name);
     if ((pinned || contract_is_lazy(contract)) &&
-        list_places(facts, volume, contract->replicas, &on)) {
+        list_places(facts, volume, witness, contract->replicas, &on)) {
         words[count++] = "--on";
         words[count++] = report_text(exam->arena, "%s", text_string(&on));
     }
@@ -447,6 +452,40 @@ static struct step *repin(const struct exam *exam, const struct volume_report *v
     return step;
 }
 
+/* DP1 of core/cell/departure.h: a node cannot leave while another needs it as a successor. Named
+ * nodes have been exchanged by now, but labels have not. */
+static struct step *free_successor(const struct exam *exam, const struct node_facts *node)
+{
+    struct contract contract;
+    EACH_ROW (volume, exam->facts->volumes) {
+        uint32_t others = 0;
+        bool is_left = false;
+        if (volume->deleted.n || !report_contract(volume, &contract) ||
+            !is_place(volume, node->number) || report_has_replica(volume, node->number))
+            continue;
+        EACH_ROW (other, exam->facts->nodes) {
+            others += other != node && !other->leaving.yes && is_place(volume, other->number);
+            is_left |= other->leaving.yes && report_has_replica(volume, other->number);
+        }
+        if (is_left && others < contract.replicas)
+            return step_new(
+                exam, "move-replica",
+                "Give another node the labels that %s asks for. Until then, %s is the only "
+                "successor of a node that leaves.",
+                volume->name, node->name);
+    }
+    return NULL;
+}
+
+/* No command may name a node before it has recorded its version. */
+static struct step *await_joining(const struct exam *exam, struct step *step)
+{
+    EACH_ROW (node, exam->facts->nodes)
+        if (step && node->joining)
+            return step_wait(exam, "Wait: %s has just joined.", node->name);
+    return step;
+}
+
 struct step *plan_remove_nodes(const struct exam *exam)
 {
     const struct cell_facts *facts = exam->facts;
@@ -454,10 +493,13 @@ struct step *plan_remove_nodes(const struct exam *exam)
     struct step *step = NULL;
     EACH_ROW (volume, facts->volumes)
         if (!step && !volume->deleted.n && report_contract(volume, &contract))
-            step = repin(exam, volume, &contract);
+            step = await_joining(exam, repin(exam, volume, &contract));
     EACH_ROW (node, facts->nodes) {
         if (step || !is_given_up(facts, node) || node->leaving.yes)
             continue;
+        step = free_successor(exam, node);
+        if (step)
+            return step;
         step = step_new(exam, "remove-node", "Remove %s from the cell.", node->name);
         step_run_in_cell(exam, step, ARGV("leave", node->name));
         step_loses(exam, step, "any data that only %s has; it can return only as a new node",
