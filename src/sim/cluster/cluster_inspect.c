@@ -370,6 +370,18 @@ static void rebuild(struct cluster *cluster, uint64_t digest)
             open_again(&cluster->nodes[i], anew, digest);
 }
 
+/* A scrub takes time, in which the primary may commit. So the digest is taken after it. */
+static bool scrub_all(struct cluster *cluster, uint64_t *digest)
+{
+    const bool lazy = cluster_is_lazy(cluster);
+    if (!lazy && (!cluster_differ(cluster) || !rest(cluster)))
+        return false;
+    for (uint32_t i = 0; i < cluster->node_count; i++)
+        scrub(&cluster->nodes[i]);
+    return !cluster_run(cluster)->result->broken &&
+           (lazy || (rest(cluster) && compare(cluster, digest)));
+}
+
 void cluster_inspect(struct system *system)
 {
     struct cluster *cluster = cluster_of(system);
@@ -391,11 +403,8 @@ void cluster_inspect(struct system *system)
         !rest(cluster) || !compare(cluster, &digest))
         return;
     timelines_inspect(cluster);
-    if ((inspect & INSPECT_SCRUB) && !cluster_is_lazy(cluster) &&
-        (!cluster_differ(cluster) || !rest(cluster) || !compare(cluster, &digest)))
+    if ((inspect & INSPECT_SCRUB) && !scrub_all(cluster, &digest))
         return;
-    for (uint32_t i = 0; i < cluster->node_count && (inspect & INSPECT_SCRUB); i++)
-        scrub(&cluster->nodes[i]);
     if ((inspect & INSPECT_REBUILD) && !system->run->result->broken)
         rebuild(cluster, digest);
 }
