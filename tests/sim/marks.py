@@ -86,6 +86,8 @@ PRIMARY = (
     'change_owed',
     'change_untold',
     'removals_foreseen',
+    'batch_committed',
+    'batch_split',
     'session_fenced',
     'removed_name_recorded',
     'answered_change_failed',

@@ -36,7 +36,7 @@ endforeach
 by_hand = is_variable('manager_instrumented') ? ['--manager', manager_instrumented, '--manager', agent_locks_instrumented, '--manager', agent_leases_instrumented, '--manager', commit_instrumented,
   '--manager', quota_instrumented, '--manager', versions_instrumented, '--manager', voting_model_instrumented, '--manager', oral_instrumented,
   '--manager', departure_instrumented, '--manager', inode_version_instrumented, '--manager', grace_instrumented,
-  '--manager', late_names_instrumented] : []
+  '--manager', late_names_instrumented, '--manager', batch_instrumented] : []
 if is_variable('chunk_instrumented')
   by_hand += ['--manager', chunk_instrumented, '--manager', chunk_cold_instrumented, '--manager', chunk_repair_instrumented,
     '--manager', chunk_direct_instrumented, '--manager', agent_direct_instrumented]

@@ -190,6 +190,8 @@
     X(change_held, "a change had to wait for room")                                               \
     X(change_parked, "a change had to wait for leases of others")                                 \
     X(change_untold, "an agent was not told what its own change wrote")                           \
+    X(batch_committed, "several answered changes were committed as one record")                   \
+    X(batch_split, "the changes of a batch had to be made one by one")                            \
     X(removals_foreseen, "leases came on what will be removed next")                              \
     X(cache_full, "an agent forgot what it had not used for longest")                             \
     X(answered_change_failed, "a change that had been answered could not be made")                \

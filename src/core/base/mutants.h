@@ -191,6 +191,9 @@
     X(kept_answers_not_recalled, "a recall is answered while answers are still kept")              \
     X(change_of_what_others_hold, "an agent answers changes of what others have leases on")        \
     X(reign_waits_for_nobody, "a new primary serves before those who are ahead have come back")    \
+    X(batch_forgets_replies, "only the first change of a batch has a stored reply")                \
+    X(batch_failure_is_final, "the failure of a batch counts as that of its first change")         \
+    X(block_map_outlives_change, "a block map stays although a concurrent write has changed it")   \
     X(changes_out_of_turn, "changes that were answered are made in any order")                     \
     X(exclusive_lease_read, "others read what an agent alone knows to have changed")               \
     X(orphan_reclaimed_at_once, "an inode without a name is reclaimed at once")                    \

@@ -93,7 +93,8 @@ struct slot {
     uint64_t touched[SLOT_TOUCHED];
     uint32_t touched_count;
     bool exposed, unsure, astray;
-    bool leased; /* a backup may answer: leased_reads.c */
+    bool followed, lacks_blocks; /* as in message_behind */
+    bool leased;                 /* a backup may answer: leased_reads.c */
 };
 
 /* The primary's question what the kernel knows; answered when all that was under way has been. */

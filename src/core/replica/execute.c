@@ -26,6 +26,7 @@
  *       silent; its next attempt finds the pages in the reader's cache.
  *   R7  An operation gets the local store's objects while it runs, so it runs again only for pages.
  *       One that needs more after it has spent its budget (budget.h) ends with LIMIT.
+ *   R8  A batch is one commit. Where that needs more than fs_apply, it ends with NOTSUP.
  */
 #include "core/base/assert.h"
 #include "core/base/mark.h"
@@ -254,11 +255,31 @@ static enum err apply_or_share(struct request *request, const struct fs_volume *
     return fs_apply(&request->ws, volume, &request->op, &request->result);
 }
 
+/* R8 */
+static enum err apply_batch(struct request *first, const struct fs_volume *volume)
+{
+    const struct replica *replica = first->replica;
+    const uint64_t mark = ws_mark(&first->ws);
+    enum err err =
+        replica->rules || replica->asks || replica->traces != TRACES_NONE ? ERR_NOTSUP : OK;
+    INVARIANT(!in_past(first));
+    for (struct request *one = first; one && err == OK; one = one->follower) {
+        err = fs_apply(&first->ws, volume, &one->op, &one->result);
+        if (err == OK && one->result.again)
+            err = ERR_NOTSUP;
+    }
+    if (err != OK)
+        ws_rollback(&first->ws, mark);
+    return err;
+}
+
 static enum err apply(struct request *request)
 {
     struct replica *replica = request->replica;
     struct fs_volume volume = replica->volume;
     volume.trim_max = request->trim_max;
+    if (request->follower)
+        return apply_batch(request, &volume);
     if (replica->rules)
         return replica->rules->apply(replica->rules->ctx, request);
     /* A machine's copy is read as it was when its changes are sent, also by an earlier number. */
@@ -332,8 +353,11 @@ static bool only_removes(const struct write_set *writes)
 
 /* True when the operation gives more space back than it takes: it may use what is held back for
  * that. */
-static bool frees_space(const struct fs_op *op, const struct write_set *writes)
+static bool frees_space(const struct request *request, const struct write_set *writes)
 {
+    const struct fs_op *op = &request->op;
+    if (request->follower)
+        return false;
     switch (op->code) {
     case FS_UNLINK:
     case FS_RMDIR:
@@ -395,7 +419,7 @@ static enum err room(struct request *request)
     if (request->err != OK || writes.count == 0 || in_past(request))
         return OK;
     struct replica *replica = request->replica;
-    bool frees = frees_space(&request->op, &writes);
+    bool frees = frees_space(request, &writes);
     /* Replicas that have fixed a request's stamp have agreed on the size, too (pbft/room.c). */
     bool agreed = stamp_compare(request->commit_at, STAMP_ZERO) != 0;
     agreed |= replica->rules && !request->record; /* another replica's update: gossip/space.h */
@@ -449,7 +473,8 @@ static enum err add_uses(struct request *request, const struct write_set *writes
     struct quotas *quotas = &request->replica->quotas;
     enum err err = promised_use(request);
     if (err == OK)
-        err = quotas_add(quotas, store, writes, must_count(&request->op), all);
+        err =
+            quotas_add(quotas, store, writes, !request->follower && must_count(&request->op), all);
     if (err == ERR_DQUOT && request->answered && quotas_forgive(quotas, now_ns(request)))
         err = quotas_add(quotas, store, writes, true, all);
     return err;
@@ -506,7 +531,7 @@ static enum err commit_counted(struct request *request, const struct write_set *
     if (err != OK)
         return err;
     *stamp = next_stamp(request, &all);
-    err = commit_at(request, &all, *stamp, frees_space(&request->op, writes));
+    err = commit_at(request, &all, *stamp, frees_space(request, writes));
     err = replica_record_ended(replica, *stamp, err);
     if (err == OK && quotas_added(&replica->quotas, writes))
         reclaim_wake(replica);

@@ -51,6 +51,9 @@ struct request {
     bool answered;   /* whoever asks for the change has answered it already */
     bool by_job;     /* its caller may act only while it has a lease: io/fuse/job_fence.h */
     uint64_t token;  /* names the call across a restart: client/journal/restart.h; or 0 */
+    /* The next change of a batch, or NULL. replica_execute makes all of them in this request's
+     * workspace, and commits all or none. Of a follower it uses only `op` and `result`. */
+    struct request *follower;
     struct sync_target target;
     struct program_id program;   /* of a change, a lock or a sync */
     uint8_t *into;               /* FS_READ: where the data goes, op.length bytes */

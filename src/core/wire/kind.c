@@ -53,8 +53,8 @@ LAYOUT(request, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(request.op, 
        AS(request.written, written), AS(request.position, position), SAME(scopes));
 LAYOUT(reply, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(reply.result, result),
        AS(reply.stamp, stamp), AS(reply.seen, last), AS(reply.before, before),
-       AS(reply.parted, parted), AS(reply.lease, lease), AS(reply.inos, inos),
-       AS(reply.ino_count, ino_count), AS(reply.near_quota, space.limits),
+       AS(reply.parted, parted), AS(reply.followers, behind.followers), AS(reply.lease, lease),
+       AS(reply.inos, inos), AS(reply.ino_count, ino_count), AS(reply.near_quota, space.limits),
        AS(reply.written, written), AS(reply.near_trees_hash, near_trees_hash),
        AS(reply.position, position));
 LAYOUT(holds, CLIENT, SAME(serial), AS(holds.inos, inos), AS(holds.ino_count, ino_count),

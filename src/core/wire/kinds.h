@@ -122,6 +122,16 @@ struct message_written {
     uint32_t count;
 };
 
+#define WIRE_MAPPED_MAX 512u
+
+/* Which pages of a file hold data, in its blocks `from` to `to`. Unlisted blocks are holes. */
+struct message_block_map {
+    uint64_t from, to;      /* both inclusive */
+    const uint64_t *blocks; /* ascending */
+    const uint32_t *pages;  /* for each of them, a bit for each page */
+    uint32_t count;         /* WIRE_MAPPED_MAX at most */
+};
+
 /* What an agent may answer by itself. The law is in replica/clients/client_leases.c. */
 struct message_lease {
     uint64_t left_ns; /* it may, for so long; 0: nothing new is promised */
@@ -133,7 +143,8 @@ struct message_lease {
     const struct ws_range *ranges; /* REPLY: what is in them is among the objects; no limit */
     uint32_t range_count;
     bool exclusive; /* REPLY: nobody else has a lease on the inodes of the objects */
-    const struct message_prefetch *prefetch; /* REPLY; or NULL */
+    const struct message_prefetch *prefetch;   /* REPLY; or NULL */
+    const struct message_block_map *block_map; /* REPLY: of the file that was written; or NULL */
 };
 
 /* Of a client that answers changes before they are made: see replica/clients/write_back.c. */
@@ -145,6 +156,9 @@ struct message_behind {
     uint64_t round_trip_ns; /* REQUEST: its shortest to the primary; 0: unknown */
     uint64_t order;         /* REQUEST: its number among all of the client's; 0: unknown */
     uint64_t released;      /* RENEW: leases last used up to this order are exclusive no more */
+    bool followed;          /* REQUEST: the next change comes at once, and may share its record */
+    bool lacks_blocks;      /* REQUEST: this write has waited for lack of the file's block map */
+    uint32_t followers;     /* REPLY: so many next changes were made too, and get no reply */
 };
 
 /* Whether a change from before a suspension is made, if it has not been. */
@@ -240,6 +254,7 @@ struct message_reply {
     struct stamp seen;       /* a later state that the client has seen with it; or zero */
     struct stamp before;     /* how far the replica was: see client/cache/memo.c */
     bool parted;             /* a replica lacks the change, and may go on without it */
+    uint32_t followers;      /* as in message_behind */
     struct message_lease lease;
     const uint64_t *inos; /* used, but not leased */
     uint32_t ino_count;

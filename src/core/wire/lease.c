@@ -66,6 +66,20 @@ static Pactfs__Wire__Prefetch *pack_prefetch(const struct message_prefetch *from
     return out;
 }
 
+static Pactfs__Wire__BlockMap *pack_block_map(const struct message_block_map *from,
+                                              struct arena *arena)
+{
+    Pactfs__Wire__BlockMap *out = arena_alloc(arena, sizeof *out);
+    INVARIANT(from->count <= WIRE_MAPPED_MAX);
+    pactfs__wire__block_map__init(out);
+    out->from = from->from;
+    out->to = from->to;
+    out->n_blocks = out->n_pages = from->count;
+    out->blocks = (uint64_t *)(uintptr_t)from->blocks;
+    out->pages = (uint32_t *)(uintptr_t)from->pages;
+    return out;
+}
+
 Pactfs__Wire__Lease *wire_pack_lease(const struct message_lease *lease, bool supply,
                                      struct arena *arena)
 {
@@ -89,6 +103,8 @@ Pactfs__Wire__Lease *wire_pack_lease(const struct message_lease *lease, bool sup
     }
     if (supply && lease->prefetch)
         out->prefetch = pack_prefetch(lease->prefetch, arena);
+    if (supply && lease->block_map)
+        out->block_map = pack_block_map(lease->block_map, arena);
     return out;
 }
 
@@ -155,6 +171,23 @@ static const struct message_prefetch *unpack_prefetch(const Pactfs__Wire__Prefet
     return out;
 }
 
+/* NULL: it is malformed. */
+static const struct message_block_map *unpack_block_map(const Pactfs__Wire__BlockMap *from,
+                                                        struct arena *arena)
+{
+    if (from->from > from->to || from->n_blocks > WIRE_MAPPED_MAX ||
+        from->n_pages != from->n_blocks)
+        return NULL;
+    for (size_t i = 0; i < from->n_blocks; i++)
+        if (from->blocks[i] < from->from || from->blocks[i] > from->to ||
+            (i && from->blocks[i] <= from->blocks[i - 1]))
+            return NULL;
+    struct message_block_map *out = arena_alloc(arena, sizeof *out);
+    *out = (struct message_block_map){from->from, from->to, from->blocks, from->pages,
+                                      (uint32_t)from->n_blocks};
+    return out;
+}
+
 bool wire_unpack_lease(const Pactfs__Wire__Lease *lease, bool supply, struct arena *arena,
                        struct message_lease *out)
 {
@@ -170,6 +203,10 @@ bool wire_unpack_lease(const Pactfs__Wire__Lease *lease, bool supply, struct are
         out->prefetch = unpack_prefetch(lease->prefetch, arena);
         sound = sound && out->prefetch;
     }
+    if (supply && lease->block_map) {
+        out->block_map = unpack_block_map(lease->block_map, arena);
+        sound = sound && out->block_map;
+    }
     if (!out->epoch && !out->left_ns) /* as in packing, that is no lease */
         *out = (struct message_lease){0};
     return sound;
@@ -181,8 +218,8 @@ Pactfs__Wire__Behind *wire_pack_behind(const struct wire_head *head, struct aren
 {
     const struct message_behind *behind = &head->behind;
     if (!behind->able && !behind->sequence && !behind->after && !behind->first &&
-        !behind->round_trip_ns && !behind->order && !behind->released && !head->numbers.from &&
-        !head->numbers.to)
+        !behind->round_trip_ns && !behind->order && !behind->released && !behind->followed &&
+        !behind->lacks_blocks && !behind->followers && !head->numbers.from && !head->numbers.to)
         return NULL;
     Pactfs__Wire__Behind *out = arena_alloc(arena, sizeof *out);
     pactfs__wire__behind__init(out);
@@ -193,6 +230,9 @@ Pactfs__Wire__Behind *wire_pack_behind(const struct wire_head *head, struct aren
     out->round_trip_ns = behind->round_trip_ns;
     out->order = behind->order;
     out->released = behind->released;
+    out->followed = behind->followed;
+    out->lacks_blocks = behind->lacks_blocks;
+    out->followers = behind->followers;
     out->from = head->numbers.from;
     out->to = head->numbers.to;
     return out;
@@ -202,9 +242,16 @@ void wire_unpack_behind(const Pactfs__Wire__Behind *behind, struct wire_head *ou
 {
     if (!behind)
         return;
-    out->behind = (struct message_behind){behind->able != 0, behind->sequence,      behind->after,
-                                          behind->first,     behind->round_trip_ns, behind->order,
-                                          behind->released};
+    out->behind = (struct message_behind){.able = behind->able != 0,
+                                          .sequence = behind->sequence,
+                                          .after = behind->after,
+                                          .first = behind->first,
+                                          .round_trip_ns = behind->round_trip_ns,
+                                          .order = behind->order,
+                                          .released = behind->released,
+                                          .followed = behind->followed != 0,
+                                          .lacks_blocks = behind->lacks_blocks != 0,
+                                          .followers = behind->followers};
     out->numbers = (struct message_numbers){behind->from, behind->to};
 }
 

@@ -11,6 +11,8 @@
  */
 #include "sim/cluster/cluster.h"
 
+#define VALUES_MOST 1024u
+
 struct receipt {
     uint32_t value, client, program;
     bool acknowledged, kept, applied;
@@ -26,25 +28,30 @@ static bool applies(const struct cluster *cluster)
            !cluster->options.close_to_open && !scenario_option_number(s, "no-journal", 0);
 }
 
-/* NULL: the operation leaves no value. */
-static struct receipt *receipt_of(struct cluster *cluster, const struct fs_op *op)
+/* The values that the operation leaves. A client may have joined several writes. */
+static uint32_t values_of(struct cluster *cluster, const struct fs_op *op,
+                          uint32_t out[VALUES_MOST])
 {
     struct history *history = cluster_run(cluster)->history;
-    uint32_t value = VALUE_NONE;
     if (!applies(cluster))
-        return NULL;
-    if (op->code == FS_MKNOD)
-        value = history_value(history, (const char *)op->name.data, op->name.len);
-    else if (op->code != FS_WRITE || !line_values(history, op->value, &value, 1))
-        return NULL;
+        return 0;
+    if (op->code != FS_MKNOD)
+        return op->code == FS_WRITE ? line_values(history, op->value, out, VALUES_MOST) : 0;
+    out[0] = history_value(history, (const char *)op->name.data, op->name.len);
+    return 1;
+}
+
+static struct receipt *receipt_of(struct cluster *cluster, uint32_t value)
+{
     return hash_add(&cluster->mounts.receipts, shape, &value, NULL);
 }
 
 void receipts_acknowledged(const struct cluster_client *client)
 {
-    struct receipt *receipt = receipt_of(client->cluster, &client->deed.request.op);
-    if (!receipt)
+    uint32_t values[VALUES_MOST];
+    if (!values_of(client->cluster, &client->deed.request.op, values))
         return;
+    struct receipt *receipt = receipt_of(client->cluster, values[0]);
     receipt->program = client->program;
     receipt->client = (uint32_t)(client - client->cluster->clients);
     receipt->acknowledged = true;
@@ -53,11 +60,11 @@ void receipts_acknowledged(const struct cluster_client *client)
 void receipts_kept(void *ctx, const struct fs_op *op)
 {
     struct cluster *cluster = ctx;
-    struct receipt *receipt = receipt_of(cluster, op);
+    uint32_t values[VALUES_MOST];
     char line[256];
     run_say(cluster_run(cluster), "journal", "keeps %s", fs_op_print(op, line, sizeof line));
-    if (receipt)
-        receipt->kept = true;
+    for (uint32_t i = values_of(cluster, op, values); i-- > 0;)
+        receipt_of(cluster, values[i])->kept = true;
 }
 
 /* By the key's last read, which is one of the final ones. False: that has failed. */

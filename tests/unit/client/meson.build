@@ -51,3 +51,8 @@ test('inode version', executable('inode_version_test', inode_version_sources,
   include_directories: include_directories('../replica'), dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 inode_version_instrumented = executable('inode_version_instrumented', inode_version_sources, build_by_default: false,
   include_directories: include_directories('../replica'), dependencies: [sim_instrumented_dep, cmocka])
+batch_sources = files('batch_test.c', 'distant.c', '../replica/manager.c')
+test('batches', executable('batch_test', batch_sources,
+  include_directories: include_directories('../replica'), dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+batch_instrumented = executable('batch_instrumented', batch_sources, build_by_default: false,
+  include_directories: include_directories('../replica'), dependencies: [sim_instrumented_dep, cmocka])

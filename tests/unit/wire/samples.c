@@ -349,7 +349,7 @@ static bool same_lease(const struct message_lease *a, const struct message_lease
 static bool same_behind(const struct message_behind *a, const struct message_behind *b)
 {
     return a->able == b->able && a->sequence == b->sequence && a->after == b->after &&
-           a->first == b->first;
+           a->first == b->first && a->followed == b->followed && a->lacks_blocks == b->lacks_blocks && a->followers == b->followers;
 }
 
 static bool same_lists(const struct wire_head *a, const struct wire_head *b)

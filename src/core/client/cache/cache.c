@@ -10,6 +10,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/fs/inode.h"
+#include "core/wire/message.h"
 
 #define STEP_MOST   (4u << 20) /* bytes below the limit to which a full cache shrinks */
 #define DROPS_LEAST 32768u
@@ -77,6 +78,8 @@ static struct cached *need(struct cache *cache, uint64_t ino)
     struct cached *inode = entry->inode = zalloc(sizeof *inode);
     inode->ino = ino;
     inode->after = cache->after;
+    inode->ranges = inode->few;
+    inode->range_room = CACHE_RANGES;
     inode->bytes = sizeof *inode;
     cache->bytes += inode->bytes;
     list_add(cache, inode);
@@ -95,6 +98,10 @@ static void empty(struct cache *cache, struct cached *inode)
     free(inode->header);
     inode->header = NULL;
     inode->header_len = 0;
+    if (inode->ranges != inode->few)
+        free(inode->ranges);
+    inode->ranges = inode->few;
+    inode->range_room = CACHE_RANGES;
     inode->range_count = 0;
     inode->ours = false;
     inode->token = STAMP_ZERO;
@@ -308,6 +315,24 @@ static bool adjoin(const struct cached_range *a, const struct cached_range *b)
            (b->from <= a->to || b->from == a->to + 1);
 }
 
+/* Without room the last range is forgotten, and will be asked for again. */
+static void add_range(struct cache *cache, struct cached *inode, struct cached_range range)
+{
+    if (inode->range_count == inode->range_room && range.kind == OBJECT_BLOCK &&
+        inode->range_room < CACHE_BLOCK_RANGES) {
+        const size_t size = sizeof range * inode->range_room;
+        struct cached_range *larger = memcpy(allocated(malloc(2 * size)), inode->ranges, size);
+        if (inode->ranges != inode->few)
+            free(inode->ranges);
+        inode->ranges = larger;
+        inode->range_room *= 2;
+        inode->bytes += size;
+        cache->bytes += size;
+    }
+    inode->range_count -= inode->range_count == inode->range_room;
+    inode->ranges[inode->range_count++] = range;
+}
+
 void cache_take_range(struct cache *cache, const struct ws_range *range, uint64_t order)
 {
     struct cached *inode = need(cache, range->ino);
@@ -324,10 +349,8 @@ void cache_take_range(struct cache *cache, const struct ws_range *range, uint64_
             inode->ranges[kept++] = *r;
         }
     }
-    if (kept == CACHE_RANGES)
-        kept--; /* it is asked for again */
-    inode->ranges[kept++] = all;
     inode->range_count = kept;
+    add_range(cache, inode, all);
 }
 
 /* --- changes that are answered here --- */
@@ -429,43 +452,7 @@ void cache_set_header(struct cache *cache, uint64_t ino, struct bytes header)
     inode->header_len = (uint32_t)header.len;
 }
 
-/* Takes [from, to] out of a range, and with it the smaller of the parts beside it: who writes a
- * file from its beginning to its end goes on in the larger one. False: nothing is left. */
-static bool cut_range(struct cached_range *range, uint64_t from, uint64_t to)
-{
-    if (to < range->from || range->to < from)
-        return true;
-    uint64_t before = from > range->from ? from - range->from : 0;
-    uint64_t behind = range->to > to ? range->to - to : 0;
-    if (behind > before)
-        range->from = to + 1;
-    else if (before)
-        range->to = from - 1;
-    return before || behind;
-}
-
-void cache_forget_data(struct cache *cache, uint64_t ino, uint64_t from, uint64_t to)
-{
-    struct cached *inode = find(cache, ino);
-    struct cached_object key = {.kind = OBJECT_BLOCK, .sub = from}, *object;
-    uint32_t kept = 0;
-    if (!inode)
-        return;
-    if (from == 0)
-        cache_set_header(cache, ino, (struct bytes){NULL, 0});
-    while ((object = RB_NFIND(cached_objects, &inode->others, &key)) &&
-           object->kind == OBJECT_BLOCK && object->sub <= to) {
-        inode->bytes -= sizeof *object + object->room;
-        cache->bytes -= sizeof *object + object->room;
-        remove_object(inode, object);
-    }
-    for (uint32_t i = 0; i < inode->range_count; i++)
-        if (inode->ranges[i].kind != OBJECT_BLOCK || cut_range(&inode->ranges[i], from, to))
-            inode->ranges[kept++] = inode->ranges[i];
-    inode->range_count = kept;
-}
-
-/* --- giving --- */
+/* --- blocks --- */
 
 static const struct cached_range *range_at(const struct cached *inode, uint8_t kind, uint64_t sub)
 {
@@ -475,6 +462,79 @@ static const struct cached_range *range_at(const struct cached *inode, uint8_t k
             return &inode->ranges[i];
     return NULL;
 }
+
+/* Ranges of one kind are disjoint, so at most one goes on behind `to`. */
+static void cut_ranges(struct cache *cache, struct cached *inode, uint64_t from, uint64_t to)
+{
+    struct cached_range behind = {.kind = OBJECT_BLOCK};
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < inode->range_count; i++) {
+        struct cached_range range = inode->ranges[i];
+        if (range.kind == OBJECT_BLOCK && range.from <= to && from <= range.to) {
+            if (range.to > to)
+                behind = (struct cached_range){to + 1, range.to, OBJECT_BLOCK};
+            if (range.from >= from)
+                continue;
+            range.to = from - 1;
+        }
+        inode->ranges[kept++] = range;
+    }
+    inode->range_count = kept;
+    if (behind.from)
+        add_range(cache, inode, behind);
+}
+
+static void forget_blocks(struct cache *cache, struct cached *inode, uint64_t from, uint64_t to)
+{
+    struct cached_object key = {.kind = OBJECT_BLOCK, .sub = from}, *object;
+    while ((object = RB_NFIND(cached_objects, &inode->others, &key)) &&
+           object->kind == OBJECT_BLOCK && object->sub <= to) {
+        inode->bytes -= sizeof *object + object->room;
+        cache->bytes -= sizeof *object + object->room;
+        remove_object(inode, object);
+    }
+    cut_ranges(cache, inode, from, to);
+}
+
+void cache_forget_data(struct cache *cache, uint64_t ino, uint64_t from, uint64_t to)
+{
+    struct cached *inode = find(cache, ino);
+    if (!inode)
+        return;
+    if (from == 0)
+        cache_set_header(cache, ino, (struct bytes){NULL, 0});
+    forget_blocks(cache, inode, from, to);
+}
+
+bool cache_has_blocks(const struct cache *cache, uint64_t ino, uint64_t from, uint64_t to)
+{
+    struct cached *inode = find(cache, ino);
+    for (uint64_t block = from; inode && block <= to; block++)
+        if (!find_object(inode, OBJECT_BLOCK, block) && !range_at(inode, OBJECT_BLOCK, block))
+            return false;
+    return inode != NULL;
+}
+
+/* K8 */
+void cache_take_blocks(struct cache *cache, const struct ws_found *inode,
+                       const struct message_block_map *map, uint64_t order)
+{
+    const uint64_t ino = inode->key.ino;
+    struct cached *file = find(cache, ino);
+    if (!file || !file->inode || order <= file->after ||
+        stamp_compare(file->inode->stamp, inode->version.stamp) != 0)
+        return;
+    forget_blocks(cache, file, map->from, map->to);
+    for (uint32_t i = 0; i < map->count; i++) {
+        const struct ws_found block = {
+            {OBJECT_BLOCK, ino, map->blocks[i]},
+            {.stamp = inode->version.stamp, .present = true, .pages = map->pages[i]}};
+        cache_write(cache, &block);
+    }
+    cache_take_range(cache, &(struct ws_range){OBJECT_BLOCK, ino, map->from, map->to, 0}, order);
+}
+
+/* --- giving --- */
 
 static struct ws_found found_of(uint64_t ino, const struct cached_object *object)
 {
@@ -634,7 +694,8 @@ void cache_check(const struct cache *cache)
     uint32_t count = 0;
     size_t bytes = 0;
     for (struct cached *inode = cache->oldest; inode; inode = inode->newer) {
-        size_t own = sizeof *inode + inode->header_len;
+        size_t own = sizeof *inode + inode->header_len +
+                     sizeof *inode->ranges * (inode->range_room - CACHE_RANGES);
         struct cached_object *object;
         INVARIANT(find(cache, inode->ino) == inode);
         INVARIANT(inode->newer ? inode->newer->older == inode : cache->newest == inode);
@@ -642,7 +703,7 @@ void cache_check(const struct cache *cache)
             own += sizeof *object + inode->inode->room;
         RB_FOREACH(object, cached_objects, &inode->others)
         own += sizeof *object + object->room;
-        INVARIANT(own == inode->bytes && inode->range_count <= CACHE_RANGES);
+        INVARIANT(own == inode->bytes && inode->range_count <= inode->range_room);
         bytes += own;
         count++;
     }

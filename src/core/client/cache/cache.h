@@ -22,6 +22,8 @@
  *       page is given zeros for it: what the change comes to, but for the bytes, is the same.
  *   K7  An inode says by itself which blocks there are of a file without holes, and whether it has
  *       extended attributes at all: none of these has to be here.
+ *   K8  A block map is taken only with the version of the inode that it came with. The blocks of a
+ *       change that was under way meanwhile are forgotten when that ends.
  */
 #ifndef PACTFS_AGENT_CACHE_H
 #define PACTFS_AGENT_CACHE_H
@@ -32,7 +34,10 @@
 #include "core/env/memory.h"
 #include "core/txn/workspace.h"
 
-#define CACHE_RANGES 4u /* of one inode */
+#define CACHE_RANGES       4u    /* of one inode */
+#define CACHE_BLOCK_RANGES 1024u /* of a sparse file */
+
+struct message_block_map;
 
 struct cached_object {
     RB_ENTRY(cached_object) link;
@@ -63,8 +68,9 @@ struct cached {
     uint64_t after;               /* K2: only answers to requests of a greater order count */
     struct cached_object *inode;  /* or NULL */
     struct cached_objects others; /* by kind and sub */
-    struct cached_range ranges[CACHE_RANGES];
-    uint32_t range_count, doubts;
+    struct cached_range *ranges;  /* `few`, or allocated */
+    struct cached_range few[CACHE_RANGES];
+    uint32_t range_count, range_room, doubts;
     uint32_t ahead; /* changes that were answered here and have yet to be made */
     struct led led; /* the last of them */
     bool ours;      /* nobody else has a lease on it */
@@ -99,6 +105,9 @@ enum cache_taken cache_take(struct cache *cache, const struct ws_found *object, 
 void cache_fill(struct cache *cache, const struct ws_found *object, uint64_t order);
 /* After all objects in it were taken. */
 void cache_take_range(struct cache *cache, const struct ws_range *range, uint64_t order);
+/* K8. `inode` is the file's inode in the same answer, and has been offered to cache_take. */
+void cache_take_blocks(struct cache *cache, const struct ws_found *inode,
+                       const struct message_block_map *map, uint64_t order);
 /* K4. `now`: the order of the last request that was asked. */
 void cache_shrink(struct cache *cache, uint64_t now);
 void cache_drop(struct cache *cache, uint64_t ino, uint64_t now);
@@ -137,6 +146,9 @@ void cache_write(struct cache *cache, const struct ws_found *object);
 /* Its data are about to be changed elsewhere: which pages the blocks `from` to `to` have is not
  * known any more. */
 void cache_forget_data(struct cache *cache, uint64_t ino, uint64_t from, uint64_t to);
+
+/* Is it known which pages these blocks have, apart from K7? */
+bool cache_has_blocks(const struct cache *cache, uint64_t ino, uint64_t from, uint64_t to);
 
 /* The first bytes of a file that is ours; empty: none are kept. Setting them copies them. They go
  * with the inode's objects, and with cache_forget_data. */

@@ -188,6 +188,15 @@ static void forget_data(struct cache *cache, const struct fs_op *op)
         cache_forget_data(cache, op->code == FS_COPY ? op->ino2 : op->ino, from, to);
 }
 
+static bool lacks_blocks(const struct remote *remote, const struct fs_op *op)
+{
+    if (!remote->write_back.able || op->code != FS_WRITE || (op->flags & FS_WRITE_CHANGES))
+        return false;
+    return (op->flags & FS_WRITE_APPEND) ||
+           !cache_has_blocks(&remote->leases.cache, op->ino, op->offset / BLOCK_SIZE,
+                             (op->offset + op->value.len) / BLOCK_SIZE);
+}
+
 void leases_expose(struct remote *remote, struct slot *slot)
 {
     const struct fs_op *op = &slot->asked.request->op;
@@ -208,6 +217,7 @@ void leases_expose(struct remote *remote, struct slot *slot)
     touch(remote, slot, op->ino);
     if (op->code == FS_RENAME || op->code == FS_LINK || op->code == FS_COPY)
         touch(remote, slot, op->ino2);
+    slot->lacks_blocks = lacks_blocks(remote, op);
     forget_data(&remote->leases.cache, op);
 }
 
@@ -215,6 +225,8 @@ void leases_settle(struct remote *remote, struct slot *slot)
 {
     if (!slot->exposed)
         return;
+    if (!MUTANT(block_map_outlives_change)) /* K8 of cache.h */
+        forget_data(&remote->leases.cache, &slot->asked.request->op);
     for (uint32_t i = 0; i < slot->touched_count; i++)
         cache_trust(&remote->leases.cache, slot->touched[i]);
     INVARIANT(remote->leases.unsure >= slot->unsure);
@@ -311,6 +323,18 @@ static bool take_objects(struct remote *remote, const struct slot *slot,
     return all;
 }
 
+static void take_block_map(struct remote *remote, const struct slot *slot,
+                           const struct message_lease *lease)
+{
+    struct cache *cache = &remote->leases.cache;
+    const uint64_t ino = slot->asked.request->op.ino, order = slot->asked.order;
+    if (!slot->lacks_blocks || cache_is_newer(cache, ino, (struct led){order, 0}))
+        return;
+    for (uint32_t i = 0; i < lease->object_count; i++)
+        if (lease->objects[i].key.kind == OBJECT_INODE && lease->objects[i].key.ino == ino)
+            cache_take_blocks(cache, &lease->objects[i], lease->block_map, order);
+}
+
 /* E7 */
 static bool is_untouched(const struct cache *cache, uint64_t ino, uint64_t order)
 {
@@ -359,6 +383,8 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
     for (uint32_t i = 0; i < message->reply.ino_count && !slot->read; i++)
         cache_drop(&leases->cache, message->reply.inos[i], remote->order);
     bool all = take_objects(remote, slot, lease) && message->reply.ino_count == 0;
+    if (lease->block_map)
+        take_block_map(remote, slot, lease);
     if (lease->prefetch)
         take_prefetch(remote, slot, lease);
     cache_shrink(&leases->cache, remote->order);

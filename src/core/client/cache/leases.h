@@ -6,6 +6,7 @@
 #ifndef PACTFS_AGENT_LEASES_H
 #define PACTFS_AGENT_LEASES_H
 
+#include "core/client/cache/batching.h"
 #include "core/client/cache/cache.h"
 #include "core/client/cache/grantor.h"
 #include "core/client/cache/idle_leases.h"
@@ -62,15 +63,10 @@ struct inode_numbers {
     uint64_t next, to;
 };
 
-#define WRITE_BACK_HELD 16u
-
 struct write_back {
     bool able;
     uint64_t last; /* the number of the last change that was answered here */
-    /* Slots whose changes go out together: write_back.c, D6 */
-    struct slot *held[WRITE_BACK_HELD];
-    uint32_t held_count;
-    struct env_timer timer;
+    struct batching batching;
     uint64_t synced_ns; /* when a program last asked for a sync; 0: never */
     uint64_t hurried;   /* the primary knows that somebody waits for all up to this one */
     struct inode_numbers given, own; /* by the session; with an heir */
@@ -136,9 +132,8 @@ enum err write_back_error(struct remote *remote, const struct request *sync); /*
 int64_t write_back_time(struct remote *remote);
 /* Somebody waits until all that was answered has been made. */
 void write_back_hurry(struct remote *remote);
-/* May what is in the slot go out a moment later, with others? Then it will. */
-bool write_back_holds(struct remote *remote, struct slot *slot);
-void write_back_send(struct remote *remote); /* those that were held */
+/* Of the request of an answered change. */
+enum fs_batch write_back_batch_of(const struct request *request);
 void write_back_begin(struct remote *remote, const struct message_numbers *numbers);
 /* Where replicas give numbers in small lanes: is another needed? / Takes it, if so. */
 bool write_back_lacks_numbers(const struct remote *remote);

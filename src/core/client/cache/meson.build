@@ -14,6 +14,7 @@ core_sources += files(
   'promises.c',
   'slices.c',
   'tokens.c',
+  'batching.c',
   'write_back.c',
   'write_errors.c',
 )

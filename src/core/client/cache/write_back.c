@@ -14,12 +14,9 @@
  *   D4  A lease is given back when all has been made that was answered before it was asked back.
  *   D5  What could not be made, or was under way when the session ended, is told by syncs
  *       (write_errors.h). With a journal it is also kept.
- *   D6  What nobody waits for goes out together: HELD_NS behind the first of it at the latest, and
- *       before anything else. Soon after a sync it is SYNCING_NS: the next sync will send it, and
- *       whatever arrives before that costs the replicas a write of its own.
- *   D7  Where others see changes at the next lock only (options.sync), it goes out later, and a
- *       write that begins where the one that is held last ends becomes a part of that: both are
- *       made as one, at the time of the second. Not if the file's version is ahead of that time:
+ *   D6  What nobody waits for goes out together: batching.h.
+ *   D7  A write that begins where the same program's last held one ends becomes a part of that: both
+ *       are made as one, at the time of the second. Not if the file's version is ahead of that time:
  *       the primary would count one change where the cache has counted two.
  *   D8  Where the machine has a copy of the volume, that makes what was answered when the primary
  *       is gone, or could not make it (apart_owed.c). So what is made here has numbers that nobody
@@ -46,13 +43,8 @@
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 
-#define TOUCHED          UNSENT_TOUCHED
-#define HELD_NS          UINT64_C(1000000)
-#define SYNCING_NS       UINT64_C(10000000)
-#define SYNCED_LATELY_NS UINT64_C(100000000)
-/* D7 */
-#define LOCK_NS    UINT64_C(50000000)
-#define JOINED_MAX (128u << 10)
+#define TOUCHED    UNSENT_TOUCHED
+#define JOINED_MAX (128u << 10) /* D7, where others see changes only at the next lock */
 #define HEIR_STEP  4u
 #define FEW_LEFT   (UINT64_C(4096) * HEIR_STEP) /* numbers */
 
@@ -67,7 +59,9 @@ struct owed {
     struct unsent_entry *entry; /* in the journal; or NULL */
     uint8_t *bytes;
     size_t room, size;
-    uint64_t moved_pages;  /* D11 */
+    uint64_t moved_pages; /* D11 */
+    enum fs_batch batch;
+    struct program_id program;
     struct shared *lender; /* of a large write's data, which is then not in `bytes`; or NULL */
 };
 
@@ -122,17 +116,24 @@ static bool has_number(const struct write_back *back)
     return numbers->next < numbers->to;
 }
 
+/* D7. The journal stores the whole write again with each part. */
+static size_t joined_most(const struct remote *remote)
+{
+    if (remote->options.sync != SYNC_ALWAYS)
+        return JOINED_MAX;
+    return remote->options.synced ? 0 : FS_BATCH_VALUE; /* session/unstable.c keeps each write */
+}
+
 static bool has_room(struct remote *remote, const struct fs_op *op)
 {
     const struct write_back *back = &remote->write_back;
     uint64_t dirty_most = direct_dirty_limit(remote, op);
-    size_t joined = remote->options.sync == SYNC_ALWAYS ? 0 : JOINED_MAX; /* D7 */
     if (!dirty_most)
         dirty_most = drain_dirty_limit(&remote->drain, remote->timing.failover / 2); /* D9 */
     return !is_nearly_full(remote) && back->count < 2 * remote->slot_count &&
            slots_has_room(&remote->executor) && back->bytes + size_of(op) <= dirty_most &&
            (!fs_takes_number(op) || has_number(back)) &&
-           recording_has_room(remote, size_of(op) + joined);
+           recording_has_room(remote, size_of(op) + joined_most(remote));
 }
 
 struct check {
@@ -272,6 +273,7 @@ static struct owed *owed_new(struct remote *remote, const struct fs_op *op, uint
     owed->request.done = owed_done;
     owed->sequence = sequence;
     owed->entry = NULL;
+    owed->batch = FS_BATCH_NEVER;
     memcpy(owed->touched, touched, sizeof owed->touched);
     owed->touched_count = 0;
     while (owed->touched_count < TOUCHED && touched[owed->touched_count])
@@ -306,6 +308,8 @@ static void ask_for(struct remote *remote, struct request *request, const struct
     struct owed *owed = owed_new(remote, op, ++remote->write_back.last, check->touched);
     INVARIANT(owed->touched_count == check->count);
     owed->moved_pages = check->moved_pages;
+    owed->batch = fs_batch_of(op, &request->result);
+    owed->program = request->program;
     record(remote, owed, request);
     slots_ask(remote, &owed->request, owed->sequence, owed->entry);
 }
@@ -329,23 +333,33 @@ static bool take_written(void *ctx, const struct ws_found *object)
     return true;
 }
 
-/* D7: the write that this one goes on, or NULL. */
-static struct owed *last_held(const struct remote *remote, const struct fs_op *op)
+static bool is_same_writer(const struct owed *owed, const struct request *request)
 {
-    const struct write_back *back = &remote->write_back;
-    if (remote->options.sync == SYNC_ALWAYS || back->held_count == 0 || op->code != FS_WRITE)
+    const struct fs_cred *a = &owed->request.op.cred, *b = &request->op.cred;
+    return a->uid == b->uid && a->checked && b->checked && a->cap_fsetid == b->cap_fsetid &&
+           !a->walks && owed->program.group == request->program.group &&
+           owed->program.uid == request->program.uid;
+}
+
+static bool continues(const struct fs_op *last, const struct fs_op *op)
+{
+    if (last->code != FS_WRITE || last->ino != op->ino || last->flags != op->flags)
+        return false;
+    return op->flags ? op->flags == FS_WRITE_APPEND : last->offset + last->value.len == op->offset;
+}
+
+/* D7: the write that this one goes on, or NULL. */
+static struct owed *last_held(const struct remote *remote, const struct request *request)
+{
+    const struct fs_op *op = &request->op;
+    const struct slot *slot = op->code == FS_WRITE ? batching_last(remote) : NULL;
+    if (!slot || slot->asked.fenced || request->durable || replay_is_pending(remote) ||
+        slot->asked.sequence <= remote->journal.last_restored ||
+        closes_follow(remote, slot->asked.sequence))
         return NULL;
-    const struct slot *slot = back->held[back->held_count - 1];
-    if (!slot->asked.request || slot->asked.sequence != back->last || slot->head.data ||
-        replay_is_pending(remote))
-        return NULL;
-    const struct fs_op *last = &slot->asked.request->op;
-    bool same = last->code == FS_WRITE && last->ino == op->ino && !last->flags && !op->flags &&
-                last->cred.uid == op->cred.uid && last->cred.checked && op->cred.checked &&
-                last->cred.cap_fsetid == op->cred.cap_fsetid && !last->cred.walks;
-    bool goes_on = last->offset + last->value.len == op->offset &&
-                   last->value.len + op->value.len <= JOINED_MAX;
-    return same && goes_on ? (struct owed *)(void *)slot->asked.request : NULL;
+    struct owed *owed = (struct owed *)(void *)slot->asked.request;
+    const bool fits = owed->request.op.value.len + op->value.len <= joined_most(remote);
+    return fits && continues(&owed->request.op, op) && is_same_writer(owed, request) ? owed : NULL;
 }
 
 static void join(struct remote *remote, struct owed *owed, struct request *request)
@@ -366,7 +380,7 @@ static void join(struct remote *remote, struct owed *owed, struct request *reque
     owed->size = size;
     remote->write_back.bytes += op->value.len;
     record(remote, owed, request);
-    remote->write_back.held[remote->write_back.held_count - 1]->asked.entry = owed->entry;
+    batching_last(remote)->asked.entry = owed->entry;
 }
 
 static void take_effect(struct remote *remote, struct request *request, struct check *check,
@@ -436,7 +450,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
         numbers->next += !check.made ? 0 : merges ? HEIR_STEP : 1;
         request->op.now = op.now;
         struct owed *last =
-            request->result.attr.version > op.now ? NULL : last_held(remote, &op); /* D7 */
+            request->result.attr.version > op.now ? NULL : last_held(remote, request); /* D7 */
         leased_read_note_change(remote, &op);
         take_effect(remote, request, &check, last != NULL);
         if (last)
@@ -453,48 +467,17 @@ bool write_back_answer(struct remote *remote, struct request *request)
 
 /* --- D6 --- */
 
-void write_back_send(struct remote *remote)
+enum fs_batch write_back_batch_of(const struct request *request)
 {
-    struct write_back *back = &remote->write_back;
-    uint32_t count = back->held_count;
-    back->held_count = 0;
-    for (uint32_t i = 0; i < count; i++)
-        slots_try(remote, back->held[i]);
-}
-
-static void held_long_enough(struct env_timer *timer)
-{
-    write_back_send(OWNER(timer, struct remote, write_back.timer));
-}
-
-static uint64_t hold_ns(const struct remote *remote)
-{
-    uint64_t synced_ns = remote->write_back.synced_ns;
-    if (remote->options.sync != SYNC_ALWAYS)
-        return LOCK_NS;
-    return synced_ns && remote_now(remote) - synced_ns < SYNCED_LATELY_NS ? SYNCING_NS : HELD_NS;
-}
-
-bool write_back_holds(struct remote *remote, struct slot *slot)
-{
-    struct write_back *back = &remote->write_back;
-    const struct asked *asked = &slot->asked;
-    if (!asked->sequence || asked->durable || remote->sync_count ||
-        asked->request->op.value.len > PAGE_BYTES * 4 || back->held_count == WRITE_BACK_HELD)
-        return false;
-    if (back->held_count == 0) {
-        back->timer.fire = held_long_enough;
-        remote->env->ops->timer_start(remote->env, &back->timer, hold_ns(remote));
-    }
-    back->held[back->held_count++] = slot;
-    return true;
+    INVARIANT(request->done == owed_done);
+    return ((const struct owed *)(const void *)request)->batch;
 }
 
 /* Somebody waits for it now. */
 void write_back_hurry(struct remote *remote)
 {
     struct write_back *back = &remote->write_back;
-    write_back_send(remote);
+    batching_send(remote);
     if (!back->count || back->hurried == back->last || remote->options.lazy)
         return; /* a replica that answers alone syncs at once anyway */
     back->hurried = back->last;
@@ -739,7 +722,7 @@ void write_back_take_numbers(struct remote *remote, const struct message_numbers
 
 void write_back_free(struct remote *remote)
 {
-    remote->env->ops->timer_stop(remote->env, &remote->write_back.timer);
+    remote->env->ops->timer_stop(remote->env, &remote->write_back.batching.timer);
     free(remote->write_back.errors);
     free(remote->write_back.logged);
     while (remote->write_back.all) {

@@ -120,6 +120,12 @@ void remote_closed(struct remote *remote, uint64_t ino)
     wake_at(remote, now < closes->quiet_until_ns ? closes->quiet_until_ns : now + SOON_NS);
 }
 
+bool closes_follow(const struct remote *remote, uint64_t sequence)
+{
+    const struct closes *closes = &remote->closes;
+    return closes->count && closes->notices[closes->count - 1].after >= sequence;
+}
+
 void closes_before_request(struct remote *remote)
 {
     const struct closes *closes = &remote->closes;

@@ -35,6 +35,8 @@ void remote_closed(struct remote *remote, uint64_t ino);
 
 /* --- for the other files of the client --- */
 
+/* Was a file closed after the change with this number had been answered? */
+bool closes_follow(const struct remote *remote, uint64_t sequence);
 void closes_before_request(struct remote *remote); /* CN2 */
 void closes_noted(struct remote *remote, const struct message *message);
 void closes_new_view(struct remote *remote); /* CN3 */

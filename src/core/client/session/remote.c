@@ -64,6 +64,20 @@ void remote_tell_primary(struct remote *remote, const struct message *message)
         remote_say(remote, to, message);
 }
 
+/* The cache has all that these changes wrote, so their part of the reply supplies nothing. */
+static void answer_followers(struct remote *remote, uint32_t from, const struct message *reply,
+                             uint64_t head)
+{
+    struct message part = *reply;
+    part.reply.lease = (struct message_lease){0};
+    part.reply.ino_count = 0;
+    for (uint32_t i = 1; i <= reply->reply.followers && i < FS_BATCH_MOST; i++) {
+        struct slot *slot = batching_follower(remote, reply, head + i);
+        if (slot)
+            slots_answered(remote, slot, from, &part);
+    }
+}
+
 static void reply(struct remote *remote, uint32_t from, const struct message *message)
 {
     struct slot *slot = slots_find(remote, message);
@@ -80,8 +94,12 @@ static void reply(struct remote *remote, uint32_t from, const struct message *me
         return;
     if (stamp_compare(remote->closes.answered, message->reply.stamp) < 0)
         remote->closes.answered = message->reply.stamp;
-    if (!direct_takes_reply(remote, slot, from, message) && !postpone(remote, slot, from, message))
-        slots_answered(remote, slot, from, message);
+    const uint64_t sequence = slot->asked.sequence;
+    if (direct_takes_reply(remote, slot, from, message) || postpone(remote, slot, from, message))
+        return;
+    slots_answered(remote, slot, from, message);
+    if (sequence && message->err == OK && message->reply.followers)
+        answer_followers(remote, from, message, sequence);
 }
 
 /* Where each replica answers alone, it numbers its changes alone. */

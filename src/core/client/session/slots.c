@@ -79,7 +79,9 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
                                     .after = slot->asked.after,
                                     .first = slots_first_unmade(remote),
                                     .round_trip_ns = remote->leases.round_trip.ns,
-                                    .order = restart_floor(remote) + slot->asked.order};
+                                    .order = restart_floor(remote) + slot->asked.order,
+                                    .followed = slot->followed,
+                                    .lacks_blocks = slot->lacks_blocks};
     message.request.op = *op;
     if (remote->limits.avoids_root && op->cred.uid == 0)
         message.request.op.cred.uid = SCOPE_NO_CALLER;
@@ -230,10 +232,7 @@ static void occupy(struct remote *remote, struct slot *slot, const struct asked 
     if (remote->busy++ == 0)
         remote->asked_ns = now;
     leases_expose(remote, slot);
-    if (!write_back_holds(remote, slot)) {
-        write_back_send(remote);
-        try_send(remote, slot, now);
-    }
+    batching_add(remote, slot);
     if (!slot->sent && !remote->route.serves)
         session_probe(remote, now);
     remote_wake(remote, now + (route_is_unknown(&remote->route) ? 0 : remote_quick(remote)));

@@ -202,6 +202,8 @@ static enum call_reason obstacle(const struct call *call)
 {
     if (write_back_waits(call))
         return REASON_WRITE_BACK;
+    if (batch_is_incomplete(call))
+        return REASON_BATCH;
     if (schedule_blocks(call))
         return REASON_ISOLATION;
     if (prepared_blocks(call))
@@ -270,6 +272,7 @@ static void call_unlink(struct call *call)
 void call_free(struct call *call)
 {
     struct clients *c = call->clients;
+    INVARIANT(!batch_next(call)); /* BT4 of batch.h */
     call_enter(call, CALL_FREE);
     call_unlink(call);
     request_end(&call->request);
@@ -290,6 +293,8 @@ void calls_abandon(struct clients *c)
 {
     if (c->throttle_opens.fire)
         c->env->ops->timer_stop(c->env, &c->throttle_opens);
+    if (c->batch_due.fire)
+        c->env->ops->timer_stop(c->env, &c->batch_due);
     while (c->calls) {
         struct call *call = c->calls;
         dequeue(call);

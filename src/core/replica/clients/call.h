@@ -55,6 +55,7 @@ enum call_reason {
     REASON_STEPS,   /* a commit is decided, and takes effect in steps: Q9 of prepared.c */
     /* For these a call is parked. */
     REASON_WRITE_BACK,  /* changes that a client has answered come first */
+    REASON_BATCH,       /* the rest of its batch is about to arrive: batch.h */
     REASON_LEASES,      /* other clients may still answer from what it uses */
     REASON_DELEGATION,  /* a client has the file's locks */
     REASON_ISOLATION,   /* a transaction uses the same inodes: schedule.c */
@@ -122,6 +123,8 @@ struct call {
     bool able;                       /* and writes back */
     uint64_t sequence, after, first; /* as in message_behind */
     uint64_t order;                  /* likewise */
+    bool followed, lacks_blocks;     /* likewise */
+    uint32_t followers;              /* of its batch, once that is committed: batch.h */
     enum replay_rule replay;         /* these two as in message_resume */
     uint64_t precondition;
     bool versioned; /* as fs_precondition takes it */

@@ -56,7 +56,7 @@ void footprint_add_lease(const struct call *call, struct grant *grant)
 {
     const uint64_t ino = grant->inode->ino;
     const struct ino_range loan = grant->session->write_back.loan;
-    const bool creates = ino == call->request.op.new_ino && ino >= loan.from && ino < loan.to;
+    const bool creates = ino >= loan.from && ino < loan.to && batch_makes(call, ino);
     grant_exclude(&call->clients->leases.grants, grant);
     grant_written(grant, call->order);
     add(grant->session, FOOTPRINT_LEASES, (struct set_range){ino, creates ? loan.to - 1 : ino});

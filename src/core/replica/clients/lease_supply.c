@@ -4,6 +4,7 @@
  * in client_leases.c: H5 and H6.
  */
 #include "core/fs/inode.h"
+#include "core/replica/clients/block_map.h"
 #include "core/replica/clients/extras.h"
 #include "core/replica/clients/private.h"
 
@@ -344,6 +345,8 @@ static void fill_reply(struct call *call, struct session *session)
     call->lease.range_count = s.range_count;
     call->inos = s.inos;
     call->ino_count = s.ino_count;
+    if (call->change)
+        call->lease.block_map = block_map_for(call);
     if (extras)
         prefetch_note_names(call, session);
     if (extras && !time_slice_supply(call, session) && scan)

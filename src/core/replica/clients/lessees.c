@@ -179,6 +179,7 @@ void lessees_begin_call(struct call *call, const struct message *m)
     call->sequence = m->request.behind.sequence;
     call->after = m->request.behind.after;
     call->first = m->request.behind.first;
+    call->lacks_blocks = m->request.behind.lacks_blocks;
 }
 
 /* --- numbers for the inodes that a client makes --- */

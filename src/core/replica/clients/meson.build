@@ -1,6 +1,8 @@
 core_sources += files(
   'answers.c',
   'backup_reads.c',
+  'batch.c',
+  'block_map.c',
   'call.c',
   'client_leases.c',
   'clients.c',

@@ -202,7 +202,7 @@ struct writes {
 static bool classify(void *ctx, const struct ws_found *object)
 {
     struct writes *writes = ctx;
-    if (object->key.kind != OBJECT_INODE || object->key.ino == writes->call->request.op.new_ino)
+    if (object->key.kind != OBJECT_INODE || batch_makes(writes->call, object->key.ino))
         return true;
     const struct grant *grant =
         extras_grant(writes->call->clients, writes->session, object->key.ino);

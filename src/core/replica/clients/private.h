@@ -33,6 +33,7 @@
 #include "core/metrics/activity.h"
 #include "core/registry/records.h"
 #include "core/replica/clients/answers.h"
+#include "core/replica/clients/batch.h"
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/clients.h"
 #include "core/replica/clients/confinement.h"
@@ -79,6 +80,7 @@ struct clients {
     bool room_asked;
     struct throttle throttle;
     struct env_timer throttle_opens;
+    struct env_timer batch_due;
     struct orphans orphans;
     struct counting counting;
     struct client_leases leases;

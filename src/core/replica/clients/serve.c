@@ -72,6 +72,7 @@ static void response(struct call *call)
     m.serial = call->serial;
     m.err = request->err;
     m.reply.stamp = call->need;
+    m.reply.followers = call->followers;
     if (m.err == OK)
         c->server->give_handle(call);
     if (serve_tells(call))
@@ -115,17 +116,13 @@ static bool may_answer(const struct call *call)
     return serves(c) && (!call->read_at || c->group->ops->confirms(c->group, call->read_at));
 }
 
-/* For figures: the answer is on its way. */
-static void tell_served(struct call *call)
+void serve_count_activity(struct call *call)
 {
     struct clients *c = call->clients;
     struct request *request = &call->request;
-    uint64_t now = now_ns(c);
-    throttle_answered(&c->throttle, call->probe, now);
-    c->answered++;
-    c->answered_ns += now - call->began_ns;
     if (!c->served)
         return;
+    const uint64_t now = now_ns(c);
     waited_end(&request->waited, now);
     struct activity_event event = {.op = &request->op,
                                    .result = &request->result,
@@ -136,6 +133,17 @@ static void tell_served(struct call *call)
                                    .now_ns = now,
                                    .took_ns = now - call->began_ns};
     c->served(c->served_ctx, &event);
+}
+
+/* For figures: the answer is on its way. */
+static void tell_served(struct call *call)
+{
+    struct clients *c = call->clients;
+    uint64_t now = now_ns(c);
+    throttle_answered(&c->throttle, call->probe, now);
+    c->answered++;
+    c->answered_ns += now - call->began_ns;
+    serve_count_activity(call);
 }
 
 static void call_answer(struct call *call)
@@ -447,6 +455,7 @@ static enum err record(struct request *request)
     name_author(call);
     extension_commit(call);
     arena_reset(&c->replies);
+    batch_keep_replies(call);
     return c->server->keep(call);
 }
 
@@ -561,6 +570,8 @@ void call_executed(struct call *call)
     tell_overrun(call);
     bool near = call_is_near(call);
     bool ours = near ? near_executed(call) : call->reign == c->group->reign && leads(c);
+    if (batch_ends(call, ours))
+        return;
     if (!ours || call->revoked || err == ERR_MOVED || store_index_is_damaged(c->store)) {
         call_redirect(call);
         return;
@@ -589,7 +600,7 @@ void call_executed(struct call *call)
     if (call->change && call->request.err == OK)
         confined_leases_note_change(call);
     struct stamp need = near ? near_need(call) : leader_need(call);
-    uint64_t sequence = call->sequence, id = call->session;
+    uint64_t sequence = call->sequence + call->followers, id = call->session;
     struct session *session = sequence ? lessee_find(c, id) : NULL;
     if (session)
         write_back_failed(session, call, err);
@@ -658,6 +669,7 @@ void call_execute(struct call *call)
     bool committed = request->op.txn == FS_TXN_COMMITTED && contract_is_lazy(&c->contract);
     if (request->op.txn && !committed && (snapshot_read_takes(call) || c->server->transact(call)))
         return;
+    batch_gather(call);
     call_enter(call, CALL_EXECUTING);
     if (replica_execute(c->replica, request))
         call_executed(call);
@@ -731,12 +743,17 @@ void serve_new(struct call *call, struct slot *slot, const struct message *m)
     if (fs_takes_number(&m->request.op) && !m->request.op.new_ino)
         call->request.op.new_ino = replica_new_ino(c->replica);
     holdings_note_call(call);
+    const bool completes_batch = batch_note_arrival(call);
     if (write_back_waits(call))
         call_block(call, REASON_WRITE_BACK);
     else if (call->change && must_wait(c, call->from, &m->request.op))
         hold(call);
+    else if (batch_is_incomplete(call))
+        call_block(call, REASON_BATCH);
     else
         call_execute(call);
+    if (completes_batch)
+        calls_go_on(c);
 }
 
 void serve_request(struct clients *c, uint32_t from, const struct message *m)

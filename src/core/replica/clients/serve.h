@@ -132,6 +132,7 @@ enum before serve_asked_before(struct clients *c, struct slot *slot, struct obje
  * whether it was made; but where it gives answers of a replica nearby again, also of which inodes
  * these are too old by that (AQ4 of core/client/cache/acquired.c). */
 bool serve_tells(const struct call *call);
+void serve_count_activity(struct call *call); /* for `pactfs top` and the metrics */
 /* Answers a request, or a renewal, with an error alone. */
 void serve_refuse(struct clients *c, uint32_t to, const struct message *about, enum err err);
 /* One that was never asked before, by whoever has this slot (NULL: it is not remembered). */

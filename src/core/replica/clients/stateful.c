@@ -242,6 +242,8 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     call->after = m->request.behind.after;
     call->first = m->request.behind.first;
     call->order = m->request.behind.order;
+    call->followed = m->request.behind.followed;
+    call->lacks_blocks = m->request.behind.lacks_blocks;
     call->round_trip_ns = m->request.behind.round_trip_ns;
     call->takes_prefetch = wire_has(m->version, WIRE_FEATURE_PREFETCH);
     call->replay = m->request.resume.replay;

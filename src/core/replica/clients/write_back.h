@@ -40,6 +40,7 @@ struct write_back {
     uint64_t failed;       /* J7: of a change that could not be made */
     enum err failed_err;
     bool owes;            /* it has said that some of its changes are not answered yet */
+    bool more_follow;     /* its last request was `followed`: batch.h */
     uint64_t progressed;  /* J8: when it last made progress; 0: never */
     uint64_t moved;       /* bytes of data from and to it, as last seen */
     uint64_t link_looked; /* and when */
