@@ -205,7 +205,11 @@ static void add_cache_hints(struct wire_head *head)
     static const uint64_t ino = 5;
     static const struct message_prefetch prefetch = {objects,       ranges, &ino, COUNT(objects),
                                                      COUNT(ranges), 1,      9};
+    static const uint32_t pages = 0x80000001;
+    static const struct message_block_map map = {4, UINT64_MAX, &ino, &pages, 1};
     head->lease.prefetch = &prefetch;
+    head->lease.block_map = &map;
+    head->behind.followers = 3;
     head->written = (struct message_written){{1234565, 2}, &ino, 1};
 }
 
@@ -349,7 +353,8 @@ static bool same_lease(const struct message_lease *a, const struct message_lease
 static bool same_behind(const struct message_behind *a, const struct message_behind *b)
 {
     return a->able == b->able && a->sequence == b->sequence && a->after == b->after &&
-           a->first == b->first && a->followed == b->followed && a->lacks_blocks == b->lacks_blocks && a->followers == b->followers;
+           a->first == b->first && a->followed == b->followed &&
+           a->lacks_blocks == b->lacks_blocks && a->followers == b->followers;
 }
 
 static bool same_lists(const struct wire_head *a, const struct wire_head *b)

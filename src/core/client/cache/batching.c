@@ -44,13 +44,14 @@ static void held_long_enough(struct env_timer *timer)
     batching_send(OWNER(timer, struct remote, write_back.batching.timer));
 }
 
-/* BA1 */
-static uint64_t hold_ns(const struct remote *remote)
+/* BA1. A change that has waited for its slot has been held so long already. */
+static uint64_t hold_ns(const struct remote *remote, const struct asked *asked)
 {
-    const uint64_t synced_ns = remote->write_back.synced_ns;
-    if (remote->options.sync != SYNC_ALWAYS)
-        return LOCK_NS;
-    return synced_ns && remote_now(remote) - synced_ns < SYNCED_LATELY_NS ? SYNCING_NS : HELD_NS;
+    const uint64_t now = remote_now(remote), synced_ns = remote->write_back.synced_ns;
+    const uint64_t most = remote->options.sync != SYNC_ALWAYS               ? LOCK_NS
+                          : synced_ns && now - synced_ns < SYNCED_LATELY_NS ? SYNCING_NS
+                                                                            : HELD_NS;
+    return asked->at_ns + most > now ? asked->at_ns + most - now : 0;
 }
 
 void batching_add(struct remote *remote, struct slot *slot)
@@ -64,7 +65,7 @@ void batching_add(struct remote *remote, struct slot *slot)
         batching_send(remote);
     } else if (batching->count == 1) {
         batching->timer.fire = held_long_enough;
-        remote->env->ops->timer_start(remote->env, &batching->timer, hold_ns(remote));
+        remote->env->ops->timer_start(remote->env, &batching->timer, hold_ns(remote, asked));
     }
 }
 

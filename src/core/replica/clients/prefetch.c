@@ -196,7 +196,8 @@ static bool follow(struct call *call, struct session *session, struct scan *scan
 struct writes {
     const struct call *call;
     const struct session *session;
-    bool missed, hit; /* it lacked an exclusive lease; it had a prefetched one */
+    bool missed;   /* it lacked an exclusive lease */
+    uint32_t hits; /* inodes on which it had a prefetched one */
 };
 
 static bool classify(void *ctx, const struct ws_found *object)
@@ -207,7 +208,7 @@ static bool classify(void *ctx, const struct ws_found *object)
     const struct grant *grant =
         extras_grant(writes->call->clients, writes->session, object->key.ino);
     writes->missed |= !grant || !grant->exclusive;
-    writes->hit |= grant && grant->exclusive && grant->prefetched;
+    writes->hits += grant && grant->exclusive && grant->prefetched;
     return true;
 }
 
@@ -216,7 +217,8 @@ static bool observe_change(struct call *call, struct session *session, struct sc
 {
     struct writes writes = {.call = call, .session = session};
     ws_each_object(&call->request.ws, true, classify, &writes);
-    if (writes.hit) {
+    /* One hit for each change of its batch, at most. */
+    for (const struct call *one = call; one && writes.hits; one = batch_next(one), writes.hits--) {
         session->prefetching.hits++;
         add_evidence(scan, 1);
         scan->active_ns = now_ns(call->clients);
