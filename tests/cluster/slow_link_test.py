@@ -209,6 +209,22 @@ class SlowLinks(unittest.TestCase):
         self.view = dict(self.view, number=self.view['number'] + 1, members=self.show()['view']['members'])
         self.end()
 
+    def test_progress_is_what_has_arrived(self):
+        """On so slow a link, the new replica repeats its questions before their answers arrive."""
+        where, = self.begin('strong', 1, 'replicas=2')
+        write(f'{where}/file', 4)
+        first = self.nodes[0]
+        for machine in self.nodes:
+            machine.limit('700kbit')
+        before = sum(map(sent_bytes, self.nodes))
+        first.run('volume', 'set', self.volume, 'replicas=3', '--home', first.home)
+        copied = mm.until('a part is copied', lambda: max(row.get('repair', {}).get('bytes', 0) for row in self.show()['replicas']) // MIB)
+        self.assertLess(copied * MIB, sum(map(sent_bytes, self.nodes)) - before)
+        for machine in self.nodes:
+            machine.heal_network()
+        mm.until('the third replica has joined', lambda: len(self.show()['view']['members']) == 3)
+        self.clients[0].umount(where)
+
     def test_failure_and_catch_up(self):
         """A backup that stops under load is expelled. It catches up over the slow link, and that changes the view once."""
         where, = self.begin('strong', 1)

@@ -16,6 +16,15 @@ struct repair;
 
 /* --- donor.c: the snapshot that one replica copies --- */
 
+/* The objects that were sent for one question. */
+struct answer {
+    struct transfer transfer;
+    uint64_t serial; /* 0: none */
+    uint64_t bytes, omitted_bytes;
+    uint32_t objects;
+    bool counted; /* as progress */
+};
+
 struct donor {
     struct store_pin pin;
     struct store_tail *tail; /* holds the log behind it; or NULL */
@@ -25,7 +34,9 @@ struct donor {
     uint64_t same_bytes;     /* of those seen: they need not be copied */
     uint64_t contents_since; /* when names and attributes, which come before, were done, */
     uint64_t contents_from;  /* and what had been compared or copied then */
-    uint64_t given_bytes;
+    uint64_t given_bytes;    /* that have arrived */
+    struct answer answers[2 * FETCHES]; /* the last ones, as a ring */
+    uint32_t next_answer;
     uint32_t node;
     bool refused; /* it cannot take an object, and the log has said so */
     struct donor *next;

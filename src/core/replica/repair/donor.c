@@ -143,6 +143,57 @@ uint64_t repair_unused_ns(const struct repair *r, uint32_t node)
     return now_ns(r) - donor_of(r, node)->used;
 }
 
+/* --- answers under way --- */
+
+static struct answer *answer_to(struct donor *donor, uint64_t serial)
+{
+    for (uint32_t i = 0; serial && i < 2 * FETCHES; i++)
+        if (donor->answers[i].serial == serial)
+            return &donor->answers[i];
+    return NULL;
+}
+
+static void count_answer(struct repair *r, struct donor *donor, struct answer *answer)
+{
+    if (answer->counted)
+        return;
+    answer->counted = true;
+    donor->given_bytes += answer->bytes + answer->omitted_bytes;
+    r->ops->gave(r->group, donor->node, answer->bytes, answer->objects);
+}
+
+/* Progress is what the node has received, and an answer that was repeated counts once. */
+static void count_arrived(struct repair *r, struct donor *donor)
+{
+    for (uint32_t i = 0; i < 2 * FETCHES; i++)
+        if (!donor->answers[i].counted &&
+            !transfer_pending(&donor->answers[i].transfer, r->group->net))
+            count_answer(r, donor, &donor->answers[i]);
+}
+
+static void note_answer(struct repair *r, struct donor *donor, const struct giving *giving)
+{
+    const struct store_export *export = &giving->export;
+    struct answer *answer = answer_to(donor, giving->serial);
+    if (!answer) {
+        answer = &donor->answers[donor->next_answer++ % (2 * FETCHES)];
+        count_answer(r, donor, answer);
+        *answer = (struct answer){.serial = giving->serial,
+                                  .bytes = export->head.len + export->payload.len,
+                                  .omitted_bytes = export->omitted.bytes,
+                                  .objects = export->taken};
+    }
+    answer->transfer = transfer_begin(r->group->net, donor->node);
+    count_arrived(r, donor);
+}
+
+/* On a slow link a question is repeated while its answer is still queued here. */
+static bool is_under_way(struct repair *r, uint32_t node, uint64_t serial)
+{
+    const struct answer *answer = answer_to(donor_of(r, node), serial);
+    return answer && transfer_pending(&answer->transfer, r->group->net);
+}
+
 /* --- comparing --- */
 
 /* The donor for a question about the snapshot at `stamp`; NULL: there is none such. */
@@ -153,6 +204,7 @@ static struct donor *donor_for(struct repair *r, uint32_t from, struct stamp sta
         return NULL;
     donor->used = now_ns(r);
     r->ops->gave(r->group, from, 0, 0);
+    count_arrived(r, donor);
     return donor;
 }
 
@@ -357,9 +409,8 @@ static void answer_fetch(struct store_export *export)
         m.objects.left_out = export->left_out;
         m.objects.omitted = export->omitted;
         uint64_t bytes = export->head.len + export->payload.len;
-        r->ops->gave(r->group, giving->node, bytes, export->taken);
-        if (donor)
-            donor->given_bytes += bytes + export->omitted.bytes;
+        if (!snapshot || !donor)
+            r->ops->gave(r->group, giving->node, bytes, export->taken);
         if (snapshot)
             r->allowed -= (int64_t)bytes;
     } else {
@@ -367,6 +418,8 @@ static void answer_fetch(struct store_export *export)
     }
     arena_reset(&r->group->arena);
     wire_send(r->group->net, giving->node, &m, &payload, payload.len ? 1 : 0, &r->group->arena);
+    if (export->err == OK && snapshot && donor)
+        note_answer(r, donor, giving);
     if (export->err == ERR_CORRUPT && snapshot)
         heal(r, giving);
     else if (export->err == ERR_LIMIT && donor)
@@ -490,7 +543,7 @@ void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
     if (m->fetch.name_count == 0 || gives_enough(r, from, m->serial) || !r->group->whole ||
         r->copy.active)
         return;
-    if (now ? !takes_part(r) : !donor_for(r, from, m->fetch.at))
+    if (now ? !takes_part(r) : !donor_for(r, from, m->fetch.at) || is_under_way(r, from, m->serial))
         return;
     if (!now && !allowed(r))
         return; /* it is asked again */
