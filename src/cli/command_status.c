@@ -11,6 +11,7 @@
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/own_cells.h"
 #include "admin/resolve.h"
 #include "cli/cell_status.h"
 #include "cli/cli.h"
@@ -104,10 +105,10 @@ static int status_of_nothing(const struct arguments *arguments, const struct sto
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b, s:b, s:o, s:b, s:o}", "ok", 1, "running", 0, "home",
                              json_name(home), "volume", 0, "error", json_name(why->text)));
-    else if (!word)
-        printf("there is no volume in %s. Create one with: pactfs up %s\n", home, shell_word(home));
-    else
+    else if (word)
         complain("%s", why->text);
+    else if (!demo_mention())
+        printf("there is no volume in %s. Create one with: pactfs up %s\n", home, shell_word(home));
     return EXIT_STOPPED;
 }
 

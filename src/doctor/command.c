@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "admin/hint.h"
+#include "admin/own_cells.h"
 #include "core/base/roughly.h"
 #include "doctor/doctor.h"
 #include "io/json.h"
@@ -175,7 +176,11 @@ static int examine(struct doctor *doctor, const struct arguments *arguments)
         home || !arguments->word_count ? add_path(&doctor->arena, &paths, home, &error) : OK;
     for (unsigned i = 0; err == OK && i < arguments->word_count; i++)
         err = add_path(&doctor->arena, &paths, arguments->words[i], &error);
-    if (err != OK || doctor_inspect(doctor, paths, &error) != OK)
+    if (err == OK)
+        err = doctor_inspect(doctor, paths, &error);
+    if (err == ERR_NOENT && !home && !arguments->word_count && !option_given(arguments, "--json"))
+        (void)demo_mention();
+    if (err != OK)
         return complain("%s", error.text);
     doctor_inspect_exports(doctor);
     doctor_ask_nodes(doctor);

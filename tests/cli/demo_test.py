@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 """pactfs demo from nothing to a mounted volume, hurt in each way it offers, and taken down: the volume answers throughout.
 Every contract can be shown so; nothing is left, however it ends."""
+import glob
 import json
 import os
 import re
@@ -96,6 +97,19 @@ class Demo(Shown):
                 return [matter['steps'][0] for matter in json.load(state).get('matters', []) if 'as requested' in matter['title']]
         self.good(*shlex.split(self.wait_for('the dashboard shows the partition', steps)[0]['command'])[1:])
         self.assertEqual(self.states(), ['running'] * 3)
+
+    def test_status_and_doctor_mention_the_demo(self):
+        self.dir = os.path.join(self.top, 'pactfs-demo')
+        self.enterContext(unittest.mock.patch.dict(os.environ, XDG_DATA_HOME=self.top))
+        os.environ.pop('PACTFS_HOME', None)
+        self.assertNotIn('demo', self.run_pactfs('status').stdout.replace(self.top, ''))
+        self.demo('--mount', self.mount)
+        for command in 'status', 'doctor':
+            said = self.run_pactfs(command).stdout
+            self.assertIn('pactfs demo status', said)
+            self.assertNotIn('Create one', said)
+        advice = re.search('pactfs doctor (.*)', said)[1]
+        self.assertIn('volume    demo:', self.run_pactfs('doctor', *glob.glob(advice)).stdout)
 
     def test_demo(self):
         began = time.monotonic()

@@ -10,6 +10,7 @@
 
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/own_cells.h"
 #include "cli/cli.h"
 #include "cli/commands/contract_option.h"
 #include "cli/demo/demo.h"
@@ -26,15 +27,10 @@ static int find_place(const struct arguments *arguments, struct demo *demo)
 {
     struct store_error error = {""};
     const char *dir = option_value(arguments, "--dir");
-    const char *data = getenv("XDG_DATA_HOME"), *home = getenv("HOME");
     char path[HOME_PATH_MAX];
     if (dir)
         snprintf(path, sizeof path, "%s", dir);
-    else if (data && data[0] == '/')
-        snprintf(path, sizeof path, "%s/pactfs-demo", data);
-    else if (home && home[0] == '/')
-        snprintf(path, sizeof path, "%s/.local/share/pactfs-demo", home);
-    else
+    else if (!demo_default_dir(path))
         return complain("HOME is not set; name a place for the demo with --dir");
     if (resolve_path(path, demo->dir, &error) != OK)
         return complain("%s", error.text);
