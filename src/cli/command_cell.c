@@ -22,6 +22,7 @@
 #include "admin/waits.h"
 #include "cli/access/access.h"
 #include "cli/cli.h"
+#include "cli/costs.h"
 #include "cli/labels.h"
 #include "cli/volume_migrate.h"
 #include "core/base/assert.h"
@@ -847,15 +848,14 @@ static void warn_of_mount(void *ctx, const struct mount_entry *entry)
                  entry->volume, entry->dir, shell_word(entry->dir));
 }
 
-/* A node answers after a while, also if the other has not left yet. */
-static json_t *ask_until_left(const struct cell_home *home, uint32_t number, bool quiet)
+/* A node answers after a while, also if the other has not left yet. Consumes `request`. */
+static json_t *ask_until_left(const struct cell_home *home, json_t *request, bool quiet)
 {
-    const struct operation leaving = {
-        .request = json_pack("{s:s, s:I}", "request", "leave", "node", (json_int_t)number),
-        .done_member = "left",
-        .quiet = quiet,
-        .timeout_ms = CELL_WORK_MS,
-        .hint = "pactfs nodes"};
+    const struct operation leaving = {.request = request,
+                                      .done_member = "left",
+                                      .quiet = quiet,
+                                      .timeout_ms = CELL_WORK_MS,
+                                      .hint = "pactfs nodes"};
     json_t *answer = cell_await(home, &leaving);
     if (refusal_code(answer) != ERR_NOENT)
         return answer;
@@ -866,14 +866,40 @@ static json_t *ask_until_left(const struct cell_home *home, uint32_t number, boo
 static int try_leaving(const struct arguments *arguments, const struct cell_home *home,
                        uint32_t number)
 {
-    json_t *request = json_pack("{s:s, s:I}", "request", "leave", "node", (json_int_t)number);
-    json_t *answer = cell_ask(home, dry_run_request(arguments, request), CELL_WORK_MS);
+    json_auto_t *answer = costs_of_leaving(home, number);
     if (answer_ok(answer) && !json_get_true(answer, "unreplaced"))
         json_object_set_new(answer, "waits", waits_foresee(home, number, 0));
-    return dry_run_report(
-        arguments, answer, "remove node %u from the cell, %s its %llu replicas", number,
-        json_get_true(answer, "unreplaced") ? "without replacing" : "after moving",
+    const int code = dry_run_report(
+        arguments, json_incref(answer), "remove node %u from the cell, %s its %llu replicas",
+        number, json_get_true(answer, "unreplaced") ? "without replacing" : "after moving",
         answer_number(answer, "replicas"));
+    if (code == EXIT_DONE)
+        costs_print(answer);
+    return code;
+}
+
+/* A refusal of the dry run decides nothing: the request gets its own. */
+static int remove_node(const struct arguments *arguments, const struct cell_home *home,
+                       uint32_t number)
+{
+    json_auto_t *foreseen = costs_of_leaving(home, number);
+    const char *name = arguments->words[0] ? arguments->words[0] : home->file.self;
+    if (answer_ok(foreseen) && !costs_confirmed(arguments, foreseen, "removing", name))
+        return EXIT_FAILED;
+    if (number == home->file.node)
+        mounts_each(home->path, warn_of_mount, NULL);
+    json_t *request = json_pack("{s:s, s:I}", "request", "leave", "node", (json_int_t)number);
+    json_t *answer = ask_until_left(home, costs_limit(arguments, foreseen, request),
+                                    option_given(arguments, "--json"));
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    printf("node %u has left the cell: its replicas are %s, and its certificate is revoked\n",
+           number,
+           answer_number(answer, "replicas")    ? "replaced as soon as other nodes qualify"
+           : json_get_string(foreseen, "loses") ? "replaced without its unsent changes"
+                                                : "elsewhere");
+    json_decref(answer);
+    return EXIT_DONE;
 }
 
 static int cancel_leaving(const struct arguments *arguments, const struct cell_home *home,
@@ -910,19 +936,7 @@ static int leave(const struct arguments *arguments, const struct cell_home *home
         return EXIT_FAILED;
     if (option_given(arguments, "--cancel"))
         return cancel_leaving(arguments, home, number);
-    if (dry_run(arguments))
-        return try_leaving(arguments, home, number);
-    if (number == home->file.node)
-        mounts_each(home->path, warn_of_mount, NULL);
-    json_t *answer = ask_until_left(home, number, option_given(arguments, "--json"));
-    if (option_given(arguments, "--json") || !answer_ok(answer))
-        return print_answer(answer);
-    printf("node %u has left the cell: its replicas are %s, and its certificate is revoked\n",
-           number,
-           answer_number(answer, "replicas") ? "replaced as soon as other nodes qualify"
-                                             : "elsewhere");
-    json_decref(answer);
-    return EXIT_DONE;
+    return (dry_run(arguments) ? try_leaving : remove_node)(arguments, home, number);
 }
 
 int command_leave(const struct arguments *arguments)

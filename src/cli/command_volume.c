@@ -16,6 +16,7 @@
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
+#include "cli/costs.h"
 #include "cli/labels.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
@@ -522,8 +523,11 @@ static int report_change(const struct arguments *arguments, json_t *answer, cons
     add_costs(&costs, answer, &before, after);
     if (dry_run(arguments)) {
         code = dry_run_report(
-            arguments, answer, "change the contract of '%s'%s%s", name, text_string(&costs),
+            arguments, json_incref(answer), "change the contract of '%s'%s%s", name,
+            text_string(&costs),
             option_given(arguments, "--on") ? "; move replicas to the chosen nodes" : "");
+        costs_print(answer);
+        json_decref(answer);
     } else if (option_given(arguments, "--json") || !answer_ok(answer)) {
         code = print_answer(answer);
     } else {
@@ -539,6 +543,15 @@ static int report_change(const struct arguments *arguments, json_t *answer, cons
     return code;
 }
 
+/* Of a multi-site volume. False: it was told why not. */
+static bool confirm_change(const struct arguments *arguments, const struct cell_home *home,
+                           json_t *request)
+{
+    json_auto_t *foreseen = costs_foresee(home, request);
+    costs_limit(arguments, foreseen, request);
+    return costs_confirmed(arguments, foreseen, "changing", arguments->words[1]);
+}
+
 static int send_change(const struct arguments *arguments, const struct cell_home *home,
                        const json_t *volume, const struct contract *after)
 {
@@ -549,7 +562,8 @@ static int send_change(const struct arguments *arguments, const struct cell_home
                              .timeout_ms = CREATE_MS};
     json_t *request = json_pack("{s:s, s:s, s:s, s:s}", "request", "volume-set", "volume",
                                 answer_text(volume, "uuid"), "contract", text, "was", was);
-    if (!add_on(arguments, home, request)) {
+    if (!add_on(arguments, home, request) || (contract_is_lazy(after) && !dry_run(arguments) &&
+                                              !confirm_change(arguments, home, request))) {
         json_decref(request);
         return EXIT_FAILED;
     }
@@ -679,7 +693,7 @@ static const struct verb {
      "volume set NAME [--on NODE,NODE...|SELECTOR|any] [KEY=VALUE]...",
      2,
      2 + CONTRACT_WORDS_MAX,
-     {"--on", "--dry-run"},
+     {"--on", "--yes", "--dry-run"},
      do_set},
     {"label", "volume label NAME [KEY=VALUE|KEY-]...", 2, WORDS_MAX, {NULL}, do_label},
     {"rename", "volume rename NAME NEW-NAME", 3, 3, {"--dry-run"}, do_rename},

@@ -9,6 +9,7 @@
 #include "admin/dry_run.h"
 #include "admin/wait.h"
 #include "admin/waits.h"
+#include "cli/costs.h"
 #include "cli/inventory.h"
 #include "cli/labels.h"
 #include "cli/line/line.h"
@@ -150,9 +151,10 @@ struct replacement {
     const struct arguments *arguments;
     struct survey *survey;
     const json_t *old, *new;
+    bool accepts_loss;
 };
 
-/* Runs another command in the same home. `words` ends with three NULLs. */
+/* Runs another command in the same home. `words` ends with four NULLs. */
 static int run_step(const struct replacement *r, const char **words)
 {
     struct line *line = allocated(malloc(sizeof *line));
@@ -161,6 +163,7 @@ static int run_step(const struct replacement *r, const char **words)
         count++;
     words[count] = "--home";
     words[count + 1] = r->survey->home->path;
+    words[count + 2] = r->accepts_loss ? "--yes" : NULL;
     int code = line_parse((char **)(uintptr_t)words, line);
     if (code == EXIT_DONE)
         code = line_run(line, r->arguments->program);
@@ -221,7 +224,7 @@ static int rename_in(const struct replacement *r, const json_t *volume,
 {
     const char *name = answer_text(volume, "name"), *new = answer_text(r->new, "name");
     const bool dry = dry_run(r->arguments);
-    const char *words[9] = {"volume", "set", name};
+    const char *words[10] = {"volume", "set", name};
     unsigned count = 3;
     struct text nodes = {0}, witness = {0};
     if (renames_witness(r, contract)) {
@@ -281,11 +284,35 @@ static int await_joined(struct survey *survey, const char *word)
     return EXIT_DONE;
 }
 
-static json_t *foresee(const struct replacement *r)
+static json_t *foresee(const struct replacement *r, const json_t *costs)
 {
-    return json_pack("{s:b, s:o*}", "ok", 1, "waits",
+    return json_pack("{s:b, s:O*, s:o*}", "ok", 1, "loses", json_object_get(costs, "loses"),
+                     "waits",
                      waits_foresee(r->survey->home, (uint32_t)answer_number(r->old, "number"),
                                    (uint32_t)answer_number(r->new, "number")));
+}
+
+/* A loss is confirmed once, before the first step. */
+static int take_steps(struct replacement *r)
+{
+    const char *old = answer_text(r->old, "name");
+    json_auto_t *costs =
+        costs_of_leaving(r->survey->home, (uint32_t)answer_number(r->old, "number"));
+    if (!dry_run(r->arguments) && json_get_string(costs, "loses") &&
+        !option_given(r->arguments, "--yes") &&
+        !costs_confirmed(r->arguments, costs, "replacing", old))
+        return EXIT_FAILED;
+    r->accepts_loss = option_given(r->arguments, "--yes") || json_get_string(costs, "loses");
+    int code = each_volume(r, rename_in);
+    if (code == EXIT_DONE && dry_run(r->arguments)) {
+        code =
+            dry_run_report(r->arguments, foresee(r, costs),
+                           "move the replicas of %s, remove it, and revoke its certificates", old);
+        costs_print(costs);
+        return code;
+    }
+    const char *words[] = {"leave", old, NULL, NULL, NULL, NULL};
+    return code == EXIT_DONE ? run_step(r, words) : code;
 }
 
 static int replace(struct replacement *r)
@@ -304,15 +331,8 @@ static int replace(struct replacement *r)
     if (!json_get_true(r->new, "alive") || json_get_true(r->new, "leaving"))
         return complain("%s is down or leaving, so it cannot replace %s; see: pactfs node list",
                         answer_text(r->new, "name"), old);
-    int code = each_volume(r, check_volume);
-    if (code == EXIT_DONE)
-        code = each_volume(r, rename_in);
-    if (code == EXIT_DONE && dry_run(r->arguments))
-        return dry_run_report(r->arguments, foresee(r),
-                              "move the replicas of %s, remove it, and revoke its certificates",
-                              old);
-    const char *words[] = {"leave", old, NULL, NULL, NULL};
-    return code == EXIT_DONE ? run_step(r, words) : code;
+    const int code = each_volume(r, check_volume);
+    return code == EXIT_DONE ? take_steps(r) : code;
 }
 
 int node_replace(const struct arguments *arguments)

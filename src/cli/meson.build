@@ -49,6 +49,7 @@ cli_sources += files(
   'command_watch.c',
   'command_web.c',
   'command_where.c',
+  'costs.c',
   'dir_path.c',
   'inode_paths.c',
   'inventory_mounts.c',

@@ -268,13 +268,40 @@ static json_t *ask_hand_over(const struct arguments *arguments, const struct cel
     return answer;
 }
 
+/* The primary's report shows what candidate_may_lead would refuse there. */
+static int try_hand_over(const struct arguments *arguments, const json_t *volume, const json_t *to)
+{
+    LOCAL_ARENA(arena);
+    const struct volume_report *report = REPORT_OF(volume_report, volume, &arena);
+    const char *node = arguments->words[2];
+    struct store_error why;
+    struct contract contract;
+    enum err err = report_contract(report, &contract)
+                       ? contract_offers(&contract, FEATURE_MOVE, report->name, &why)
+                       : OK;
+    EACH_ROW (replica, report->replicas) {
+        if (err != OK || replica->node != json_integer_value(to))
+            continue;
+        if (replica->witness.yes)
+            err = err_say(&why, ERR_INVAL,
+                          "%s is a witness of '%s': it votes, and has no data, so it cannot be the "
+                          "primary.",
+                          node, report->name);
+        else if (replica->part.is == PLAYS_AWAY || replica->part.is == PLAYS_JOINING)
+            err = err_say(&why, ERR_INVAL,
+                          "The replica of '%s' on %s is %s, so it cannot be the primary now.",
+                          report->name, node, replica->part.text);
+    }
+    return dry_run_report(arguments, err == OK ? NULL : json_refusal(err, why.text),
+                          "make %s the primary of '%s'", node, arguments->words[1]);
+}
+
 static int hand_over(const struct arguments *arguments, const struct cell_home *home,
                      const json_t *volume, json_t *to)
 {
     const char *name = arguments->words[1];
     if (dry_run(arguments))
-        return dry_run_report(arguments, NULL, "make %s the primary of '%s'", arguments->words[2],
-                              name);
+        return try_hand_over(arguments, volume, to);
     json_t *answer = ask_hand_over(arguments, home, volume, to);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);

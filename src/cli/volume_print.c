@@ -144,7 +144,7 @@ static void print_replicas(const struct volume_report *volume)
     EACH_ROW (one, volume->replicas) {
         const char *name = one->name;
         if (name[0])
-            table_cell(&table, "%s", name);
+            table_cell(&table, "%s%s", name, one->removed ? " (removed)" : "");
         else
             table_cell(&table, "node %u", one->node);
         const char *witness = one->witness.yes ? "witness, " : "";

@@ -52,7 +52,9 @@ static void show_volume(json_t *volume, const struct volume_report *report, bool
 static enum level node_level(const struct diagnosis *diagnosis, uint32_t node)
 {
     EACH_ROW (finding, diagnosis->findings)
-        if ((*finding)->node == node && (*finding)->kind->layer == LAYER_MACHINE &&
+        if ((*finding)->node == node &&
+            ((*finding)->kind->layer == LAYER_MACHINE ||
+             (*finding)->kind->traits & TRAIT_OF_NODE) &&
             matter_level(*finding))
             return LEVEL_LESS;
     return LEVEL_WELL;

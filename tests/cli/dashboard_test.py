@@ -105,6 +105,22 @@ class Dashboard(unittest.TestCase):
         for words in ('5.0 MiB of work are left for c', f'"at_ms": {NOW + MINUTE}'):
             self.assertIn(words, text)
 
+    def test_a_slow_copy_is_no_firewall(self):
+        rows = [volume(parts=('primary', 'backup', 'joining'))]
+        silent = node(3, 'c', answers=False, alive=True)
+        text = self.check(self.state(node(1, 'a'), node(2, 'b'), silent, volumes=rows), 1, 'c is slow', 'A replica of work is catching up')
+        self.assertNotRegex(text, 'firewall|pactfs up')
+        self.assertIn('firewall', json.dumps(self.state(node(1, 'a', unreachable=[3]), node(2, 'b'), silent, volumes=rows)['matters']))
+
+    def test_a_full_replica_counts_for_nothing(self):
+        evidence = [{'state': 'complete', 'disk_available': free} for free in (1 << 30, 0, 1 << 30)]
+        row, = self.state(volumes=[volume(evidence=evidence)])['volumes']
+        self.assertEqual((row['health'], row['tolerance']['failures'], sorted(row['tolerance']['needs'])), ('degraded', 0, [1, 3]))
+        self.assertIn('disk of b has no free space', row['state'])
+        for last, health in ('backup', 'degraded'), ('away', 'unavailable'):
+            row, = self.state(volumes=[volume(parts=('primary', 'backup', last), no_space=[{'node': 2, 'name': 'b'}])])['volumes']
+            self.assertEqual(row['health'], health)
+
     def test_move(self):
         move = {'from': 'a', 'to': 'd', 'phase': 'copying', 'bytes': 1 << 20, 'total_bytes': 4 << 20, 'left_ms': 2500}
         state = self.state(volumes=[volume(move=move)])

@@ -16,6 +16,7 @@ class Cell:
 
     def __init__(self, count=3):
         self.nodes, self.homes, self.status, self.disks = {}, {}, {}, []
+        self.scope = None
         for n in range(1, count + 1):
             self.status[n] = {'home': f'/{n}', 'up_seconds': 99, 'registry': {'kind': 'etcd'}, 'wire': {'version': 4},
                               'saved_registry': {'revision': n}}
@@ -47,9 +48,12 @@ class Cell:
 
     def diagnose(self):
         facts = {'now_s': NOW, 'nodes': list(self.nodes.values()), 'homes': [home for home in self.homes.values() if 'lost' not in home],
-                 'disks': self.disks, 'volumes': [self.volume]}
+                 'scope': self.scope, 'disks': self.disks, 'volumes': [self.volume]}
         print(json.dumps(facts), file=TOOL.stdin, flush=True)
         return json.loads(TOOL.stdout.readline())
+
+    def causes(self):
+        return [(one['code'], one['subject'], [cause['subject'] for cause in one['causes']]) for one in self.diagnose()['findings']]
 
     def steps(self):
         """The next step and its alternatives."""
@@ -167,7 +171,7 @@ class Diagnosis(unittest.TestCase):
         cell.status[1].update(unreachable=[3], waits=[wait(remedy='Wait.')])
         cell.status[4].update(certificate={'not_after': NOW + DAY})
         cell.volume.update(health='unavailable')
-        self.assertEqual([(one['code'], one['subject'], [cause['subject'] for cause in one['causes']]) for one in cell.diagnose()['findings']],
+        self.assertEqual(cell.causes(),
                          [('node-silent', 'n2', []), ('node-silent', 'n3', []), ('registry-down', 'cell', ['n2', 'n3']),
                           ('volume-unavailable', 'v', ['cell', 'n2', 'n3']), ('certificate-ends', 'n4', []), ('waiting', 'v', ['cell', 'n3'])])
 
@@ -183,6 +187,49 @@ class Diagnosis(unittest.TestCase):
         cell.status[1]['registry']['quorum'] = {'wanted': 1, 'members': [{'node': 1, 'name': 'n1', 'state': 'works'}]}
         found = cell.diagnose()
         self.assertEqual((found['state'], [one['code'] for one in found['findings']]), ('healthy', ['registry-single']))
+        cell.status[1]['registry']['quorum']['members'].append({'node': 2, 'name': 'n2', 'state': 'works'})
+        self.assertIn('needs both n1 and n2', cell.diagnose()['findings'][0]['text'])
+
+    def test_a_node_that_answers_is_not_down(self):
+        cell = Cell()
+        cell.nodes[2].update(current=False, alive=False)
+        cell.status[1]['waits'] = [wait(subject='cell', node=2, cause='node-down', text='node n2 is down', remedy='Start n2.')]
+        self.assertEqual(cell.causes(), [('registry-unreachable', 'n2', []), ('waiting', 'cell', ['n2'])])
+        self.assertNotIn('is down', json.dumps(cell.diagnose()))
+        self.check(cell, 'open-registry')
+
+    def test_one_node_blames_the_registry_only_without_most_members(self):
+        members = [{'node': n, 'name': f'n{n}', 'state': 'works'} for n in (1, 2, 3)]
+        for unreachable, state in ([], 'warning'), ([2], 'critical'):
+            cell = Cell(1)
+            cell.lose_registry()
+            cell.scope = 'one-node'
+            cell.status[1].update(running=True, node={'number': 1}, unreachable=unreachable)
+            cell.status[1]['registry']['quorum'] = {'wanted': 3, 'members': members}
+            self.assertEqual(cell.diagnose()['state'], state)
+
+    def test_a_node_s_work_comes_after_its_cause(self):
+        cell = Cell()
+        cell.status[2].update(saved_registry={'trouble': 'No space'}, disks=[{'path': '/2', 'state': 'ok', 'total': 100, 'available': 0}])
+        self.assertEqual(cell.causes(), [('space-low', 'n2', []), ('registry-unsaved', 'n2', ['n2'])])
+        (cell := Cell()).lose(3)
+        cell.nodes[2]['leaving'] = True
+        cell.status[1]['waits'] = [wait(subject='n2', controller='departure', remedy='Start n3.')]
+        self.assertEqual(cell.causes(), [('node-silent', 'n3', []), ('node-leaving', 'n2', ['n3']), ('waiting', 'n2', ['n3'])])
+
+    def test_a_removed_node_is_told_so(self):
+        (cell := Cell()).lose(1, 2)
+        cell.stop(3, removed=True)
+        for number in 1, 2:
+            cell.nodes[number]['certificate_refused'] = True
+        self.assertEqual(cell.causes(), [('home-removed', '/3', [])])
+        self.check(cell, 'salvage /3 DIR --volume V', 'join-again')
+
+    def test_giving_up_a_multi_site_replica_is_confirmed(self):
+        (cell := Cell(4)).lose(3)
+        cell.volume.update(contract='preset = edge')
+        self.check(cell, 'start-machine', 'volume set v --on n1,n2,n4 --yes --home /1')
+        self.assertIn('had not sent', cell.steps()[1]['loses'])
 
     def test_unknown_is_no_fault(self):
         """Each member of a sound cell's status is missing in turn, or has a type of a later release."""

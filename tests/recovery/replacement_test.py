@@ -88,6 +88,77 @@ class Replacement(site.Case):
                     n1.run('leave', 'n4', '--dry-run')
             n1.run('volume', 'delete', volume, '--yes')
 
+    def test_unsent_changes_are_not_given_up_silently(self):
+        n1, n2, n3, n4 = self.cell(4)
+        n1.create('v', '--contract', 'edge', 'failover=1s', '--on', 'n1,n2,n4')
+        self.assertNotIn('loses', n1.json('volume', 'set', 'v', '--on', 'n1,n2,n3', '--dry-run'))
+        where = n4.mount('v')
+        n1.pause()
+        n2.pause()
+        until('n4 is alone', lambda: n4.state('v').startswith('works with 1 of 3'))
+        site.write(f'{where}/only', b'precious')
+        n4.umount(where)
+        self.kill(n1, n2, n4)
+        self.up(n1, n2)
+        until('n4 is missed', lambda: (nodes := n1.json('nodes'))['current'] and not nodes['nodes'][3]['alive'])
+
+        def refused(*words):
+            self.assertIn('n4 has not sent', n1.run(*words, '--dry-run').stderr)
+            said = n1.run(*words, code=1).stderr
+            self.assertIn('add --yes', said)
+            return said
+        refused('node', 'replace', 'n4', 'n3')
+        refused('volume', 'set', 'v', '--on', 'n1,n2,n3')
+        refused('volume', 'set', 'v', 'replicas=2')
+        n1.run('volume', 'set', 'v', '--on', 'any')
+        said = refused('leave', 'n4')
+        self.assertEqual([row['name'] for row in n1.json('volume', 'show', 'v')['replicas']].count('n4'), 1)
+        self.assertIn('n4 has not sent', n1.run('node', 'replace', 'n4', 'n3', '--yes').stderr)
+        self.assertEqual(n3.json('volume', 'show', 'v')['uuid'], re.search(r'salvage HOME DIR --volume (\w+)', said)[1])
+
+    def test_labels_give_up_no_unreachable_multi_site_replica(self):
+        n1, _, _, n4 = self.cell(4)
+        for name in 'n1', 'n4':
+            n1.run('nodes', 'label', name, 'site=yes')
+        n1.create('v', '--contract', 'edge', 'replicas=2', 'failover=1s', '--on', 'site=yes')
+        n1.create('follows', 'replicas=2', '--on', 'site=yes')
+        n4.kill()
+        until('n4 is missed', lambda: not n1.json('nodes')['nodes'][3]['alive'])
+        n1.run('nodes', 'label', 'n2', 'site=yes')
+        n1.run('nodes', 'label', 'n4', 'site-')
+
+        def pins(volume):
+            return {row['name'] for row in n1.json('volume', 'show', volume)['on']}
+        until('the other volume follows the labels', lambda: pins('follows') == {'n1', 'n2'})
+        self.assertIn('n4', pins('v'))
+        n4.up()
+        until('n4 is given up once it answers', lambda: pins('v') == {'n1', 'n2'})
+
+    def test_a_dead_witness_leaves(self):
+        n1, _, n3 = self.cell(3)
+        n1.create('v', '--contract', 'mirror', 'witness=n3')
+        self.assertIn('is a witness', n1.run('volume', 'move', 'v', 'n3', '--dry-run', code=1).stderr)
+        n1.run('volume', 'move', 'v', 'n2', '--dry-run')
+        n3.kill()
+        until('n3 is missed', lambda: not n1.json('nodes')['nodes'][2]['alive'])
+        for flags in ['--dry-run'], []:
+            self.assertIn('the registry survives no failure', n1.run('leave', 'n3', *flags).stderr)
+        until('n3 keeps its name', lambda: 'the replica on n3 was removed' in n1.run('volume', 'show', 'v').stdout)
+
+    def test_a_dry_run_sees_that_chunks_have_no_place(self):
+        n1, n2, _, n4 = self.cell(4)
+        n1.create('v', '--contract', 'large', '--on', 'n1,n3,n4')
+        where = n1.mount('v')
+        site.write(f'{where}/file', bytes(range(256)) * (1 << 14))
+        n1.umount(where)
+        n1.run('volume', 'set', 'v', '--on', 'any')
+
+        def causes():
+            return [row['cause'] for row in n1.json('leave', n4.name, '--dry-run')['waits']]
+        until('n2 could take the chunks', lambda: not causes())
+        n2.kill()
+        until('no disk is left', lambda: 'chunk-disk' in causes())
+
     def test_changes_say_what_they_cost(self):
         n1, _ = self.cell(2)
         self.assertIn('n1 is a single point of failure', n1.run('volume', 'create', 'early', 'replicas=2').stdout)

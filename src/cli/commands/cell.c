@@ -71,7 +71,7 @@ const struct verb cell_commands[] = {
      .summary = "remove this machine's node from the cell",
      .text = "The cell moves its replicas and chunks to other nodes, and then revokes its "
              "certificates. With NODE, this is the same as pactfs node delete.",
-     .flags = FLAGS(FLAG("--cancel", NULL, "keep a node whose removal has begun"), DRY_RUN),
+     .flags = FLAGS(FLAG("--cancel", NULL, "keep a node whose removal has begun"), YES, DRY_RUN),
      .examples = "pactfs leave --dry-run\n"
                  "pactfs leave",
      .run = command_leave},

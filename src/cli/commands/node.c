@@ -41,7 +41,7 @@ static const struct verb verbs[] = {
          "to NODE are then pinned to NEW instead, and NEW becomes the witness where a contract "
          "names NODE as that. NODE is removed as by pactfs node delete, and the cell places its "
          "other replicas. A bft volume must first be changed with pactfs volume set.",
-     .flags = FLAGS(DRY_RUN),
+     .flags = FLAGS(YES, DRY_RUN),
      .examples =
          "pactfs cell invite                                    # on a surviving node\n"
          "pactfs cell join CODE --listen 10.0.0.4 --name delta  # on the new machine\n"
@@ -54,7 +54,7 @@ static const struct verb verbs[] = {
      .text = "The cell moves its replicas and chunks to other nodes, and then revokes its "
              "certificates. A dead node is removed even if no other can take its place yet. To put "
              "another machine in its place, see pactfs node replace.",
-     .flags = FLAGS(FLAG("--cancel", NULL, "keep a node whose removal has begun"), DRY_RUN),
+     .flags = FLAGS(FLAG("--cancel", NULL, "keep a node whose removal has begun"), YES, DRY_RUN),
      .examples = "pactfs node delete gamma --dry-run\n"
                  "pactfs node delete gamma",
      .run = command_leave},

@@ -45,7 +45,7 @@ static const struct verb verbs[] = {
      " With the preset bft, --on replaces one replica at a time, and needs the owner's key.",
      .flags = FLAGS(FLAG("--on", "NODES|SELECTOR|any",
                          "move the replicas to these nodes; any lets the cell place them"),
-                    DRY_RUN),
+                    YES, DRY_RUN),
      .examples = "pactfs volume set work replicas=5\n"
                  "pactfs volume set work --on alpha,beta,delta",
      .as = "volume set $*"},

@@ -9,6 +9,7 @@
 #include "core/base/assert.h"
 #include "core/cell/members.h"
 #include "core/cell/places.h"
+#include "core/cell/presence.h"
 #include "core/cell/tolerance.h"
 
 uint32_t advice_survived(const struct contract *contract, uint32_t placed)
@@ -42,6 +43,51 @@ const char *advice_lone_registry(const struct catalog *catalog)
             lone = node;
     }
     return lone ? lone->name : NULL;
+}
+
+bool advice_weakens_registry(const struct catalog *catalog, uint32_t node)
+{
+    uint32_t staying = 0;
+    bool is_own = false, stays = false;
+    for (uint32_t i = 0; i < catalog->node_count; i++) {
+        const struct record_node *record = &catalog->nodes[i].record;
+        staying += !record->leaving;
+        stays |= record->number == node && !record->leaving;
+        is_own |= record->registry;
+    }
+    return is_own && stays && staying == REGISTRY_MEMBERS;
+}
+
+/* --- multi-site replicas --- */
+
+bool advice_may_have_unsent(struct plane *plane, const struct cell_volume *volume, uint32_t node)
+{
+    struct places_view there;
+    if (!volume_is_live(volume) || !contract_is_lazy(&volume->contract) ||
+        !volume_names(volume, node) || !view_has(&volume->view, node))
+        return false;
+    places_look(plane, volume, &there);
+    const struct rm_peer *peer = places_knows(&there) ? places_peer(&there, node) : NULL;
+    return peer && peer->member ? !places_there(&there, node)
+                                : !catalog_alive(&plane->catalog, node);
+}
+
+void advice_say_unsent(const struct catalog *catalog, const struct cell_volume *volume,
+                       uint32_t node, uint32_t more, struct store_error *loses)
+{
+    const char *name = catalog_node_name(catalog, node);
+    struct line line = {.buf = loses->text, .size = sizeof loses->text};
+    char uuid[33];
+    record_uuid_print(volume->record.identity.uuid, uuid);
+    line_add(&line, "The volume '%s' loses the changes that the unreachable %s has not sent",
+             volume->record.name, name);
+    if (more)
+        line_add(&line, "; the same holds for %u more multi-site replica%s", more,
+                 more == 1 ? "" : "s");
+    line_add(&line,
+             ". They stay in its home. To copy them out, stop that node, and run there: pactfs "
+             "salvage HOME DIR --volume %s",
+             uuid);
 }
 
 /* --- fewer replicas --- */
@@ -153,9 +199,12 @@ enum err advice_refuse_leave(const struct catalog *catalog, const struct cell_vo
             name, leaver, name);
     } else {
         line_add(&line,
-                 "The volume '%s' needs %u replicas, and without %s there are too few nodes. Add a "
-                 "node first",
-                 name, volume->contract.replicas, leaver);
+                 "The volume '%s' needs %u replicas, and without %s there are too few nodes.%s Add "
+                 "a node first",
+                 name, volume->contract.replicas, leaver,
+                 advice_weakens_registry(catalog, node)
+                     ? " The registry would survive no failure either."
+                     : "");
         if (advice_add_fewer(&line, name, &volume->contract, anywhere) &&
             count_holders(catalog, volume, &volume->on, node) < anywhere)
             line_add(&line, " --on any");

@@ -93,6 +93,14 @@ static enum err make(struct edit *edit)
     return err;
 }
 
+enum err command_check_loss(struct cell_command *command)
+{
+    if (!command->loses.text[0] || command->accepts_loss)
+        return OK;
+    return err_say(&command->why, ERR_CONFLICT, "Nothing is changed without --yes. %.450s",
+                   command->loses.text);
+}
+
 void *command_new(size_t size, struct plane *plane, enum command_kind kind,
                   void (*done)(struct edit *edit, enum err err))
 {

@@ -13,6 +13,8 @@
  *        another cell, it is neither changed, renamed, deleted nor moved here.
  *   CM5  chosen/UUID says that an administrator has placed the volume: balancing leaves it alone.
  *        Its value is the node that shall be the primary, or 0.
+ *   CM6  No command gives up an unreachable multi-site replica unless it `accepts_loss`: that
+ *        replica may have the only copy of changes.
  */
 #ifndef PACTFS_CORE_CELL_COMMAND_H
 #define PACTFS_CORE_CELL_COMMAND_H
@@ -50,7 +52,9 @@ struct cell_command {
     struct replica_move move;
     uint64_t bytes; /* of the volume */
     uint32_t node;
+    bool accepts_loss; /* CM6; of COMMAND_SET and COMMAND_LEAVE */
     /* out */
+    struct store_error loses;    /* CM6, in sentences; or "". A refused COMMAND_LEAVE has it too */
     struct store_error why;      /* of a refusal; "": the registry's error stands alone */
     struct record_volume record; /* as written; its contract and charter have ended with the edit */
     char old_name[RECORD_NAME_MAX];
@@ -59,7 +63,8 @@ struct cell_command {
     struct {
         uint32_t replicas, failures; /* that have a node; that these survive (advice.h) */
     } before, after;                 /* of COMMAND_SET */
-    bool unreplaced; /* the node is dead, and goes before its replicas have successors */
+    bool unreplaced;       /* the node is dead, and goes before its replicas have successors */
+    bool weakens_registry; /* without the node, the registry survives no failure */
 };
 
 /* As edit_new; then set its fields, and call edit_as_command and edit_begin. */

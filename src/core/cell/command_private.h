@@ -21,4 +21,7 @@ enum err departure_allows(const struct catalog *catalog, const struct record_vol
                           const struct contract *contract, const struct placement_on *on,
                           struct store_error *why);
 
+/* CM6: the refusal, if the command has set `loses` and does not accept that. */
+enum err command_check_loss(struct cell_command *command);
+
 #endif

@@ -190,6 +190,21 @@ static void put_leaving(struct cell_command *command, const struct cell_node *no
     edit_put_node(&command->edit, &record, node->revision);
 }
 
+/* CM6. A replica that the pins exclude was given up when they were set. */
+static void note_unsent(struct cell_command *command)
+{
+    struct plane *plane = command->edit.plane;
+    const struct cell_volume *first = NULL;
+    uint32_t count = 0;
+    command->loses.text[0] = '\0';
+    for (const struct cell_volume *v = plane->catalog.volumes; v; v = v->next)
+        if (placement_allows(&v->on, command->node) &&
+            advice_may_have_unsent(plane, v, command->node) && count++ == 0)
+            first = v;
+    if (first && !is_leaving(&plane->catalog, command->node))
+        advice_say_unsent(&plane->catalog, first, command->node, count - 1, &command->loses);
+}
+
 enum err apply_leave(struct cell_command *command)
 {
     const struct catalog *catalog = &command->edit.plane->catalog;
@@ -201,12 +216,15 @@ enum err apply_leave(struct cell_command *command)
                        "This is the cell's only node%s, so it cannot leave. To delete the cell, "
                        "stop the node and remove its home.",
                        catalog->node_count == 1 ? "" : " that stays");
+    note_unsent(command);
+    command->weakens_registry = advice_weakens_registry(catalog, command->node);
     command->unreplaced = reads_unreplaced(&command->edit, command->node);
     if (!command->unreplaced && check_successors(catalog, command->node, &command->why) != OK)
         return ERR_NO_VIEW;
-    if (!node->record.leaving)
+    const enum err err = command_check_loss(command);
+    if (err == OK && !node->record.leaving)
         put_leaving(command, node, true);
-    return OK;
+    return err;
 }
 
 enum err apply_cancel_leave(struct cell_command *command)
@@ -248,11 +266,19 @@ static enum err removal_make(struct edit *edit)
     if (!removal->more) { /* DP3 */
         edit_delete(edit, key);
         edit_delete(edit, record_key_number(key, "incarnation", plane->departing));
-        edit_put_text(edit, record_key_number(key, LEFT_KEY, plane->departing), "1");
+        edit_put_text(edit, record_key_number(key, LEFT_KEY, plane->departing), node->record.name);
     }
     for (uint32_t i = 0; i < removal->count; i++)
         edit_put_text(edit, record_key_number(key, "revoked", removal->serials[i]), "left");
     return OK;
+}
+
+const char *departure_former_name(const struct catalog *catalog, uint32_t node)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    const struct bytes value = catalog_key(catalog, record_key_number(key, LEFT_KEY, node))->value;
+    const char *name = value.len && value.len < RECORD_NAME_MAX ? (const char *)value.data : "";
+    return strcmp(name, "1") != 0 && record_name_sound(name) ? name : "";
 }
 
 void departure_refused(struct plane *plane, enum err err, uint32_t absent)

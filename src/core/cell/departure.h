@@ -31,4 +31,8 @@ struct controller_step departure_foresee(const struct plane *plane, uint32_t nod
  * dead and waiting would protect nothing. */
 void departure_hasten(struct plane *plane, uint32_t node);
 
+/* The name that a removed node had; "" if it was removed before release 0.6. It points into the
+ * catalog. */
+const char *departure_former_name(const struct catalog *catalog, uint32_t node);
+
 #endif

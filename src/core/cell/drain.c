@@ -226,3 +226,41 @@ struct drain_count drain_count(const struct cell_volume *volume,
     }
     return count;
 }
+
+static bool is_successor(const struct chunk_peer *disk, uint32_t leaver)
+{
+    return disk->node != leaver && disk->eligible && disk->reach == DISK_UP &&
+           !disk->condition.read_only;
+}
+
+static uint32_t domains_without(const struct chunk_overview *overview, uint32_t leaver)
+{
+    const struct chunk_peer *disks = overview->disks;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < overview->disk_count; i++) {
+        bool is_first = is_successor(&disks[i], leaver);
+        for (uint32_t k = 0; is_first && k < i; k++)
+            is_first = !is_successor(&disks[k], leaver) || disks[k].domain != disks[i].domain;
+        count += is_first;
+    }
+    return count;
+}
+
+struct controller_step drain_foresee(const struct cell_volume *volume,
+                                     const struct chunk_overview *overview, uint32_t node)
+{
+    const struct drain_count count = drain_count(volume, overview, node, DRAIN_NODE);
+    const struct contract *contract = &volume->contract;
+    const uint32_t fragments =
+        overview->counts.coded_bytes ? contract->cold.data + contract->cold.parity : 0;
+    const uint32_t domains = domains_without(overview, node);
+    struct controller_step step = step_idle();
+    if (count.held)
+        step = step_waits(AWAIT_RELEASE, 0);
+    else if (count.copies && count.unreadable)
+        step = step_waits(AWAIT_UNREADABLE, 0);
+    else if (count.copies && (domains < contract->replicas || domains < fragments))
+        step = step_waits(AWAIT_CHUNK_DISK, 0);
+    step.wait.leaver = node;
+    return step_of(step, CONTROLLER_DEPARTURE, volume);
+}

@@ -61,6 +61,9 @@ struct drain_count {
 /* The answer of a primary whose overview is current. */
 struct drain_count drain_count(const struct cell_volume *volume,
                                const struct chunk_overview *overview, uint32_t node, uint32_t disk);
+/* For a dry run, at the same primary: what the volume's chunks would wait for if the node left. */
+struct controller_step drain_foresee(const struct cell_volume *volume,
+                                     const struct chunk_overview *overview, uint32_t node);
 /* An error: the primary does not answer. `count` is NULL then, and if it has not counted yet. */
 void drain_counted(struct drain *drain, enum err err, const struct drain_count *count);
 

@@ -111,6 +111,10 @@ static void calls_wait(struct subject *s)
     rule(s, f->stranded, UNAVAILABLE(CALLS_WAIT), "CALLS WAIT: see pactfs volume show %s", f->name);
     rule(s, !f->led, UNKNOWN(CALLS_WAIT), /* HE1 */
          "unknown: its primary does NOT answer");
+    rule(s, !f->serves && !f->writes && f->registry_is_silent && f->reachable < f->replica_count,
+         UNAVAILABLE(CALLS_WAIT),
+         "CALLS WAIT: %u of %u replicas are reachable, and the registry is not", f->reachable,
+         f->contract.replicas);
     /* A multi-site replica that takes changes pauses its reads for moments, to reorder updates. */
     rule(s, !f->serves && !f->writes, UNAVAILABLE(CALLS_WAIT), "NO PRIMARY answers: calls wait");
     rule(s, f->reachable < f->contract.least || !f->writes, UNAVAILABLE(CHANGES_WAIT),
@@ -128,6 +132,21 @@ static void calls_fail(struct subject *s)
 
 /* --- space --- */
 
+/* A full member that the volume cannot do without, so that changes are refused; or NULL. */
+static const char *needed_full_member(const struct health_facts *f)
+{
+    const char *name = NULL;
+    uint32_t copies = 0, votes = 0;
+    for (const struct replica_facts *r = f->replicas; r < f->replicas + f->replica_count; r++) {
+        if (r->standing != STANDING_MEMBER)
+            continue;
+        name = r->full && !name ? r->name : name;
+        copies += !r->full && !r->witness;
+        votes += r->full ? 0 : r->votes;
+    }
+    return copies < f->contract.least || votes < f->votes.write ? name : NULL;
+}
+
 static void lacks_disk_space(struct subject *s)
 {
     const struct health_facts *f = s->facts;
@@ -137,8 +156,12 @@ static void lacks_disk_space(struct subject *s)
     for (const struct replica_facts *r = f->replicas; r < f->replicas + f->replica_count; r++)
         if (r->full && count++ == 0)
             first = r->name;
-    bool told = rule(s, count == 1, sign,
-                     "DISK FULL on %.40s: its replica catches up when space is freed", first);
+    const char *needed = needed_full_member(f);
+    bool told = rule(s, needed, UNAVAILABLE(STORE_FULL),
+                     "DISK FULL on %.40s: writes FAIL, because too few other replicas are left",
+                     or_nothing(needed));
+    told |= rule(s, count == 1, sign,
+                 "DISK FULL on %.40s: its replica catches up when space is freed", first);
     told |=
         rule(s, count > 1, sign,
              "DISK FULL on %.40s and %u more: they catch up when space is freed", first, count - 1);
@@ -248,6 +271,16 @@ static void lacks_evidence(struct subject *s)
          "unknown: its chunks are being counted");
 }
 
+/* HE2. The replica has refused nothing yet. */
+static void has_exhausted_disk(struct subject *s)
+{
+    const struct health_facts *f = s->facts;
+    for (const struct replica_facts *r = f->replicas; r < f->replicas + f->replica_count; r++)
+        if (rule(s, r->disk_exhausted && !r->full && !r->store_full, DEGRADED(DISK_FULL),
+                 "works, but the disk of %.40s has NO FREE SPACE", r->name))
+            space_print(&f->disk_use, &s->line);
+}
+
 /* HE2. Whatever no rule above has explained: lag, a link, or the registry. */
 static void is_fragile(struct subject *s)
 {
@@ -324,14 +357,14 @@ static void has_silent_client(struct subject *s)
 
 struct volume_health health_assess(const struct health_facts *facts)
 {
-    static void (*const rules[])(struct subject *) = {calls_wait,       calls_fail,
-                                                      lacks_disk_space, lacks_replicas,
-                                                      has_bad_replica,  has_reached_size,
-                                                      is_changing,      chunks_need_work,
-                                                      lacks_snapshots,  lacks_evidence /* HE3 */,
-                                                      is_fragile,       has_cut_link,
-                                                      has_slow_disk,    has_silent_client,
-                                                      needs_transfer};
+    static void (*const rules[])(struct subject *) = {calls_wait,         calls_fail,
+                                                      lacks_disk_space,   lacks_replicas,
+                                                      has_bad_replica,    has_reached_size,
+                                                      is_changing,        chunks_need_work,
+                                                      lacks_snapshots,    lacks_evidence /* HE3 */,
+                                                      has_exhausted_disk, is_fragile,
+                                                      has_cut_link,       has_slow_disk,
+                                                      has_silent_client,  needs_transfer};
     struct subject s = {.facts = facts};
     s.line = (struct line){.buf = s.verdict.text, .size = sizeof s.verdict.text};
     cannot_be_judged(&s);

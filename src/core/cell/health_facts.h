@@ -42,6 +42,8 @@ struct replica_facts {
     bool faulty;         /* it has been caught equivocating */
     bool full;           /* other data fills its disk */
     bool store_full;     /* as it says itself; the volume may be what fills that disk */
+    bool disk_exhausted; /* only its log's reserve is left, so it will soon refuse changes */
+    bool removed;        /* its node has left the cell */
     bool needs_transfer; /* it has been away from a multi-site volume for too long */
     uint64_t lag_ms;
     struct disk_stalls stalls;

@@ -9,12 +9,13 @@
 #include "core/fs/inode.h"
 #include "core/store/snapshots.h"
 
-#define SCARCE_PART  20u /* of a disk */
-#define MARGIN_PART  16u /* of a volume's size */
-#define MARGIN_MOST  (UINT64_C(4) << 20)
-#define ORPHANS_MOST 1024u
-#define HOLDERS_TOLD 4u
-#define TOLD_PART    100u /* of the largest holder: smaller ones are not worth naming */
+#define SCARCE_PART     20u /* of a disk */
+#define EXHAUSTED_BYTES (UINT64_C(8) << 20)
+#define MARGIN_PART     16u /* of a volume's size */
+#define MARGIN_MOST     (UINT64_C(4) << 20)
+#define ORPHANS_MOST    1024u
+#define HOLDERS_TOLD    4u
+#define TOLD_PART       100u /* of the largest holder: smaller ones are not worth naming */
 
 static const struct {
     const char *name, *words;
@@ -41,6 +42,11 @@ const char *space_holder_name(enum space_holder holder)
 bool space_is_scarce(uint64_t total, uint64_t available)
 {
     return available < total / SCARCE_PART;
+}
+
+bool space_is_exhausted(uint64_t available)
+{
+    return available < EXHAUSTED_BYTES;
 }
 
 static uint64_t smaller(uint64_t a, uint64_t b)

@@ -35,6 +35,8 @@ struct space_use {
 const char *space_holder_name(enum space_holder holder);
 
 bool space_is_scarce(uint64_t total, uint64_t available);
+/* Too little for a replica to take the changes that may be under way to it. */
+bool space_is_exhausted(uint64_t available);
 /* Would the contract's size refuse a large write? */
 bool space_size_reached(const struct store *store, const struct contract *contract);
 

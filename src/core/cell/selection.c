@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
+#include "core/cell/advice.h"
 #include "core/cell/controllers.h"
 #include "core/cell/transfer.h"
 
@@ -153,6 +154,19 @@ static void delete_orphans(struct edit *edit)
         }
 }
 
+/* CM6 of command.h: a change of labels confirms no loss. A departure has done so. */
+static bool drops_unsent(struct plane *plane, const struct cell_volume *volume,
+                         const struct placement_on *on)
+{
+    for (uint32_t i = 0; i < volume->on.count; i++) {
+        const struct cell_node *node = catalog_node(&plane->catalog, volume->on.nodes[i]);
+        if (node && !node->record.leaving && !placement_allows(on, node->record.number) &&
+            advice_may_have_unsent(plane, volume, node->record.number))
+            return true;
+    }
+    return false;
+}
+
 static void follow(struct edit *edit, const struct cell_volume *volume)
 {
     const struct catalog *catalog = &edit->plane->catalog;
@@ -165,6 +179,8 @@ static void follow(struct edit *edit, const struct cell_volume *volume)
     select_nodes(catalog, &wish, &on);
     if (on.count == 0 || (on.count == volume->on.count &&
                           memcmp(on.nodes, volume->on.nodes, on.count * sizeof *on.nodes) == 0))
+        return;
+    if (drops_unsent(edit->plane, volume, &on))
         return;
     edit_read_volume(edit, uuid);
     edit_read(edit, record_key_uuid(key, "label/on", uuid));

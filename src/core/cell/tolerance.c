@@ -138,7 +138,7 @@ static bool is_member_called(const struct health_facts *f, const char *name)
 /* Why the replica could not carry the volume; CAUSE_CONTRACT: it could. */
 static enum tolerance_cause obstacle_of(const struct health_facts *f, const struct replica_facts *r)
 {
-    if (r->full || r->store_full)
+    if (r->full || r->store_full || r->disk_exhausted)
         return CAUSE_SPACE;
     if (r->faulty || r->statement == STATEMENT_FAILED || r->statement == STATEMENT_READ_ONLY)
         return CAUSE_FAULTY;
@@ -322,7 +322,8 @@ static enum tolerance_cause say_replica(const struct health_facts *f, uint32_t u
         line_add(line, "the link between %.63s and %.63s is down", other->name, r->name);
         return CAUSE_LINK;
     }
-    line_add(line, "the replica on %.63s %s%s", r->name, words[cause],
+    line_add(line, "the replica on %.63s %s%s", r->name,
+             r->removed ? "was removed with its node, and is not replaced yet" : words[cause],
              cause == CAUSE_LAG ? time_roughly(r->lag_ms / 1000 * 1000, time) : "");
     return cause;
 }

@@ -228,6 +228,27 @@ static void note_cost(const struct setting *s)
     command->after.failures = advice_survived(&s->contract, command->after.replicas);
 }
 
+/* CM6. Of too many replicas, placement drops those that are away first. */
+static enum err check_unsent(const struct setting *s)
+{
+    struct cell_command *command = s->command;
+    const struct cell_volume *volume = s->volume;
+    const struct record_volume *record = &volume->record;
+    const bool shrinks = volume->sound && s->contract.replicas < volume->contract.replicas &&
+                         s->contract.replicas < record->replica_count;
+    uint32_t first = 0, count = 0;
+    command->loses.text[0] = '\0';
+    for (const uint32_t *node = record->replicas; node < record->replicas + record->replica_count;
+         node++)
+        if (placement_allows(&volume->on, *node) && (shrinks || !placement_allows(&s->on, *node)) &&
+            catalog_node(catalog_of(command), *node) &&
+            advice_may_have_unsent(command->edit.plane, volume, *node) && count++ == 0)
+            first = *node;
+    if (first)
+        advice_say_unsent(catalog_of(command), volume, first, count - 1, &command->loses);
+    return command_check_loss(command);
+}
+
 bool command_may_unpin(const struct plane *plane, const struct cell_volume *volume)
 {
     /* The checks only read the plane. */
@@ -245,6 +266,8 @@ enum err apply_set(struct cell_command *command, const struct cell_volume *volum
     enum err err = set_text(&s);
     if (err == OK)
         err = check_setting(&s, &command->why);
+    if (err == OK)
+        err = check_unsent(&s);
     if (err != OK)
         return err;
     edit_put_volume(&command->edit, &command->record);

@@ -6,6 +6,7 @@
 #include "core/base/mark.h"
 #include "core/base/text.h"
 #include "core/cell/command.h"
+#include "core/cell/departure.h"
 #include "core/cell/places.h"
 #include "core/cell/report/node.h"
 #include "core/cell/transfer.h"
@@ -182,11 +183,12 @@ struct wording {
     struct text text;
 };
 
-/* A node that has left is known by its number alone. */
 static void add_node(struct wording *w, uint32_t number)
 {
     if (catalog_node(w->catalog, number))
         text_add(&w->text, "%s", catalog_node_name(w->catalog, number));
+    else if (departure_former_name(w->catalog, number)[0])
+        text_add(&w->text, "%s", departure_former_name(w->catalog, number));
     else
         text_add(&w->text, "%u", number);
 }
@@ -280,10 +282,11 @@ struct wait_report waits_report(const struct plane *plane, const struct cell_wai
     if (wait->volume[0] && !strstr(controllers[wait->controller].goal, "$V") &&
         !strstr(causes[wait->cause].text, "$V"))
         add(&w, "for '$V', ");
-    report.text = take(&w, causes[wait->cause].text);
+    const bool has_left = wait->cause == AWAIT_NODE_DOWN && !catalog_node(catalog, wait->node);
+    report.text = take(&w, has_left ? "node $N has left the cell" : causes[wait->cause].text);
     if (waits_is_routine(wait))
         return report;
-    add(&w, causes[wait->cause].remedy);
+    add(&w, has_left ? "Add a node, and see what doctor advises." : causes[wait->cause].remedy);
     report.remedy = take(&w, advice.sentence);
     report.command = take_words(&w, advice.command);
     report.loses = take(&w, advice.loses);

@@ -27,7 +27,7 @@
 #include "core/cell/registry_timeline.h"
 
 #define MERGED_KEYS "merged/"
-#define LEFT_KEY    "left" /* and the number of a node that has left the cell */
+#define LEFT_KEY    "left" /* and the number of a node that has left the cell; holds its name */
 
 void registry_state_position(const struct registry_state *state, struct registry_position *out);
 uint32_t registry_state_next_node(const struct registry_state *state);

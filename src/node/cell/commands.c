@@ -50,5 +50,7 @@ void *ask_command(size_t size, struct ask *ask, enum command_kind kind,
 {
     struct cell_command *command = command_new(size, &ask->cell->plane, kind, done);
     command->edit.dry_run = ask->dry_run;
+    /* The commands of releases before 0.6 have no way to confirm a loss, and do not say. */
+    command->accepts_loss = !json_is_false(json_object_get(ask->json, "accept_loss"));
     return as_command(&command->edit, ask);
 }

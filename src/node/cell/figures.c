@@ -267,6 +267,19 @@ static void add_peer(struct cell *cell, struct figures *figures, const struct fi
         figures_add(figures, &peer_left, labels.list, (double)peer->repair_left_ns / 1e9);
 }
 
+/* A member with a full disk stays in the view only if changes need it, and then they fail. */
+static bool has_replicas_for_writes(const struct places_view *view)
+{
+    const struct view *members = &view->volume->view;
+    uint32_t with_space = 0;
+    for (uint32_t i = 0; i < members->count; i++)
+        with_space += places_there(view, members->members[i]) &&
+                      !places_is_full(view, members->members[i]) &&
+                      !places_is_witness(view, members->members[i]);
+    return view->status.writes &&
+           (!view->status.full_count || with_space >= view->volume->contract.least);
+}
+
 static void add_group(struct cell *cell, struct figures *figures, const struct figure_label *volume,
                       const struct places_view *view)
 {
@@ -274,7 +287,7 @@ static void add_group(struct cell *cell, struct figures *figures, const struct f
     for (uint32_t i = 0; i < view->volume->view.count; i++)
         there += places_there(view, view->volume->view.members[i]);
     figures_add(figures, &volume_serves, volume, view->status.serves);
-    figures_add(figures, &volume_writes, volume, view->status.writes);
+    figures_add(figures, &volume_writes, volume, has_replicas_for_writes(view));
     figures_add(figures, &volume_wanted, volume, view->volume->contract.replicas);
     figures_add(figures, &volume_there, volume, there);
     for (uint32_t i = 0; i < view->status.peer_count; i++)

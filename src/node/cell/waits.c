@@ -8,10 +8,12 @@
 
 #include "core/cell/assignment.h"
 #include "core/cell/departure.h"
+#include "core/cell/drain.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/calls.h"
 #include "node/cell/cell_private.h"
+#include "node/cell/chunks/report.h"
 #include "node/report_json.h"
 
 #define LISTED_MOST   32u  /* of one node */
@@ -57,6 +59,11 @@ static json_t *foreseen_json(struct cell *cell, uint32_t leaver, uint32_t succes
     add_step(cell, &step, rows);
     for (struct cell_volume *v = cell->catalog->volumes; v; v = v->next) {
         step = assignment_foresee(&cell->plane, v, leaver, successor);
+        add_step(cell, &step, rows);
+        struct chunk_overview chunks = {.current = false};
+        if (!chunks_overview(v, &chunks) || !chunks.current)
+            continue;
+        step = drain_foresee(v, &chunks, leaver);
         add_step(cell, &step, rows);
     }
     return rows;

@@ -189,6 +189,7 @@ static struct request *request_new(struct admin *admin, bool names_volume)
     struct request *request = command_new(sizeof *request, admin->at->plane, admin->kind, done);
     char caller[40];
     request->admin = admin;
+    request->command.accepts_loss = admin->serial % 4 != 0;
     (void)snprintf(caller, sizeof caller, "admin %u %u", admin->index, admin->serial);
     edit_as_command(&request->command.edit, caller, names_volume ? admin->name : NULL);
     return request;

@@ -20,7 +20,7 @@ struct command_line {
     const char *words[4]; /* without options */
     uint32_t count;
     const char *on, *witness;
-    bool cancel, release;
+    bool cancel, release, yes;
 };
 
 static struct command_line parse(text_rows argv)
@@ -29,6 +29,7 @@ static struct command_line parse(text_rows argv)
     for (size_t i = 0; i < argv.count; i++) {
         const char *word = argv.at[i];
         line.cancel |= strcmp(word, "--cancel") == 0;
+        line.yes |= strcmp(word, "--yes") == 0;
         line.release |= strcmp(word, "--release") == 0;
         if (strcmp(word, "--on") == 0)
             line.on = argv.at[++i];
@@ -109,6 +110,7 @@ static bool run_line(struct admin *admin, const struct command_line *line)
     struct cell_command *command = admin_command(admin, kind, volume, name);
     command->node = node ? node->record.number : 0;
     command->move.cancelled = line->cancel;
+    command->accepts_loss = line->yes;
     if (kind == COMMAND_SET)
         read_setting(admin, line, volume, command);
     edit_begin(&command->edit);

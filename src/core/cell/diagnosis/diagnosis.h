@@ -35,6 +35,7 @@ enum finding_trait {
     TRAIT_LACKS_SPACE = 4, /* on its node */
     TRAIT_STOPS_REGISTRY = 8,
     TRAIT_OF_TIME = 16, /* it concerns a clock or a certificate */
+    TRAIT_OF_NODE = 32, /* the node's own work suffers, whatever the layer */
 };
 
 /* In a heading, @ stands for the subject. Findings with the same `plural` can be told together. */

@@ -81,12 +81,29 @@ static bool explains_volume(const struct cell_facts *facts, const struct finding
                           is_member(facts, cause->node);
 }
 
+/* A node's own work needs its disk, and whatever its waits blame. */
+static bool explains_node(const struct cell_facts *facts, const struct finding *cause,
+                          const struct finding *effect)
+{
+    const unsigned traits = cause->kind->traits;
+    if (cause->node == effect->node)
+        return traits & (TRAIT_STOPS_NODE | TRAIT_LACKS_SPACE);
+    EACH_ROW (node, facts->nodes)
+        EACH_ROW (wait, node->status.waits)
+            if (wait->node == cause->node && same_text(wait->subject, effect->subject) &&
+                same_text(wait->controller, "departure"))
+                return traits & (TRAIT_STOPS_NODE | TRAIT_CUTS_LINK | TRAIT_LACKS_SPACE);
+    return false;
+}
+
 static bool explains(const struct cell_facts *facts, const struct finding *cause,
                      const struct finding *effect)
 {
     const unsigned traits = cause->kind->traits;
     if (cause->kind->layer >= effect->kind->layer)
         return false;
+    if (effect->kind->traits & TRAIT_OF_NODE)
+        return explains_node(facts, cause, effect);
     if (effect->kind->layer == LAYER_VOLUME)
         return effect->volume ? explains_volume(facts, cause, effect)
                               : traits & TRAIT_STOPS_REGISTRY;

@@ -42,6 +42,11 @@ static void check_members(struct exam *exam)
              "only %s has the registry, so no volume fails over while that node is down; add a "
              "third node",
              quorum.members[0].name);
+    if (quorum.wanted == 1 && quorum.count == 2)
+        find(exam, &registry_single, SEVERITY_NOTICE, "cell",
+             "the registry needs both %s and %s, so no volume fails over while one is down; add a "
+             "third node",
+             quorum.members[0].name, quorum.members[1].name);
 }
 
 static void check_registry(struct exam *exam)
@@ -51,12 +56,14 @@ static void check_registry(struct exam *exam)
     bool is_local = !facts->disks.count && !facts->nodes.count;
     EACH_ROW (home, facts->homes)
         is_local = is_local && home->role.is == HOME_OF_LOCAL_VOLUME;
+    if (shut_out(facts))
+        return;
     if (!registry->known && !is_local)
         find(exam, &cell_down, SEVERITY_CRITICAL, "cell", "no node answers");
     else if (registry->space_alarm.yes)
         find(exam, &registry_alarm, SEVERITY_CRITICAL, "cell",
              "etcd has raised its space alarm, and refuses changes");
-    else if (registry->known && !current_node(facts))
+    else if (registry->known && !current_node(facts) && !lacks_registry(facts, facts->nodes.at))
         add_note(
             exam,
             find(exam, &registry_down, SEVERITY_CRITICAL, "cell",
@@ -65,12 +72,11 @@ static void check_registry(struct exam *exam)
 }
 
 /* Several nodes may report the same wait. */
-static bool is_found(const struct exam *exam, const struct wait_report *wait)
+static bool is_found(const struct exam *exam, const char *subject, const char *text)
 {
     EACH_ROW (finding, exam->findings)
-        if ((*finding)->kind == &controller_waits &&
-            same_text((*finding)->subject, wait->subject) &&
-            same_text((*finding)->text, wait->text))
+        if ((*finding)->kind == &controller_waits && same_text((*finding)->subject, subject) &&
+            same_text((*finding)->text, text))
             return true;
     return false;
 }
@@ -78,11 +84,15 @@ static bool is_found(const struct exam *exam, const struct wait_report *wait)
 static void check_wait(struct exam *exam, const struct wait_report *wait)
 {
     const uint64_t now_s = exam->facts->now_s.n;
-    if (!wait_is_told(wait) || is_found(exam, wait))
+    const struct node_facts *runs = wrongly_down(exam->facts, wait);
+    const char *text =
+        runs ? report_text(exam->arena, "work waits until %s reaches the registry", runs->name)
+             : wait->text;
+    if (!wait_is_told(wait) || is_found(exam, wait->subject, text))
         return;
     struct finding *finding =
         find(exam, &controller_waits, wait->remedy ? SEVERITY_WARNING : SEVERITY_NOTICE,
-             wait->subject, "%s", wait->text);
+             wait->subject, "%s", text);
     finding->node = wait->node;
     finding->since_ms = count_if(now_s > wait->age_s.n, (now_s - wait->age_s.n) * 1000);
 }

@@ -23,8 +23,9 @@ OF_MACHINE(disk_full, "disk-full", STOPS | TRAIT_LACKS_SPACE, "The disk of @ is 
 OF_MACHINE(disk_read_only, "disk-read-only", STOPS, "The disk of @ refuses writes", NULL);
 OF_MACHINE(node_hangs, "node-hangs", STOPS, "@ hangs", "@ hang");
 OF_MACHINE(node_silent, "node-silent", STOPS, "@ does not answer", "@ do not answer");
-OF_MACHINE(node_leaving, "node-leaving", 0, "@ is leaving the cell", "@ are leaving the cell");
+KIND(node_leaving, "node-leaving", LAYER_CONTROLLER, TRAIT_OF_NODE, "@ is leaving the cell", "@ are leaving the cell");
 OF_MACHINE(node_slow, "node-slow", 0, "@ is slow", "@ are slow");
+OF_MACHINE(node_busy, "node-slow", TRAIT_CUTS_LINK, "@ is slow", "@ are slow");
 OF_MACHINE(partitioned, "partitioned", STOPS, "@ is partitioned, as requested", NULL);
 OF_MACHINE(link_cut, "link-cut", TRAIT_CUTS_LINK, "@ cannot reach a running node", "@ cannot reach running nodes");
 OF_MACHINE(space_low, "space-low", TRAIT_LACKS_SPACE, "A disk of @ is nearly full", "Disks of @ are nearly full");
@@ -39,7 +40,7 @@ OF_MACHINE(registry_refused, "registry-refused", 0, "@ refuses the registry", "@
 OF_MACHINE(registry_unreachable, "registry-unreachable", TRAIT_CUTS_LINK, "@ cannot reach the registry", "@ cannot reach the registry");
 OF_MACHINE(registry_conflict, "registry-conflict", 0, "The registry lacks changes of @", NULL);
 OF_MACHINE(registry_written_back, "registry-written-back", 0, "@ has repaired the registry", NULL);
-OF_MACHINE(registry_unsaved, "registry-unsaved", 0, "@ cannot save its copy of the registry", NULL);
+KIND(registry_unsaved, "registry-unsaved", LAYER_CONTROLLER, TRAIT_OF_NODE, "@ cannot save its copy of the registry", NULL);
 OF_MACHINE(old_version, "old-version", 0, "@ runs an older release", NULL);
 OF_MACHINE(quarantine_used, "quarantine", 0, "@ has data in quarantine", "@ have data in quarantine");
 OF_MACHINE(changes_lost, "changes-lost", 0, "@ knows of lost changes", NULL);
@@ -152,7 +153,10 @@ static void check_condition(struct exam *exam, const struct node_facts *node)
         break;
     case NODE_UNREACHABLE:
     case NODE_ABSENT:
-        find_silent(exam, node);
+        if (is_busy_copying(exam->facts, node))
+            find(exam, &node_busy, WARNING, name, "it is copying a volume, and answers too slowly");
+        else if (!shut_out(exam->facts))
+            find_silent(exam, node);
         break;
     }
 }
@@ -184,9 +188,9 @@ static void check_registry_copy(struct exam *exam, const struct node_facts *node
     const struct writeback_report *note = &node->status.written_back;
     if (node->status.registry_refused)
         find(exam, &registry_refused, WARNING, node->name, "%s", node->status.registry_refused);
-    else if (is_no(node->current) && current_node(exam->facts))
+    else if (lacks_registry(exam->facts, node))
         find(exam, &registry_unreachable, WARNING, node->name,
-             "the node cannot reach the registry");
+             "the node runs, but cannot reach the registry");
     if (note->conflicts.n)
         find(exam, &registry_conflict, WARNING, node->name,
              "the registry went back, and %llu of this node's changes were not put back, because "
@@ -305,7 +309,8 @@ static void check_unused(struct exam *exam, const struct home_facts *home)
         find(exam, &home_damaged, NOTICE, home->path,
              "only pactfs salvage can read its replicas: %s", or_empty(home->error));
     else if (home->removed)
-        find(exam, &home_removed, NOTICE, home->path, "%s was removed from the cell", home->name);
+        find(exam, &home_removed, shut_out(exam->facts) ? WARNING : NOTICE, home->path,
+             "%s was removed from the cell", home->name);
     else
         find(exam, &home_copy, NOTICE, home->path,
              "this is a copy of the home of %s; do not start it", home->name);

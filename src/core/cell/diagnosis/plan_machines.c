@@ -150,6 +150,11 @@ struct step *plan_await_nodes(const struct exam *exam)
                              "Wait for %s. If it stays silent, check its disk, and restart "
                              "its process.",
                              node->name);
+        if (is_busy_copying(exam->facts, node))
+            return step_wait(exam,
+                             "Wait while %s copies. If it makes no progress, check its disk and "
+                             "its network.",
+                             node->name);
         if (condition == NODE_UNREACHABLE)
             return step_wait(exam,
                              "Wait: the cell still counts %s as running. If that lasts, open "
@@ -444,6 +449,12 @@ struct step *plan_links(const struct exam *exam)
                             "for %s and %s.",
                             node->name, other->name, node->address, other->address);
     }
+    EACH_ROW (node, exam->facts->nodes)
+        if (lacks_registry(exam->facts, node) && !node->status.registry_refused)
+            return step_new(exam, "open-registry",
+                            "Let %s reach the registry: check the firewalls for its ports, by "
+                            "default 4701 and 4702, and read HOME/registry/etcd.log there.",
+                            node->name);
     return NULL;
 }
 
@@ -463,7 +474,7 @@ struct step *plan_waits(const struct exam *exam)
 {
     EACH_ROW (node, exam->facts->nodes)
         EACH_ROW (wait, node->status.waits)
-            if (wait->remedy && wait_is_told(wait))
+            if (wait->remedy && wait_is_told(wait) && !wrongly_down(exam->facts, wait))
                 return end_wait(exam, wait);
     return NULL;
 }

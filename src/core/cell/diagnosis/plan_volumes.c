@@ -47,6 +47,21 @@ static struct step *salvage(const struct exam *exam, const char *name, const cha
                     "", words);
 }
 
+struct step *plan_removed_home(const struct exam *exam)
+{
+    const struct home_facts *home = shut_out(exam->facts);
+    struct step *read = NULL;
+    if (!home)
+        return NULL;
+    struct step *step = step_new(exam, "join-again",
+                                 "To use this machine again, let it join with a new home. Keep %s "
+                                 "until you have copied out the files that the cell lacks.",
+                                 home->path);
+    EACH_ROW (replica, home->replicas)
+        read = read ? read : salvage(exam, replica->name, replica->uuid, home);
+    return read ? step_or(read, step) : step;
+}
+
 /* No node can run. */
 struct step *plan_salvage(const struct exam *exam)
 {
@@ -426,7 +441,7 @@ static struct step *repin(const struct exam *exam, const struct volume_report *v
                           const struct contract *contract)
 {
     const struct cell_facts *facts = exam->facts;
-    const char *words[7] = {"volume", "set", volume->name};
+    const char *words[8] = {"volume", "set", volume->name};
     struct text on = {0};
     size_t count = 3;
     bool pinned = volume->on.count && !or_empty(volume->on_labels)[0];
@@ -439,6 +454,8 @@ static struct step *repin(const struct exam *exam, const struct volume_report *v
         words[count++] = "--on";
         words[count++] = report_text(exam->arena, "%s", text_string(&on));
     }
+    if (count > 3 && contract_is_lazy(contract))
+        words[count++] = "--yes";
     struct step *step = NULL;
     if (count > 3)
         step = step_run_in_cell(
@@ -486,6 +503,16 @@ static struct step *await_joining(const struct exam *exam, struct step *step)
     return step;
 }
 
+static bool has_multi_site_replica(const struct cell_facts *facts, const struct node_facts *node)
+{
+    struct contract contract;
+    EACH_ROW (volume, facts->volumes)
+        if (!volume->deleted.n && report_has_replica(volume, node->number) &&
+            report_contract(volume, &contract) && contract_is_lazy(&contract))
+            return true;
+    return false;
+}
+
 struct step *plan_remove_nodes(const struct exam *exam)
 {
     const struct cell_facts *facts = exam->facts;
@@ -501,7 +528,9 @@ struct step *plan_remove_nodes(const struct exam *exam)
         if (step)
             return step;
         step = step_new(exam, "remove-node", "Remove %s from the cell.", node->name);
-        step_run_in_cell(exam, step, ARGV("leave", node->name));
+        step_run_in_cell(
+            exam, step,
+            ARGV("leave", node->name, has_multi_site_replica(facts, node) ? "--yes" : NULL));
         step_loses(exam, step, "any data that only %s has; it can return only as a new node",
                    node->name);
     }

@@ -49,6 +49,15 @@ enum node_condition {
     NODE_ABSENT,      /* no answer, and no home: switched off, or lost */
 };
 enum node_condition node_condition(const struct cell_facts *facts, const struct node_facts *node);
+/* It does not answer in time, but the others reach it, and it is copying a volume. */
+bool is_busy_copying(const struct cell_facts *facts, const struct node_facts *node);
+/* It answers, and lacks the registry. That is its own fault, as far as the facts tell. */
+bool lacks_registry(const struct cell_facts *facts, const struct node_facts *node);
+/* The node that a wait takes for down, if that only lacks the registry. */
+const struct node_facts *wrongly_down(const struct cell_facts *facts,
+                                      const struct wait_report *wait);
+/* The observer's home, if the nodes refuse it because it was removed, and none answers. */
+const struct home_facts *shut_out(const struct cell_facts *facts);
 /* The path that a command on the node's machine needs. Never NULL. */
 const char *home_path(const struct cell_facts *facts, const struct node_facts *node);
 bool clock_is_wrong(const struct node_facts *node); /* by the observer's, or by the others' */

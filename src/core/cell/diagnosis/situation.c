@@ -163,6 +163,63 @@ enum node_condition node_condition(const struct cell_facts *facts, const struct 
     return home->busy_port.n ? NODE_PORT_TAKEN : NODE_STOPPED;
 }
 
+bool is_busy_copying(const struct cell_facts *facts, const struct node_facts *node)
+{
+    bool copies = false;
+    EACH_ROW (other, facts->nodes)
+        if (nodes_have(other->status.unreachable, node->number))
+            return false;
+    EACH_ROW (volume, facts->volumes)
+        EACH_ROW (replica, volume->replicas)
+            copies |= replica->node == node->number && replica->part.is == PLAYS_JOINING;
+    /* Doctor's own machine may be the one that a firewall keeps out. */
+    return copies && facts->scope.is == SCOPE_OVERVIEW &&
+           node_condition(facts, node) == NODE_UNREACHABLE;
+}
+
+static bool reaches_most_members(const struct status_report *status)
+{
+    const struct registry_facts quorum = quorum_facts(&status->registry.quorum);
+    uint32_t reached = 0;
+    for (const struct voter_facts *m = quorum.members; m < quorum.members + quorum.count; m++)
+        reached += m->node != status->node.number && m->state == VOTER_WORKS &&
+                   !nodes_have(status->unreachable, m->node);
+    return status->running && 2 * reached > quorum.count;
+}
+
+bool lacks_registry(const struct cell_facts *facts, const struct node_facts *node)
+{
+    if (!node->status.known || !is_no(node->current))
+        return false;
+    return current_node(facts) ||
+           (facts->scope.is == SCOPE_ONE_NODE && !node->status.unregistered &&
+            reaches_most_members(&node->status));
+}
+
+const struct node_facts *wrongly_down(const struct cell_facts *facts,
+                                      const struct wait_report *wait)
+{
+    const struct node_facts *node = node_numbered(facts, wait->node);
+    return node && same_text(wait->cause, "node-down") && lacks_registry(facts, node) ? node : NULL;
+}
+
+const struct home_facts *shut_out(const struct cell_facts *facts)
+{
+    const struct home_facts *removed = NULL;
+    bool is_refused = false;
+    EACH_ROW (node, facts->nodes) {
+        if (node->status.known)
+            return NULL;
+        is_refused |= node->certificate_refused;
+    }
+    EACH_ROW (home, facts->homes) {
+        if (!home->removed)
+            return NULL;
+        removed = home;
+    }
+    return is_refused ? removed : NULL;
+}
+
 const char *home_path(const struct cell_facts *facts, const struct node_facts *node)
 {
     return node->status.home ? node->status.home : facts->any_home ? facts->any_home : "HOME";

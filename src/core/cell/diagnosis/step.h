@@ -50,6 +50,6 @@ plan_rule plan_local_volume, plan_clocks, plan_stop_old_homes, plan_start_nodes,
 /* plan_volumes.c */
 plan_rule plan_salvage, plan_rescue, plan_scrub, plan_add_node, plan_lost_data, plan_release,
     plan_remove_nodes, plan_imports, plan_splits, plan_standbys, plan_await_volumes,
-    plan_read_set_aside;
+    plan_read_set_aside, plan_removed_home;
 
 #endif

@@ -113,9 +113,15 @@ bool report_contract(const struct volume_report *volume, struct contract *out)
 
 uint32_t report_members(const struct volume_report *volume)
 {
-    const size_t all = volume->view.members.count;
-    const size_t away = volume->votes.known ? volume->votes.away.count : volume->away.count;
-    return all > away ? (uint32_t)(all - away) : 0;
+    const node_rows away = volume->votes.known ? volume->votes.away : volume->away;
+    uint32_t count = 0;
+    EACH_ROW (member, volume->view.members) {
+        bool is_there = !nodes_have(away, *member);
+        EACH_ROW (replica, volume->replicas)
+            is_there &= replica->node != *member || replica->part.is != PLAYS_AWAY;
+        count += is_there;
+    }
+    return count;
 }
 
 bool report_has_replica(const struct volume_report *volume, uint32_t node)
@@ -188,7 +194,8 @@ static struct replica_facts replica_facts_of(const struct volume_report *volume,
                                              const struct replica_report *row)
 {
     struct replica_facts facts = {.node = row->node,
-                                  .name = or_empty(row->name),
+                                  .name = or_empty(row->name)[0] ? row->name : "a node",
+                                  .removed = row->removed,
                                   .standing = row->part.is == PLAYS_JOINING ? STANDING_JOINING
                                               : row->part.is == PLAYS_AWAY  ? STANDING_AWAY
                                                                             : STANDING_MEMBER,
@@ -228,6 +235,8 @@ static void add_replicas(const struct volume_report *volume, struct health_facts
         const struct evidence_report *own = &volume->evidence.at[i];
         f->replicas[i].statement = (enum statement)own->state.is;
         f->replicas[i].store_full = own->full.yes;
+        f->replicas[i].disk_exhausted =
+            own->disk_available.known && space_is_exhausted(own->disk_available.n);
         f->replicas[i].stalls =
             (struct disk_stalls){own->stalls.known, own->stalls.count.n, own->stalls.ms.n};
     }
@@ -238,7 +247,7 @@ static void add_replicas(const struct volume_report *volume, struct health_facts
             if (nodes_have(own->unreachable, f->replicas[k].node) &&
                 is_known_to_run(f, &f->replicas[k]))
                 f->replicas[i].unreachable |= 1u << k;
-        if (f->replicas[i].full || f->replicas[i].store_full)
+        if (f->replicas[i].full || f->replicas[i].store_full || f->replicas[i].disk_exhausted)
             f->disk_use = own->disk_use.use;
     }
 }

@@ -35,12 +35,12 @@ DECLARE_REPORT(repair_report, REPAIR_REPORT);
     W(PLAYS_NONE, "none")
 DECLARE_WORDS(replica_part, REPLICA_PARTS);
 
-/* A replica, as the reporting one sees it. */
+/* A replica, as the reporting one sees it. `removed`: its node has left the cell. */
 #define REPLICA_REPORT(F) \
     F(NODE, node) F(NAME, name) F(WORD, part, replica_part) F(FLAG, alive) F(COUNT, away_ms) \
     F(COUNT, votes) F(FLAG, witness) F(PART, last, stamp_report) F(COUNT, lag_bytes) \
     F(COUNT, lag_ms) F(COUNT, commit_lag_ms) F(COUNT, lacks) F(MARK, needs_transfer) \
-    F(PART, repair, repair_report)
+    F(PART, repair, repair_report) F(MARK, removed)
 DECLARE_REPORT(replica_report, REPLICA_REPORT);
 
 #define STALLS_REPORT(F) F(COUNT, count) F(COUNT, ms)
@@ -51,7 +51,7 @@ DECLARE_REPORT(stalls_report, STALLS_REPORT);
 #define SELF_REPORT(F) \
     F(PART, last, stamp_report) F(TEXT, trouble) F(MARK, damaged_log) F(MARK, scrub_failed) \
     F(COUNT, unrepaired) F(COUNT, incomplete_snapshots) F(PART, stalls, stalls_report) \
-    F(NODES, unreachable) F(SPACE, disk_use) F(FLAG, full)
+    F(NODES, unreachable) F(SPACE, disk_use) F(FLAG, full) F(COUNT, disk_available)
 
 /* In the order of enum statement. */
 #define STATEMENT_WORDS(W) \
@@ -185,7 +185,7 @@ DECLARE_REPORT(rescue_report, RESCUE_REPORT);
     F(PART, votes, votes_report) F(NODES, away) F(COUNT, unsent) F(COUNT, tentative) \
     F(COUNT, undone) F(COUNT, sessions) F(COUNT, requests) F(COUNT, repeated) F(COUNT, leases) \
     F(COUNT, recalled) F(COUNT, mended) F(COUNT, view_changes) F(COUNT, locks) \
-    F(COUNT, live_bytes) F(COUNT, log_bytes) F(COUNT, disk_available) F(COUNT, problems) \
+    F(COUNT, live_bytes) F(COUNT, log_bytes) F(COUNT, problems) \
     F(COUNT, snapshot_count) F(MARK, size_reached) F(SPACE, volume_use) \
     F(ROWS, no_space, place_report) F(ROWS, liars, faulty_report) F(PART, chunks, chunks_report) \
     F(ROWS, silent_clients, silent_client_report) SELF_REPORT(F) \

@@ -212,15 +212,28 @@ static void watch_leaving(struct env_timer *timer)
     }
 }
 
+/* `node replace` first removes the obstacles, so a refusal names the loss too. */
+static json_t *leave_foreseen(const struct leave *leave, enum err err)
+{
+    const struct cell_command *command = &leave->command;
+    json_t *answer = err != OK ? json_refusal(err, command->why.text)
+                               : json_pack("{s:b, s:i, s:b}", "ok", 1, "replicas",
+                                           (int)replicas_of(command->edit.cell, leave->node),
+                                           "unreplaced", command->unreplaced);
+    if (command->loses.text[0])
+        json_object_set_new(answer, "loses", json_string(command->loses.text));
+    if (command->weakens_registry)
+        json_object_set_new(answer, "weakens_registry", json_true());
+    return answer;
+}
+
 static void leave_begun(struct edit *edit, enum err err)
 {
     struct leave *leave = (struct leave *)edit;
-    if (err != OK)
+    if (edit->dry_run && (err == OK || (err == ERR_NO_VIEW && leave->command.why.text[0])))
+        ask_finish(leave->ask, leave_foreseen(leave, err));
+    else if (err != OK)
         ask_fail_command(leave->ask, &leave->command, err);
-    else if (edit->dry_run)
-        ask_finish(leave->ask, json_pack("{s:b, s:i, s:b}", "ok", 1, "replicas",
-                                         (int)replicas_of(edit->cell, leave->node), "unreplaced",
-                                         leave->command.unreplaced));
     if (err != OK || edit->dry_run) {
         free(leave);
         return;

@@ -37,14 +37,15 @@ static void finish(void *ctx, const struct call_set *all)
         ask_finish(gathering->waiting[--gathering->waiting_count], json_incref(gathering->answer));
 }
 
-/* Who has been away for long is not waited for each time. */
+/* A node that is away is not waited for each time. One that has only lost the registry is asked. */
 static void begin(struct gathering *gathering)
 {
     struct cell *cell = gathering->cell;
     struct call_set nodes = {.at_once = GATHER_AT_ONCE};
     for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
         uint32_t node = cell->catalog->nodes[i].record.number;
-        if (!cell->catalog->known || node_alive(cell, node))
+        if (!cell->catalog->known || node_alive(cell, node) ||
+            !transport_trouble(cell->transport, node)[0])
             call_set_add(&nodes, node, GATHER_NODE_MS);
     }
     call_nodes(cell, &nodes, json_incref(gathering->question), finish, gathering);

@@ -5,6 +5,7 @@
 #include "node/cell/volumes/report.h"
 
 #include "core/cell/candidates.h"
+#include "core/cell/departure.h"
 #include "core/cell/presence.h"
 #include "core/cell/report/verdict.h"
 #include "core/contract/traits.h"
@@ -32,7 +33,7 @@ struct reporter {
 static const char *name_of(struct cell *cell, uint32_t node)
 {
     const struct cell_node *row = cell_node(cell, node);
-    return row ? row->record.name : "";
+    return row ? row->record.name : departure_former_name(cell->catalog, node);
 }
 
 static bool is_lazy(const struct cell_volume *volume)
@@ -208,6 +209,10 @@ static void add_replica(struct reporter *r, const struct rm_place *place)
                                    .alive = flag_of(node_alive(r->cell, node)),
                                    .away_ms = count_of(away_ms(r->volume, node, cell_now(r->cell))),
                                    .votes = count_if(r->view.votes > 0, place->votes)};
+    row->removed = !cell_node(r->cell, node);
+    /* Without the registry the view keeps a dead member, and the catalog calls it alive. */
+    if (is_no(r->report.registry) && nodes_have(r->report.unreachable, node))
+        row->part.is = PLAYS_AWAY;
     if (r->view.votes)
         row->witness = flag_of(places_is_witness(&r->view, node));
     if (peer_in(&r->view, node) && node != r->cell->file.node)
@@ -281,14 +286,14 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
     struct rm_place at[GROUP_MAX];
     const uint32_t count = places_of(&cell->plane, volume, at);
     add_row(&r);
+    r.report.registry = flag_of(registry_outage(cell)[0] == '\0');
+    vitals_of_volume(cell, volume, &r.arena, &r.report);
     r.report.replicas.known = true;
     for (uint32_t i = 0; i < count; i++)
         add_replica(&r, &at[i]);
     r.report.spares = count_of(candidate_spares(cell->catalog, volume, cell->home_disk.read_only));
-    r.report.registry = flag_of(registry_outage(cell)[0] == '\0');
     r.report.trouble = host_trouble(volume)[0] ? host_trouble(volume) : NULL;
     eviction_report(volume, &r.arena, &r.report);
-    vitals_of_volume(cell, volume, &r.arena, &r.report);
     if (volume->host)
         add_host(&r, volume->host);
     else

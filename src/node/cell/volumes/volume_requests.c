@@ -16,11 +16,12 @@ static json_t *answer_of(const struct cell_command *command)
     record_uuid_print(command->identity.uuid, uuid);
     switch (command->kind) {
     case COMMAND_SET:
-        return json_pack("{s:b, s:I, s:b, s:{s:i, s:i}, s:{s:i, s:i}}", "ok", 1, "missing",
+        return json_pack("{s:b, s:I, s:b, s:{s:i, s:i}, s:{s:i, s:i}, s:s*}", "ok", 1, "missing",
                          (json_int_t)command->missing, "named", command->pinned, "before",
                          "replicas", (int)command->before.replicas, "failures",
                          (int)command->before.failures, "after", "replicas",
-                         (int)command->after.replicas, "failures", (int)command->after.failures);
+                         (int)command->after.replicas, "failures", (int)command->after.failures,
+                         "loses", command->loses.text[0] ? command->loses.text : NULL);
     case COMMAND_RENAME:
         return json_pack("{s:b, s:s, s:s, s:s}", "ok", 1, "uuid", uuid, "name", command->name,
                          "old_name", command->old_name);

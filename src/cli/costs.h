@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * costs.h: what a change of the cell costs, as a node's dry run foresees it. A loss needs
+ * confirmation (core/cell/command.h, CM6).
+ */
+#ifndef PACTFS_CLI_COSTS_H
+#define PACTFS_CLI_COSTS_H
+
+#include "admin/cell_client.h"
+
+/* The answer to the dry run of `request`, which stays the caller's, as does the result. */
+json_t *costs_foresee(const struct cell_home *home, const json_t *request);
+/* The same for a node's departure. */
+json_t *costs_of_leaving(const struct cell_home *home, uint32_t node);
+
+/* Prints the costs in such an answer as warnings. */
+void costs_print(const json_t *foreseen);
+/* Prints them, and asks if there is a loss. False: it has said that nothing is changed. */
+bool costs_confirmed(const struct arguments *arguments, const json_t *foreseen, const char *doing,
+                     const char *name);
+/* After that: lets `request` cause a loss only if one was confirmed. Returns `request`. */
+json_t *costs_limit(const struct arguments *arguments, const json_t *foreseen, json_t *request);
+
+#endif
