@@ -117,6 +117,8 @@ See _docs/operate/nodes.md_.
 *pactfs node replace* _NODE_ _NEW_
 	Replace a dead or retiring node by another one. The new machine must join the cell first; see the example. Volumes that are pinned to NODE are then pinned to NEW instead, and NEW becomes the witness where a contract names NODE as that. NODE is removed as by pactfs node delete, and the cell places its other replicas. A bft volume must first be changed with pactfs volume set.
 
+	*--yes*
+		do not ask for confirmation
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -125,6 +127,8 @@ See _docs/operate/nodes.md_.
 
 	*--cancel*
 		keep a node whose removal has begun
+	*--yes*
+		do not ask for confirmation
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -327,6 +331,8 @@ See _docs/operate/contracts.md_.
 
 	*--on* _NODES_|_SELECTOR_|*any*
 		move the replicas to these nodes; any lets the cell place them
+	*--yes*
+		do not ask for confirmation
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -1506,6 +1512,8 @@ See _docs/uses/kubernetes.md_.
 
 	*--cancel*
 		keep a node whose removal has begun
+	*--yes*
+		do not ask for confirmation
 	*--dry-run*
 		show what would happen, and change nothing
 
