@@ -9,7 +9,7 @@
 #include "admin/cell_client.h"
 #include "core/cell/diagnosis/diagnosis.h"
 
-/* The facts point into the home, the status and the arena. May ask the cell for its certificates. */
+/* The facts point into the home, the status and the arena. May ask the cell for certificates. */
 struct cell_facts status_facts(const struct cell_home *home, const struct status_report *status,
                                struct arena *arena);
 

@@ -14,7 +14,8 @@ enum level { LEVEL_WELL, LEVEL_LESS, LEVEL_WAITS };
  *   - for each node its "level",
  *   - for each volume "level", a "state" in a few words, the "preset" instead of the contract, and
  *     where there are few the "promise" in three sentences,
- *   - for the whole "level", "headline", "matters" (matters.h), and unless programs wait, a sentence on the failures that it "survives".
+ *   - for the whole "level", "headline", "matters" (matters.h), and unless programs wait, a
+ *     sentence on the failures that it "survives".
  * A refusal stays as it is. */
 json_t *state_of(json_t *overview);
 

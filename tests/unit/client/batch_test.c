@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * batch_test.c: what write-back sends: batches of changes, joined writes, and writes to sparse files.
+ * batch_test.c: what write-back sends: batches, joined writes, and writes to sparse files.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -166,8 +166,11 @@ static struct fs_op random_change(uint64_t file)
         return writing(file, offset, PAGE_BYTES);
     if (kind == 7)
         return resizing(file, offset);
-    return (struct fs_op){
-        .code = FS_FALLOCATE, .ino = file, .flags = 3, .offset = offset, .length = BLOCK_SIZE};
+    return (struct fs_op){.code = FS_FALLOCATE,
+                          .ino = file,
+                          .flags = 3,
+                          .offset = offset,
+                          .length = (uint64_t)BLOCK_SIZE};
 }
 
 static void note_done(struct request *request)

@@ -20,19 +20,13 @@ const char *severity_name(enum severity severity)
     return names[severity];
 }
 
-struct finding *find(struct exam *exam, const struct finding_kind *kind, enum severity severity,
-                     const char *subject, const char *format, ...)
+struct finding *add_finding(struct exam *exam, const struct finding_kind *kind,
+                            enum severity severity, const char *subject, const char *text)
 {
     struct finding *finding = ARENA_NEW(exam->arena, struct finding);
-    va_list arguments;
     INVARIANT(kind->code && kind->heading && subject);
-    va_start(arguments, format);
-    *finding = (struct finding){.kind = kind,
-                                .severity = severity,
-                                .urgency = severity,
-                                .subject = subject,
-                                .text = report_vtext(exam->arena, format, arguments)};
-    va_end(arguments);
+    *finding = (struct finding){
+        .kind = kind, .severity = severity, .urgency = severity, .subject = subject, .text = text};
     *ADD_ROW(exam->arena, exam->findings) = finding;
     return finding;
 }

@@ -10,13 +10,20 @@
 KIND(cell_down, "cell-down", LAYER_REGISTRY, DOWN, "No node answers", NULL);
 KIND(registry_alarm, "registry-alarm", LAYER_REGISTRY, DOWN, "The registry is full", NULL);
 KIND(registry_down, "registry-down", LAYER_REGISTRY, DOWN, "The registry is unreachable", NULL);
-KIND(member_out, "registry-member-out", LAYER_REGISTRY, 0, "A member of the registry does not take part", NULL);
-KIND(member_fault, "registry-member-fault", LAYER_REGISTRY, 0, "A node cannot run a member of the registry", NULL);
-KIND(registry_incomplete, "registry-incomplete", LAYER_REGISTRY, 0, "The registry lacks members", NULL);
-KIND(registry_single, "registry-single", LAYER_REGISTRY, 0, "The registry survives no failure", NULL);
-KIND(key_missing, "authority-key-missing", LAYER_MACHINE, 0, "No running node has the authority's key", NULL);
-KIND(volumes_unknown, "volumes-unknown", LAYER_VOLUME, 0, "The list of volumes is incomplete", NULL);
-KIND(controller_waits, "waiting", LAYER_CONTROLLER, 0, "Work on @ stands still", "Work on @ stands still");
+KIND(member_out, "registry-member-out", LAYER_REGISTRY, 0,
+     "A member of the registry does not take part", NULL);
+KIND(member_fault, "registry-member-fault", LAYER_REGISTRY, 0,
+     "A node cannot run a member of the registry", NULL);
+KIND(registry_incomplete, "registry-incomplete", LAYER_REGISTRY, 0,
+     "The registry lacks members", NULL);
+KIND(registry_single, "registry-single", LAYER_REGISTRY, 0,
+     "The registry survives no failure", NULL);
+KIND(key_missing, "authority-key-missing", LAYER_MACHINE, 0,
+     "No running node has the authority's key", NULL);
+KIND(volumes_unknown, "volumes-unknown", LAYER_VOLUME, 0,
+     "The list of volumes is incomplete", NULL);
+KIND(controller_waits, "waiting", LAYER_CONTROLLER, 0, "Work on @ stands still",
+     "Work on @ stands still");
 /* clang-format on */
 
 /* A member whose node is down is that node's finding. */
@@ -28,22 +35,22 @@ static void check_members(struct exam *exam)
         tolerance_of_registry(&quorum).failures ? "" : "; one more failure loses the quorum";
     for (uint32_t i = 0; i < quorum.count; i++)
         if (quorum.members[i].state == VOTER_OUT)
-            find(exam, &member_out, SEVERITY_WARNING, "cell",
+            FIND(exam, &member_out, SEVERITY_WARNING, "cell",
                  "%s is running, but its registry member does not take part%s",
                  quorum.members[i].name, effect);
     if (quorum.count < quorum.wanted)
-        find(exam, &registry_incomplete, SEVERITY_WARNING, "cell",
+        FIND(exam, &registry_incomplete, SEVERITY_WARNING, "cell",
              "the registry has only %u of %u members%s", quorum.count, quorum.wanted, effect);
     if (tolerance_working_members(&quorum) < quorum.wanted)
         EACH_ROW (fault, registry->faults)
-            find(exam, &member_fault, SEVERITY_WARNING, "cell", "%s: %s", fault->name, fault->text);
+            FIND(exam, &member_fault, SEVERITY_WARNING, "cell", "%s: %s", fault->name, fault->text);
     if (quorum.wanted == 1 && quorum.count == 1 && exam->facts->nodes.count > 1)
-        find(exam, &registry_single, SEVERITY_NOTICE, "cell",
+        FIND(exam, &registry_single, SEVERITY_NOTICE, "cell",
              "only %s has the registry, so no volume fails over while that node is down; add a "
              "third node",
              quorum.members[0].name);
     if (quorum.wanted == 1 && quorum.count == 2)
-        find(exam, &registry_single, SEVERITY_NOTICE, "cell",
+        FIND(exam, &registry_single, SEVERITY_NOTICE, "cell",
              "the registry needs both %s and %s, so no volume fails over while one is down; add a "
              "third node",
              quorum.members[0].name, quorum.members[1].name);
@@ -59,14 +66,14 @@ static void check_registry(struct exam *exam)
     if (shut_out(facts))
         return;
     if (!registry->known && !is_local)
-        find(exam, &cell_down, SEVERITY_CRITICAL, "cell", "no node answers");
+        FIND(exam, &cell_down, SEVERITY_CRITICAL, "cell", "no node answers");
     else if (registry->space_alarm.yes)
-        find(exam, &registry_alarm, SEVERITY_CRITICAL, "cell",
+        FIND(exam, &registry_alarm, SEVERITY_CRITICAL, "cell",
              "etcd has raised its space alarm, and refuses changes");
     else if (registry->known && !current_node(facts) && !lacks_registry(facts, facts->nodes.at))
         add_note(
             exam,
-            find(exam, &registry_down, SEVERITY_CRITICAL, "cell",
+            FIND(exam, &registry_down, SEVERITY_CRITICAL, "cell",
                  "the registry is unreachable or empty, so the cell cannot change or fail over"),
             "Volumes continue while their replicas reach one another.");
 }
@@ -91,7 +98,7 @@ static void check_wait(struct exam *exam, const struct wait_report *wait)
     if (!wait_is_told(wait) || is_found(exam, wait->subject, text))
         return;
     struct finding *finding =
-        find(exam, &controller_waits, wait->remedy ? SEVERITY_WARNING : SEVERITY_NOTICE,
+        FIND(exam, &controller_waits, wait->remedy ? SEVERITY_WARNING : SEVERITY_NOTICE,
              wait->subject, "%s", text);
     finding->node = wait->node;
     finding->since_ms = count_if(now_s > wait->age_s.n, (now_s - wait->age_s.n) * 1000);
@@ -104,10 +111,10 @@ void check_cell(struct exam *exam)
     check_registry(exam);
     check_members(exam);
     if (heir)
-        find(exam, &key_missing, SEVERITY_WARNING, "cell",
+        FIND(exam, &key_missing, SEVERITY_WARNING, "cell",
              "%s needs tls/ca.key to let machines join and to renew certificates", heir->name);
     if (facts->volumes_error)
-        find(exam, &volumes_unknown, SEVERITY_UNKNOWN, "cell",
+        FIND(exam, &volumes_unknown, SEVERITY_UNKNOWN, "cell",
              "the list of volumes is incomplete: %s", facts->volumes_error);
     EACH_ROW (node, facts->nodes)
         EACH_ROW (wait, node->status.waits)

@@ -11,7 +11,8 @@
 
 /* clang-format off */
 OF_VOLUME(volume_deleted, "volume-deleted", "@ is deleted", "@ are deleted");
-OF_VOLUME(replica_failed, "replica-failed", "A replica of @ is not running", "Replicas of @ are not running");
+OF_VOLUME(replica_failed, "replica-failed", "A replica of @ is not running",
+          "Replicas of @ are not running");
 OF_VOLUME(import_unfinished, "import-unfinished", "Another cell still imports @", NULL);
 OF_VOLUME(move_unconfirmed, "move-unconfirmed", "No cell is known to serve @", NULL);
 OF_VOLUME(standby_split, "standby-split", "@ is served by two cells", NULL);
@@ -41,7 +42,8 @@ static const struct heading {
     {SYMPTOM_LACKS_REPLICAS, "@ lacks a replica", "@ lack replicas"},
     {SYMPTOM_CHUNKS_LACK, "Chunks of @ need new replicas", NULL},
     {SYMPTOM_LAG, "A replica lags in @", NULL},
-    {SYMPTOM_FRAGILE, "@ survives fewer failures than it should", "@ survive fewer failures than they should"},
+    {SYMPTOM_FRAGILE, "@ survives fewer failures than it should",
+     "@ survive fewer failures than they should"},
     {SYMPTOMS, "@ is not healthy", "@ are not healthy"}};
 /* clang-format on */
 
@@ -177,7 +179,7 @@ static void check_health(struct exam *exam, const struct volume_report *volume)
                                    : volume->health.is == IS_UNAVAILABLE ? SEVERITY_CRITICAL
                                                                          : SEVERITY_UNKNOWN;
     struct finding *finding =
-        find(exam, kind_of(exam, volume, symptoms), severity, volume->name, "%s",
+        FIND(exam, kind_of(exam, volume, symptoms), severity, volume->name, "%s",
              volume->cause ? volume->cause : or_empty(volume->health_text));
     finding->volume = volume;
     finding->symptoms = symptoms;
@@ -186,7 +188,7 @@ static void check_health(struct exam *exam, const struct volume_report *volume)
     add_hints(exam, finding);
     EACH_ROW (replica, volume->evidence)
         if (replica->trouble)
-            find(exam, &replica_failed, SEVERITY_WARNING, volume->name, "on %s: %s", replica->name,
+            FIND(exam, &replica_failed, SEVERITY_WARNING, volume->name, "on %s: %s", replica->name,
                  replica->trouble);
 }
 
@@ -194,14 +196,14 @@ static void check_other_cell(struct exam *exam, const struct volume_report *volu
 {
     const struct migration_report *move = &volume->migration;
     if (volume->elsewhere && move->phase.is == MOVE_IS_IMPORTING)
-        find(exam, &import_unfinished, SEVERITY_WARNING, volume->name, "%s", move->text);
+        FIND(exam, &import_unfinished, SEVERITY_WARNING, volume->name, "%s", move->text);
     if (volume->elsewhere && move->phase.is == MOVE_IS_DECIDED && move->stalled.yes)
-        find(exam, &move_unconfirmed, SEVERITY_WARNING, volume->name, "%s", move->text);
+        FIND(exam, &move_unconfirmed, SEVERITY_WARNING, volume->name, "%s", move->text);
     if (volume->standby.split)
-        find(exam, &standby_split, SEVERITY_CRITICAL, volume->name, "split brain: %s",
+        FIND(exam, &standby_split, SEVERITY_CRITICAL, volume->name, "split brain: %s",
              volume->standby.text);
     else if (volume->standby.stalled.yes)
-        find(exam, &standby_stalled, SEVERITY_WARNING, volume->name, "standby: %s",
+        FIND(exam, &standby_stalled, SEVERITY_WARNING, volume->name, "standby: %s",
              volume->standby.text);
 }
 
@@ -209,7 +211,7 @@ void check_volumes(struct exam *exam)
 {
     EACH_ROW (volume, exam->facts->volumes) {
         if (volume->deleted.n)
-            find(exam, &volume_deleted, SEVERITY_NOTICE, volume->name, "%s",
+            FIND(exam, &volume_deleted, SEVERITY_NOTICE, volume->name, "%s",
                  or_empty(volume->health_text));
         if (needs_care(volume))
             check_health(exam, volume);

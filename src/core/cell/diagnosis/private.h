@@ -86,9 +86,11 @@ bool wait_is_told(const struct wait_report *wait);
 /* --- findings.c --- */
 
 /* Adds a finding about `subject`, and returns it. */
-__attribute__((format(printf, 5, 6))) struct finding *
-find(struct exam *exam, const struct finding_kind *kind, enum severity severity,
-     const char *subject, const char *format, ...);
+struct finding *add_finding(struct exam *exam, const struct finding_kind *kind,
+                            enum severity severity, const char *subject, const char *text);
+/* The same, with a format and its arguments. */
+#define FIND(exam, kind, severity, subject, ...) \
+    add_finding(exam, kind, severity, subject, report_text((exam)->arena, __VA_ARGS__))
 /* Returns the note, until the next one is added. */
 __attribute__((format(printf, 3, 4))) struct finding_note *
 add_note(struct exam *exam, struct finding *finding, const char *format, ...);

@@ -21,21 +21,25 @@
         return &schema;                                                                         \
     }
 
-#define SCHEMA_MEMBER(kind, ...)        {SCHEMA_##kind(__VA_ARGS__)},
-#define SCHEMA_AT(name, k)              .key = #name, .offset = offsetof(self, name), .kind = HOLDS_##k
-#define SCHEMA_FLAG(name)               SCHEMA_AT(name, FLAG)
-#define SCHEMA_MARK(name)               SCHEMA_AT(name, MARK)
-#define SCHEMA_COUNT(name)              SCHEMA_AT(name, COUNT)
-#define SCHEMA_ESTIMATE(name)           SCHEMA_AT(name, ESTIMATE)
-#define SCHEMA_OFFSET(name)             SCHEMA_AT(name, OFFSET)
-#define SCHEMA_SECONDS(name)            SCHEMA_AT(name, SECONDS)
-#define SCHEMA_NODE(name)               SCHEMA_AT(name, NODE)
-#define SCHEMA_TEXT(name)               SCHEMA_AT(name, TEXT)
-#define SCHEMA_NAME(name)               SCHEMA_AT(name, NAME)
-#define SCHEMA_SPACE(name)              SCHEMA_AT(name, SPACE)
-#define SCHEMA_NODES(name)              SCHEMA_AT(name, NODES)
-#define SCHEMA_TEXTS(name)              SCHEMA_AT(name, TEXTS)
-#define SCHEMA_NODES_AS(name, k)        .key = (k), .offset = offsetof(self, name), .kind = HOLDS_NODES
+#define SCHEMA_MEMBER(kind, ...) {SCHEMA_##kind(__VA_ARGS__)},
+
+#define SCHEMA_AT(name, k) .key = #name, .offset = offsetof(self, name), .kind = HOLDS_##k
+
+#define SCHEMA_FLAG(name)     SCHEMA_AT(name, FLAG)
+#define SCHEMA_MARK(name)     SCHEMA_AT(name, MARK)
+#define SCHEMA_COUNT(name)    SCHEMA_AT(name, COUNT)
+#define SCHEMA_ESTIMATE(name) SCHEMA_AT(name, ESTIMATE)
+#define SCHEMA_OFFSET(name)   SCHEMA_AT(name, OFFSET)
+#define SCHEMA_SECONDS(name)  SCHEMA_AT(name, SECONDS)
+#define SCHEMA_NODE(name)     SCHEMA_AT(name, NODE)
+#define SCHEMA_TEXT(name)     SCHEMA_AT(name, TEXT)
+#define SCHEMA_NAME(name)     SCHEMA_AT(name, NAME)
+#define SCHEMA_SPACE(name)    SCHEMA_AT(name, SPACE)
+#define SCHEMA_NODES(name)    SCHEMA_AT(name, NODES)
+#define SCHEMA_TEXTS(name)    SCHEMA_AT(name, TEXTS)
+
+#define SCHEMA_NODES_AS(name, k) .key = (k), .offset = offsetof(self, name), .kind = HOLDS_NODES
+
 #define SCHEMA_WORD(name, type)         SCHEMA_AT(name, WORD), .words = type##_words
 #define SCHEMA_ROWS(name, type)         SCHEMA_AT(name, ROWS), .of = type##_schema
 #define SCHEMA_PART(name, type)         SCHEMA_AT(name, PART), .of = type##_schema

@@ -60,12 +60,14 @@ struct held_space {
     struct space_use use;
 };
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): the argument is a type */
 #define ROWS_OF(type) \
     struct {          \
         bool known;   \
         size_t count; \
         type *at;     \
     }
+/* NOLINTEND(bugprone-macro-parentheses) */
 typedef ROWS_OF(void) any_rows;
 typedef ROWS_OF(uint32_t) node_rows;
 typedef ROWS_OF(const char *) text_rows;
@@ -106,7 +108,7 @@ static inline const char *or_empty(const char *text)
     for (__typeof__(*(rows).at) *item = (rows).at; item && item < (rows).at + (rows).count; item++)
 /* Appends a zeroed row, and returns it. Earlier rows may move. */
 #define ADD_ROW(arena, rows) \
-    ((__typeof__((rows).at))rows_add(arena, (any_rows *)&(rows), sizeof *(rows).at))
+    ((__typeof__((rows).at))rows_add(arena, (any_rows *)&(rows), sizeof(__typeof__(*(rows).at)[1])))
 
 /* `WORDS(W)` is a list of W(CONSTANT, "word"). The constants begin at 1. */
 #define DECLARE_WORDS(name, WORDS)    enum name { name##_unknown, WORDS(WORD_CONSTANT) }
