@@ -117,6 +117,9 @@ keys *guarantee* and *locate* only to refuse them with the reason.
 *replace* = a time, as 10m, never
 	How long a replica may be down before a spare node replaces it.
 
+*repair-rate* = an amount, as 50M, unlimited
+	The most data that repair and rebalancing send in a second.
+
 *versions* = none, write(7d), close(30d)
 	Whether, and how long, overwritten and deleted data is kept.
 
@@ -298,6 +301,10 @@ just changed, for this time. Other clients' calls that need them wait, so an out
 ## replace
 
 A duration of at least *failover*, or *never*. The default is 10m.
+
+## repair-rate
+
+*unlimited*, the default, or an amount of at least 1M. Repair and rebalancing of the volume send at most so many bytes in a second.
 
 ## versions
 

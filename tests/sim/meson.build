@@ -69,7 +69,7 @@ endif
 if is_variable('lazy_instrumented')
   test('mutants_lazy', python, suite: mutant_suites, timeout: 300,
     args: [files('mutants.py'), '--clean', '0', caught, '--lazy', lazy_instrumented, '--lazy', spread_instrumented,
-      '--lazy', gossip_leases_instrumented])
+      '--lazy', gossip_leases_instrumented, '--lazy', pull_instrumented, '--lazy', traffic_instrumented])
 endif
 
 # Every scenario. Its first seed; then those behind it, with the marks of replicated volumes and a check of determinism.

@@ -35,6 +35,10 @@
     X(grantor_cache_kept, "a client keeps the cache of one replica beside another")             \
     X(grantor_anyone_speaks, "a client takes leases from a replica that it has left")           \
     X(grantor_changes_scattered, "written-back changes go to any replica at once")              \
+    X(gossip_pushes_all, "every replica pushes all updates to every other")                     \
+    X(gossip_all_pull_from_afar, "each replica of a site pulls updates over its slow link")     \
+    X(rest_counts_as_silence, "a client that has rested takes its primary for silent")          \
+    X(repair_ignores_rate, "repair sends as fast as it can, whatever the contract says")        \
     X(gossip_calls_one, "a replica always calls the same neighbour")
 
 #endif

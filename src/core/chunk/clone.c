@@ -90,6 +90,13 @@ static void ask(struct clone *clone)
         return;
     }
     set_source(clone, clone->verifies ? clone->target : record.copies[source]);
+    struct rate_limit *rate =
+        clone->verifies || MUTANT(repair_ignores_rate) ? NULL : k->options.repair_rate;
+    if (!rate_has_spare(rate, keeper_now(k))) {
+        clone->state = CLONE_THROTTLED;
+        return;
+    }
+    rate_spend(rate, (uint64_t)next_pages(clone) * CHUNK_FRAME, keeper_now(k));
     uint64_t wait_ns = k->options.failover_ns / 2 << clone->tries;
     struct chunk_packet request = {.op = clone->verifies ? CHUNK_VERIFY : CHUNK_PULL,
                                    .disk = clone->target.disk,
@@ -256,7 +263,9 @@ bool clones_advance(struct chunk_keeper *k)
         struct clone *clone = &k->repair.clones[i];
         if (clone->state == CLONE_DONE && keeper_acts(k))
             finish(clone);
-        if (clone->state == CLONE_PENDING && keeper_is_stable(k, clone->allocated)) { /* Q1 */
+        if ((clone->state == CLONE_PENDING && keeper_is_stable(k, clone->allocated)) || /* Q1 */
+            (clone->state == CLONE_THROTTLED &&
+             rate_has_spare(k->options.repair_rate, keeper_now(k)))) {
             clone->state = CLONE_RUNNING;
             ask(clone);
         }

@@ -36,6 +36,7 @@
 #ifndef PACTFS_CHUNK_KEEPER_H
 #define PACTFS_CHUNK_KEEPER_H
 
+#include "core/base/rate_limit.h"
 #include "core/contract/cold.h"
 #include "core/wire/message.h"
 
@@ -112,6 +113,7 @@ struct chunk_keeper_options {
     struct store *store;
     uint64_t failover_ns;
     struct chunk_site site;
+    struct rate_limit *repair_rate;  /* of clones and rebuilt fragments; outlives it; or NULL */
     const struct chunk_owner *owner; /* outlives the keeper */
     void *ctx;                       /* for it */
 };

@@ -173,9 +173,14 @@ static enum verdict rebuild(struct chunk_keeper *k, const struct chunk_record *r
                                  .target = plan->target,
                                  .others = ~health.counted,
                                  .apart = health.counted | health.readable};
-    if (plan->rank == RANK_BALANCE && cold_jobs(k->cold))
+    const uint64_t fragments = health_needed(record) + 1; /* that are read, and written */
+    if ((plan->rank == RANK_BALANCE && cold_jobs(k->cold)) ||
+        !rate_has_spare(k->options.repair_rate, keeper_now(k)) ||
+        cold_rebuild(k->cold, record, &wish) != COLD_STARTED)
         return LATER;
-    return cold_rebuild(k->cold, record, &wish) == COLD_STARTED ? NOW : LATER;
+    rate_spend(k->options.repair_rate, fragments * health_pages(record) * CHUNK_FRAME,
+               keeper_now(k));
+    return NOW;
 }
 
 static enum verdict try_chunk(struct chunk_keeper *k, uint64_t chunk)

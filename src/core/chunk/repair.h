@@ -94,7 +94,7 @@ struct chunk_census {
     struct stamp upto; /* the last commit at its end */
 };
 
-enum clone_state { CLONE_FREE, CLONE_PENDING, CLONE_RUNNING, CLONE_DONE };
+enum clone_state { CLONE_FREE, CLONE_PENDING, CLONE_RUNNING, CLONE_THROTTLED, CLONE_DONE };
 
 /* Writes one new copy of a chunk, or verifies one before others are dropped. */
 struct clone {

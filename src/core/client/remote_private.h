@@ -37,6 +37,7 @@
 #include "core/client/session/locks.h"
 #include "core/client/session/position.h"
 #include "core/client/session/remote.h"
+#include "core/client/session/rest.h"
 #include "core/client/session/unstable.h"
 
 #define BACKOFF_MAX  4u /* the wait for an answer doubles this many times */
@@ -139,6 +140,7 @@ struct remote {
     void *begun_ctx;
     uint64_t begin_until;
     struct leaving leaving;
+    struct rest rest;
     /* requests */
     struct slot *slots;
     uint32_t slot_count, busy;

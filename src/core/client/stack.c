@@ -201,6 +201,7 @@ void stack_tick(struct client_stack *stack)
     remote_status(stack->remote, &status);
     if (status.view.number)
         follower_view(stack->follower, &status.view);
+    follower_rest(stack->follower, status.pause_ns);
 }
 
 bool stack_stop_hoard(struct client_stack *stack)

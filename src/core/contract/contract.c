@@ -312,6 +312,8 @@ static const char *value_of(const struct contract *c, enum rule_key key, char bu
         return contract_grace_ns(c) ? duration_print(contract_grace_ns(c), buf) : "0s";
     case KEY_SIZE:
         return c->size_bytes ? size_print(c->size_bytes, buf) : "unlimited";
+    case KEY_REPAIR_RATE:
+        return c->repair_rate ? size_print(c->repair_rate, buf) : "unlimited";
     case KEY_VERSIONS:
         return print_versions(c, buf);
     case KEY_SNAPSHOTS:
@@ -330,6 +332,8 @@ static bool has_value(const struct contract *c, enum rule_key key)
         return c->vote_count > 0;
     if (key == KEY_SIZE) /* nodes of the first release do not know the key */
         return c->size_bytes > 0;
+    if (key == KEY_REPAIR_RATE) /* likewise */
+        return c->repair_rate > 0;
     if (key == KEY_SNAPSHOTS) /* likewise */
         return kept_any(c->snapshots);
     if (key == KEY_GUESTS) /* likewise */

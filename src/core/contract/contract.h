@@ -145,6 +145,7 @@ struct contract {
     uint64_t failover_ns;   /* see membership/view.h; 0 for one copy */
     uint64_t lease_ns;      /* of clients (lease.h); 0: it follows from failover_ns */
     uint64_t replace_ns;    /* a replica away so long is replaced by a spare node; 0: never */
+    uint64_t repair_rate;   /* bytes a second for repair and rebalancing; 0: no limit */
     uint64_t versions_ns;   /* a version stays so long after the next one; VERSIONS_NONE: 0 */
     uint32_t versions_last; /* VERSIONS_CLOSE: so many of each file, however old they are; or 0 */
     uint32_t snapshots[KEPT_PERIODS]; /* that are taken by themselves: so many of each are kept */

@@ -247,6 +247,19 @@ static enum err take_size(struct reading *r, const struct line *line)
     return OK;
 }
 
+static enum err take_repair_rate(struct reading *r, const struct line *line)
+{
+    uint64_t bytes = 0;
+    const bool unlimited = strcmp(line->value, "unlimited") == 0;
+    if (!unlimited && !size_parse(line->value, &bytes))
+        return not_legal(r, line, "it is neither unlimited nor the bytes of one second, like 50M",
+                         "50M");
+    if (!unlimited && bytes < UINT64_C(1) << 20)
+        return not_legal(r, line, "a repair needs at least 1 MiB a second", "1M");
+    r->contract.repair_rate = bytes >> 20 << 20; /* C2: it is printed in whole MiB */
+    return OK;
+}
+
 static enum err take_cold(struct reading *r, const struct line *line)
 {
     const char *nearest, *why = cold_parse(line->value, &r->contract.cold, &nearest);
@@ -429,6 +442,8 @@ static enum err take_value(struct reading *r, enum rule_key key, const struct li
         break;
     case KEY_SIZE:
         return take_size(r, line);
+    case KEY_REPAIR_RATE:
+        return take_repair_rate(r, line);
     case KEY_COLD:
         return take_cold(r, line);
     case KEY_COLD_AFTER:
@@ -542,7 +557,7 @@ static enum err split(struct reading *r, struct bytes text, struct line *out)
 
 static enum err unknown_key(struct reading *r, const char *key)
 {
-    char all[420];
+    char all[440];
     size_t used = 0;
     const char *near = rule_nearest(key);
     if (near)

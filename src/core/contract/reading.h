@@ -26,6 +26,7 @@ enum rule_key {
     KEY_LEASE,
     KEY_GRACE,
     KEY_REPLACE,
+    KEY_REPAIR_RATE,
     KEY_VERSIONS,
     KEY_SNAPSHOTS,
     KEY_SIZE,

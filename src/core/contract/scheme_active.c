@@ -92,6 +92,7 @@ const struct scheme scheme_active = {
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_LEASE] = {0, LEASE_NEEDS_PRIMARY},
             [KEY_GRACE] = {0, GRACE_NEEDS_PRIMARY},
+            [KEY_REPAIR_RATE] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] =
                 {LEGAL_ALL & ~LEGAL(VERSIONS_CLOSE),

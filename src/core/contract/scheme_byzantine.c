@@ -57,6 +57,7 @@ const struct scheme scheme_byzantine = {
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_LEASE] = {0, LEASE_NEEDS_PRIMARY},
             [KEY_GRACE] = {0, GRACE_NEEDS_PRIMARY},
+            [KEY_REPAIR_RATE] = {0, "a replica that sends slowly is taken for a faulty one"},
             [KEY_REPLACE] = {0, "only the volume's owner can replace a replica: pactfs volume set "
                                 "NAME --on NODE,NODE..."},
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), "PBFT replicas cannot read earlier states yet"},

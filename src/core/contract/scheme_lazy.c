@@ -52,6 +52,7 @@ const struct scheme scheme_lazy = {
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_LEASE] = {0, LEASE_NEEDS_PRIMARY},
             [KEY_GRACE] = {0, GRACE_NEEDS_PRIMARY},
+            [KEY_REPAIR_RATE] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {0,
                              "an unreachable replica continues, and may have changes that no other "
                              "has; pactfs volume set VOLUME --on NODES moves it to another node"},

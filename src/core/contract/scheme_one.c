@@ -28,6 +28,7 @@ const struct scheme scheme_one = {
             [KEY_FAILOVER] = {0, ONE "no other replica could take over"},
             [KEY_LEASE] = {0, "the kernel always caches a local volume"},
             [KEY_GRACE] = {0, "a local volume has only one client"},
+            [KEY_REPAIR_RATE] = {0, ONE "there is no replica to repair"},
             [KEY_REPLACE] = {0, ONE "there is no replica to replace"},
             [KEY_VERSIONS] = {LEGAL(VERSIONS_NONE), "only the newest version of a file is kept"},
             [KEY_SNAPSHOTS] = {0, ONE "snapshots are taken by hand: mkdir .snapshots/NAME"},

@@ -250,6 +250,7 @@ const struct scheme scheme_primary = {
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_LEASE] = {LEGAL_ALL, NULL},
             [KEY_GRACE] = {LEGAL_ALL, NULL},
+            [KEY_REPAIR_RATE] = {LEGAL_ALL, NULL},
             [KEY_REPLACE] = {LEGAL_ALL, NULL},
             [KEY_VERSIONS] = {LEGAL_ALL, VERSIONS_KEPT},
             [KEY_SNAPSHOTS] = {LEGAL_ALL, NULL},

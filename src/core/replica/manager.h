@@ -10,6 +10,7 @@
 #ifndef PACTFS_REPLICA_MANAGER_H
 #define PACTFS_REPLICA_MANAGER_H
 
+#include "core/base/rate_limit.h"
 #include "core/contract/contract.h"
 #include "core/metrics/waits.h"
 #include "core/registry/registry.h"
@@ -53,8 +54,9 @@ struct rm_options {
     void (*used)(void *ctx);
     bool was_used;
     void *ctx;
-    struct rm_guard *guard;      /* never NULL; must outlive the replica manager */
-    uint64_t repair_bytes_per_s; /* that this node sends to one that joins; 0: no bound */
+    struct rm_guard *guard; /* never NULL; must outlive the replica manager */
+    struct rate_limit
+        *repair_rate; /* of what it sends or orders for repairs; outlives it; or NULL */
     /* A transaction that changes more takes effect in steps; one that takes so much more memory
      * writes ahead what it has made. 0: 3 and 8 MiB */
     uint32_t record_bytes;

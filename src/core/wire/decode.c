@@ -106,6 +106,11 @@ static bool unpack_common(const Pactfs__Wire__Message *head, struct wire_head *o
     out->fenced = head->fenced != 0;
     out->overflow = head->overflow;
     out->contents = head->contents;
+    out->pause_ns = head->pause_ns;
+    out->pull = head->pull;
+    out->sample = head->sample;
+    out->offers = head->offers;
+    out->pulls_far = head->pulls_far;
     out->pages = head->pages;
     out->has_versions = head->has_versions != 0;
     out->omitted =

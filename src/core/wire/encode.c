@@ -105,6 +105,11 @@ static void pack_common(const struct wire_head *message, struct packing *p)
     head->fenced = message->fenced;
     head->overflow = message->overflow;
     head->contents = message->contents;
+    head->pause_ns = message->pause_ns;
+    head->pull = message->pull;
+    head->sample = message->sample;
+    head->offers = message->offers;
+    head->pulls_far = message->pulls_far;
     head->pages = message->pages;
     head->has_versions = message->has_versions;
     head->omitted = wire_binary(message->omitted.map);

@@ -27,49 +27,53 @@ enum wire_scope {
 };
 
 /* X(name, version, scope, refusal). The refusal continues "an older version, which". */
-#define WIRE_FEATURES(X)                                                               \
-    X(BASE, 1, PEER, "is not supported")                                               \
-    X(SCHEMES, 2, REPLICAS, "cannot read such a contract")                             \
-    X(SNAPSHOTS, 2, REPLICAS, "would lose the volume's snapshots")                     \
-    X(QUOTAS, 2, REPLICAS, "would lose the volume's quotas")                           \
-    X(CHANGE_LISTS, 2, PEER, "cannot list changes for a backup")                       \
-    X(GROUPS, 2, PEER, "has no process groups")                                        \
-    X(CONTRACT_KEYS, 3, REPLICAS, "cannot read such a contract")                       \
-    X(CHUNKS, 3, REPLICAS, "cannot store chunks")                                      \
-    X(MIGRATION, 3, PEER, "cannot move a volume between cells")                        \
-    X(REPLICA_MOVE, 3, REPLICAS, "cannot move a replica")                              \
-    X(VOTE_RESCUE, 3, PEER, "cannot go on without the votes of the others")            \
-    X(AMENDMENTS, 3, REPLICAS, "cannot replace a replica of a Byzantine volume")       \
-    X(OPEN_VERSIONS, 3, PEER, "cannot keep an open file with its version")             \
-    X(LUA, 3, REPLICAS, "runs only a subset of Lua")                                   \
-    X(GOSSIP_REPAIR, 3, REPLICAS, "cannot compare, rebuild or snapshot lazy replicas") \
-    X(LABELS, 3, PEER, "has no labels")                                                \
-    X(FILE_DIGESTS, 3, REPLICAS, "cannot compare replicas by their files")             \
-    X(LOST_PAGES, 4, PEER, "cannot copy a replica that has unreadable pages")          \
-    X(SHARED_CHUNKS, 4, REPLICAS, "cannot read chunks that files share")               \
-    X(SUSPENSION, 4, REPLICAS, "cannot suspend the session of a silent client")        \
-    X(REVISED_MERGES, 4, REPLICAS, "merges large files and journals by older rules")   \
-    X(RENAME, 4, CELL, "cannot rename a volume")                                       \
-    X(PREFETCH, 4, PEER, "cannot use prefetched leases")                               \
-    X(HANDOVER, 4, PEER, "cannot hand a mount over to another process")                \
-    X(CHUNK_IMPORT, 4, CELL, "cannot move chunks between cells")                       \
-    X(RETURN_TO_LOG, 4, CELL, "cannot return a volume to data = log")                  \
-    X(S3_SECRETS, 4, CELL, "can use neither encryption nor session tokens")            \
-    X(PLANNED_MOVES, 4, PEER, "cannot tell whether a move would break its mounts")     \
-    X(REUSABLE_INVITATIONS, 4, CELL, "takes every invitation for a single-use one")    \
-    X(GRANTS, 4, CELL, "cannot enforce grants")                                        \
-    X(LONG_HISTORIES, 5, PEER, "cannot copy all snapshots of a volume")                \
-    X(VERSIONS, 5, PEER, "does not count the changes of an inode")                     \
-    X(HOLDINGS, 5, REPLICAS, "cannot tell which files an absent client may have open") \
-    X(GRACE, 5, REPLICAS, "gives a silent client no grace period")                     \
-    X(TAKEN_LOCKS, 5, REPLICAS, "can revoke only all locks of a client")               \
-    X(BFT_KEYS, 5, CELL, "can neither add nor revoke keys of a Byzantine volume")      \
-    X(BFT_BACKUP, 5, REPLICAS, "cannot back up a Byzantine volume")                    \
-    X(MANY_LOCKS, 5, REPLICAS, "cannot keep more than 8,192 locks of a client")        \
-    X(OMISSION, 5, REPLICAS, "keeps every update for an absent replica")               \
-    X(STANDBY, 5, CELL, "cannot keep a standby")                                       \
-    X(FEED, 5, PEER, "has no change feed")                                             \
-    X(TIMELINES, 6, PEER, "cannot tell which history it has")                          \
+#define WIRE_FEATURES(X)                                                                \
+    X(BASE, 1, PEER, "is not supported")                                                \
+    X(SCHEMES, 2, REPLICAS, "cannot read such a contract")                              \
+    X(SNAPSHOTS, 2, REPLICAS, "would lose the volume's snapshots")                      \
+    X(QUOTAS, 2, REPLICAS, "would lose the volume's quotas")                            \
+    X(CHANGE_LISTS, 2, PEER, "cannot list changes for a backup")                        \
+    X(GROUPS, 2, PEER, "has no process groups")                                         \
+    X(CONTRACT_KEYS, 3, REPLICAS, "cannot read such a contract")                        \
+    X(CHUNKS, 3, REPLICAS, "cannot store chunks")                                       \
+    X(MIGRATION, 3, PEER, "cannot move a volume between cells")                         \
+    X(REPLICA_MOVE, 3, REPLICAS, "cannot move a replica")                               \
+    X(VOTE_RESCUE, 3, PEER, "cannot go on without the votes of the others")             \
+    X(AMENDMENTS, 3, REPLICAS, "cannot replace a replica of a Byzantine volume")        \
+    X(OPEN_VERSIONS, 3, PEER, "cannot keep an open file with its version")              \
+    X(LUA, 3, REPLICAS, "runs only a subset of Lua")                                    \
+    X(GOSSIP_REPAIR, 3, REPLICAS, "cannot compare, rebuild or snapshot lazy replicas")  \
+    X(LABELS, 3, PEER, "has no labels")                                                 \
+    X(FILE_DIGESTS, 3, REPLICAS, "cannot compare replicas by their files")              \
+    X(LOST_PAGES, 4, PEER, "cannot copy a replica that has unreadable pages")           \
+    X(SHARED_CHUNKS, 4, REPLICAS, "cannot read chunks that files share")                \
+    X(SUSPENSION, 4, REPLICAS, "cannot suspend the session of a silent client")         \
+    X(REVISED_MERGES, 4, REPLICAS, "merges large files and journals by older rules")    \
+    X(RENAME, 4, CELL, "cannot rename a volume")                                        \
+    X(PREFETCH, 4, PEER, "cannot use prefetched leases")                                \
+    X(HANDOVER, 4, PEER, "cannot hand a mount over to another process")                 \
+    X(CHUNK_IMPORT, 4, CELL, "cannot move chunks between cells")                        \
+    X(RETURN_TO_LOG, 4, CELL, "cannot return a volume to data = log")                   \
+    X(S3_SECRETS, 4, CELL, "can use neither encryption nor session tokens")             \
+    X(PLANNED_MOVES, 4, PEER, "cannot tell whether a move would break its mounts")      \
+    X(REUSABLE_INVITATIONS, 4, CELL, "takes every invitation for a single-use one")     \
+    X(GRANTS, 4, CELL, "cannot enforce grants")                                         \
+    X(LONG_HISTORIES, 5, PEER, "cannot copy all snapshots of a volume")                 \
+    X(VERSIONS, 5, PEER, "does not count the changes of an inode")                      \
+    X(HOLDINGS, 5, REPLICAS, "cannot tell which files an absent client may have open")  \
+    X(GRACE, 5, REPLICAS, "gives a silent client no grace period")                      \
+    X(TAKEN_LOCKS, 5, REPLICAS, "can revoke only all locks of a client")                \
+    X(BFT_KEYS, 5, CELL, "can neither add nor revoke keys of a Byzantine volume")       \
+    X(BFT_BACKUP, 5, REPLICAS, "cannot back up a Byzantine volume")                     \
+    X(MANY_LOCKS, 5, REPLICAS, "cannot keep more than 8,192 locks of a client")         \
+    X(OMISSION, 5, REPLICAS, "keeps every update for an absent replica")                \
+    X(STANDBY, 5, CELL, "cannot keep a standby")                                        \
+    X(FEED, 5, PEER, "has no change feed")                                              \
+    X(TIMELINES, 6, PEER, "cannot tell which history it has")                           \
+    X(PULLS, 6, PEER, "pushes all updates to every replica")                            \
+    X(RESTING, 6, PEER, "expects idle clients to renew their sessions often")           \
+    X(BFT_WRITE_LEASES, 6, REPLICAS, "cannot grant write leases on a Byzantine volume") \
+    X(REPAIR_RATE, 6, REPLICAS, "cannot limit the bandwidth of repair")                 \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

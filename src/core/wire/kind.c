@@ -38,7 +38,8 @@ LAYOUT(moved, CLIENT, SAME(serial), AS(moved.view, view));
 LAYOUT(open, CLIENT, SAME(serial), AS(open.writes_back, behind.able), AS(open.position, position));
 LAYOUT(renew, CLIENT, AS(renew.sent_ns, serial), AS(renew.caches, caches),
        AS(renew.epoch, lease.epoch), AS(renew.behind, behind), AS(renew.numbers_end, numbers.to),
-       AS(renew.resume, resume), AS(renew.position, position), SAME(scopes));
+       AS(renew.resume, resume), AS(renew.position, position), AS(renew.pause_ns, pause_ns),
+       SAME(scopes));
 LAYOUT(opened, CLIENT, SAME(serial), AS(terms.view, view), AS(terms.space.total, space.total),
        AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
        AS(terms.direct_least, count), AS(terms.numbers, numbers), AS(terms.position, position));
@@ -46,7 +47,7 @@ LAYOUT(renewed, CLIENT, AS(terms.view, view), AS(terms.space.total, space.total)
        AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
        AS(terms.direct_least, count), AS(terms.numbers, numbers), AS(terms.lease, lease),
        AS(terms.sent_ns, serial), AS(terms.resume, resume), AS(terms.near_trees, near_trees),
-       AS(terms.position, position));
+       AS(terms.position, position), AS(terms.pause_ns, pause_ns));
 LAYOUT(request, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(request.op, op),
        AS(request.seen, last), AS(request.caches, caches), AS(request.durable, durable),
        AS(request.epoch, lease.epoch), AS(request.behind, behind), AS(request.resume, resume),
@@ -78,7 +79,7 @@ LAYOUT(position, AS(position.durable, stamp), AS(position.last, last), AS(positi
        AS(position.space.total, space.total), AS(position.space.left, space.left),
        AS(position.space.state, space.state), AS(position.space.counts_quotas, space.limits),
        AS(position.sent_ns, serial), AS(position.clock_ns, lease.epoch),
-       AS(position.contents, contents));
+       AS(position.contents, contents), AS(position.pause_ns, pause_ns));
 LAYOUT(record, SAME(session), SAME(slot), SAME(serial), SAME(payload), AS(record.before, before),
        AS(record.stamp, stamp), AS(record.committed, last), AS(record.head, head),
        AS(record.durable, durable), AS(record.later, end), AS(record.omitted_bytes, omitted.bytes));
@@ -119,7 +120,9 @@ LAYOUT(pbft_state, SAME(payload), AS(pbft_state.step, count), AS(pbft_state.heig
        AS(pbft_state.reached, session), AS(pbft_state.from, from), AS(pbft_state.end, end));
 LAYOUT(have, SAME(body), AS(have.incarnation, life), AS(have.your_incarnation, serial),
        AS(have.floor, session), AS(have.rebuilding, forgot), AS(have.seen_time, visit.noted),
-       AS(have.space_state, space.state));
+       AS(have.space_state, space.state), AS(have.offers, offers), AS(have.pull, pull),
+       AS(have.wants_sample, sample), AS(have.pulls_far, pulls_far));
+LAYOUT(updates, SAME(payload), AS(updates.pull, pull), AS(updates.is_sample, sample));
 LAYOUT(compares, SAME(body), AS(compares.run, session), AS(compares.stage, count),
        AS(compares.exact, end), AS(compares.hash, serial), AS(compares.gentle, end));
 LAYOUT(call, SAME(serial), AS(call.text, text));
@@ -190,7 +193,7 @@ static const struct wire_kind kinds[] = {
     KIND(PBFT_WANT, "pbft-want", packet, SCHEMES, NODE, QUEUED),
     KIND(PBFT_STATE, "pbft-state", pbft_state, SCHEMES, NODE, QUEUED),
     KIND(HAVE, "have", have, SCHEMES, NODE, CONTROL),
-    KIND(UPDATES, "updates", raw, SCHEMES, NODE, QUEUED),
+    KIND(UPDATES, "updates", updates, SCHEMES, NODE, QUEUED),
     KIND(DECIDES, "decides", packet, SCHEMES, NODE, QUEUED),
     KIND(COMPARES, "compares", compares, SCHEMES, NODE, QUEUED),
     KIND(ORDERER_BEAT, "orderer-beat", packet, SCHEMES, NODE, CONTROL),

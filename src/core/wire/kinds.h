@@ -219,6 +219,7 @@ struct message_renew {
     uint64_t numbers_end; /* of its inode numbers; 0: a lazy replica shall give new ones */
     struct message_resume resume;
     struct message_seen position;
+    uint64_t pause_ns; /* it would like to renew only after so long: client/session/rest.h */
 };
 
 /* OPENED, RENEWED */
@@ -233,6 +234,7 @@ struct message_terms {
     /* RENEWED: the directories that QUOTA_ANY_DIRECTORY means, as a range_set; empty: all. */
     struct bytes near_trees;
     struct message_seen position;
+    uint64_t pause_ns; /* RENEWED: that the client may make; 0: the usual one */
 };
 
 struct message_request {
@@ -334,6 +336,7 @@ struct message_position {
     struct message_space space; /* not in JOIN */
     uint64_t sent_ns;           /* HEARD: echoed */
     uint64_t clock_ns;          /* HEARD: the sender's, if it wants to answer reads */
+    uint64_t pause_ns;          /* a hoard rests, and wants heartbeats only so often; or 0 */
 };
 
 /* If the envelope names a request of the receiver, the payload is left out: it is that data. */
@@ -482,6 +485,14 @@ struct message_have {
     bool rebuilding;
     uint64_t seen_time;   /* while it is: the latest that its clients may have seen */
     uint32_t space_state; /* enum store_space */
+    /* replica/gossip/pull.h */
+    bool offers, wants_sample, pulls_far;
+    uint64_t pull; /* the number of the sender's pull from the receiver; 0: there is none */
+};
+
+struct message_updates {
+    uint64_t pull;  /* that they answer; 0: they are pushed */
+    bool is_sample; /* the payload is only there to be timed */
 };
 
 struct message_compares {

@@ -102,6 +102,7 @@ struct message {
         struct message_pbft_answer pbft_answer;
         struct message_pbft_state pbft_state;
         struct message_have have;
+        struct message_updates updates;
         struct message_compares compares;
         struct message_call call;
         struct message_greeting greeting;

@@ -67,6 +67,8 @@ struct wire_head {
     struct bytes references, near_trees;
     uint64_t near_trees_hash;
     struct message_seen position;
+    uint64_t pause_ns, pull;
+    bool sample, offers, pulls_far;
 };
 
 struct wire_place {

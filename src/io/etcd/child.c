@@ -31,7 +31,7 @@
 #define SETTLED_NS     UINT64_C(10000000000) /* who ran so long starts again at once */
 #define ARGUMENTS_MAX  64u
 #define PATH_MOST      4096u
-#define HEARTBEAT_MS   "50"
+#define HEARTBEAT_MS   "100" /* etcd allows no more for this election timeout */
 #define ELECTION_MS    "500"
 #define KEEP_REVISIONS "1000" /* of history, for watches that were cut off */
 #define QUOTA_BYTES    "268435456"

@@ -191,6 +191,8 @@ static void take_guest(struct conn *conn)
 
 void peers_take(struct conn *conn)
 {
+    if (!conn->transport->options.self || (conn->identity.role && conn->identity.role != ROLE_NODE))
+        socket_probe_rarely(conn->fd);
     if (conn->transport->closing)
         conn_end(conn);
     else if (conn->identity.role == ROLE_NODE)

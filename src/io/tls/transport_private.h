@@ -29,33 +29,35 @@
 #include "io/tls/private.h"
 #include "io/tls/verify.h"
 
-#define CONNECT_MS    1000u   /* for TCP's handshake */
-#define AWAY_MS       300000u /* without any node, after which an agent is in no hurry */
-#define AWAY_AGAIN    15000u  /* then it tries each once in so many ms */
-#define LINGER_MS     500u    /* so that the reason for a refusal arrives */
-#define STALL_MS      10000u  /* that a peer may take nothing of what is sent */
-#define PART_MS       30000u  /* that PART_STEP of a guest's message may take; a stranger's stay */
-#define PART_STEP     (64u << 10)  /* bytes */
-#define SWEEP_MS      1000u        /* while there are connections */
-#define ALIVE_S       1            /* keepalive: idle time and interval */
-#define ALIVE_MS      3000u        /* unacknowledged for so long: TCP gives up */
-#define FAVOUR_MS     3000u        /* the same, of the one that may take more than its share */
-#define READ_BUDGET   (1u << 20)   /* bytes of one connection in one turn */
-#define SHAKE_NS      2000000u     /* of one turn that handshakes may take */
-#define ANYBODY_NS    2000000u     /* likewise, what anybody asks: K5 */
-#define ANYBODY_STEP  1024u        /* bytes of that at once: a few questions */
-#define CIPHER_ROOM   (256u << 10) /* of encrypted bytes on their way to the socket */
-#define CIPHER_PUSH   (128u << 10) /* that are given to it at once */
-#define LARGE         16384u       /* a message that is encrypted where it is */
-#define GUEST_UNREAD  (1u << 20)   /* a guest that leaves more unread is not read */
-#define GUESTS_PARTS  (64u << 20)  /* guests' unfinished messages together */
-#define GUESTS_QUEUED (256u << 20) /* data that waits for all guests together */
-#define STRANGER_MAX  (64u << 10)  /* bytes of a stranger's message */
-#define STRANGERS     64u          /* at once */
-#define PUBLIC        1024u        /* public guests, of TRANSPORT_PEERS */
-#define PUBLIC_UNSENT (64u << 20)  /* bytes of answers for all of them */
-#define RESERVED      128u         /* of TRANSPORT_PEERS, not for guests */
-#define MESSAGE_MOST  (NET_MESSAGE_MAX + TRANSPORT_SLACK)
+#define CONNECT_MS     1000u   /* for TCP's handshake */
+#define AWAY_MS        300000u /* without any node, after which an agent is in no hurry */
+#define AWAY_AGAIN     15000u  /* then it tries each once in so many ms */
+#define LINGER_MS      500u    /* so that the reason for a refusal arrives */
+#define STALL_MS       10000u  /* that a peer may take nothing of what is sent */
+#define PART_MS        30000u  /* that PART_STEP of a guest's message may take; a stranger's stay */
+#define PART_STEP      (64u << 10) /* bytes */
+#define SWEEP_MS       1000u       /* while there are connections */
+#define ALIVE_S        1           /* keepalive: idle time and interval */
+#define ALIVE_MS       3000u       /* unacknowledged for so long: TCP gives up */
+#define CLIENT_IDLE_S  30          /* likewise, of a client, which may be on a metered link */
+#define CLIENT_PROBE_S 3
+#define FAVOUR_MS      3000u        /* the same, of the one that may take more than its share */
+#define READ_BUDGET    (1u << 20)   /* bytes of one connection in one turn */
+#define SHAKE_NS       2000000u     /* of one turn that handshakes may take */
+#define ANYBODY_NS     2000000u     /* likewise, what anybody asks: K5 */
+#define ANYBODY_STEP   1024u        /* bytes of that at once: a few questions */
+#define CIPHER_ROOM    (256u << 10) /* of encrypted bytes on their way to the socket */
+#define CIPHER_PUSH    (128u << 10) /* that are given to it at once */
+#define LARGE          16384u       /* a message that is encrypted where it is */
+#define GUEST_UNREAD   (1u << 20)   /* a guest that leaves more unread is not read */
+#define GUESTS_PARTS   (64u << 20)  /* guests' unfinished messages together */
+#define GUESTS_QUEUED  (256u << 20) /* data that waits for all guests together */
+#define STRANGER_MAX   (64u << 10)  /* bytes of a stranger's message */
+#define STRANGERS      64u          /* at once */
+#define PUBLIC         1024u        /* public guests, of TRANSPORT_PEERS */
+#define PUBLIC_UNSENT  (64u << 20)  /* bytes of answers for all of them */
+#define RESERVED       128u         /* of TRANSPORT_PEERS, not for guests */
+#define MESSAGE_MOST   (NET_MESSAGE_MAX + TRANSPORT_SLACK)
 
 enum conn_state {
     CONN_CONNECTING, /* TCP's handshake */
@@ -208,6 +210,8 @@ bool address_parse(const char *text, bool any, char host[RECORD_ADDR_MAX], uint1
 bool address_figures(const char *text, struct sockaddr_storage *out, socklen_t *len);
 void address_set_port(struct sockaddr_storage *address, uint16_t port);
 void socket_options(int fd, bool alive);
+/* One end is a client. Its requests show soon enough that the connection is lost. */
+void socket_probe_rarely(int fd);
 enum err listen_open(struct transport *t, struct store_error *error);
 void listen_close(struct transport *t);
 

@@ -310,6 +310,7 @@ static void simplify(json_t *line, const struct cell_volume *volume)
     plain.data = DATA_LOG; /* the primary reads and writes the chunks */
     plain.cold = (struct cold_policy){0};
     plain.by_rack = false;
+    plain.repair_rate = 0;
     plain.grace = (struct contract_grace){0};
     plain.mount = MOUNT_EXPLICIT;
     plain.guests = GUESTS_NONE;

@@ -69,13 +69,15 @@ static void answered(struct connection *connection, const json_t *answer)
 static uint64_t pause_of(const struct connection *connection, uint64_t now)
 {
     const struct deletion *deletion = &connection->deletion;
-    uint64_t silent = remote_silent(connection->stack.remote);
+    struct remote_status status;
+    remote_status(connection->stack.remote, &status);
+    const uint64_t silent = status.silent_ns;
     if (deletion->deleted)
         return BACK_NS;
     if (deletion->suspected)
         return SURE_NS;
     if (silent < SILENT_NS)
-        return IDLE_NS;
+        return status.pause_ns ? 10 * IDLE_NS : IDLE_NS;    /* a refused renewal ends the rest */
     return now - silent > deletion->asked_ns ? 0 : LOST_NS; /* not asked since it began */
 }
 

@@ -20,6 +20,7 @@
 #define WAVE           4u /* nodes asked at once */
 #define WAVE_NS        UINT64_C(300000000)
 #define MS             UINT64_C(1000000)
+#define RESTING_NS     (10 * FOLLOW_NS) /* in place of that: core/client/session/rest.h */
 #define FOLLOW_NS      (UINT64_C(60000) * MS)
 #define LOST_NS        (UINT64_C(1000) * MS) /* between two questions while nobody answers */
 #define FOLLOW_MS      5000u
@@ -468,7 +469,8 @@ void location_follow(struct connection *connection, uint64_t now)
     bool silent = connection->refused || status.silent_ns > connection->contract.failover_ns;
     bool away = forward_due(connection, now);
     bool hurried = silent || connection->node_lost;
-    if (connection->found_ns && since < FOLLOW_NS && !(hurried && since >= LOST_NS) && !away)
+    const uint64_t usual_ns = status.pause_ns ? RESTING_NS : FOLLOW_NS;
+    if (connection->found_ns && since < usual_ns && !(hurried && since >= LOST_NS) && !away)
         return;
     connection->found_ns = now;
     connection->node_lost = false;

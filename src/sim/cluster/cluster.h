@@ -63,6 +63,7 @@ struct cluster_node {
     uint64_t last_orphan;                  /* that the final inspection has found here; or 0 */
     struct hoard_net hoard_net;
     struct cluster_rot rot;
+    struct rate_limit repair_rate;
     bool rotten;          /* a bit has flipped, and no scrub has found all clean since */
     bool witness;         /* it votes, and has no data */
     bool torn;            /* as its last life ended, or is: it copies the volume */

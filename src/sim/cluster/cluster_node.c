@@ -214,6 +214,9 @@ static enum err open_all(struct cluster_node *node, struct store_error *error)
         return err;
     struct net *net = hoard_net(node, sim_net(node->base.env, node->number));
     struct rm_guard *guard = home_start(&node->home, node->base.env, node->base.store);
+    const uint64_t repair_kib = scenario_option_number(run_of(node)->scenario, "repair-kib", 0);
+    node->repair_rate = (struct rate_limit){
+        .bytes_per_s = repair_kib ? repair_kib << 10 : cluster->contract.repair_rate};
     const struct rm_options options = {
         .env = node->base.env,
         .net = net,
@@ -230,7 +233,7 @@ static enum err open_all(struct cluster_node *node, struct store_error *error)
         .leases = (uint32_t)scenario_option_number(run_of(node)->scenario, "leases", 0),
         .record_bytes = record_bytes(node),
         .chunks = cluster_chunks_start(node, net),
-        .repair_bytes_per_s = scenario_option_number(run_of(node)->scenario, "repair-kib", 0) << 10,
+        .repair_rate = &node->repair_rate,
     };
     const struct rm_ops *own = cluster->sole ? &cluster_sole : cluster->place.manager;
     err = own ? own->make(&options, node->base.store, &node->base.manager)

@@ -186,6 +186,20 @@ static void a_node_is_replaced_after_its_time_and_not_before(void **state)
     reads_all();
 }
 
+static void copies_are_made_at_the_repair_rate(void **state)
+{
+    (void)state;
+    write_chunks(32);
+    w->repair_rate.bytes_per_s = SIZE;
+    server_of(record_of(0).copies)->deaf = true;
+    sim_advance(w->sim, REPLACE + 10000 * MS);
+    assert_in_range(status().cloned_bytes, 8 * SIZE, 11 * SIZE);
+    assert_true(overview().counts.missing > 0);
+    w->repair_rate.bytes_per_s = 0;
+    world_settle(w);
+    all_are_whole();
+}
+
 static void no_node_is_replaced_if_the_contract_says_never(void **state)
 {
     (void)state;
@@ -651,6 +665,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_node_is_replaced_after_its_time_and_not_before),
+        TEST(copies_are_made_at_the_repair_rate),
         TEST(no_node_is_replaced_if_the_contract_says_never),
         TEST(the_fewest_copies_come_first),
         TEST(a_lost_copy_stays_listed_until_all_are_replaced),

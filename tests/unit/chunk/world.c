@@ -255,6 +255,7 @@ void world_new_timed(struct world *w, uint64_t marker_ns, uint64_t inventory_ns)
                                         keep_objects,
                                         {0},
                                         to_origin},
+                                       &w->repair_rate,
                                        &owner,
                                        w});
     replica_set_chunks(w->replica, w->keeper);

@@ -43,6 +43,7 @@ struct world {
     uint32_t count, copies; /* SERVERS and COPIES at first */
     uint32_t least;         /* 0, as at first: as many as `copies` */
     uint64_t replace_ns;
+    struct rate_limit repair_rate;
     bool holds, replica_away;
     struct cold_policy cold;
     struct sim_s3 s3;

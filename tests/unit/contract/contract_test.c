@@ -516,11 +516,11 @@ static void lists_keys(void **state)
             assert_string_equal(key.values, "none, write(7d), close(30d)");
     }
     assert_string_equal(
-        is,
-        "replicate replicas* witness votes min-replicas* read* write share access* cache* "
-        "page-cache* "
-        "failover lease grace* replace* versions* snapshots* size* data* cold* cold-after* domain* "
-        "server mount* isolate* commit* durable conflict* guests* offline* ");
+        is, "replicate replicas* witness votes min-replicas* read* write share access* cache* "
+            "page-cache* "
+            "failover lease grace* replace* repair-rate* versions* snapshots* size* data* cold* "
+            "cold-after* domain* "
+            "server mount* isolate* commit* durable conflict* guests* offline* ");
     for (unsigned place = 0; contract_next_key(PRESET_LOCAL, &place, &key);)
         assert_string_equal(key.name, "size");
 }

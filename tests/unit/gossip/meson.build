@@ -23,3 +23,10 @@ test('gossip leases', executable('gossip_leases_test', 'leases_test.c', 'sites.c
 gossip_leases_instrumented = executable('gossip_leases_instrumented', 'leases_test.c', 'sites.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
 test('gossip tokens', executable('gossip_tokens_test', 'tokens_test.c', 'sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+# What they send over slow links, when they are idle, and for a repair.
+test('pull', executable('pull_test', 'pull_test.c', 'sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 90)
+pull_instrumented = executable('pull_instrumented', 'pull_test.c', 'sites.c', build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])
+test('traffic', executable('traffic_test', 'traffic_test.c', 'sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
+traffic_instrumented = executable('traffic_instrumented', 'traffic_test.c', 'sites.c', build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])

@@ -28,6 +28,9 @@ static struct message decode(struct bytes bytes)
 static void to_site(void *ctx, uint32_t from, struct bytes bytes)
 {
     struct message message = decode(bytes);
+    const size_t to = (size_t)((struct site *)ctx - cell.sites) + 1;
+    cell.received[to][from] += bytes.len;
+    cell.messages[to][from]++;
     rm_deliver(((struct site *)ctx)->manager, from, &message);
 }
 
@@ -43,13 +46,15 @@ static void start_site(struct site *site, uint32_t number)
         .path = "/v", .node = number, .identity = &cell.identity, .limits = store_limits_default()};
     struct store_error error = {""};
     struct rm_place places[SITES_MAX];
-    store.limits.segment_bytes = 1U << 18;
+    store.limits.segment_bytes = 1U << 22;
     site->disk = sim_disk_new();
     site->env = sim_env_add(cell.sim, site->disk);
     assert_int_equal(site->env->ops->dir_make(site->env, store.path), OK);
     assert_int_equal(store_format(site->env, &store, &error), OK);
     assert_int_equal(store_open(site->env, &store, &site->store, &error), OK);
+    site->repair_rate.bytes_per_s = cell.contract.repair_rate;
     const struct rm_options options = {
+        .repair_rate = &site->repair_rate,
         .env = site->env,
         .net = sim_net(site->env, number),
         .registry = sim_registry_open(cell.registry, site->env, number),

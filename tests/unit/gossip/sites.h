@@ -21,6 +21,7 @@ struct site {
     struct store *store;
     struct replica_manager *manager;
     struct lone_guard guard;
+    struct rate_limit repair_rate;
 };
 
 extern struct cell {
@@ -33,6 +34,9 @@ extern struct cell {
     uint32_t client_count;
     struct arena arena;                     /* of the message that is delivered */
     void (*watch)(struct message *message); /* may change it before that; or NULL */
+    /* What each site has got, by its number and the sender's. */
+    uint64_t received[SITES_MAX + 1][SITES_MAX + CLIENTS_MAX + 1]; /* bytes */
+    uint64_t messages[SITES_MAX + 1][SITES_MAX + CLIENTS_MAX + 1];
 } cell;
 
 struct site_answer {
@@ -41,7 +45,7 @@ struct site_answer {
     bool at_once; /* the client has not waited for a replica */
 };
 
-/* `words` are contract keys, ended by NULL. */
+/* `words` are contract keys, ended by NULL. The first may name another preset. */
 void sites_begin(const char *const *words, uint64_t seed);
 void sites_end(void);
 /* `base` has the callbacks, and the sites that it knows; the first is on its machine. */

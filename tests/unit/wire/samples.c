@@ -96,6 +96,11 @@ static const struct wire_head whole = {
     .watched = true,
     .overflow = 1,
     .contents = 2,
+    .pause_ns = 16000000000,
+    .pull = UINT64_MAX - 2,
+    .sample = true,
+    .offers = true,
+    .pulls_far = true,
     .pages = 0x80000001,
     .has_versions = true,
     .omitted = {{(const uint8_t *)"map", 3}, 4096, UINT64_MAX - 1},
@@ -385,11 +390,13 @@ static bool same_head(const struct wire_head *a, const struct wire_head *b)
            same_stamp(a->after, b->after) && same_stamp(a->reached, b->reached) &&
            same_stamp(a->stops_with, b->stops_with) && a->fenced == b->fenced &&
            a->watched == b->watched && a->overflow == b->overflow && a->contents == b->contents &&
-           a->pages == b->pages && a->has_versions == b->has_versions &&
-           same_bytes(a->omitted.map, b->omitted.map) && a->omitted.bytes == b->omitted.bytes &&
-           a->omitted.hash == b->omitted.hash && same_stamp(a->last, b->last) &&
-           object_key_equal(&a->from, &b->from) && object_key_equal(&a->to, &b->to) &&
-           a->caches == b->caches && same_lease(&a->lease, &b->lease) &&
+           a->pause_ns == b->pause_ns && a->pull == b->pull && a->sample == b->sample &&
+           a->offers == b->offers && a->pulls_far == b->pulls_far && a->pages == b->pages &&
+           a->has_versions == b->has_versions && same_bytes(a->omitted.map, b->omitted.map) &&
+           a->omitted.bytes == b->omitted.bytes && a->omitted.hash == b->omitted.hash &&
+           same_stamp(a->last, b->last) && object_key_equal(&a->from, &b->from) &&
+           object_key_equal(&a->to, &b->to) && a->caches == b->caches &&
+           same_lease(&a->lease, &b->lease) &&
            ((a->kind != MESSAGE_REQUEST && a->kind != MESSAGE_WATCH) || same_op(&a->op, &b->op)) &&
            same_behind(&a->behind, &b->behind) && same_visit(&a->visit, &b->visit) &&
            (a->kind != MESSAGE_REPLY || same_result(&a->result, &b->result)) &&

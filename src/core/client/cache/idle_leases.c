@@ -18,13 +18,13 @@ static bool release(struct remote *remote)
     return true;
 }
 
-/* Nobody waits for a client with a hoard, so it keeps its leases. */
+/* Nobody waits for a client with a hoard, so it keeps its leases until it wants to rest. */
 void idle_leases_tick(struct remote *remote, uint64_t now)
 {
     struct idle_leases *idle = &remote->leases.idle;
     struct cache *cache = &remote->leases.cache;
-    if (!remote->options.releases_idle || remote->write_back.heir.ready || !release(remote) ||
-        now < idle->period_ends_ns)
+    const bool keeps = remote->write_back.heir.ready && !rest_is_due(remote, now);
+    if (!remote->options.releases_idle || keeps || !release(remote) || now < idle->period_ends_ns)
         return;
     INVARIANT(cache->owned_from <= idle->period_from);
     cache->owned_from = idle->period_from; /* IL1, IL3 */

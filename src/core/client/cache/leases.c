@@ -572,7 +572,8 @@ static bool is_used(const struct remote *remote, uint64_t now)
 {
     const struct leases *leases = &remote->leases;
     uint64_t lately = LATELY * remote->timing.failover;
-    if (!remote->session || !remote->route.serves)
+    if (!remote->session || !remote->route.serves || remote->rest.pause_ns ||
+        remote->options.leased) /* a jury renews by itself */
         return false;
     if (lately < remote->timing.lease) /* the contract's key `lease` */
         lately = remote->timing.lease;

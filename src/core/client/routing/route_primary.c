@@ -243,7 +243,7 @@ void primary_tick(struct remote *remote)
     bool unknown = !remote->session || !route->serves;
     if (!remote->busy && !remote->write_back.able)
         patience += session_pause(remote); /* it is asked only so often */
-    if (!unknown && locate_silence(remote, now) <= patience)
+    if (!unknown && (remote->rest.is_quiet || locate_silence(remote, now) <= patience))
         return;
     locate_ask(remote, now);
     session_probe(remote, now);

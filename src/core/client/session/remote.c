@@ -205,6 +205,7 @@ static void fire(struct env_timer *timer)
     remote->full = false;
     if (remote->postponed)
         postponed_go_on(remote);
+    rest_tick(remote, now);
     remote->route.ops->tick(remote);
     session_tick(remote, now);
     direct_tick(remote);
@@ -403,6 +404,8 @@ bool remote_strays(const struct remote *remote)
 uint64_t remote_unheard(const struct remote *remote)
 {
     const struct route *route = &remote->route;
+    if (remote->rest.is_quiet) /* RS3 of rest.h */
+        return 0;
     return remote_now(remote) - (route->refusing_ns ? route->refusing_ns : route->heard_ns);
 }
 
@@ -437,6 +440,7 @@ void remote_status(struct remote *remote, struct remote_status *out)
     out->view = remote->route.view;
     out->serves = remote->route.serves;
     out->session = remote->session;
+    out->pause_ns = remote->rest.pause_ns;
     out->in_flight = remote->busy + remote->waiting_count;
     out->silent_ns = remote_silence(remote, remote_now(remote));
     out->answered = remote->leases.answered + remote->memo.answered;

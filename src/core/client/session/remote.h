@@ -223,6 +223,7 @@ struct remote_status {
     uint64_t session, requests, repeated, view_changes, sessions_begun;
     uint64_t longest_ns; /* the longest that a request took since the last look */
     uint64_t silent_ns;  /* remote_silent */
+    uint64_t pause_ns;   /* between its renewals while it rests (rest.h); else 0 */
     uint32_t in_flight;
     uint64_t answered; /* of the requests: without asking */
     uint64_t recalled; /* inodes that others changed meanwhile */

@@ -77,6 +77,7 @@ void session_use(struct remote *remote, uint64_t now)
     m.renew.resume.incarnation = remote->journal.incarnation;
     m.renew.resume.generation = remote->journal.generation;
     m.renew.position = position_to_tell(remote);
+    m.renew.pause_ns = rest_renews(remote, now);
     m.visit.fence = agent_locks_fence(remote);
     remote->renewed_ns = now;
     remote->route.ops->ask(remote, &m);
@@ -167,6 +168,7 @@ void session_renewed(struct remote *remote, uint32_t from, const struct message 
     logged_pages_offered(remote, message);
     agent_locks_renewed(remote, message);
     write_back_take_numbers(remote, &message->terms.numbers);
+    rest_renewed(remote, &message->terms);
     if (message->err == OK && message->terms.sent_ns <= now &&
         grantor_speaks(remote, from, message))
         leases_promised(remote, &message->terms.lease, message->terms.sent_ns);
@@ -216,6 +218,8 @@ void session_close(struct remote *remote)
 /* Whoever holds locks, or is in the middle of a commit, and is silent is soon taken for dead. */
 uint64_t session_pause(const struct remote *remote)
 {
+    if (remote->rest.is_quiet)
+        return remote->rest.pause_ns;
     uint64_t since = remote_now(remote) - remote->transaction_ns;
     bool commits = remote->transaction_ns && since < 4 * remote->timing.failover;
     return agent_locks_in_use(remote) || commits ? remote->timing.failover / 4

@@ -327,6 +327,7 @@ void slots_ask(struct remote *remote, struct request *request, uint64_t sequence
     if (request->op.txn)
         remote->transaction_ns = asked.at_ns;
     remote->status.requests++;
+    rest_asks(remote, &request->op, asked.at_ns);
     if (slot) {
         occupy(remote, slot, &asked);
         return;

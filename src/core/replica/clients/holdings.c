@@ -27,10 +27,11 @@ static bool reads_elsewhere(const struct clients *c)
     return contract_reads_any(&c->contract) || c->contract.apart;
 }
 
-/* An idle client renews its session once in timing.failover. */
+/* An idle client renews its session once in timing.failover, unless it rests. */
 static bool is_absent(const struct clients *c, const struct session *session)
 {
-    return now_ns(c) - session->heard > c->timing.failover + c->timing.failover / 4;
+    return now_ns(c) - session->heard >
+           session->pause_ns + c->timing.failover + c->timing.failover / 4;
 }
 
 static bool is_long_absent(const struct clients *c, const struct session *session)

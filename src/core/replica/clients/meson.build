@@ -37,6 +37,7 @@ core_sources += files(
   'relay.c',
   'removed_names.c',
   'schedule.c',
+  'resting.c',
   'serve.c',
   'session.c',
   'snapshot_read.c',

@@ -49,7 +49,7 @@ static void found(struct search *search, enum blocker_kind kind, uint64_t id, ui
     const struct session *session = session_find(c, id);
     bool is_file = kind == BLOCKER_LARGE_WRITE || kind == BLOCKER_OVERWRITTEN;
     uint64_t patience = c->timing.failover + (is_file ? FILE_SILENCE_NS : SILENCE_NS);
-    if (!session || now_ns(c) - session->heard > patience) /* PM3 */
+    if (!session || now_ns(c) - session->heard > session->pause_ns + patience) /* PM3 */
         return;
     if (began < search->oldest)
         search->oldest = began;

@@ -41,8 +41,9 @@ struct session {
     RB_ENTRY(session) link;
     uint64_t id;
     uint64_t heard;
-    uint32_t from;    /* where answers go */
-    uint32_t version; /* that `from` speaks */
+    uint64_t pause_ns; /* between its renewals while it rests (resting.h); else 0 */
+    uint32_t from;     /* where answers go */
+    uint32_t version;  /* that `from` speaks */
     uint32_t slot_count;
     struct slot *slots;
     bool held; /* has answered the question of the round, see orphans.c */

@@ -5,6 +5,7 @@
  */
 #include "core/contract/traits.h"
 #include "core/replica/clients/private.h"
+#include "core/replica/clients/resting.h"
 #include "core/store/chunked.h"
 
 static enum err found(struct clients *c)
@@ -195,6 +196,7 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
             client_leases_answer(c, session, m->scopes, &answer.terms.lease);
         removed_names_renewed(c, session, &m->renew.behind);
         write_back_heard(c, session, m);
+        answer.terms.pause_ns = resting_renewed(c, session, m->renew.pause_ns);
     }
     send_message(c->group, from, &answer);
 }
@@ -208,6 +210,7 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
         return;
     }
     session_heard(c, session, from, m);
+    session->pause_ns = 0;
     if (!suspension_hears(c, session, &m->request.resume)) {
         clients_moved(c, from, m); /* so it renews its session */
         return;

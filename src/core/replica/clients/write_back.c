@@ -147,6 +147,19 @@ bool write_back_record(struct clients *c, struct session *session)
     return false;
 }
 
+void write_back_unrecord(struct clients *c, struct session *session)
+{
+    uint8_t mark[WRITE_BACK_MARK];
+    struct write_back level = session->write_back;
+    INVARIANT(level.ahead && !session->exclusive_count);
+    level.ahead = false;
+    if (!clients_may_record(c) ||
+        session_put(c, session->id, SESSION_MARK, write_back_mark(&level, mark), false) != OK)
+        return;
+    session->write_back.ahead = false;
+    c->group->ops->recorded(c->group);
+}
+
 bool write_back_end(struct clients *c, struct session *session)
 {
     uint64_t id = session->id;

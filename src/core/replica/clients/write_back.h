@@ -55,6 +55,8 @@ void write_back_load(struct clients *c, struct session *session, uint64_t slot, 
 /* The session is about to be told that it has an exclusive lease (J5). False: it cannot be
  * recorded. */
 bool write_back_record(struct clients *c, struct session *session);
+/* Takes that back, if the volume can be changed now. The session has no exclusive lease. */
+void write_back_unrecord(struct clients *c, struct session *session);
 /* J3. False: not now. */
 bool write_back_end(struct clients *c, struct session *session);
 

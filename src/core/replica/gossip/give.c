@@ -78,3 +78,19 @@ uint32_t journal_lacks(const struct journal *j, const struct past *past, uint32_
     }
     return count;
 }
+
+bool journal_lacks_only_own(const struct journal *j, const struct past *past, uint64_t most,
+                            uint64_t *bytes)
+{
+    *bytes = 0;
+    for (uint32_t i = j->count; i-- > 0;) {
+        const struct record *record = j->records[i];
+        if (!is_lacking(record, past))
+            continue;
+        *bytes += record->update_bytes;
+        if (*bytes > most ||
+            (record->id.node >> 16 != j->options.node && record->id.node != DECISION_AUTHOR))
+            return false;
+    }
+    return true;
+}

@@ -20,7 +20,10 @@
  *        of the majority. So they are replayed last, as an offline client's are, and as Bayou
  *        commits them. An orderer does so as soon as it answers without a majority.
  *   LG7  Updates that were all known are acknowledged only in the next round, and their sender
- *        waits for that. So a stream of updates does not come from every replica that has it.
+ *        waits for that. So a pushed stream does not come from every replica that has it. Most
+ *        updates are pulled instead (pull.h).
+ *   LG8  While all replicas are heard and have forgotten all updates, each only tells the others
+ *        twice in `failover` that it is there.
  *
  * Sources: Demers et al., "Epidemic algorithms for replicated database maintenance" (1987); Wuu and
  * Bernstein, "Efficient solutions to the replicated log and dictionary problems" (1984): when a log
@@ -127,6 +130,8 @@ static void add_fields(const struct lazy *l, const struct neighbour *to, struct 
     m->have.rebuilding = rebuild_isolates(l);
     m->have.seen_time = m->have.rebuilding ? journal_time(l->journal) : 0;
     m->have.space_state = l->refused == ERR_NOSPC ? SPACE_NONE : SPACE_THERE;
+    if (to)
+        pull_describe(l, to, m);
 }
 
 /* Nothing is made here with this time or an earlier one, and the others may rely on it. */
@@ -243,6 +248,7 @@ void gossip_have(struct lazy *l, uint32_t from, const struct message *m)
     }
     if (err == OK) {
         note_neighbour(l, n, &have);
+        pull_heard(l, n, m);
         note_fields(l, n, m);
         retention_heard(l, n, &have, m->have.your_incarnation == l->incarnation);
     }
@@ -255,14 +261,16 @@ void gossip_have(struct lazy *l, uint32_t from, const struct message *m)
     if (n->wants)
         gossip_tell(l, from, false);
     if (n->whole && !n->retention.parted && l->spread.how != PROPAGATE_PUSH &&
-        !past_covers(journal_past(l->journal), &n->has))
+        !n->taking.offer_ns && !past_covers(journal_past(l->journal), &n->has))
         gossip_ask(l, n);
     gossip_pump(l);
 }
 
 void gossip_updates(struct lazy *l, uint32_t from, const struct message *m)
 {
-    const struct neighbour *n = neighbour_find(l, from);
+    struct neighbour *n = neighbour_find(l, from);
+    if ((n && pull_answered(l, n, m)) || m->updates.is_sample)
+        return;
     if (l->serves && !(n && (rebuild_awaits(l, n) || n->retention.parted)))
         work_take(l, from, m->payload);
 }
@@ -270,6 +278,7 @@ void gossip_updates(struct lazy *l, uint32_t from, const struct message *m)
 /* It is on the disk: whoever has told it may know. */
 void gossip_synced(struct lazy *l)
 {
+    pull_go_on(l); /* the next pull says it too */
     for (uint32_t i = 0; i < l->neighbour_count; i++)
         if (l->neighbours[i].owed) {
             l->neighbours[i].owed = false;
@@ -280,25 +289,37 @@ void gossip_synced(struct lazy *l)
 
 /* --- telling others --- */
 
+static bool may_give(const struct lazy *l, const struct neighbour *n)
+{
+    return n->known && n->whole && !n->retention.parted && !rebuild_isolates(l) &&
+           !rebuild_awaits(l, n);
+}
+
+bool gossip_may_spread(const struct lazy *l, const struct neighbour *n)
+{
+    if (MUTANT(gossip_tells_unasked) || MUTANT(gossip_tells_only_asked))
+        return n->wants || MUTANT(gossip_tells_unasked);
+    return n->wants || spread_tells(&l->spread, l->interested);
+}
+
 static bool may_tell(const struct lazy *l, const struct neighbour *n, uint64_t now)
 {
-    bool wanted = n->wants || spread_tells(&l->spread, l->interested);
-    if (MUTANT(gossip_tells_unasked) || MUTANT(gossip_tells_only_asked))
-        wanted = n->wants || MUTANT(gossip_tells_unasked);
-    return n->known && n->whole && !n->retention.parted && now >= n->wait && wanted &&
-           !rebuild_isolates(l) && !rebuild_awaits(l, n) &&
-           !transfer_pending(&n->told, l->group.net) &&
+    return now >= n->wait && gossip_may_spread(l, n) && !transfer_pending(&n->told, l->group.net) &&
            !past_covers(&n->has, journal_past(l->journal));
 }
 
 void gossip_pump(struct lazy *l)
 {
     uint64_t now = now_ns(l);
-    for (uint32_t i = 0; i < l->neighbour_count && l->serves && !l->broken; i++)
-        if (!l->give.busy && may_tell(l, &l->neighbours[i], now)) {
-            work_give(l, &l->neighbours[i]);
+    pull_go_on(l);
+    for (uint32_t i = 0; i < l->neighbour_count && l->serves && !l->broken; i++) {
+        struct neighbour *n = &l->neighbours[i];
+        if (!l->give.busy && may_give(l, n) &&
+            (pull_is_asked(&n->giving) || (may_tell(l, n, now) && pull_pushes(l, n)))) {
+            work_give(l, n);
             return; /* the next ones when that is done */
         }
+    }
 }
 
 /* --- LG2 --- */
@@ -468,6 +489,30 @@ static void call_one(struct lazy *l)
         l->interested = false;
 }
 
+/* LG8 */
+static bool is_idle(const struct lazy *l)
+{
+    struct journal_status status;
+    journal_status(l->journal, &status);
+    bool idle = !status.updates && !l->orderer && !l->leaves && l->rebuild.stage == REBUILD_NONE;
+    for (uint32_t i = 0; i < l->neighbour_count && idle; i++) {
+        const struct neighbour *n = &l->neighbours[i];
+        idle = n->known && n->whole && n->echoes && now_ns(l) - n->heard <= l->timing.failover &&
+               past_covers(journal_past(l->journal), &n->has) &&
+               past_covers(&n->has, journal_past(l->journal));
+    }
+    return idle;
+}
+
+static void call_all_rarely(struct lazy *l, uint64_t now)
+{
+    if (now < l->next_idle_round)
+        return;
+    l->next_idle_round = now + l->timing.suspect - l->timing.heartbeat;
+    for (uint32_t i = 0; i < l->neighbour_count; i++)
+        gossip_tell(l, l->neighbours[i].node, false);
+}
+
 static void trim(struct lazy *l)
 {
     struct journal_status status;
@@ -520,7 +565,10 @@ void gossip_tick(struct lazy *l)
             gossip_tell(l, l->neighbours[i].node, false);
         l->neighbours[i].redundant = false;
     }
-    if (l->serves && l->neighbour_count)
+    pull_repeat(l);
+    if (l->serves && is_idle(l))
+        call_all_rarely(l, now);
+    else if (l->serves && l->neighbour_count)
         call_one(l);
     if (l->serves && l->group.wanted)
         trim(l);

@@ -5,6 +5,7 @@
  *   lazy.c     its beginning and end, what arrives, time
  *   work.c     what it has its own executor do: taking updates, giving them, forgetting
  *   gossip.c   what replicas tell each other
+ *   pull.c     who sends which updates to whom
  *   decide.c   what more than half of all decide
  *   asked.c    what clients/ and repair/ ask of the scheme
  */
@@ -22,6 +23,7 @@
 #include "core/replica/gossip/discarded.h"
 #include "core/replica/gossip/journal.h"
 #include "core/replica/gossip/lazy.h"
+#include "core/replica/gossip/pull.h"
 #include "core/replica/gossip/rebuild/rebuild.h"
 #include "core/replica/gossip/retention.h"
 #include "core/replica/gossip/snapshots.h"
@@ -65,6 +67,8 @@ struct neighbour {
     uint32_t count, nodes[GROUP_MAX];
     struct retention_peer retention;
     struct discarded discarded;
+    struct pull_giving giving;
+    struct pull_taking taking;
 };
 
 /* A request of the replica's own. */
@@ -79,6 +83,7 @@ struct work {
     struct journal_floor floor; /* trim */
     struct bytes bytes;         /* take: updates; the work's */
     uint64_t refused;           /* take: journal_status.refused before it */
+    uint64_t pull;              /* give: the number of the one that it answers; 0: it pushes */
     struct past has;            /* give: what the node has */
     struct stamp room[PAST_MOST];
 };
@@ -101,6 +106,7 @@ struct lazy {
     struct neighbour neighbours[GROUP_MAX];
     uint32_t neighbour_count;
     struct work load, take, give, trim, cutting;
+    struct pulls pulls;
     struct causal_cut cut;
     struct comparison *comparison;
     struct lazy_snapshots snapshots;
@@ -115,6 +121,7 @@ struct lazy {
     uint64_t donor_since;
     struct env_timer tick;
     uint64_t next_round, round;
+    uint64_t next_idle_round; /* LG8 */
     struct spread spread;
     bool interested;                    /* in what was heard last */
     bool leaves;                        /* the node shall have no replica any more */
@@ -175,7 +182,10 @@ void work_begin(struct lazy *l);
 void work_run(struct work *work, const struct fs_op *op);
 void work_load(struct lazy *l);
 void work_settle(struct lazy *l);
+bool work_may_take(const struct lazy *l);
+/* Copies them, or drops them if it may not take now. / It may, and frees them. */
 void work_take(struct lazy *l, uint32_t from, struct bytes updates);
+void work_take_over(struct lazy *l, uint32_t from, struct bytes updates);
 void work_give(struct lazy *l, struct neighbour *to);
 void work_trim(struct lazy *l, const struct journal_floor *floor);
 /* Leases may have been returned, or have expired. */
@@ -190,6 +200,7 @@ void gossip_have(struct lazy *l, uint32_t from, const struct message *m);
 void gossip_updates(struct lazy *l, uint32_t from, const struct message *m);
 void gossip_tell(struct lazy *l, uint32_t to, bool asks); /* what is here */
 void gossip_pump(struct lazy *l);                         /* updates to whom lacks them */
+bool gossip_may_spread(const struct lazy *l, const struct neighbour *to); /* by `propagate` */
 void gossip_synced(struct lazy *l);
 void gossip_find_side(struct lazy *l); /* LG6: majority or minority */
 void gossip_tick(struct lazy *l);

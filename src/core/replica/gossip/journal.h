@@ -135,6 +135,9 @@ bool journal_is_settled(const struct journal *j);    /* nothing is undone */
 /* How many of those that are kept does somebody with this past lack? Of one node's, or (0) of
  * all. */
 uint32_t journal_lacks(const struct journal *j, const struct past *past, uint32_t node);
+/* Are all that it lacks this node's or decisions, with at most `most` *bytes together? */
+bool journal_lacks_only_own(const struct journal *j, const struct past *past, uint64_t most,
+                            uint64_t *bytes);
 /* Does one that is kept change this inode? */
 bool journal_touches(const struct journal *j, uint64_t ino);
 

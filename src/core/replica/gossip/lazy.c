@@ -361,6 +361,7 @@ static void lost(struct replica_manager *rm, uint32_t node)
     struct neighbour *n = neighbour_find(of(rm), node);
     if (n)
         n->wait = 0;
+    pull_lost(of(rm), node);
 }
 
 static void assigned(struct replica_manager *rm, const struct rm_place *places, uint32_t count)
@@ -508,7 +509,7 @@ static enum err make(const struct rm_options *options, struct store *store,
                                                     .store = store,
                                                     .timing = &l->timing,
                                                     .clients = l->clients,
-                                                    .bytes_per_s = options->repair_bytes_per_s});
+                                                    .rate = options->repair_rate});
     l->incarnation = draw(l) | 1;
     l->comparison = comparison_new(l);
     decide_begin(l);
@@ -543,6 +544,7 @@ static void free_rest(struct lazy *l)
     rebuild_free(l);
     lazy_snapshots_reset(l);
     work_abandon(l);
+    pull_free(l);
     decide_end(l);
     journal_free(l->journal);
     arena_free(&l->group.arena);

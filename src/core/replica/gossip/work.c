@@ -246,6 +246,7 @@ static void taken(struct work *work)
     free((void *)(uintptr_t)work->bytes.data);
     work->bytes = (struct bytes){0};
     backlog_end(l, from);
+    pull_taken(l, work->request.err);
     if (from && refused_so_far(l) > work->refused)
         retention_refused(l, from);
     bool same = work->request.err == l->refused; /* they come again and again */
@@ -274,11 +275,18 @@ static void given(struct work *work)
     /* Also when there was nothing to give: the disk fails, or what it lacks is forgotten here. The
      * next try would else follow at once, and for ever. */
     to->wait = now_ns(l) + l->timing.retry;
-    if (work->request.err != OK || !result->update_count)
+    struct bytes updates = {0};
+    if (work->request.err == OK && result->update_count)
+        updates = result->value;
+    if (work->pull && past_covers(&work->has, journal_past(l->journal)))
+        to->wait = 0; /* it has all */
+    if (work->pull)
+        updates = pull_answer(to, work->pull, updates, &m);
+    else if (!updates.len)
         return;
-    struct env_iov payload = {(void *)(uintptr_t)result->value.data, result->value.len};
+    struct env_iov payload = {(void *)(uintptr_t)updates.data, updates.len};
     arena_reset(&l->group.arena);
-    wire_send(l->group.net, work->node, &m, &payload, 1, &l->group.arena);
+    wire_send(l->group.net, work->node, &m, &payload, updates.len > 0, &l->group.arena);
     to->told = transfer_begin(l->group.net, work->node);
 }
 
@@ -315,13 +323,23 @@ void work_settle(struct lazy *l)
     run(&l->take, &(struct fs_op){.code = FS_REMOVEXATTR});
 }
 
+bool work_may_take(const struct lazy *l)
+{
+    return !l->take.busy && !l->cutting.busy && !rebuild_isolates(l);
+}
+
 void work_take(struct lazy *l, uint32_t from, struct bytes updates)
 {
-    if (l->take.busy || l->cutting.busy || rebuild_isolates(l) || !updates.len)
+    if (!work_may_take(l) || !updates.len)
         return; /* it comes again */
     uint8_t *copy = allocated(malloc(updates.len));
     memcpy(copy, updates.data, updates.len);
-    l->take.bytes = (struct bytes){copy, updates.len};
+    work_take_over(l, from, (struct bytes){copy, updates.len});
+}
+
+void work_take_over(struct lazy *l, uint32_t from, struct bytes updates)
+{
+    l->take.bytes = updates;
     l->take.node = from;
     l->take.refused = refused_so_far(l);
     backlog_begin(l, from != l->group.net->self && backlog_waits(l));
@@ -332,6 +350,7 @@ void work_give(struct lazy *l, struct neighbour *to)
 {
     past_copy(&l->give.has, &to->has);
     l->give.node = to->node;
+    l->give.pull = pull_is_asked(&to->giving) ? to->giving.asked : 0;
     run(&l->give, &(struct fs_op){.code = FS_GETATTR});
 }
 

@@ -35,7 +35,8 @@ struct follower {
     void (*failed)(void *ctx, enum err err);
     struct follower_guard guard;
     uint64_t heard, next_join, unsaid, gap_told;
-    uint64_t level; /* when the copy last had what was committed, or got more of it */
+    uint64_t level;    /* when the copy last had what was committed, or got more of it */
+    uint64_t pause_ns; /* AC7; 0: the client does not rest */
     struct stamp primary;
     struct store_sync sync;
     struct stamp synced, durable; /* what is being synced, or was; and what is */
@@ -231,6 +232,7 @@ static void say(struct follower *f, enum message_kind kind, uint64_t sent_ns)
     m.position.whole = whole;
     m.position.keeps_data = f->sent != NULL;
     m.position.contents = contents_wanted(f);
+    m.position.pause_ns = whole && listens(f) && !f->rejoin ? f->pause_ns : 0;
     if (whole)
         m.position.last = m.position.durable = last;
     f->unsaid = 0;
@@ -241,7 +243,9 @@ static void ask_to_join(struct follower *f, uint64_t now)
 {
     bool follows =
         f->group.whole && now - f->heard < f->timing.suspect && now - f->level < f->timing.suspect;
-    if (!listens(f) || !f->group.view.number || now < f->next_join)
+    bool rests = f->pause_ns && f->group.whole && !f->rejoin && is_level(f) &&
+                 now - f->heard < f->pause_ns + f->timing.failover; /* AC7 */
+    if (!listens(f) || !f->group.view.number || now < f->next_join || (rests && f->next_join))
         return;
     f->next_join = now + (follows ? f->timing.failover : f->timing.retry);
     say(f, MESSAGE_JOIN, 0);
@@ -483,6 +487,13 @@ void follower_hurry(struct follower *f)
     f->gap_told = now;
     f->next_join = 0;
     ask_to_join(f, now);
+}
+
+void follower_rest(struct follower *f, uint64_t pause_ns)
+{
+    if (f->pause_ns && !pause_ns)
+        f->next_join = 0;
+    f->pause_ns = pause_ns;
 }
 
 void follower_answered(struct follower *f, struct stamp stamp)

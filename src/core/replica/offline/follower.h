@@ -19,6 +19,8 @@
  *   AC6  A hoard takes other clients' records without their contents, and fetches these apart
  *        (kept.h). It refuses such a record for a file with changes of this machine, and asks for
  *        the whole: reintegration never makes those unreadable, and owed changes can be applied.
+ *   AC7  While the client rests and the copy has every record, it gets one heartbeat in each of the
+ *        client's pauses. Records still come at once, and heartbeats with them.
  */
 #ifndef PACTFS_REPLICA_APART_FOLLOWER_H
 #define PACTFS_REPLICA_APART_FOLLOWER_H
@@ -76,6 +78,8 @@ void follower_hold(struct follower *f, bool holds);
 void follower_prepare(struct follower *f);
 /* Something was answered here that the copy lacks: it asks for the records. */
 void follower_hurry(struct follower *f);
+/* AC7. `pause_ns`: as in remote_status. */
+void follower_rest(struct follower *f, uint64_t pause_ns);
 /* The primary is out of reach: what the copy has, and what waits, has to do. */
 void follower_do_without(struct follower *f);
 struct follower_guard {

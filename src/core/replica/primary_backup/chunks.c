@@ -105,6 +105,7 @@ void chunks_begin(struct primary *p, const struct chunk_site *site)
                                                                 .store = p->store,
                                                                 .failover_ns = p->timing.failover,
                                                                 .site = *site,
+                                                                .repair_rate = p->repair_rate,
                                                                 .owner = &owner,
                                                                 .ctx = p});
     replica_set_chunks(p->replica, p->chunks);

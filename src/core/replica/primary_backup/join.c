@@ -106,7 +106,8 @@ void join_tick(struct primary *p, struct peer *peer)
         peer->joining = false;
     }
     export_limit_log(p, peer);
-    if (peer->joining && !peer->member && (peer->full || now - peer->heard > patience)) {
+    if (peer->joining && !peer->member &&
+        (peer->full || now - peer->heard > peer->pause_ns + patience)) {
         stream_stop(peer);
         peer->joining = false;
     }

@@ -38,14 +38,24 @@ static struct message heartbeat(struct primary *p)
     return m;
 }
 
+/* AC7 of offline/follower.h */
+static bool rests(const struct primary *p, const struct peer *peer, uint64_t now)
+{
+    return now < peer->lease + peer->pause_ns && peer->stream->mode == STREAM_WINDOW &&
+           stamp_equal(peer->last, p->group.committed) &&
+           stamp_equal(peer->beat_committed, p->group.committed);
+}
+
 void lease_heartbeat(struct primary *p)
 {
     uint64_t now = now_ns(p);
     struct message m = heartbeat(p);
     m.heartbeat.sent_ns = now;
     for (uint32_t i = 0; i < p->peer_count; i++) {
-        if (follows_along(p, p->peers[i].node) && !p->peers[i].joining)
+        if (follows_along(p, p->peers[i].node) &&
+            (!p->peers[i].joining || rests(p, &p->peers[i], now)))
             continue;
+        p->peers[i].beat_committed = p->group.committed;
         m.heartbeat.life = p->peers[i].life;
         reader_promise(p, &p->peers[i], &m);
         m.heartbeat.must_join =

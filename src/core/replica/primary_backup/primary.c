@@ -463,13 +463,14 @@ static enum err make(const struct rm_options *options, struct store *store,
     if (p->contract.apart)
         replica_allow_apart(p->replica);
     p->clients = make_clients(p, options);
+    p->repair_rate = options->repair_rate;
     p->repair = repair_new(&(struct repair_options){.ops = &primary_repair,
                                                     .group = &p->group,
                                                     .env = p->env,
                                                     .store = store,
                                                     .timing = &p->timing,
                                                     .clients = p->clients,
-                                                    .bytes_per_s = options->repair_bytes_per_s});
+                                                    .rate = options->repair_rate});
     store_on_record(store, recorded, p);
     chunks_begin(p, options->chunks);
     durability_begin(p);

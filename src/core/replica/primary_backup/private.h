@@ -78,7 +78,8 @@ struct primary {
     struct group group;  /* what clients/ and repair/ see of it */
     struct clients *clients;
     struct repair *repair;
-    struct chunk_keeper *chunks; /* or NULL */
+    struct rate_limit *repair_rate; /* as in rm_options */
+    struct chunk_keeper *chunks;    /* or NULL */
     struct env *env;
     struct registry *registry;
     struct store *store;

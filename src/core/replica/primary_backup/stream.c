@@ -20,6 +20,8 @@
  *   S7  A hoard gets other clients' file contents only as it asks (enum wire_contents), so that its
  *       own answers do not queue behind them. A replica always gets everything.
  *   S8  For the same reason, such a hoard's records fit a congestion window.
+ *   S9  The records that a joining replica has missed count against `repair-rate`. Later ones do
+ *       not, so it catches up however fast clients write.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +33,7 @@
 #define UNACKED_LEAST (256u << 10)
 #define IDLE_BYTES    (128u << 10) /* S7: unacknowledged, with which a link still keeps up */
 #define READS_AHEAD   64u          /* batches of the log whose contents are omitted */
+#define PAUSE_MOST    30u          /* times F: of a hoard that rests */
 #define EXCUSED       2u
 #define EXCUSED_BYTES (3u << 20) /* more than a heartbeat queues behind */
 
@@ -154,6 +157,15 @@ static bool may_have(const struct primary *p, uint32_t node, struct stamp stamp)
            MUTANT(copy_ahead_of_commits);
 }
 
+/* S9: the limit for the record behind this one; or NULL. */
+static struct rate_limit *rate_for(const struct primary *p, const struct peer *peer,
+                                   struct stamp before)
+{
+    const bool missed = peer->joining && stamp_less(before, peer->joined_at);
+    return missed && !follows_along(p, peer->node) && !MUTANT(repair_ignores_rate) ? p->repair_rate
+                                                                                   : NULL;
+}
+
 static void read_each(struct store_tail_read *read, const struct store_record *record)
 {
     struct stream *stream = OWNER(read, struct stream, read);
@@ -176,6 +188,7 @@ static void read_each(struct store_tail_read *read, const struct store_record *r
     stream->read_end = record->stamp;
     stream->newest = transfer_begin(p->group.net, stream->node);
     if (peer) {
+        rate_spend(rate_for(p, peer, record->before), bytes, now_ns(p));
         peer->repaired_bytes += bytes;
         peer->repaired_objects++;
     }
@@ -222,7 +235,8 @@ static void read_more(struct primary *p, struct peer *peer)
     struct stream *stream = peer->stream;
     struct record *next;
     const bool has_all = stamp_equal(peer->last, stream->read_end);
-    if (stream->reading || (!has_all && !may_read_ahead(peer)))
+    if (stream->reading || (!has_all && !may_read_ahead(peer)) ||
+        !rate_admits(rate_for(p, peer, stream->read_end), now_ns(p)))
         return;
     stream->limited_at = now_ns(p);
     if (has_all && stream->reads_ahead && is_paced(peer))
@@ -313,7 +327,12 @@ void stream_pump(struct primary *p, struct peer *peer)
     if (stream->mode != STREAM_WINDOW)
         return;
     while (stream->next && may_send_more(p, peer) && may_have(p, peer->node, stream->next->stamp)) {
+        struct rate_limit *rate = rate_for(p, peer, stream->next->before);
+        if (rate && !rate_admits(rate, now_ns(p)))
+            break; /* its next heartbeat comes here again */
         const uint32_t bytes = record_send(p, peer->node, stream->next, p->group.view.number);
+        if (rate)
+            rate_spend(rate, bytes, now_ns(p));
         note_sent(stream, (struct sent_record){is_paced(peer) ? now_ns(p) : 0, bytes});
         stream->next = stream->next->next;
         stream->newest = transfer_begin(p->group.net, peer->node);
@@ -404,6 +423,9 @@ void stream_told(struct primary *p, struct peer *peer, const struct message *m)
         return;
     room_heard(p, peer, m);
     peer->keeps = m->position.keeps_data;
+    peer->pause_ns = follows_along(p, peer->node) ? m->position.pause_ns : 0;
+    if (peer->pause_ns > PAUSE_MOST * p->timing.failover)
+        peer->pause_ns = 0;
     peer->contents = m->position.contents;
     if (stream->mode == STREAM_SNAPSHOT)
         return;

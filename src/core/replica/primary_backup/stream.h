@@ -89,12 +89,14 @@ struct peer {
     struct stamp stopped_with; /* shutdown.h, SD1; ZERO: it may run */
     uint64_t stopped_in;       /* the view in which it said so */
     bool keeps;                /* it has what it has written until that is answered: window.c, W3 */
-    uint32_t contents;         /* enum wire_contents: S7 */
-    struct message_space space; /* as it said last; total 0: it did not */
-    uint64_t had_room_at;       /* room.c, E7: when it last reported free space; 0: never */
-    bool full;                  /* likewise: E4 */
-    struct stamp joined_at;     /* what was committed when it asked to join */
-    struct stamp no_log;        /* the log turned out not to reach back to this */
+    uint64_t pause_ns;         /* AC7 of offline/follower.h; 0: it does not rest */
+    struct stamp beat_committed; /* likewise: as its last heartbeat had it */
+    uint32_t contents;           /* enum wire_contents: S7 */
+    struct message_space space;  /* as it said last; total 0: it did not */
+    uint64_t had_room_at;        /* room.c, E7: when it last reported free space; 0: never */
+    bool full;                   /* likewise: E4 */
+    struct stamp joined_at;      /* what was committed when it asked to join */
+    struct stamp no_log;         /* the log turned out not to reach back to this */
     bool outrun; /* export.h, EX3: it is not served from the log until it has begun to copy */
     struct stream *stream; /* never NULL */
     struct link_watch link;

@@ -19,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/base/rate_limit.h"
 #include "core/registry/records.h"
 #include "core/replica/repair/private.h"
 
@@ -386,6 +387,12 @@ static void refuse(struct repair *r, struct donor *donor)
     donor->refused = true;
 }
 
+/* A hoard's copy is no repair, and its user waits for it. */
+static struct rate_limit *rate_for(const struct repair *r, uint32_t node)
+{
+    return node > RECORD_NODE_LAST || MUTANT(repair_ignores_rate) ? NULL : r->rate;
+}
+
 static void answer_fetch(struct store_export *export)
 {
     struct giving *giving = (struct giving *)(void *)export;
@@ -412,7 +419,7 @@ static void answer_fetch(struct store_export *export)
         if (!snapshot || !donor)
             r->ops->gave(r->group, giving->node, bytes, export->taken);
         if (snapshot)
-            r->allowed -= (int64_t)bytes;
+            rate_spend(rate_for(r, giving->node), bytes, now_ns(r));
     } else {
         payload.len = 0;
     }
@@ -509,22 +516,6 @@ static void rested(struct env_timer *timer)
     give_next(pace_rested(timer));
 }
 
-/* Within the bound on what repair may take: a little may go over it, and is waited for later. */
-static bool allowed(struct repair *r)
-{
-    uint64_t now = now_ns(r), most = r->bytes_per_s / 4 + EXPORT_BYTES;
-    if (r->bytes_per_s == 0)
-        return true;
-    uint64_t passed = now - r->filled;
-    r->filled = now;
-    if (passed > UINT64_C(1000000000))
-        passed = UINT64_C(1000000000);
-    r->allowed += (int64_t)(r->bytes_per_s / 1000 * (passed / 1000) / 1000);
-    if (r->allowed > (int64_t)most)
-        r->allowed = (int64_t)most;
-    return r->allowed > 0;
-}
-
 /* Release 0.4 names none. Its replicas are refused, but a client's hoard needs no snapshots; nor
  * does a client that fills in the present contents of a file. */
 static enum export_overflow overflow_for(const struct repair *r, uint32_t from,
@@ -545,7 +536,7 @@ void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
         return;
     if (now ? !takes_part(r) : !donor_for(r, from, m->fetch.at) || is_under_way(r, from, m->serial))
         return;
-    if (!now && !allowed(r))
+    if (!now && !rate_admits(rate_for(r, from), now_ns(r)))
         return; /* it is asked again */
     struct giving *giving = calloc(1, sizeof *giving);
     INVARIANT(giving != NULL);

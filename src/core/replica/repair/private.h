@@ -24,8 +24,7 @@ struct repair {
     struct store *store;
     struct timing timing;
     const struct clients *clients;
-    uint64_t bytes_per_s, filled; /* that may be given; 0: no bound */
-    int64_t allowed;              /* now */
+    struct rate_limit *rate;
     bool hoards;
     struct donor *donors;
     struct giving *giving; /* see donor.c */

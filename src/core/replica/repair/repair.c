@@ -18,7 +18,7 @@ struct repair *repair_new(const struct repair_options *options)
     r->store = options->store;
     r->timing = *options->timing;
     r->clients = options->clients;
-    r->bytes_per_s = options->bytes_per_s;
+    r->rate = options->rate;
     r->hoards = options->hoards;
     return r;
 }

@@ -16,6 +16,7 @@
 #include "core/replica/clients/clients.h"
 #include "core/replica/group.h"
 
+struct rate_limit;
 struct repair;
 
 /* What it asks of the scheme; beside group_ops. */
@@ -48,7 +49,7 @@ struct repair_options {
     struct store *store;
     const struct timing *timing;
     const struct clients *clients; /* that go first */
-    uint64_t bytes_per_s;          /* that are given at most; 0: no bound */
+    struct rate_limit *rate;       /* of what replicas are given; outlives it; or NULL */
     bool hoards;                   /* the store is an offline client's, and may lack snapshots */
 };
 

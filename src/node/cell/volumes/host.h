@@ -41,6 +41,7 @@ struct host {
     struct arrival *arrival; /* ARRIVING: it has the store, and there is no manager */
     bool arrival_failed;
     struct contract contract; /* that the replica manager was made with */
+    struct rate_limit repair_rate;
     struct activity activity; /* of clients */
     uint64_t slow_ns;         /* for that */
     bool founding;

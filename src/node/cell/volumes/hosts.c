@@ -332,6 +332,7 @@ static enum err start_manager(struct host *host)
     host_keep_log(host);
     host->contract = volume->contract;
     store_set_most(host->store, volume->contract.size_bytes);
+    host->repair_rate.bytes_per_s = volume->contract.repair_rate;
     struct chunk_site chunks = cell_chunks_site(host);
     struct rm_options options = {.env = host_env(host),
                                  .net = host_net(host),
@@ -345,6 +346,7 @@ static enum err start_manager(struct host *host)
                                  .machine = machine,
                                  .guard = guard_attach(host->guard, host->store),
                                  .chunks = &chunks,
+                                 .repair_rate = &host->repair_rate,
                                  .memory = memory_budget(),
                                  .ctx = host};
     enum err err = OK;
@@ -593,10 +595,11 @@ struct host *host_new(struct cell *cell, struct cell_volume *volume)
     return host;
 }
 
-/* versions and size hold at once, and need no new replica manager. */
+/* versions, size and repair-rate hold at once, and need no new replica manager. */
 static void keep_versions(struct host *host)
 {
     store_set_most(host->store, host->volume->contract.size_bytes);
+    host->repair_rate.bytes_per_s = host->volume->contract.repair_rate;
     struct version_policy policy = policy_of(&host->volume->contract);
     if (host->policy.keep_ns != policy.keep_ns || host->policy.last != policy.last)
         store_set_policy(host->store, policy);
