@@ -61,3 +61,4 @@ foreach name : ['calls', 'cold', 'queues', 'seaweedfs', 'stalled_disk', 'standby
 endforeach
 test('cell_chunk_import', python, suite: 'cell', args: files('chunk_import_test.py'), depends: pactfs, timeout: 600,
   env: environment({'PACTFS': pactfs.full_path()}))
+test('cell_counts', python, suite: 'cell', args: files('counts_test.py'), depends: pactfs, timeout: 900, env: {'PACTFS': pactfs.full_path()})

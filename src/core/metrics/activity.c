@@ -76,6 +76,7 @@ void activity_note(struct activity *activity, const struct activity_event *event
         activity->bytes_written += event->result->length;
     for (uint32_t i = WAIT_NONE + 1; i < WAIT_COUNT; i++)
         activity->waited_us[i] += event->waited->us[i];
+    activity->remote += event->waited->us[WAIT_ANSWER] > 0;
     if (activity->busiest)
         busiest_note(activity, act, event);
     bool locks = act == ACT_LOCK && (event->op->flags & FS_LOCK_WAIT);

@@ -54,6 +54,7 @@ struct busiest;
 struct activity {
     struct histogram took[ACT_COUNT];
     uint64_t failed; /* ended with an error of disks, of the network, or for want of room */
+    uint64_t remote; /* have waited for a replica's answer */
     uint64_t bytes_read, bytes_written;
     uint64_t waited_us[WAIT_COUNT];
     struct busiest *busiest; /* NULL: nobody looks */

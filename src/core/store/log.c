@@ -97,6 +97,7 @@ static uint8_t *log_space(struct log *log, struct place place, uint32_t len)
     uint8_t *space = piece->data + piece->len;
     piece->len += len;
     log->pending += len;
+    log->appended_bytes += len;
     return space;
 }
 
@@ -111,6 +112,7 @@ static void log_reference(struct log *log, struct place place, struct bytes byte
                                 .owner = shared_ref(owner)};
     piece_add(log, piece);
     log->pending += bytes.len;
+    log->appended_bytes += bytes.len;
 }
 
 /* The payload of a record that came in one run. */

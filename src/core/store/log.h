@@ -52,6 +52,7 @@ struct log {
     struct log_piece *first, *last; /* in order of their place */
     struct log_piece *unsent;       /* the first not yet given to a job */
     uint64_t pending;               /* bytes in pieces */
+    uint64_t appended_bytes;        /* since the store was opened */
     struct place appended, written, durable;
     struct place whole; /* behind the last record that is written; a job may end inside the next */
     bool writes_out;    /* write_out.h */

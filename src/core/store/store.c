@@ -548,6 +548,7 @@ void store_status(struct store *store, struct store_status *out)
     out->index_bytes = store->env->ops->index_bytes(store->index);
     out->overlay_bytes = store->overlays[0].bytes + store->overlays[1].bytes;
     out->pending_bytes = store->log.pending;
+    out->appended_bytes = store->log.appended_bytes;
     out->sync_took = &store->sync_took;
     out->segments = store->segments.count;
     out->full = space_is_full(store);

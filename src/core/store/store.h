@@ -231,8 +231,9 @@ void store_scrub(struct store *store, struct store_scrub *scrub);
 void store_discard_damaged(struct store *store, struct store_sync *sync);
 
 struct store_status {
-    uint64_t live_bytes; /* in use by current versions */
-    uint64_t log_bytes;  /* of all segment files */
+    uint64_t live_bytes;     /* in use by current versions */
+    uint64_t log_bytes;      /* of all segment files */
+    uint64_t appended_bytes; /* to the log, since it was opened; also by the cleaner */
     uint64_t index_bytes, overlay_bytes, pending_bytes;
     uint64_t disk_total, disk_available; /* of the disk, as of the last look */
     uint64_t segments, commits, syncs, checkpoints, segments_cleaned, problems;

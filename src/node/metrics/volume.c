@@ -50,8 +50,11 @@ static const struct figure_member of_store[] = {
     {{"pactfs_store_disk_available_bytes", FIGURE_GAUGE,
       "Free space on the disk that the store is on"},
      OF_STORE(disk_available)},
-    {{"pactfs_store_commits_total", FIGURE_COUNTER, "Changes appended to the log"},
+    {{"pactfs_store_commits_total", FIGURE_COUNTER, "Records appended to the log"},
      OF_STORE(commits)},
+    {{"pactfs_store_appended_bytes_total", FIGURE_COUNTER,
+      "Bytes appended to the log, also by the cleaner"},
+     OF_STORE(appended_bytes)},
     {{"pactfs_store_checkpoints_total", FIGURE_COUNTER, "Checkpoints of the index"},
      OF_STORE(checkpoints)},
     {{"pactfs_store_segments_cleaned_total", FIGURE_COUNTER,
@@ -84,6 +87,8 @@ void figures_of_store(struct figures *figures, const struct figure_label *labels
 #define OF_ACTIVITY(member) FIGURE_MEMBER(struct activity, member)
 
 static const struct figure_member of_mount[] = {
+    {{"pactfs_mount_kernel_requests_total", FIGURE_COUNTER, "FUSE requests from the kernel"},
+     OF_MOUNT(messages)},
     {{"pactfs_mount_read_bytes_total", FIGURE_COUNTER, "Bytes that the kernel read"},
      OF_MOUNT(bytes_read)},
     {{"pactfs_mount_written_bytes_total", FIGURE_COUNTER, "Bytes that the kernel wrote"},
@@ -96,6 +101,9 @@ static const struct figure_member of_activity[] = {
     {{"pactfs_mount_operation_failures_total", FIGURE_COUNTER,
       "Operations that failed because of a disk, the network or a lack of space"},
      OF_ACTIVITY(failed)},
+    {{"pactfs_mount_remote_operations_total", FIGURE_COUNTER,
+      "Operations that waited for a replica's answer"},
+     OF_ACTIVITY(remote)},
     END};
 
 static const struct figure mount_took = {

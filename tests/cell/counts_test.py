@@ -1,0 +1,272 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Counts what everyday workloads cost on each preset, and fails if a count exceeds that in counts.tsv by a tenth.
+
+  counts_test.py [Counts.test_PRESET]     compare
+  RECORD=1 counts_test.py [...]           write the higher of two runs into counts.tsv; use an idle machine
+
+Heartbeats, renewals and short-lived names depend on the clock, and so does what a preset sends or commits together. So a count may also
+grow with the time that passed, at the highest rate that the timers allow. A slow machine is judged more mildly, and never fails for its speed.
+"""
+import contextlib
+import os
+import random
+import re
+import time
+
+import harness
+from harness import site
+
+PINS = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'counts.tsv')
+PRESETS = ('local', 'strong', 'large', 'mirror', 'fast-read', 'config', 'offline', 'edge', 'calendar', 'vm', 'bft')
+FILES, PAGE, MIB = 100, 4096, 1 << 20
+OLD_S = 2.2  # the kernel caches a file only when it has not changed for two seconds
+# For each count, what may be added: always, for each second of the measurement, and for each second of the workload itself.
+SLACK = {'fuse': (6, 0, 100), 'waits': (4, 0, 10), 'messages': (60, 300, 0), 'link_bytes': (32768, 100000, 0), 'records': (12, 12, 0),
+         'disk_bytes': (8192, 8192, 0)}
+# The other presets gather changes, and may begin a batch every 2 ms. That has a record and an acknowledgement at each replica.
+UNBATCHED = ('local', 'fast-read', 'config', 'vm')
+BATCHES_PER_SECOND = 500
+PER_BATCH = {'messages': 14, 'link_bytes': 4000, 'records': 3, 'disk_bytes': 3 * (PAGE + 500)}
+
+
+@contextlib.contextmanager
+def opened(name, flags, directory):
+    """Relative to a descriptor, a call looks up one name only."""
+    fd = os.open(name, flags, 0o644, dir_fd=directory)
+    try:
+        yield fd
+    finally:
+        os.close(fd)
+
+
+def put(directory, name, size):
+    with opened(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL, directory) as fd:
+        for at in range(0, size, MIB):
+            os.write(fd, random.Random(at).randbytes(min(MIB, size - at)))
+        os.utime(fd, (1, 1))
+
+
+def read(directory, name):
+    with opened(name, os.O_RDONLY, directory) as fd:
+        while os.read(fd, MIB):
+            pass
+
+
+def write_pages(directory, name, pages):
+    with opened(name, os.O_WRONLY, directory) as fd:
+        for page in pages:
+            os.pwrite(fd, b'x' * PAGE, page * PAGE)
+        os.fsync(fd)
+
+
+# --- what another mount has left in each workload's directory ---
+
+def small_files(directory):
+    for number in range(FILES):
+        put(directory, f'f{number}', 3000)
+
+
+def large_file(directory):
+    put(directory, 'file', 4 * MIB)
+
+
+def sparse_file(directory):
+    large_file(directory)
+    with opened('file', os.O_WRONLY, directory) as fd:
+        os.ftruncate(fd, 1024 * MIB)
+
+
+def nothing(_):
+    pass
+
+
+# --- the workloads ---
+
+def unpack(directory):
+    small_files(directory)
+    os.fsync(directory)
+
+
+def list_long(directory):
+    for entry in os.scandir(directory):
+        entry.stat()
+
+
+def read_small(directory):
+    for number in range(FILES):
+        read(directory, f'f{number}')
+
+
+def remove(directory):
+    for name in os.listdir(directory):
+        os.unlink(name, dir_fd=directory)
+    os.fsync(directory)
+
+
+def save(directory):
+    for _ in range(FILES // 2):
+        with opened('new', os.O_WRONLY | os.O_CREAT | os.O_EXCL, directory) as fd:
+            os.write(fd, b'x' * 3000)
+            os.fsync(fd)
+        os.rename('new', 'file', src_dir_fd=directory, dst_dir_fd=directory)
+    os.fsync(directory)
+
+
+def append(directory):
+    with opened('log', os.O_WRONLY | os.O_CREAT | os.O_APPEND, directory) as fd:
+        for _ in range(3 * FILES):
+            os.write(fd, b'line')
+        os.fsync(fd)
+
+
+def write_large(directory):
+    large_file(directory)
+    write_pages(directory, 'file', [])
+
+
+def read_large(directory):
+    read(directory, 'file')
+
+
+def overwrite(directory):
+    write_pages(directory, 'file', random.Random(1).sample(range(1024), FILES))
+
+
+def fill_holes(directory):
+    write_pages(directory, 'file', random.Random(1).sample(range(256 * 1024), FILES))
+
+
+def fill_preallocated(directory):
+    with opened('file', os.O_WRONLY, directory) as fd:
+        os.posix_fallocate(fd, 0, 8 * MIB)
+    write_pages(directory, 'file', range(1024, 1024 + 2 * FILES, 2))
+
+
+# Name, what is there, what the mount does before it is counted, and the workload.
+WORKLOADS = (('unpack', nothing, nothing, unpack),
+             ('list', small_files, nothing, list_long),
+             ('read-small', small_files, nothing, read_small),
+             ('reread-small', small_files, read_small, read_small),
+             ('remove', small_files, nothing, remove),
+             ('save', nothing, nothing, save),
+             ('append', nothing, nothing, append),
+             ('write-large', nothing, nothing, write_large),
+             ('read-large', large_file, nothing, read_large),
+             ('overwrite-old', large_file, nothing, overwrite),
+             ('fill-holes', sparse_file, nothing, fill_holes),
+             ('fill-preallocated', large_file, nothing, fill_preallocated))
+
+
+def read_pins():
+    with open(PINS, encoding='ascii') as file:
+        rows = [line.split() for line in file if not line.startswith('#')]
+    return {(preset, workload): dict(zip(SLACK, map(int, counts))) for preset, workload, *counts in rows}
+
+
+def write_pins(pins):
+    with open(PINS, 'w', encoding='ascii') as file:
+        print('# preset', 'workload', *SLACK, sep='\t', file=file)
+        for key in sorted(pins):
+            print(*key, *pins[key].values(), sep='\t', file=file)
+
+
+def series(metrics, name):
+    return [float(value) for value in re.findall(rf'^pactfs_{name}\S* (\S+)$', metrics, re.M)]
+
+
+def allowed(preset, count, pinned, measured_s, worked_s):
+    always, measuring, working = SLACK[count]
+    if preset not in UNBATCHED:
+        working += BATCHES_PER_SECOND * PER_BATCH.get(count, 0)
+    return 1.1 * pinned + always + measured_s * measuring + worked_s * working
+
+
+class Counts(site.Case):
+    def begin(self, preset):
+        if preset == 'local':
+            self.nodes = [self.machine('alone')]
+        else:
+            self.nodes = self.cell(4 if preset == 'bft' else 3)
+            self.nodes[0].create('v', '--contract', preset)
+        self.client, self.is_local = self.nodes[0], preset == 'local'
+
+    @contextlib.contextmanager
+    def new_mount(self):
+        where = self.path('mount')
+        if self.is_local:
+            self.client.up('--mount', where)
+            yield where
+            self.client.down()
+        else:
+            yield self.client.mount('v', where=where)
+            self.client.umount(where)
+
+    def counts(self):
+        metrics = ''.join(node.run('metrics').stdout for node in self.nodes)
+        total = lambda name: int(sum(series(metrics, name)))
+        return {'fuse': total('mount_kernel_requests_total'),
+                'waits': total('mount_remote_operations_total'),
+                'messages': total('node_messages_total'),
+                'link_bytes': total('node_network_bytes_total'),
+                'records': total('store_commits_total'),
+                'disk_bytes': total('store_appended_bytes_total') + sum(map(os.path.getsize, site.chunk_files(*(n.home for n in self.nodes))))}
+
+    def settled_counts(self):
+        """Replicas that gossip, and the reclamation of removed files, go on after the workload."""
+        last = [self.counts()]
+
+        def stands():
+            last.append(self.counts())
+            return last[-1]['records'] == last[-2]['records']
+        self.wait_for('the replicas to stand still', stands)
+        return last[-1]
+
+    def measure(self, work, directory):
+        """The counts, the seconds that they cover, and those of the workload alone."""
+        began = time.monotonic()
+        before = self.counts()
+        working = time.monotonic()
+        work(directory)
+        worked = time.monotonic() - working
+        after = self.settled_counts()
+        return {count: after[count] - before[count] for count in SLACK}, time.monotonic() - began, worked
+
+    def run_workloads(self, top):
+        found = {}
+        with self.new_mount() as where:
+            for name, prepare, _, _ in WORKLOADS:
+                os.makedirs(f'{where}/{top}/{name}')
+                with opened(f'{where}/{top}/{name}', os.O_RDONLY, None) as directory:
+                    prepare(directory)
+            prepared = time.monotonic()
+        self.wait_for('the files to be old', lambda: time.monotonic() - prepared > OLD_S)
+        with self.new_mount() as where:
+            self.settled_counts()
+            for name, _, warm_up, work in WORKLOADS:
+                with opened(f'{where}/{top}/{name}', os.O_RDONLY, None) as directory:
+                    warm_up(directory)
+                    found[name] = self.measure(work, directory)
+        return found
+
+    def check(self, preset):
+        self.begin(preset)
+        found, pins = self.run_workloads('first'), read_pins()
+        if os.environ.get('RECORD'):
+            for name, (second, _, _) in self.run_workloads('second').items():
+                pins[preset, name] = {count: max(value, found[name][0][count]) for count, value in second.items()}
+            write_pins(pins)
+        risen = []
+        for name, (counts, seconds, worked) in found.items():
+            print(preset, name, *counts.values(), f'{seconds:.2f} {worked:.3f}')
+            for count, value in counts.items():
+                if value > allowed(preset, count, pins[preset, name][count], seconds, worked):
+                    risen.append(f'{name}: {count} rose from {pins[preset, name][count]} to {value}')
+        self.assertFalse(risen, '\n' + '\n'.join(risen))
+
+
+for _preset in PRESETS:
+    setattr(Counts, 'test_' + _preset.replace('-', '_'), lambda self, preset=_preset: self.check(preset))
+
+if __name__ == '__main__':
+    harness.main()
