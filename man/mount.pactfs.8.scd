@@ -54,7 +54,7 @@ leaves the control group of its caller.
 	Mount an earlier state read-only, as *pactfs mount --at* does. Write a space as _\\040_ in fstab.
 
 *cache=*_SIZE_
-	For a cell's volume with _access = whole-file_, the size of its cache on the local disk, as for *pactfs mount --cache*. For a
+	For a cell's volume, the size of its cache on the local disk, as for *pactfs mount --cache*. For a
 	local volume, the memory for its index, as for *pactfs up --cache*.
 
 *allow_other*

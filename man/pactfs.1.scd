@@ -871,7 +871,7 @@ See _docs/advanced/offline.md_.
 
 ## cache
 
-Manage the disk caches of volumes with access = whole-file.
+Manage the disk caches of mounts.
 See _docs/advanced/sharing.md_.
 
 *pactfs cache list* [_VOLUME_]
@@ -1308,7 +1308,7 @@ See _docs/uses/kubernetes.md_.
 	*--committed*
 		read-only, without tentative changes (replicate = bayou)
 	*--cache* _SIZE_
-		the disk cache for access = whole-file (at first: 10G)
+		keep what is read on the local disk; the size is remembered
 	*--syncfs*
 		make sync(1) flush it; needs root, Linux 6.18 and a loop device
 	*--notify*

@@ -104,7 +104,7 @@ static int list(const struct command_state *state)
     if (caches.count)
         table_print(&caches, (const char *const[]){"VOLUME", "USED", "SIZE", "DIRECTORY"});
     else if (code == EXIT_DONE)
-        printf("no caches: they are for volumes with access = whole-file\n");
+        printf("no caches: pactfs mount --cache SIZE makes one\n");
     if (drafts.count) {
         printf("\nUnpublished changes:\n");
         table_print(&drafts, (const char *const[]){"ID", "VOLUME", "NAME", "INODE", "WRITTEN",

@@ -237,7 +237,7 @@ int command_mount(const struct arguments *arguments)
     else if (option_given(arguments, "--committed"))
         code = complain("--committed is for volumes of a cell with replicate = bayou");
     else if (option_given(arguments, "--cache"))
-        code = complain("mount --cache is for volumes of a cell with access = whole-file; a local "
+        code = complain("mount --cache is for volumes of a cell; a local "
                         "volume is on this machine's disk already");
     else if (option_given(arguments, "--at"))
         code = complain("--at is for volumes of a cell. On a local volume, .snapshots/NAME in each "

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""access = whole-file, and hoards: what crosses a client's link, and what its disk cache survives.
+"""mount --cache, access = whole-file, and hoards: what crosses a client's link, and what its disk cache survives.
 
 A cell of one node, and a client. With PACTFS_SOAK=1 there are three nodes, the link has 100 Mbit/s, and the primary is killed.
 """
@@ -125,6 +125,49 @@ class WholeFile(unittest.TestCase):
         self.assertLess(self.moved(self.mount(name='second') + '/new', changed), 0.01)
         self.assertLess(self.moved(self.mount('--at', 'before', name='then') + '/model', LARGE), 0.01)
         self.assertGreater(self.moved(self.mount('--cache', '0', name='uncached') + '/new', changed), 1)
+
+    def check_cache_for_reads(self, *contract):
+        there = self.create(*contract)
+        write(f'{there}/model', LARGE)
+        here = self.mount()
+        self.assertFalse(os.path.exists(self.cache_dir))
+        self.remount(here, '--cache', '64M')
+        self.assertTrue(1 < self.moved(f'{here}/model', LARGE) < 1.15)
+        self.remount(here)
+        self.assertLess(self.moved(f'{here}/model', LARGE), 0.01)
+        with open(f'{here}/model', 'rb', buffering=0) as reader, open(f'{there}/model', 'r+b', buffering=0) as writer:
+            old = os.fstat(writer.fileno())
+            os.pwrite(writer.fileno(), b'new', 5 * MIB)
+            os.utime(writer.fileno(), ns=(old.st_atime_ns, old.st_mtime_ns))
+            self.assertEqual(os.pread(reader.fileno(), 3, 5 * MIB), b'new')
+        self.assertLess(self.moved(f'{here}/model', LARGE[:5 * MIB] + b'new' + LARGE[5 * MIB + 3:]), 0.1)
+
+        # A file that keeps changing does not cost a megabyte for each read.
+        before = self.traffic()
+        with open(f'{here}/model', 'r+b', buffering=0) as file:
+            for number in range(100):
+                os.pwrite(file.fileno(), b'%8d' % number, 2 * MIB)
+                self.assertEqual(os.pread(file.fileno(), 8, 2 * MIB), b'%8d' % number)
+        self.assertLess(self.traffic() - before, 16 * MIB)
+
+    def test_cache_on_strong(self):
+        self.check_cache_for_reads()
+
+    def test_cache_on_large(self):
+        self.check_cache_for_reads('data=chunks')
+
+    def test_cache_leaves_sessions_alone(self):
+        there = self.create('share=session')
+        write(f'{there}/model', LARGE)
+        here = self.mount('--cache', '64M')
+        self.assertGreater(self.moved(f'{here}/model', LARGE), 1)
+        self.assertLess(self.moved(f'{here}/model', LARGE), 0.01)
+        with open(f'{here}/model', 'r+b', buffering=0) as file:
+            for text in (b'one', b'two'):
+                os.pwrite(file.fileno(), text, MIB)
+                self.assertEqual(os.pread(file.fileno(), 3, MIB), text)
+            self.assertTrue(read(f'{there}/model') == LARGE)
+        self.assertEqual(read(f'{there}/model')[MIB:MIB + 3], b'two')
 
     def test_damaged_blocks_are_fetched_again(self):
         write(self.create('access=whole-file') + '/model', LARGE)
@@ -286,11 +329,12 @@ class WholeFile(unittest.TestCase):
         mm.until('the cache works again', lambda: self.moved(f'{here}/model', LARGE) < 0.01)
 
     def test_refusals(self):
-        self.create('share=session')
+        self.create('access=remote')
         where = f'{self.machines.top}/refused'
-        self.assertIn('access = whole-file', self.pactfs('mount', self.volume, where, '--cache', '1.5G', code=1))
+        self.assertIn('access = remote', self.pactfs('mount', self.volume, where, '--cache', '1.5G', code=1))
         for size in ('50', '1.5.2G', '1M', '-1G', 'much'):
             self.assertIn('such as 500M', self.pactfs('mount', self.volume, where, f'--cache={size}', code=2))
+        self.create('share=session')
         self.node.run('volume', 'set', self.volume, 'access=whole-file', '--home', self.node.home)
         here = self.mount('--cache', '1G')
         self.client.umount(here)

@@ -38,7 +38,7 @@ static const struct verb cache_verbs[] = {
 
 const struct noun cache_noun = {
     .name = "cache caches",
-    .summary = "manage the disk caches of volumes with access = whole-file",
+    .summary = "manage the disk caches of mounts",
     .guide = "advanced/sharing.md",
     .verbs = cache_verbs,
 };

@@ -23,7 +23,7 @@ const struct verb mount_commands[] = {
          FLAG("--at", "SNAPSHOT|TIME", "mount an earlier state, read-only"),
          FLAG("--subdir", "PATH", "only this directory of it, as does NAME/PATH; needs root"),
          FLAG("--committed", NULL, "read-only, without tentative changes (replicate = bayou)"),
-         FLAG("--cache", "SIZE", "the disk cache for access = whole-file (at first: 10G)"),
+         FLAG("--cache", "SIZE", "keep what is read on the local disk; the size is remembered"),
          FLAG("--syncfs", NULL, "make sync(1) flush it; needs root, Linux 6.18 and a loop device"),
          FLAG("--notify", NULL, "raise inotify events for other machines' changes"),
          FLAG("--fstab", NULL, "also mount it at every boot, by a line in /etc/fstab"),

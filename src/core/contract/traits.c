@@ -110,12 +110,31 @@ static const struct {
     [FEATURE_RESCUE] = {"cannot be rescued",
                         "Start a member of its view again, or restore a backup into a new volume"},
     [FEATURE_WATCH] = {"has no change feed", USE_STRONG},
+    [FEATURE_DISK_CACHE] = {"has no disk cache", "Mount it without a cache size"},
 };
 
 const struct traits *contract_traits(const struct contract *contract)
 {
     INVARIANT((unsigned)contract->replicate < sizeof table / sizeof *table);
     return &table[contract->replicate];
+}
+
+static const char *without_disk_cache(const struct contract *c, const char **setting)
+{
+    const struct traits *traits = contract_traits(c);
+    if (c->apart) {
+        *setting = "offline = yes";
+        return "pactfs take keeps its files on the local disk";
+    }
+    if (!contract_is_lazy(c) && !traits->byzantine && traits->replicated)
+        *setting = c->server == SERVER_STATELESS ? "server = stateless"
+                   : c->read == READ_ONE         ? "read = one"
+                   : c->cache == CACHE_EXPIRE    ? "cache = expire"
+                   : c->access == ACCESS_REMOTE  ? "access = remote"
+                                                 : NULL;
+    const bool leased =
+        traits->replicated && !contract_is_lazy(c) && !traits->byzantine && !*setting;
+    return leased ? NULL : "a cached file is valid only under the primary's lease";
 }
 
 /* What another key than `replicate` rules out: the reason, and that key in *setting. */
@@ -129,6 +148,8 @@ static const char *ruled_out(const struct contract *c, enum feature feature, con
         *setting = "server = stateless";
         return "its replicas keep no state about their clients";
     }
+    if (feature == FEATURE_DISK_CACHE)
+        return without_disk_cache(c, setting);
     if (feature == FEATURE_CONFLICTS && !c->apart && !contract_is_lazy(c))
         return ORDERED;
     return NULL;

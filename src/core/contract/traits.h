@@ -28,6 +28,7 @@ enum feature {
     FEATURE_AGREE,              /* the replicas' digests of one state are compared */
     FEATURE_RESCUE,             /* a new view of a replica that may lack changes */
     FEATURE_WATCH,              /* the change feed */
+    FEATURE_DISK_CACHE,         /* mount --cache */
     FEATURES
 };
 

@@ -152,6 +152,8 @@ static void fire(struct env_timer *timer)
 void file_cache_opened(struct file_cache *cache, uint64_t file, uint64_t ino, struct fs_cred cred)
 {
     struct downloads *d = cache->downloads;
+    if (!cache->options.whole_files)
+        return;
     struct open_file *opened = zalloc(sizeof *opened);
     *opened = (struct open_file){
         .file = file, .ino = ino, .opened_ns = mono_ns(d), .cred = cred_copy(&cred)};

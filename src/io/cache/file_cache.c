@@ -8,11 +8,15 @@
 
 #include "core/base/assert.h"
 #include "core/fs/inode.h"
+#include "core/fs/snapshots.h"
+#include "core/fs/version.h"
 #include "core/txn/repeatable.h"
 #include "io/cache/private.h"
 
-#define TRIM_NS  UINT64_C(2000000000) /* between two looks at the disk */
-#define DRAIN_NS UINT64_C(2000000)
+#define TRIM_NS       UINT64_C(2000000000) /* between two looks at the disk */
+#define DRAIN_NS      UINT64_C(2000000)
+#define QUICK_NS      UINT64_C(2000000000) /* FC6 */
+#define QUICK_CHANGES 3u
 
 STATIC_ASSERT(PIECE_SIZE == FS_IO_MAX, "one read fetches a piece");
 
@@ -177,9 +181,44 @@ static struct frozen_attr *frozen_place(struct file_cache *cache, const struct f
     return &cache->frozen[checksum64(&op->ino, sizeof op->ino, op->txn) & (FROZEN_ATTRS - 1)];
 }
 
+/* --- FC6 --- */
+
+static struct churn *churn_of(struct file_cache *cache, uint64_t ino)
+{
+    return &cache->churn[checksum64(&ino, sizeof ino, 0) & (FILES_WATCHED - 1)];
+}
+
+static void note_version(struct file_cache *cache, const struct fs_attr *attr)
+{
+    struct churn *churn = churn_of(cache, attr->ino);
+    const uint64_t now = mono_ns(cache);
+    if (churn->ino == attr->ino && churn->version == fs_version_tag(attr))
+        return;
+    const bool quick = churn->ino == attr->ino && now - churn->seen_ns < QUICK_NS;
+    *churn =
+        (struct churn){attr->ino, fs_version_tag(attr), now, quick ? churn->quick_changes + 1 : 0};
+}
+
+static bool keeps_changing(struct file_cache *cache, uint64_t ino)
+{
+    const struct churn *churn = churn_of(cache, ino);
+    return churn->ino == ino && churn->quick_changes >= QUICK_CHANGES &&
+           mono_ns(cache) - churn->seen_ns < QUICK_NS;
+}
+
 static void passed(struct request *request)
 {
-    cache_answer(request_pop(request), request);
+    struct file_cache *cache = request_pop(request);
+    if (request->err == OK && !request->op.txn)
+        note_version(cache, &request->result.attr);
+    cache_answer(cache, request);
+}
+
+static void pass_on(struct file_cache *cache, struct request *request)
+{
+    request_push(request, cache, passed);
+    if (cache->options.inner->ops->execute(cache->options.inner, request))
+        passed(request);
 }
 
 static void read_ended(struct reading *reading, bool ok)
@@ -198,13 +237,10 @@ static void read_ended(struct reading *reading, bool ok)
         file_version_put(reading->version);
     request_free(&read->lookup);
     free(read);
-    if (ok) {
+    if (ok)
         cache_answer(cache, request);
-        return;
-    }
-    request_push(request, cache, passed); /* FC2 */
-    if (cache->options.inner->ops->execute(cache->options.inner, request))
-        passed(request);
+    else
+        pass_on(cache, request); /* FC2 */
 }
 
 static void read_version(struct plain_read *read, const struct fs_attr *attr)
@@ -236,6 +272,8 @@ static void looked_up(struct request *lookup)
     }
     if (frozen)
         *frozen = (struct frozen_attr){op->txn, attr};
+    else
+        note_version(cache, &attr);
     read->leased_until = mono_ns(cache) + lookup->keep_ns;
     read_version(read, &attr);
 }
@@ -262,18 +300,27 @@ static void read_plain(struct file_cache *cache, struct request *request)
 
 /* --- as an executor --- */
 
+/* Without drafts, another transaction than a snapshot's may change what it reads. */
+static bool may_be_cached(const struct file_cache *cache, const struct fs_op *op)
+{
+    return op->code == FS_READ && !op->flags && op->length <= FS_IO_MAX &&
+           (cache->options.whole_files || !op->txn || (op->txn & FS_TXN_SNAPSHOT));
+}
+
 static bool execute(struct executor *executor, struct request *request)
 {
     struct file_cache *cache = OWNER(executor, struct file_cache, executor);
     const struct fs_op *op = &request->op;
     bool probes = op->code == FS_GETATTR && (op->flags & FS_GETATTR_PROBE);
     struct writing *writing = op->txn && !probes ? writing_find(cache, op->txn) : NULL;
-    if (!writing && (op->code != FS_READ || op->flags || op->length > FS_IO_MAX))
+    if (!writing && !may_be_cached(cache, op))
         return executor->inner->ops->execute(executor->inner, request);
     struct call_frame frame = {.outer = cache->frames, .request = request};
     cache->frames = &frame;
     if (writing)
         writing_execute(writing, request);
+    else if (!cache->options.whole_files && !op->txn && keeps_changing(cache, op->ino))
+        pass_on(cache, request);
     else
         read_plain(cache, request);
     cache->frames = frame.outer;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
- * file_cache.h: whole-file access, the download/upload model of AFS (Howard et al. 1988). An
- * executor between a mount and its volume that keeps file contents on the local disk.
+ * file_cache.h: an executor between a mount and its volume that keeps file contents on the local
+ * disk. With `whole_files` it is the download/upload model of AFS (Howard et al. 1988). Otherwise it
+ * keeps only what is read, and passes all changes on: FC3 to FC5 do not apply.
  *
  * Invariants
  *   FC1  A read returns what the volume would return. It first learns the file's version from the
@@ -15,6 +16,8 @@
  *   FC5  A draft is deleted when it is published or loses a conflict. After any other failure, or a
  *        crash, it is saved for the user, and never published by itself. After an error the cache
  *        keeps only the newest ones (DR4 of draft.h).
+ *   FC6  Without `whole_files`, a file that keeps changing is read remotely. Each new version would
+ *        cost a block map and a whole piece.
  */
 #ifndef PACTFS_IO_CACHE_FILE_CACHE_H
 #define PACTFS_IO_CACHE_FILE_CACHE_H
@@ -30,6 +33,7 @@ struct file_cache_options {
     struct env *env;
     struct executor *inner;
     struct disk *disk;
+    bool whole_files;
     bool sealed_only; /* files may change without leases being recalled until they are immutable */
     bool frozen;      /* `inner` shows a past state */
     /* The timeline that wrote this offset (core/base/timeline.h), or 0. May be NULL. */

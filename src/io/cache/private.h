@@ -17,7 +17,8 @@
 #include "io/cache/draft.h"
 #include "io/cache/file_cache.h"
 
-#define FROZEN_ATTRS 256u /* a power of two */
+#define FROZEN_ATTRS  256u /* powers of two */
+#define FILES_WATCHED 1024u
 
 /* Where a version's block map and data are asked for. */
 struct source {
@@ -64,6 +65,14 @@ struct frozen_attr {
     struct fs_attr attr;
 };
 
+/* FC6 */
+struct churn {
+    uint64_t ino;
+    int64_t version;
+    uint64_t seen_ns;       /* when that was first seen */
+    uint32_t quick_changes; /* in a row */
+};
+
 struct call_frame;
 struct downloads;
 struct fetch;
@@ -78,6 +87,7 @@ struct file_cache {
     TAILQ_HEAD(version_list, file_version) versions; /* most recently used first */
     uint32_t version_count;
     struct frozen_attr frozen[FROZEN_ATTRS];
+    struct churn churn[FILES_WATCHED];
     struct fetch *fetches;
     uint32_t fetch_count;
     struct reading *starved; /* wait for a fetch to end */

@@ -6,8 +6,10 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "core/client/session/position.h"
+#include "core/contract/traits.h"
 #include "io/cache/draft.h"
 #include "io/cache/file_cache.h"
 #include "io/json.h"
@@ -15,18 +17,23 @@
 #include "io/nofollow.h"
 #include "node/mount/mounting_private.h"
 
-static bool refuse_size(struct connection *connection)
+static enum err offers_cache(const struct connection *connection, struct store_error *why)
 {
     if (connection->guest)
-        err_say(&connection->error, ERR_NOTSUP,
-                "this machine is a guest of the cell, and guests have no disk cache; mount without "
-                "a cache size.");
-    else
-        err_say(&connection->error, ERR_NOTSUP,
-                "the volume '%s' has no disk cache, which needs access = whole-file in the "
-                "contract; mount it without a cache size.",
-                connection->volume);
-    return false;
+        return err_say(
+            why, ERR_NOTSUP,
+            "this machine is a guest of the cell, and guests have no disk cache; mount without "
+            "a cache size.");
+    if (connection->contract.access == ACCESS_WHOLE_FILE)
+        return OK;
+    return contract_offers(&connection->contract, FEATURE_DISK_CACHE, connection->volume, why);
+}
+
+/* Without access = whole-file, a volume has a cache only if a mount of this home has asked for one. */
+static bool is_wanted(const struct mounting *mounting, const struct disk *disk)
+{
+    return mounting->connection.contract.access == ACCESS_WHOLE_FILE ||
+           mounting->options->cache_bytes || access(disk_path(disk), F_OK) == 0;
 }
 
 bool caching_begin(struct mounting *mounting)
@@ -34,8 +41,8 @@ bool caching_begin(struct mounting *mounting)
     const struct mounting_options *options = mounting->options;
     struct connection *connection = &mounting->connection;
     char uuid[33];
-    if (connection->contract.access != ACCESS_WHOLE_FILE)
-        return !options->cache_bytes || refuse_size(connection);
+    if (offers_cache(connection, options->cache_bytes ? &connection->error : NULL) != OK)
+        return !options->cache_bytes;
     if (options->uncached || options->transaction)
         return true;
     record_uuid_print(connection->uuid, uuid);
@@ -43,6 +50,10 @@ bool caching_begin(struct mounting *mounting)
                                                       .uuid = uuid,
                                                       .volume = connection->volume,
                                                       .limit = options->cache_bytes});
+    if (!is_wanted(mounting, disk)) {
+        disk_free(disk);
+        return true;
+    }
     enum err err = disk_open(disk);
     if (err == OK)
         draft_collect_garbage(disk);
@@ -69,15 +80,18 @@ struct executor *caching_open(void *ctx, struct executor *inner, struct edition_
     struct caching *caching = &mounting->caching;
     if (!caching->disk)
         return inner;
+    const bool whole_files = mounting->connection.contract.access == ACCESS_WHOLE_FILE;
     caching->files = file_cache_new(&(struct file_cache_options){
         .env = mounting->connection.env,
         .inner = inner,
         .disk = caching->disk,
+        .whole_files = whole_files,
         .sealed_only = mounting->connection.contract.share == SHARE_IMMUTABLE,
         .frozen = mounting->as_of != NULL,
         .timeline_at = timeline_at,
         .ctx = mounting});
-    *observer = file_cache_observer(caching->files);
+    if (whole_files)
+        *observer = file_cache_observer(caching->files);
     return file_cache_executor(caching->files);
 }
 
