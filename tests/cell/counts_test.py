@@ -77,6 +77,11 @@ def sparse_file(directory):
         os.ftruncate(fd, 1024 * MIB)
 
 
+def aged_file(directory):
+    large_file(directory)
+    write_pages(directory, 'file', range(0, 1024, 4))
+
+
 def nothing(_):
     pass
 
@@ -153,6 +158,7 @@ WORKLOADS = (('unpack', nothing, nothing, unpack),
              ('append', nothing, nothing, append),
              ('write-large', nothing, nothing, write_large),
              ('read-large', large_file, nothing, read_large),
+             ('read-aged', aged_file, nothing, read_large),
              ('overwrite-old', large_file, nothing, overwrite),
              ('fill-holes', sparse_file, nothing, fill_holes),
              ('fill-preallocated', large_file, nothing, fill_preallocated))

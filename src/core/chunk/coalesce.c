@@ -43,19 +43,47 @@ struct chunk_span chunk_span_first(const struct chunk_piece *pieces, uint32_t co
     return span;
 }
 
+static uint32_t first_page_in(const struct chunk_span *span, const struct chunk_piece *piece)
+{
+    return piece->offset / PAGE_BYTES - span->offset / PAGE_BYTES;
+}
+
+struct chunk_page_set chunk_span_unwanted(const struct chunk_span *span)
+{
+    struct chunk_page_set set = {{0}};
+    uint32_t end = 0; /* of the pages of the pieces so far */
+    INVARIANT(chunk_pages_over(span->offset, span->length) <= CHUNK_IO_PAGES);
+    for (const struct chunk_piece *piece = span->pieces; piece < span->pieces + span->count;
+         piece++) {
+        const uint32_t first = first_page_in(span, piece);
+        const uint32_t behind = first + chunk_pages_over(piece->offset, piece->length);
+        for (; end < first; end++)
+            set.bits[end / 8] |= (uint8_t)(1u << end % 8);
+        end = behind > end ? behind : end;
+    }
+    return set;
+}
+
 enum err chunk_span_take(const struct chunk_span *span, const uint8_t volume[16],
                          struct bytes frames)
 {
+    const uint32_t pages = chunk_pages_over(span->offset, span->length);
+    const bool has_all = frames.len == (size_t)pages * CHUNK_FRAME;
+    const struct chunk_page_set absent =
+        has_all ? (struct chunk_page_set){{0}} : chunk_span_unwanted(span);
+    uint32_t page = 0, frame = 0;
     enum err err = OK;
-    if (frames.len != (size_t)chunk_pages_over(span->offset, span->length) * CHUNK_FRAME)
-        return ERR_CORRUPT;
     for (uint32_t i = 0; i < span->count && err == OK; i++) {
         const struct chunk_piece *piece = &span->pieces[i];
-        struct chunk_place place = {volume, span->chunk, piece->offset / PAGE_BYTES};
-        size_t before = place.page - span->offset / PAGE_BYTES;
-        struct bytes own = {frames.data + before * CHUNK_FRAME,
-                            (size_t)chunk_pages_over(piece->offset, piece->length) * CHUNK_FRAME};
-        err = chunk_frames_take(&place, own, piece->offset, piece->length, piece->into);
+        const struct chunk_place place = {volume, span->chunk, piece->offset / PAGE_BYTES};
+        for (; page < first_page_in(span, piece); page++)
+            frame += has_all || !chunk_page_set_has(&absent, page);
+        const size_t at = (size_t)frame * CHUNK_FRAME;
+        const size_t len = (size_t)chunk_pages_over(piece->offset, piece->length) * CHUNK_FRAME;
+        if (at + len > frames.len)
+            return ERR_CORRUPT;
+        err = chunk_frames_take(&place, (struct bytes){frames.data + at, len}, piece->offset,
+                                piece->length, piece->into);
     }
     return err;
 }

@@ -2,7 +2,7 @@
  *
  * coalesce.h: turns the pieces of a read into few requests. Overwrites cut an extent into pieces
  * that still lie near each other in its chunk, and one request for all of them costs less than one
- * for each, although it also brings the dead bytes between them.
+ * for each. It names the dead pages between them, which a chunk server then leaves out.
  */
 #ifndef PACTFS_CHUNK_COALESCE_H
 #define PACTFS_CHUNK_COALESCE_H
@@ -36,7 +36,10 @@ void chunk_pieces_sort(struct chunk_piece *pieces, uint32_t count);
 struct chunk_span chunk_span_first(const struct chunk_piece *pieces, uint32_t count,
                                    struct chunk_span_limits limits);
 
-/* Fills the pieces from the frames of the span's pages. CORRUPT: the frames are not those. */
+/* Those of the span's pages that no piece needs. */
+struct chunk_page_set chunk_span_unwanted(const struct chunk_span *span);
+/* Fills the pieces from the frames of the span's pages: of all, or of all but the unwanted ones.
+ * CORRUPT: the frames are not those. */
 enum err chunk_span_take(const struct chunk_span *span, const uint8_t volume[16],
                          struct bytes frames);
 /* Likewise from the span's verified bytes. */

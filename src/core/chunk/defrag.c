@@ -9,7 +9,9 @@
 #include "core/fs/call.h"
 #include "core/store/versions.h"
 
-#define REGIONS_MOST 4096u  /* candidates; others wait for their next write */
+#define REGIONS_MOST 4096u  /* candidates; others wait for a sweep */
+#define SWEEP_STEP   1024u  /* extents of one tick */
+#define SWEEP_PAUSE  60u    /* times limits.rest_ns */
 #define STEP         16u    /* regions of one tick */
 #define SOURCES_MOST 256u   /* chunks of one job; bounds the record that commits it */
 #define COUNTED_MOST 32768u /* extents; bounds the search for a chunk's other pages */
@@ -22,6 +24,12 @@ struct defrag_region {
 
 /* --- the candidates --- */
 
+static void sweep_later(struct chunk_keeper *k)
+{
+    if (!k->defrag.sweep_again_ns)
+        k->defrag.sweep_again_ns = keeper_now(k) + SWEEP_PAUSE * k->options.site.limits.rest_ns;
+}
+
 void defrag_note(struct chunk_keeper *k, uint64_t ino, uint64_t page)
 {
     const struct chunk_limits *limits = &k->options.site.limits;
@@ -33,6 +41,8 @@ void defrag_note(struct chunk_keeper *k, uint64_t ino, uint64_t page)
             d->regions[i] = region;
             return;
         }
+    if (d->count == REGIONS_MOST)
+        sweep_later(k);
     if (!limits->small_pages || d->count == REGIONS_MOST)
         return;
     d->regions = grow(d->regions, d->count, &d->room, sizeof region);
@@ -43,6 +53,45 @@ void defrag_end(struct chunk_keeper *k)
 {
     free(k->defrag.regions);
     k->defrag = (struct defrag){0};
+}
+
+/* --- the sweep: DF1 --- */
+
+static bool sweep_one(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    struct chunk_keeper *k = ctx;
+    const struct chunk_limits *limits = &k->options.site.limits;
+    struct extent *last = &k->defrag.last_small, extent;
+    if (!object_is_extent(key))
+        return false;
+    if (extent_decode(key, version->value, &extent) != OK || extent.pages >= limits->small_pages)
+        return true;
+    if (last->ino == extent.ino &&
+        last->first / limits->chunk_pages == extent.first / limits->chunk_pages)
+        defrag_note(k, extent.ino, extent.first);
+    *last = extent;
+    return true;
+}
+
+static void sweep(struct chunk_keeper *k)
+{
+    struct defrag *d = &k->defrag;
+    if (d->sweep == SWEEP_DONE && d->sweep_again_ns && keeper_now(k) >= d->sweep_again_ns)
+        d->sweep = SWEEP_DUE;
+    if (d->sweep == SWEEP_DUE) {
+        d->sweep = SWEEP_RUNNING;
+        d->sweep_at = key_extent(0, 0);
+        d->sweep_again_ns = 0;
+    }
+    if (d->sweep != SWEEP_RUNNING || d->count + SWEEP_STEP > REGIONS_MOST / 2)
+        return; /* the other half is for files that are being written */
+    struct store_walk walk = {
+        .from = d->sweep_at, .at = STAMP_MAX, .most = SWEEP_STEP, .brief = true};
+    if (store_walk(k->options.store, &walk, sweep_one, k) != OK)
+        return; /* the same step again, when a scrub has repaired the index */
+    d->sweep_at = walk.next;
+    if (!walk.more || !object_is_extent(&walk.next))
+        d->sweep = SWEEP_DONE;
 }
 
 /* --- planning a job --- */
@@ -66,7 +115,6 @@ struct plan {
     struct extent_range around; /* where the file may have pages of them */
     uint32_t counted;           /* extents there */
     bool busy;                  /* the region is being changed */
-    bool partial;               /* it has more chunks than one job takes */
 };
 
 static bool note_block(void *ctx, const struct object_key *key,
@@ -122,9 +170,12 @@ static void add_source(struct plan *p, uint64_t chunk)
     *source = (struct source){.chunk = chunk};
     p->busy |= loans_use(k, chunk) || migrate_uses(k, chunk);
     if (chunk_record_get(k->options.store, chunk, &record) != OK ||
-        health_is_unreadable(k, &record) || record.live > record.length / PAGE_BYTES ||
-        is_held(k, chunk))
+        record.live > record.length / PAGE_BYTES)
         return;
+    if (health_is_unreadable(k, &record) || is_held(k, chunk)) {
+        sweep_later(k);
+        return;
+    }
     source->live = record.live;
     p->around.first = record.first_page < p->around.first ? record.first_page : p->around.first;
     p->around.last = record.last_page > p->around.last ? record.last_page : p->around.last;
@@ -149,8 +200,6 @@ static enum err find_sources(struct plan *p)
             continue;
         if (p->source_count < SOURCES_MOST)
             add_source(p, run->extent.chunk);
-        else
-            p->partial = true;
     }
     return extents_scan(p->keeper->options.store, &p->around, count_own, p);
 }
@@ -198,7 +247,7 @@ static void look_at(struct chunk_keeper *k, struct defrag_region region)
     }
     if (begins)
         migrate_defragment(k, p.runs, p.run_count);
-    if (p.busy || (begins && p.partial))
+    if (p.busy || begins) /* the job may fail, or leave some chunks for the next */
         defrag_note(k, region.ino, region.first);
     free(p.runs);
 }
@@ -209,6 +258,8 @@ void defrag_tick(struct chunk_keeper *k)
     uint64_t now = keeper_now(k);
     if (k->replica_away || k->holds) /* K10; K7 would keep the old chunks */
         return;
+    if (k->options.site.limits.small_pages && keeper_fills(k))
+        sweep(k);
     for (uint32_t i = d->count, looked = 0; i-- > 0 && looked < STEP;) {
         const struct defrag_region region = d->regions[i];
         if (now < region.due_ns)

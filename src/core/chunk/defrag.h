@@ -8,8 +8,9 @@
  *   small    of an extent: it has fewer than limits.small_pages
  *
  * Invariants, beside K4 and K10 of keeper.h
- *   DF1  Only a write makes a region a candidate, so nothing is scanned, and a file that is left
- *        alone is not rewritten. A primary that is replaced forgets its candidates.
+ *   DF1  A write makes a region a candidate. So does a *sweep* over all extents, if the region has
+ *        several small ones. A sweep finds what is not remembered: it begins with each reign, and
+ *        some time after a region was held (DF3) or had no room among the candidates.
  *   DF2  A job copies at most small_pages for each chunk that it takes out of the region, and a
  *        sixteenth of that for each extent that it saves.
  *   DF3  It copies nothing that would then be stored twice: no page of a chunk that is shared, or
@@ -25,6 +26,10 @@ struct chunk_keeper;
 struct defrag {
     struct defrag_region *regions; /* the candidates */
     uint32_t count, room;
+    enum { SWEEP_DUE, SWEEP_RUNNING, SWEEP_DONE } sweep;
+    struct object_key sweep_at; /* RUNNING: the next extent */
+    struct extent last_small;   /* RUNNING: the last small one before it; or zero */
+    uint64_t sweep_again_ns;    /* 0: nothing is left for another sweep */
 };
 
 /* The extents at this page of the file have changed. */

@@ -204,6 +204,18 @@ static bool name_copies(struct chunk_keeper *k, struct chunk_reference *referenc
     return reference->copy_count > 0;
 }
 
+/* An aged file has many references to each chunk. */
+static bool repeat_copies(const struct chunk_references *named, struct chunk_reference *reference)
+{
+    for (uint32_t i = named->count; i-- > 0;)
+        if (named->items[i].chunk == reference->chunk) {
+            reference->copies = named->items[i].copies;
+            reference->copy_count = named->items[i].copy_count;
+            return true;
+        }
+    return false;
+}
+
 /* The parts of the pieces that no reference covers. */
 static uint32_t other_pieces(const struct fs_result *result, const struct chunk_references *all,
                              struct fs_piece *out)
@@ -245,7 +257,7 @@ const struct fs_piece *chunk_direct_refer(struct chunk_keeper *k,
         r->count = 0; /* the ordinary read reports it */
     direct->inline_bytes = all.length;
     for (uint32_t i = 0; i < r->count; i++)
-        if (name_copies(k, &r->items[i], read->arena)) {
+        if (repeat_copies(&all, &r->items[i]) || name_copies(k, &r->items[i], read->arena)) {
             direct->inline_bytes -= r->items[i].length;
             r->items[all.count++] = r->items[i];
         }

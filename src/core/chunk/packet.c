@@ -52,6 +52,10 @@ struct bytes chunk_packet_encode(const struct chunk_packet *packet, struct arena
     m.ino = packet->ino;
     m.page = packet->page;
     m.pages = packet->pages;
+    m.unwanted = (ProtobufCBinaryData){sizeof packet->unwanted.bits,
+                                       (uint8_t *)(uintptr_t)packet->unwanted.bits};
+    while (m.unwanted.len && !m.unwanted.data[m.unwanted.len - 1])
+        m.unwanted.len--;
     m.shard = packet->shard;
     m.total = packet->total;
     m.available = packet->available;
@@ -93,7 +97,8 @@ static bool is_sound(const Pactfs__Chunk__Packet *m, struct bytes payload)
 {
     return m->pages <= CHUNK_IO_PAGES && m->page % CHUNK_PAGES_MAX <= CHUNK_PAGES_MAX - m->pages &&
            m->page / CHUNK_PAGES_MAX <= CHUNK_COPIES_MAX && m->shard < CHUNK_SHARDS &&
-           m->n_ids % 2 == 0 && m->n_ids / 2 <= CHUNK_NAMES_MAX && m->available <= m->total &&
+           m->unwanted.len <= sizeof(struct chunk_page_set) && m->n_ids % 2 == 0 &&
+           m->n_ids / 2 <= CHUNK_NAMES_MAX && m->available <= m->total &&
            m->n_disks <= CHUNK_DISKS_MAX && m->n_chain <= CHUNK_COPIES_MAX &&
            m->capacity <= CHUNK_PAGES_MAX && chunk_form_is_sound(form_of(m)) &&
            (!m->store[0] || cold_store_sound(m->store)) &&
@@ -135,6 +140,8 @@ enum err chunk_packet_decode(struct bytes body, struct bytes payload, struct are
         .form = form_of(m),
         .store = m->store[0] ? m->store : NULL,
         .payload = payload};
+    if (m->unwanted.len)
+        memcpy(out->unwanted.bits, m->unwanted.data, m->unwanted.len);
     if (m->source)
         out->source = (struct chunk_copy){
             .id = m->source->id, .node = m->source->node, .disk = m->source->disk};

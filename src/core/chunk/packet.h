@@ -19,6 +19,16 @@
 #define CHUNK_NAMES_MAX 32768u /* copies in one request or answer */
 #define CHUNK_DISKS_MAX 64u    /* of a node, beside its home */
 
+/* A set of the pages of one request. */
+struct chunk_page_set {
+    uint8_t bits[(CHUNK_IO_PAGES + 7) / 8];
+};
+
+static inline bool chunk_page_set_has(const struct chunk_page_set *set, uint32_t page)
+{
+    return set->bits[page / 8] >> page % 8 & 1;
+}
+
 enum chunk_op {
     CHUNK_SPACE = 1, /* -> disks; and the disk's size and state, which every answer has */
     CHUNK_APPEND,    /* chunk, copy, ino, page, pages, payload, chain; answered when durable */
@@ -72,7 +82,8 @@ struct chunk_packet {
     uint32_t disk;
     struct chunk_name name;
     uint64_t ino;
-    uint32_t page, pages; /* in the copy; its first page is chunk_copy_base */
+    uint32_t page, pages;           /* in the copy; its first page is chunk_copy_base */
+    struct chunk_page_set unwanted; /* of a read. Servers of release 0.5 send them all the same */
     uint32_t shard;
     const struct chunk_name *names;
     uint32_t name_count;

@@ -357,7 +357,7 @@ static void ask(struct part *part)
                                    .name = {part->span.chunk, copy->id},
                                    .page = part->span.offset / PAGE_BYTES,
                                    .pages = chunk_pages_over(part->span.offset, part->span.length)};
-    INVARIANT(request.pages <= CHUNK_IO_PAGES);
+    request.unwanted = chunk_span_unwanted(&part->span);
     part->tried |= 1u << part->copy;
     part->asked = *copy;
     part->call.node = copy->node;

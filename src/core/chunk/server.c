@@ -194,6 +194,21 @@ static uint32_t list_disks(const struct chunk_server *server, uint32_t numbers[C
     return count;
 }
 
+/* Moves the wanted frames of a read together, and counts them. */
+static uint32_t drop_unwanted(const struct work *work)
+{
+    uint32_t kept = 0;
+    for (uint32_t page = 0; page < work->request.pages; page++) {
+        if (chunk_page_set_has(&work->request.unwanted, page))
+            continue;
+        if (kept < page)
+            memcpy(work->memory + (size_t)kept * CHUNK_FRAME,
+                   work->memory + (size_t)page * CHUNK_FRAME, CHUNK_FRAME);
+        kept++;
+    }
+    return kept;
+}
+
 static void answer(const struct work *work)
 {
     struct chunk_server *server = work->server;
@@ -213,7 +228,7 @@ static void answer(const struct work *work)
         packet.disks = disks;
         packet.disk_count = list_disks(server, disks);
     } else if (work->err == OK && packet.op == CHUNK_READ) {
-        packet.pages = work->request.pages;
+        packet.pages = drop_unwanted(work);
         packet.payload = (struct bytes){work->memory, (size_t)packet.pages * CHUNK_FRAME};
         packet.owner = work->owner;
     } else if (work->err == OK && packet.op == CHUNK_LIST) {

@@ -198,6 +198,20 @@ static void a_fragmented_file_becomes_one_extent(void **state)
     reads();
 }
 
+/* DF1 */
+static void a_new_primary_defragments_without_a_write(void **state)
+{
+    (void)state;
+    fragment();
+    world_settle(w);
+    assert_int_equal(extents(), 43);
+    w->reign++;
+    defragments();
+    world_settle(w);
+    assert_int_equal(extents(), 1);
+    reads();
+}
+
 /* DF2 */
 static void few_writes_rewrite_no_large_extent(void **state)
 {
@@ -225,6 +239,10 @@ static void what_a_snapshot_holds_is_not_defragmented(void **state)
     defragments();
     world_settle(w);
     assert_int_equal(extents(), 43);
+    snapshot(FS_RMDIR);
+    sim_advance(w->sim, 60 * w->keeper->options.site.limits.rest_ns);
+    world_settle(w);
+    assert_int_equal(extents(), 1);
 }
 
 /* DF3. Another file gets the first page, as a clone would. */
@@ -361,6 +379,7 @@ int main(void)
         TEST(neighbours_share_a_request_to_s3),
         TEST(damage_to_a_dead_page_fails_no_read),
         TEST(a_fragmented_file_becomes_one_extent),
+        TEST(a_new_primary_defragments_without_a_write),
         TEST(few_writes_rewrite_no_large_extent),
         TEST(what_a_snapshot_holds_is_not_defragmented),
         TEST(a_shared_chunk_is_not_defragmented),

@@ -9,7 +9,7 @@
 #include "core/client/direct/private.h"
 
 #define PART_MOST (256u << 10) /* so that the copies share a read */
-#define GAP_MOST  (32u << 10)  /* costs the link less than another request */
+#define GAP_MOST  (32u << 10)  /* costs the server less than another request */
 
 /* Bytes that one request brings. */
 struct part {
@@ -100,7 +100,8 @@ static bool ask(struct direct *d, struct part *part)
                                          .disk = copy->disk,
                                          .name = {span->chunk, copy->id},
                                          .page = span->offset / PAGE_BYTES,
-                                         .pages = chunk_pages_over(span->offset, span->length)};
+                                         .pages = chunk_pages_over(span->offset, span->length),
+                                         .unwanted = chunk_span_unwanted(span)};
     INVARIANT(request.pages <= CHUNK_IO_PAGES);
     part->tried |= 1u << part->copy;
     part->call = (struct chunk_call){
