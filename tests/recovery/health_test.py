@@ -39,10 +39,12 @@ class Health(site.Case):
         nodes = self.cell(3)
         nodes[0].create('v')
         primary = nodes.pop(nodes[0].json('volume', 'show', 'v')['view']['primary'] - 1)
-        self.kill(*nodes)
+        for node in nodes:
+            node.pause()  # their connections stay, as after a loss of power
         until('the cause is named', lambda: primary.state('v').startswith('CALLS WAIT: 1 of 3 replicas are reachable'))
         self.assertEqual(sorted(row['part'] for row in primary.json('volume', 'show', 'v')['replicas']), ['away', 'away', 'primary'])
         self.assertRegex(primary.run('status').stdout, r'\nv +1 of 3')
+        self.kill(*nodes)
 
     def test_damage_and_dead_nodes(self):
         nodes = self.cell(3, disk='2g')

@@ -113,6 +113,16 @@ bool places_there(const struct places_view *view, uint32_t node)
     return view_has(&view->volume->view, node) && !has_bit(view, view->away, node);
 }
 
+bool places_misses(const struct places_view *view, uint32_t node)
+{
+    const struct cell_volume *volume = view->volume;
+    const struct rm_peer *peer = places_peer(view, node);
+    const bool follows_it = !contract_is_lazy(&volume->contract) && !trusts_nobody(volume) &&
+                            node == view->status.view.primary;
+    return peer && (places_knows(view) || follows_it) &&
+           peer->heard_ns > volume->contract.failover_ns + SILENT_NS;
+}
+
 bool places_is_current(const struct places_view *view, uint32_t node)
 {
     const struct rm_peer *peer = places_vote(view->volume) ? places_peer(view, node) : NULL;

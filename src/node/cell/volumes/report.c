@@ -211,7 +211,8 @@ static void add_replica(struct reporter *r, const struct rm_place *place)
                                    .votes = count_if(r->view.votes > 0, place->votes)};
     row->removed = !cell_node(r->cell, node);
     /* Without the registry the view keeps a dead member, and the catalog calls it alive. */
-    if (is_no(r->report.registry) && nodes_have(r->report.unreachable, node))
+    if (is_no(r->report.registry) && node != r->cell->file.node &&
+        (places_misses(&r->view, node) || nodes_have(r->report.unreachable, node)))
         row->part.is = PLAYS_AWAY;
     if (r->view.votes)
         row->witness = flag_of(places_is_witness(&r->view, node));
