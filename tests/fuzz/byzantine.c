@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * byzantine.c: what replicas that may lie are sent: charters, letters, votes, certificates,
- * batches, answers; and what a volume has of locks.
+ * batches, answers, bundles; and what a volume has of locks and write leases.
  */
 #include "fuzz.h"
 
@@ -13,9 +13,10 @@
 #include "core/replica/pbft/letter.h"
 #include "core/replica/pbft/locks.h"
 #include "core/replica/pbft/vote.h"
+#include "core/replica/pbft/write_lease.h"
 #include "sim/signer.h"
 
-enum { CHARTER, LETTER, VOTES, BATCH, ANSWER, LOCKS, KINDS };
+enum { CHARTER, LETTER, VOTES, BATCH, ANSWER, LOCKS, BUNDLE, OUTCOME, LEASES, KINDS };
 
 static struct signer *signer(void)
 {
@@ -50,6 +51,30 @@ static void look_at_votes(struct bytes bytes)
         INVARIANT(certificate.count <= GROUP_MAX);
 }
 
+/* What is decoded is encoded as it was. The last byte says how long a bundle's payload is. */
+static void look_at_write_leases(unsigned kind, struct bytes bytes)
+{
+    static struct lease_table table;
+    static struct lease_outcome outcome;
+    static struct lease_bundle bundle;
+    struct bytes again = bytes, data;
+    struct arena arena;
+    arena_init(&arena);
+    if (kind == BUNDLE) {
+        const size_t len = bytes.len ? bytes.data[bytes.len - 1] % bytes.len : 0;
+        const struct bytes payload = {bytes.data + bytes.len - len, len};
+        again.len = bytes.len -= len;
+        if (lease_bundle_decode(bytes, payload, &bundle) == OK)
+            lease_bundle_encode(&bundle, &arena, &again, &data);
+    } else if (kind == OUTCOME && lease_outcome_decode(bytes, &outcome) == OK) {
+        again = lease_outcome_encode(&outcome, &arena);
+    } else if (kind == LEASES && lease_table_decode(bytes, &table) == OK) {
+        again = lease_table_encode(&table, &arena);
+    }
+    INVARIANT(again.len == bytes.len && memcmp(again.data, bytes.data, bytes.len) == 0);
+    arena_free(&arena);
+}
+
 /* The first byte chooses. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -77,6 +102,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case LOCKS:
         locks_read(bytes);
+        break;
+    case BUNDLE:
+    case OUTCOME:
+    case LEASES:
+        look_at_write_leases(data[0] % KINDS, bytes);
         break;
     default:
         testimony_read(bytes, &testimony);
@@ -147,6 +177,28 @@ static size_t seed_locks(uint8_t *out)
     return 256 - cursor_left(&c);
 }
 
+static size_t seed_write_leases(unsigned kind, uint8_t *out)
+{
+    static const struct lease_table table = {3, 1, {{.term = 7, .count = 2, .inos = {1, 9}}}};
+    static const struct lease_outcome outcome = {.turn = 4, .orphan_count = 1, .orphans = {9}};
+    static struct lease_bundle bundle = {.first = 1, .count = 1};
+    struct bytes body, payload = {0};
+    struct arena arena;
+    uint8_t *at = out;
+    arena_init(&arena);
+    bundle.changes[0] = (struct bundled){bytes_from("a head"), bytes_from("ab\3")};
+    if (kind == BUNDLE)
+        lease_bundle_encode(&bundle, &arena, &body, &payload);
+    else if (kind == OUTCOME)
+        body = lease_outcome_encode(&outcome, &arena);
+    else
+        body = lease_table_encode(&table, &arena);
+    bytes_copy(&at, body);
+    bytes_copy(&at, payload);
+    arena_free(&arena);
+    return (size_t)(at - out);
+}
+
 size_t fuzz_seed(unsigned number, uint8_t *out)
 {
     out[0] = (uint8_t)number;
@@ -165,6 +217,10 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         return 1 + TESTIMONY_BYTES;
     case LOCKS:
         return 1 + seed_locks(out + 1);
+    case BUNDLE:
+    case OUTCOME:
+    case LEASES:
+        return 1 + seed_write_leases(number, out + 1);
     default:
         return 0;
     }

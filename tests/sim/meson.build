@@ -30,7 +30,8 @@ foreach name : ['two-phase-bank', 'two-phase-lists', 'timestamp-bank', 'timestam
     'quorum-everything5', 'quorum-sequences', 'quorum-places', 'quorum-slow', 'quorum-disks', 'quorum-locks', 'quorum-snapshots', 'gossip-sessions', 'gossip-registers', 'gossip-rules', 'gossip-leases', 'gossip-absence', 'bayou-rules',
     'cells-steps', 'cells-circle', 'cells-standby', 'cells-promotion', 'cells-contact', 'mirror-detour', 'primary-few-slots', 'primary-delegations', 'primary-backup-reads', 'primary-own-reads',
     'homes-restored', 'homes-restored-votes', 'homes-cloned', 'homes-old-registry', 'shutdown', 'shutdown-votes', 'shutdown-pair',
-    'rescue-views', 'rescue-votes', 'chunks-direct', 'tolerance-views', 'tolerance-votes', 'feed-failovers', 'feed-transactions', 'feed-votes']
+    'rescue-views', 'rescue-votes', 'chunks-direct', 'tolerance-views', 'tolerance-votes', 'feed-failovers', 'feed-transactions', 'feed-votes',
+    'byzantine-write-back', 'byzantine-write-lists']
   primary += files('../../scenarios/' + name + '.scn')
 endforeach
 by_hand = is_variable('manager_instrumented') ? ['--manager', manager_instrumented, '--manager', agent_locks_instrumented, '--manager', agent_leases_instrumented, '--manager', commit_instrumented,
@@ -63,7 +64,8 @@ endif
 if is_variable('byzantine_instrumented')
   test('mutants_byzantine', python, suite: mutant_suites, timeout: 300,
     args: [files('mutants.py'), '--clean', '0', caught, '--byzantine', byzantine_instrumented, '--byzantine', byzantine_replica_instrumented,
-      '--byzantine', byzantine_carried_instrumented, '--byzantine', byzantine_lease_instrumented])
+      '--byzantine', byzantine_carried_instrumented, '--byzantine', byzantine_lease_instrumented,
+      '--byzantine', byzantine_write_lease_instrumented])
 endif
 
 if is_variable('lazy_instrumented')

@@ -38,6 +38,10 @@ REPLICA = (
 )
 # Of a replicated volume: its own scenarios, in a run of their own.
 PRIMARY = (
+    'write_lease_read',
+    'write_lease_written',
+    'write_lease_returned_early',
+    'bundle_overtaken',
     'old_home_unnoticed',
     'restart_continues_timeline',
     'backup_compares_views',
@@ -410,6 +414,7 @@ LAZY = (
 )
 # Of replicas that may lie, and their clients (tests/unit/pbft).
 BYZANTINE = (
+    'bundle_repeats',
     'revocation_forgotten',
     'revocation_untold',
     'revoked_pass_cached',

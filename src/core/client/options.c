@@ -65,7 +65,8 @@ static void set_jury(struct remote_options *client)
     client->leased = true;
     client->timing.visit = JURY_VISIT;
     client->stateless = client->read_one = false;
-    client->slots = JURY_SLOTS / 2;
+    client->caches = client->behind; /* what its write lease holds: routing/holder.h */
+    client->slots = client->behind ? JURY_SLOTS : JURY_SLOTS / 2;
 }
 
 struct volume_options volume_options(const struct contract *contract, enum client_use use,

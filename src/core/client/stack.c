@@ -8,6 +8,7 @@
 
 #include "core/base/assert.h"
 #include "core/client/cache/leases.h"
+#include "core/client/cache/peek.h"
 #include "core/client/journal/restart.h"
 #include "core/client/routing/jury.h"
 
@@ -47,6 +48,18 @@ static uint32_t holds(void *ctx, uint64_t *inos, uint32_t count)
     return stack->options.volume.client.holds(owner_of(stack), inos, count);
 }
 
+static bool held_name(void *ctx, const struct fs_op *lookup, uint64_t *ino)
+{
+    const struct client_stack *stack = ctx;
+    return remote_cached_name(stack->remote, lookup, ino);
+}
+
+static bool held_attr(void *ctx, uint64_t ino, struct fs_attr *attr)
+{
+    const struct client_stack *stack = ctx;
+    return remote_cached_attr(stack->remote, ino, attr);
+}
+
 static void record(void *ctx, struct bytes note)
 {
     const struct client_stack *stack = ctx;
@@ -69,6 +82,8 @@ static struct net *open_jury(struct client_stack *stack, const struct stack_opti
                                 .patience_ns = client->patience_ns,
                                 .heard = hear,
                                 .holds = client->holds ? holds : NULL,
+                                .held_name = held_name,
+                                .held_attr = held_attr,
                                 .record = client->journal ? record : NULL,
                                 .ctx = stack};
     memcpy(jury.volume, client->volume, sizeof jury.volume);

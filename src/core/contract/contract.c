@@ -357,8 +357,10 @@ static bool has_value(const struct contract *c, enum rule_key key)
     if (contract_has_tokens(c) && (key == KEY_ACCESS || key == KEY_SERVER))
         return false; /* they follow */
     if (key == KEY_CACHE && c->replicate == REPLICATE_ACTIVE)
-        return contract_has_total_tokens(c);     /* else it follows, too */
-    if (key == KEY_CACHE && contract_is_lazy(c)) /* release 0.2 refuses the key there */
+        return contract_has_total_tokens(c); /* else it follows, too */
+    if (key == KEY_CACHE &&
+        (contract_is_lazy(c) ||
+         c->replicate == REPLICATE_BYZANTINE)) /* older releases refuse the key there */
         return c->cache == CACHE_WRITE_BACK;
     if (key == KEY_CACHE)
         return c->access != ACCESS_REMOTE;

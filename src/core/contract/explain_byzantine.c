@@ -32,22 +32,44 @@ static void say_see(struct speaker *s, const struct contract *c)
            "several operations (pactfs txn), no snapshots and no quotas.");
 }
 
+static void say_write_back(struct speaker *s, const struct contract *c)
+{
+    say(s,
+        "When fsync returns, the machine's earlier changes are on the disks of %u replicas. In a "
+        "burst of changes, a mount acknowledges them from its journal, under a lease from as many "
+        "replicas, and sends them in order within milliseconds (cache = write-back).",
+        c->least);
+    say(s, "Another machine that needs these files waits for the changes. If the mount's machine "
+           "crashes or is partitioned, it waits for up to a minute, and then goes on without them; "
+           "the mount saves what it could not send (pactfs unsent).");
+}
+
+/* What the replicas are sure to have. */
+static const char *safe(const struct contract *c)
+{
+    return c->cache == CACHE_WRITE_BACK ? "a synced" : "an acknowledged";
+}
+
 static void say_rest(struct speaker *s, const struct contract *c)
 {
     uint32_t f = liars(c);
     char failover[DURATION_TEXT_MAX];
     rounded(c->failover_ns, failover);
     s->topic = EXPLAIN_DURABLE;
-    say(s, "When a modifying call returns, the change is on the disks of %u replicas.", c->least);
+    if (c->cache == CACHE_WRITE_BACK)
+        say_write_back(s, c);
+    else
+        say(s, "When a modifying call returns, the change is on the disks of %u replicas.",
+            c->least);
     explain_size(s, c);
     s->topic = EXPLAIN_CRASH;
     say(s, "After replicas crash, even all at once, every acknowledged change is there, and no "
            "operation is half done.");
     s->topic = EXPLAIN_LOSS;
     say(s,
-        "Any %u of the %u replicas may be lost or compromised without losing or altering an "
-        "acknowledged change. With more, nothing is guaranteed.",
-        f, c->replicas);
+        "Any %u of the %u replicas may be lost or compromised without losing or altering %s "
+        "change. With more, nothing is guaranteed.",
+        f, c->replicas, safe(c));
     say(s, "The owner's key, and the keys that the owner adds, give full access. Root on a client "
            "has that client's "
            "access; root on a replica's machine can read all files.");
@@ -83,7 +105,8 @@ void explain_byzantine_brief(struct speaker *s, const struct contract *contract,
     say(s, "A read returns the latest write, also when %u of the %u replicas %s Byzantine.", f,
         contract->replicas, plural(f, "is", "are"));
     s->topic = EXPLAIN_DURABLE;
-    say(s, "An acknowledged change is on the disks of %u replicas.", contract->least);
+    say(s, "%s change is on the disks of %u replicas.",
+        contract->cache == CACHE_WRITE_BACK ? "A synced" : "An acknowledged", contract->least);
     s->topic = EXPLAIN_LOSS;
     say(s, "Any %u of them may be lost or compromised, and nothing is lost or changed.", f);
 }

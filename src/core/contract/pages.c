@@ -13,12 +13,17 @@
 size_t contract_print_portable(const struct contract *contract, char *buf, size_t size)
 {
     struct contract plain = *contract;
+    const bool writes_back =
+        contract_traits(contract)->byzantine && contract->cache == CACHE_WRITE_BACK;
     plain.page_cache = false;
+    if (writes_back)
+        plain.cache = CACHE_INVALIDATE;
     const size_t used = contract_print(&plain, buf, size);
-    if (!contract->page_cache)
+    if (!contract->page_cache && !writes_back)
         return used;
-    INVARIANT(size - used > sizeof PAGES_LINE);
-    return used + (size_t)snprintf(buf + used, size - used, "%s\n", PAGES_LINE);
+    INVARIANT(size - used > sizeof WRITE_BACK_LINE && !(contract->page_cache && writes_back));
+    return used + (size_t)snprintf(buf + used, size - used, "%s\n",
+                                   writes_back ? WRITE_BACK_LINE : PAGES_LINE);
 }
 
 /* All programs of a machine share its pages, so they must all see the newest version of a file. */

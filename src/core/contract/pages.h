@@ -12,14 +12,18 @@
  * the key is named, or something is in its way. */
 #define PAGES_LINE "#! page-cache = on"
 
+/* Likewise for Byzantine volumes, where release 0.5 refuses the key and writes through. So do the
+ * volumes that it has made, whose texts lack this line. */
+#define WRITE_BACK_LINE "#! cache = write-back"
+
 /* Why the contract cannot have the key on, without a full stop; static. NULL: it can. */
 const char *contract_pages_obstacle(const struct contract *contract);
 
-/* As contract_print, for other programs: with PAGES_LINE in the place of the key. */
+/* As contract_print, for other programs: with these lines in the place of their keys. */
 size_t contract_print_portable(const struct contract *contract, char *buf, size_t size);
 
 /* parse.c: as contract_compose_for, for a volume that is yet to be made: as if the text had
- * PAGES_LINE. */
+ * both lines. */
 enum err contract_compose_new(enum contract_preset preset, struct bytes text,
                               const char *const *words, struct contract *out,
                               struct contract_fault *fault);

@@ -613,10 +613,10 @@ static enum err take_line(struct reading *r, const struct line *line)
     return take_value(r, key, line);
 }
 
-static bool begins_with_pages_line(struct bytes text)
+static bool begins_with_line(struct bytes text, const char *line)
 {
-    const size_t len = strlen(PAGES_LINE);
-    if (text.len < len || memcmp(text.data, PAGES_LINE, len) != 0)
+    const size_t len = strlen(line);
+    if (text.len < len || memcmp(text.data, line, len) != 0)
         return false;
     struct bytes rest = {text.data + len, text.len - len};
     return rest.len == 0 || next_line(&rest).len == 0;
@@ -627,7 +627,8 @@ static enum err read_lines(struct reading *r, struct bytes text)
     struct line line;
     while (text.len) {
         r->number++;
-        r->wishes_pages = r->wishes_pages || begins_with_pages_line(text);
+        r->wishes_pages = r->wishes_pages || begins_with_line(text, PAGES_LINE);
+        r->wishes_write_back = r->wishes_write_back || begins_with_line(text, WRITE_BACK_LINE);
         struct bytes one = next_line(&text);
         if (one.len == 0)
             continue;
@@ -767,7 +768,8 @@ enum err contract_compose_new(enum contract_preset preset, struct bytes text,
                               const char *const *words, struct contract *out,
                               struct contract_fault *fault)
 {
-    const struct reading r = {.contract = contract_of(preset), .wishes_pages = true};
+    const struct reading r = {
+        .contract = contract_of(preset), .wishes_pages = true, .wishes_write_back = true};
     return compose(r, text, words, out, fault);
 }
 

@@ -61,7 +61,7 @@ struct reading {
     /* What keys may say depends on the scheme, and the line that chooses it may stand behind them:
      * everything is read twice. NULL: for the first time, for the scheme alone. */
     const struct scheme *scheme;
-    bool wishes_pages; /* see PAGES_LINE */
+    bool wishes_pages, wishes_write_back; /* see PAGES_LINE, WRITE_BACK_LINE */
     struct contract contract;
     struct contract_fault *fault;
 };

@@ -16,7 +16,8 @@ static enum err check_together(struct reading *r)
     c->read = READ_LATEST;
     c->write = WRITE_QUORUM;
     c->access = ACCESS_REMOTE;
-    c->cache = CACHE_INVALIDATE;
+    if (!reading_meant(r, KEY_CACHE, KEY_REPLICATE))
+        c->cache = r->wishes_write_back ? CACHE_WRITE_BACK : CACHE_INVALIDATE;
     c->expire_ns = 0;
     c->server = SERVER_STATELESS;
     c->replace_ns = 0;
@@ -51,9 +52,9 @@ const struct scheme scheme_byzantine = {
             [KEY_SHARE] = {LEGAL(SHARE_UNIX) | LEGAL(SHARE_IMMUTABLE),
                            "no single replica is trusted to know which files are open"},
             [KEY_ACCESS] = {LEGAL(ACCESS_REMOTE), ALL_ASKED "so it asks them for all data"},
-            [KEY_CACHE] = {0,
-                           "a client caches no data (access = remote), because no single replica "
-                           "is trusted to grant a lease"},
+            [KEY_CACHE] = {LEGAL(CACHE_INVALIDATE) | LEGAL(CACHE_WRITE_BACK),
+                           "a client caches no file contents (access = remote), and can only "
+                           "write through or write back"},
             [KEY_FAILOVER] = {LEGAL_ALL, NULL},
             [KEY_LEASE] = {0, LEASE_NEEDS_PRIMARY},
             [KEY_GRACE] = {0, GRACE_NEEDS_PRIMARY},

@@ -300,14 +300,15 @@ static enum err apply(struct request *request)
 static bool execution(struct request *request)
 {
     struct replica *replica = request->replica;
+    const bool supplied = !replica->rules || replica->rules->supplied;
     INVARIANT(!replica->alone || replica->alone == request); /* R6 */
     if (!request->awaited)
         request->began = store_last_stamp(replica->store);
     for (;;) {
-        request->ws.supplier = replica->asks || replica->rules ? NULL : supply;
+        request->ws.supplier = replica->asks || !supplied ? NULL : supply;
         request->err = apply(request);
         request->ws.supplier = NULL;
-        if (request->err == ERR_NEED && !replica->rules && budget_is_spent(request)) {
+        if (request->err == ERR_NEED && supplied && budget_is_spent(request)) {
             request->err = ERR_LIMIT; /* R7 */
             request->stage = STAGE_END;
             return true;

@@ -68,7 +68,7 @@ void bft_submit(struct system *system, uint32_t number, uint32_t txn, bool durab
 {
     struct bft *bft = (struct bft *)(void *)system;
     struct bft_client *client = &bft->clients[number];
-    (void)durable; /* all that is answered is */
+    (void)durable; /* no client dies, so all that is answered will be */
     deed_begin(&client->deed, txn);
     if (deed_act(&client->deed)->code == ACT_SYNC)
         run_ended(system->run, txn, OUTCOME_DONE);

@@ -6,6 +6,7 @@
  * Options  liars        so many of the replicas lie, at most f
  *          lies         in which ways: the sum of the numbers in core/replica/pbft/liar.h; 255
  *          owner        1: the owner rotates its key and reads pinned states (bft_owner.c)
+ *          write-back   1: cache = write-back, where the scenario has no contract
  *          messages     1: each message to a replica is in the transcript
  *          failover-ms  of the contract; 1000 where the scenario has none
  *          pad, segment-bytes, overlay-bytes, replay-bytes, unsynced-ms   as of the system volume
@@ -38,15 +39,15 @@ static uint64_t option(const struct scenario *s, const char *key, uint64_t other
 static const char *refuses(const struct scenario *s)
 {
     static const char *const keys[] = {
-        "liars",         "lies",         "failover-ms", "pad",   "segment-bytes",
-        "overlay-bytes", "replay-bytes", "unsynced-ms", "owner", "messages"};
+        "liars",        "lies",        "failover-ms", "pad",      "segment-bytes", "overlay-bytes",
+        "replay-bytes", "unsynced-ms", "owner",       "messages", "write-back"};
     for (uint32_t i = 0; i < s->option_count; i++) {
         size_t k = 0;
         while (k < sizeof keys / sizeof *keys && strcmp(keys[k], s->options[i].key) != 0)
             k++;
         if (k == sizeof keys / sizeof *keys || option(s, keys[k], 0) != option(s, keys[k], 1))
             return "its options are numbers: liars, lies, failover-ms, pad, segment-bytes, "
-                   "overlay-bytes, replay-bytes, unsynced-ms, owner, messages";
+                   "overlay-bytes, replay-bytes, unsynced-ms, owner, messages, write-back";
     }
     if (s->nodes % 3 != 1 || s->nodes < 4 || s->nodes > GROUP_MAX)
         return "it has 3f + 1 nodes: nodes = 4, 7, 10, 13 or 16";
@@ -133,6 +134,7 @@ static struct contract contract_for(const struct scenario *s)
         return scenario_legal_contract(s);
     c.replicas = s->nodes;
     c.least = c.read_votes = c.write_votes = s->nodes - (s->nodes - 1) / 3;
+    c.cache = option(s, "write-back", 0) ? CACHE_WRITE_BACK : CACHE_INVALIDATE;
     c.failover_ns = option(s, "failover-ms", 1000) * MS;
     return c;
 }

@@ -20,8 +20,8 @@
 
 struct input {
     const char *replicas, *propagate;
-    uint32_t remote;  /* bits: the sites behind the slow links */
-    uint32_t writer;  /* the site */
+    uint32_t remote; /* bits: the sites behind the slow links */
+    uint32_t writer; /* the site */
     uint32_t file_bytes;
     uint64_t bytes_per_s, delay_ns;
     bool partitioned; /* while the files are written */
@@ -104,7 +104,8 @@ static uint64_t percent_carried(struct input in)
     return percent;
 }
 
-#define ONCE(...) assert_in_range(percent_carried((struct input){__VA_ARGS__}), 100, 135)
+#define ONCE(...) \
+    assert_in_range(percent_carried((struct input){.replicas = __VA_ARGS__}), 100, 135)
 
 static void a_file_reaches_a_remote_site_once(void **state)
 {
@@ -146,7 +147,8 @@ static void idle_replicas_say_little(void **state)
     static const uint32_t first = 1;
     (void)state;
     sites_begin((const char *const[]){"replicas=3", NULL}, 1);
-    struct remote *client = sites_client(&(struct remote_options){.nodes = &first, .node_count = 1});
+    struct remote *client =
+        sites_client(&(struct remote_options){.nodes = &first, .node_count = 1});
     sites_create(client, "one");
     rounds(3000);
     const uint64_t before = cell.messages[3][2];

@@ -194,8 +194,10 @@ static void end(struct quorum_cache *cache, uint32_t slot, struct fs_op op, uint
 static bool has(const struct quorum_cache *cache, const struct fs_op *op, uint64_t now_ns)
 {
     struct fs_attr attr;
-    enum err err;
-    return quorum_cache_find(cache, op, now_ns, &err, &attr) && err == OK && attr.ino == CHILD;
+    uint64_t ino = op->ino;
+    return quorum_cache_may_answer(cache, op) &&
+           (op->code != FS_LOOKUP || quorum_cache_name(cache, op, now_ns, &ino)) &&
+           quorum_cache_attr(cache, ino, now_ns, &attr) && attr.ino == CHILD;
 }
 
 static int fill_cache(void **state)

@@ -14,3 +14,7 @@ byzantine_carried_instrumented = executable('byzantine_carried_instrumented', 'c
 test('byzantine leases', executable('byzantine_lease_test', 'lease_test.c', 'scene.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 byzantine_lease_instrumented = executable('byzantine_lease_instrumented', 'lease_test.c', 'scene.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
+test('byzantine write leases', executable('byzantine_write_lease_test', 'write_lease_test.c', dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'])
+byzantine_write_lease_instrumented = executable('byzantine_write_lease_instrumented', 'write_lease_test.c', build_by_default: false,
+  dependencies: [sim_instrumented_dep, cmocka])

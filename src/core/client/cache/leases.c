@@ -60,6 +60,12 @@ static bool is_promised(const struct leases *leases, uint64_t now)
     return now < leases->until || (MUTANT(expired_promise_used) && leases->until);
 }
 
+/* A jury ends its lease at once, and recalls nothing. */
+uint64_t leases_keep_ns(const struct remote *remote, uint64_t now)
+{
+    return now < remote->leases.until && !remote->options.leased ? remote->leases.until - now : 0;
+}
+
 /* NEED: the cache lacks something. */
 enum err leases_apply(struct leases *leases, struct workspace *ws, const struct fs_op *op,
                       struct fs_result *result)
@@ -123,7 +129,7 @@ bool leases_answer(struct remote *remote, struct request *request)
     }
     request->err = err;
     grantor_answered(remote, request, 0);
-    request->keep_ns = now < leases->until ? leases->until - now : 0;
+    request->keep_ns = leases_keep_ns(remote, now);
     request->alone = err == OK && found_alone(leases, &op, &request->result);
     leases->used_ns = now;
     leases->answered++;
@@ -378,8 +384,8 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
     }
     if (lease->object_count || lease->prefetch)
         leases->volume.salt = lease->salt;
-    leases->volume.versioned =
-        !remote->options.lazy && wire_has(message->version, WIRE_FEATURE_VERSIONS);
+    leases->volume.versioned = !remote->options.lazy && !remote->options.leased &&
+                               wire_has(message->version, WIRE_FEATURE_VERSIONS);
     for (uint32_t i = 0; i < message->reply.ino_count && !slot->read; i++)
         cache_drop(&leases->cache, message->reply.inos[i], remote->order);
     bool all = take_objects(remote, slot, lease) && message->reply.ino_count == 0;
@@ -392,7 +398,7 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
     leases->used_ns = now;
     struct request *request = slot->asked.request;
     if (all && now < leases->until && (message->err == OK || slot->read)) {
-        request->keep_ns = leases->until - now;
+        request->keep_ns = leases_keep_ns(remote, now);
         request->alone = request->err == OK && found_alone(leases, &request->op, &request->result);
     }
     leases_wake(remote);

@@ -111,6 +111,8 @@ void leases_followed(struct remote *remote);
 enum err leases_apply(struct leases *leases, struct workspace *ws, const struct fs_op *op,
                       struct fs_result *result);
 
+/* For request.keep_ns of an answer that rests on leases. */
+uint64_t leases_keep_ns(const struct remote *remote, uint64_t now);
 /* Must the replica be asked, when that has returned `err`? */
 bool leases_cannot_tell(const struct remote *remote, enum err err);
 

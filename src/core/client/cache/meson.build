@@ -7,6 +7,7 @@ core_sources += files(
   'leases.c',
   'logged_pages.c',
   'memo.c',
+  'peek.c',
   'policy_gossip.c',
   'policy_nearby.c',
   'policy_primary.c',

@@ -458,7 +458,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
         else
             ask_for(remote, request, &op, &check);
         logged_pages_answered(remote, request);
-        request->keep_ns = leases->until - now;
+        request->keep_ns = leases_keep_ns(remote, now);
     }
     grantor_answered(remote, request, check.made);
     leases_wake(remote);
@@ -716,7 +716,8 @@ bool write_back_lacks_numbers(const struct remote *remote)
 void write_back_take_numbers(struct remote *remote, const struct message_numbers *numbers)
 {
     struct inode_numbers *given = &remote->write_back.given;
-    if (write_back_lacks_numbers(remote) && numbers->to > numbers->from && numbers->to != given->to)
+    const bool wanted = remote->options.leased || write_back_lacks_numbers(remote);
+    if (wanted && numbers->to > numbers->from && numbers->to != given->to)
         *given = (struct inode_numbers){numbers->from, numbers->to};
 }
 

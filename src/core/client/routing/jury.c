@@ -4,7 +4,8 @@
  *
  * Each slot of the agent has one question under way, as the agent has one request in it; the last
  * slots are the jury's own: one to see whether the replicas answer, for OPEN and RENEW, one to tell
- * them that a removed file is still open here, and one to keep locks.
+ * them that a removed file is still open here, one to keep locks, and one for the ordered letters of
+ * the write lease (holder.h), which shares the first for its promises.
  */
 #include "core/client/routing/jury.h"
 
@@ -12,13 +13,15 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/client/routing/holder.h"
 #include "core/client/routing/quorum_cache.h"
 #include "core/env/transfer.h"
 
 #define OWN_PING  JURY_SLOTS
 #define OWN_TOUCH (JURY_SLOTS + 1)
 #define OWN_RENEW (JURY_SLOTS + 2)
-#define QUESTIONS (JURY_SLOTS + 3)
+#define OWN_LEASE (JURY_SLOTS + 3)
+#define QUESTIONS (JURY_SLOTS + 4)
 #define RENEW_NS  UINT64_C(5000000000) /* between two renewals of locks, */
 #define KEPT_NS   (6 * RENEW_NS)       /* and so long after one they are said to be renewed */
 #define CLOCK_US  (LETTER_AHEAD / 2)   /* by so much a clock may be wrong */
@@ -27,6 +30,7 @@
 #define REMOVED   256u /* files that are removed and still open here */
 STATIC_ASSERT(QUESTIONS <= LETTER_SLOTS,
               "each question has a slot of the client's at the replicas");
+STATIC_ASSERT(JURY_SLOTS == HOLDER_SLOTS, "a request may wait in the holder");
 STATIC_ASSERT(QUESTIONS <= QUORUM_CACHE_SLOTS, "and one in the cache");
 STATIC_ASSERT(KEPT_NS + JURY_VISIT <= LOCKS_TRUSTED, "J4");
 STATIC_ASSERT(LOCKS_TRUSTED + (LETTER_LIVES + 2 * LETTER_AHEAD) * 1000 < LOCKS_LAST,
@@ -40,6 +44,7 @@ struct question {
     uint64_t serial; /* of the slot's last letter: they grow for ever */
     uint64_t number; /* by which its answers are known */
     enum ask_how how;
+    struct bytes body; /* of its letters: write_lease.h */
     struct written_letter letter;
     struct arena paper; /* of the letter */
     struct belief belief;
@@ -69,6 +74,7 @@ struct jury_note {
         uint64_t request, letter;
     } serials[LETTER_SLOTS];
     uint64_t removed_count, removed[REMOVED];
+    struct holder_note lease; /* release 0.5 has none */
 };
 
 /* J5 */
@@ -107,6 +113,8 @@ struct jury {
     uint64_t large_ns; /* how long the last large change took */
     bool answered;     /* the replicas have seen a signed letter of this process */
     struct quorum_cache cache;
+    struct holder *holder;
+    uint32_t with_leases; /* bits: members whose last answer had WIRE_FEATURE_BFT_WRITE_LEASES */
     struct jury_status status;
 };
 
@@ -147,7 +155,8 @@ static void record(const struct jury *jury)
                              .clock_us = jury->clock_us,
                              .holds = jury->holds,
                              .locks_lost = jury->locks_lost,
-                             .removed_count = jury->removed_count};
+                             .removed_count = jury->removed_count,
+                             .lease = holder_note(jury->holder)};
     for (uint32_t i = 0; i < QUESTIONS; i++) {
         const struct question *q = &jury->questions[i];
         note.serials[i].request = q->asked.serial;
@@ -161,11 +170,12 @@ static void record(const struct jury *jury)
 
 void jury_resume(struct jury *jury, struct bytes stored)
 {
-    struct jury_note note;
+    struct jury_note note = {0};
     INVARIANT(jury->status.questions == 0);
-    if (stored.len < sizeof note)
+    if (stored.len < offsetof(struct jury_note, lease))
         return;
-    memcpy(&note, stored.data, sizeof note);
+    memcpy(&note, stored.data, stored.len < sizeof note ? stored.len : sizeof note);
+    holder_resume(jury->holder, note.lease);
     if (note.session != letter_session(jury->pass.key) || note.removed_count > REMOVED)
         return;
     jury->era = note.era;
@@ -262,7 +272,9 @@ static void write_letter(struct jury *jury, struct question *q, enum ask_how how
     m.request.op.new_ino = 0;
     m.request.op.owner = NULL;
     memcpy(m.volume, jury->options.volume, sizeof m.volume);
-    m.request.caches = quorum_cache_begin(&jury->cache, &m);
+    m.body = q->body;
+    m.request.epoch = holder_term(jury->holder);
+    m.request.caches = m.slot != OWN_LEASE && quorum_cache_begin(&jury->cache, &m);
     arena_reset(&q->paper);
     q->letter = letter_write(jury->options.signer, &jury->pass, &m, &q->paper);
     if (how == ASK_ORDERED || !jury->answered) /* release 0.4 knows its readers by one signature */
@@ -283,12 +295,27 @@ static void begin(struct jury *jury, struct question *q, enum ask_how how)
     send_all(jury, q);
 }
 
-/* J10. False: the replicas have to be asked. */
-static bool begin_cached(struct jury *jury, struct question *q)
+/* J10. A path may lead into the write lease and out of it, so name and inode can be in either
+ * cache. */
+static bool find_cached(const struct jury *jury, const struct fs_op *op, struct fs_attr *attr)
 {
-    if (jury->revoked || !quorum_cache_find(&jury->cache, &q->asked.request.op, now_ns(jury),
-                                            &q->cached.err, &q->cached.attr))
+    const struct jury_options *o = &jury->options;
+    const uint64_t now = now_ns(jury);
+    uint64_t ino = op->ino;
+    *attr = (struct fs_attr){0};
+    if (jury->revoked || !quorum_cache_may_answer(&jury->cache, op))
         return false;
+    if (op->code == FS_LOOKUP && !quorum_cache_name(&jury->cache, op, now, &ino) &&
+        !(o->held_name && o->held_name(o->ctx, op, &ino)))
+        return false;
+    return (op->code == FS_LOOKUP && !ino) || quorum_cache_attr(&jury->cache, ino, now, attr) ||
+           (o->held_attr && o->held_attr(o->ctx, ino, attr));
+}
+
+static void begin_cached(struct jury *jury, struct question *q, const struct fs_attr *attr)
+{
+    q->cached.attr = *attr;
+    q->cached.err = attr->ino ? OK : ERR_NOENT;
     belief_forget(&q->belief);
     q->number = ++jury->numbers;
     q->serial++; /* J7: the next process must not take the slot's last letter for this request */
@@ -296,7 +323,6 @@ static bool begin_cached(struct jury *jury, struct question *q)
     q->inherited = false;
     q->busy = q->cached.hit = true;
     wake(jury, q->due_ns = 0);
-    return true;
 }
 
 /* The same letter; what was answered so far does not count any more. */
@@ -309,16 +335,22 @@ static void ask_anew(struct jury *jury, struct question *q)
     send_all(jury, q);
 }
 
-static void ask_own(struct jury *jury, uint32_t slot, const struct fs_op *op, uint64_t era)
+static void begin_own(struct jury *jury, struct question *q, const struct fs_op *op, uint64_t era)
 {
-    struct question *q = &jury->questions[slot];
-    if (q->busy)
-        return;
     q->asked = (struct message){.kind = MESSAGE_REQUEST, .request.op = *op};
     q->asked.visit.fence = era;
     q->inherited = false;
     q->taken_ns = now_ns(jury);
     begin(jury, q, letter_only_reads(op) ? ASK_NOW : ASK_ORDERED);
+}
+
+static void ask_own(struct jury *jury, uint32_t slot, const struct fs_op *op, uint64_t era)
+{
+    struct question *q = &jury->questions[slot];
+    if (q->busy)
+        return;
+    q->body = lease_body(slot == OWN_PING ? LEASE_PING : LEASE_NONE);
+    begin_own(jury, q, op, era);
 }
 
 /* --- locks: J4 --- */
@@ -426,14 +458,30 @@ static void tell_waiting(struct jury *jury)
 
 /* --- removed files that are open here --- */
 
-static void note_removed(struct jury *jury, const struct fs_attr *attr)
+static void forget_closed(struct jury *jury)
 {
-    if (!attr->ino || attr->nlink || jury->removed_count == REMOVED)
+    if (jury->options.holds)
+        jury->removed_count =
+            jury->options.holds(jury->options.ctx, jury->removed, jury->removed_count);
+}
+
+static void note_orphan(void *ctx, uint64_t ino)
+{
+    struct jury *jury = ctx;
+    if (jury->removed_count == REMOVED)
+        forget_closed(jury);
+    if (jury->removed_count == REMOVED)
         return;
-    jury->removed[jury->removed_count++] = attr->ino;
+    jury->removed[jury->removed_count++] = ino;
     if (!jury->touch_ns)
         jury->touch_ns = now_ns(jury) + TOUCH_NS;
     wake(jury, jury->touch_ns);
+}
+
+static void note_removed(struct jury *jury, const struct fs_attr *attr)
+{
+    if (attr->ino && !attr->nlink)
+        note_orphan(jury, attr->ino);
 }
 
 static void note_result(struct jury *jury, const struct fs_op *op, const struct message *m)
@@ -449,9 +497,7 @@ static void note_result(struct jury *jury, const struct fs_op *op, const struct 
 /* One after another; the replicas keep each for three times as long. */
 static void touch(struct jury *jury)
 {
-    if (jury->options.holds)
-        jury->removed_count =
-            jury->options.holds(jury->options.ctx, jury->removed, jury->removed_count);
+    forget_closed(jury);
     if (jury->removed_count) {
         uint64_t first = jury->removed[0];
         struct fs_op op = {.code = FS_SETATTR, .ino = first, .set = FS_SET_ATIME_NOW};
@@ -499,6 +545,7 @@ static void finish(struct jury *jury, struct question *q)
     struct arena memory = q->arena;
     uint8_t *bytes = q->bytes;
     uint64_t leased_ns = q->belief.leased ? q->begun_ns : 0;
+    const enum lease_verb verb = lease_verb_of(&(struct message){.body = q->body});
     enum err err = read_reply(jury, q, &memory, &reply);
     jury->answered = true;
     note_lock(jury, q, err ? err : reply.err);
@@ -521,6 +568,10 @@ static void finish(struct jury *jury, struct question *q)
     reply.serial = asked.serial;
     quorum_cache_end(&jury->cache, &asked.request.op, &reply, leased_ns);
     note_result(jury, &asked.request.op, &reply);
+    if (verb == LEASE_CONFIRM || verb == LEASE_BUNDLE || verb == LEASE_RETURN)
+        holder_answered(jury->holder, verb, &reply, leased_ns);
+    else
+        holder_replied(jury->holder, &reply);
     record(jury);
     if (asked.session) /* the jury's own questions have none */
         tell(jury, &reply);
@@ -533,7 +584,8 @@ static void finish(struct jury *jury, struct question *q)
 /* J2. Nobody waits for it any more, or it rests on a lock that is lost. */
 static bool is_void(const struct jury *jury, const struct question *q)
 {
-    bool late = jury->options.patience_ns && now_ns(jury) - q->taken_ns > jury->options.patience_ns;
+    bool late = slot_of(jury, q) != OWN_LEASE && jury->options.patience_ns &&
+                now_ns(jury) - q->taken_ns > jury->options.patience_ns;
     return late || (q->asked.visit.fence && q->asked.visit.fence < jury->era);
 }
 
@@ -596,6 +648,9 @@ void jury_deliver(struct jury *jury, uint32_t from, const struct message *messag
     if (member != CHARTER_NOBODY) {
         jury->totals[member] = message->pbft_answer.space.total;
         jury->lefts[member] = message->pbft_answer.space.left;
+        jury->with_leases &= ~(1u << member);
+        jury->with_leases |= (uint32_t)wire_has(message->version, WIRE_FEATURE_BFT_WRITE_LEASES)
+                             << member;
     }
     while (q < jury->questions + QUESTIONS && (!q->busy || q->number != message->serial))
         q++;
@@ -679,28 +734,46 @@ static void fire(struct env_timer *timer)
 
 /* --- what the agent says --- */
 
-/* The same request again is the same question: it is asked again in its own time. */
-static void take_request(struct jury *jury, const struct message *message, uint8_t *bytes,
-                         struct arena *memory)
+/* `cached`: its answer; or NULL. */
+static void begin_request(struct jury *jury, struct taken_request *request,
+                          const struct fs_attr *cached)
 {
+    const struct message *message = &request->message;
     struct question *q = &jury->questions[message->slot];
-    INVARIANT(message->slot < JURY_SLOTS);
-    if (q->busy && q->asked.serial == message->serial && q->asked.session == message->session) {
-        free(bytes);
-        arena_free(memory);
-        return;
-    }
     free(q->bytes); /* nobody waits for that any more */
     arena_free(&q->arena);
     q->inherited &= q->asked.serial == message->serial;
     q->asked = *message;
-    q->bytes = bytes;
-    q->arena = *memory;
+    q->bytes = (uint8_t *)(uintptr_t)request->bytes.data;
+    q->arena = request->arena;
     q->taken_ns = now_ns(jury);
-    note_era(jury, message->visit.fence);
-    fs_forget_atime(&q->asked.request.op); /* a note of each read would be a change */
-    if (!begin_cached(jury, q))
+    q->body = lease_body(holder_verb(jury->holder, &q->asked.request.op));
+    if (cached)
+        begin_cached(jury, q, cached);
+    else
         begin(jury, q, letter_only_reads(&q->asked.request.op) ? ASK_NOW : ASK_ORDERED);
+}
+
+/* The same request again is the same question: it is asked again in its own time. */
+static void take_request(struct jury *jury, struct taken_request *request)
+{
+    struct message *message = &request->message;
+    struct fs_attr attr;
+    INVARIANT(message->slot < JURY_SLOTS);
+    const struct question *q = &jury->questions[message->slot];
+    if (q->busy && q->asked.serial == message->serial && q->asked.session == message->session) {
+        free((void *)(uintptr_t)request->bytes.data);
+        arena_free(&request->arena);
+        return;
+    }
+    if (q->busy && q->how == ASK_ORDERED)
+        holder_end_term(jury->holder);
+    note_era(jury, message->visit.fence);
+    fs_forget_atime(&message->request.op); /* a note of each read would be a change */
+    if (!holder_has(jury->holder, message->slot) && find_cached(jury, &message->request.op, &attr))
+        begin_request(jury, request, &attr);
+    else if (!holder_takes(jury->holder, request))
+        begin_request(jury, request, NULL);
 }
 
 static enum err take(struct net *net, uint32_t to, const struct env_iov *pieces, int count)
@@ -718,14 +791,18 @@ static enum err take(struct net *net, uint32_t to, const struct env_iov *pieces,
     arena_init(&memory);
     enum err err = wire_decode((struct bytes){bytes, len}, &memory, &message);
     INVARIANT(err == OK); /* the agent made it */
+    holder_hears(jury->holder, &message,
+                 !jury->revoked && jury->with_leases == (1u << jury->charter.count) - 1);
     if (message.kind == MESSAGE_REQUEST) {
-        take_request(jury, &message, bytes, &memory);
+        take_request(jury, &(struct taken_request){message, {bytes, len}, memory});
         return OK;
     }
     jury->where = jury->where || message.kind == MESSAGE_WHERE;
     if (message.kind == MESSAGE_OPEN) {
         jury->open = true;
         jury->opened = (struct message){.serial = message.serial};
+        if (message.open.writes_back) /* each write lease brings the real ones */
+            jury->opened.terms.numbers = (struct message_numbers){FS_ROOT_INO, FS_ROOT_INO + 1};
     } else if (message.kind == MESSAGE_RENEW) {
         jury->renew = true;
         jury->renewed =
@@ -753,11 +830,51 @@ static void listen(struct net *net, void (*deliver)(void *ctx, uint32_t from, st
 
 static const struct net_ops net_ops = {.send = take, .listen = listen};
 
+/* --- for the holder --- */
+
+static void tell_session(void *ctx, struct message *message)
+{
+    const struct jury *jury = ctx;
+    if (message->kind == MESSAGE_RENEWED) {
+        message->terms.view = jury->view;
+        message->terms.space = space_of(jury);
+    }
+    tell(ctx, message);
+}
+
+static void pass_request(void *ctx, struct taken_request *request)
+{
+    begin_request(ctx, request, NULL);
+}
+
+static bool ask_for_holder(void *ctx, const struct fs_op *op, struct bytes body)
+{
+    struct jury *jury = ctx;
+    struct question *q = &jury->questions[letter_only_reads(op) ? OWN_PING : OWN_LEASE];
+    if (q->busy)
+        return false;
+    q->body = body;
+    begin_own(jury, q, op, 0);
+    return true;
+}
+
+static void record_for_holder(void *ctx)
+{
+    record(ctx);
+}
+
+static const struct holder_ops holder_ops = {.tell = tell_session,
+                                             .pass = pass_request,
+                                             .ask = ask_for_holder,
+                                             .removed = note_orphan,
+                                             .record = record_for_holder};
+
 /* --- amendments: J9 --- */
 
 static void forget_member(struct jury *jury, uint32_t member)
 {
     jury->totals[member] = jury->lefts[member] = jury->status.differed[member] = 0;
+    jury->with_leases &= ~(1u << member);
     for (uint32_t i = 0; i < GRANTS; i++)
         jury->grants[i].members &= ~(1u << member);
 }
@@ -771,6 +888,7 @@ void jury_amend(struct jury *jury, const struct charter *charter, const struct p
             forget_member(jury, i);
     jury->charter = *charter;
     quorum_cache_drop(&jury->cache);
+    holder_end_term(jury->holder);
     jury->revoked = !pass;
     if (pass)
         jury->pass = *pass;
@@ -801,6 +919,8 @@ struct jury *jury_new(const struct jury_options *options)
     for (uint32_t i = 0; i < jury->charter.count; i++)
         view_add(&jury->view, jury->charter.members[i].node);
     arena_init(&jury->scratch);
+    jury->holder = holder_new(
+        &(struct holder_options){options->env, &holder_ops, jury, options->timing.failover});
     for (uint32_t i = 0; i < QUESTIONS; i++) {
         arena_init(&jury->questions[i].arena);
         arena_init(&jury->questions[i].paper);
@@ -819,6 +939,7 @@ void jury_free(struct jury *jury)
         arena_free(&jury->questions[i].paper);
         free(jury->questions[i].bytes);
     }
+    holder_free(jury->holder);
     arena_free(&jury->scratch);
     free(jury);
 }

@@ -27,6 +27,7 @@
  *   J9  After an amendment only its members count, and open questions go to them as the same
  *       letters (J2). While the client has no pass, its requests fail at once.
  *   J10 Names and attributes that 2f + 1 replicas have leased are answered from quorum_cache.h.
+ *   J11 Changes that the agent has acknowledged go through holder.h, which has its own identities.
  */
 #ifndef PACTFS_AGENT_JURY_H
 #define PACTFS_AGENT_JURY_H
@@ -52,6 +53,10 @@ struct jury_options {
     void (*heard)(void *ctx, uint32_t from, const struct message *message);
     /* Which of these inodes does the kernel still know? As remote_options.holds; may be NULL. */
     uint32_t (*holds)(void *ctx, uint64_t *inos, uint32_t count);
+    /* What the agent has cached under the write lease. False: it has not. `*ino` 0: there is no
+     * such name. Both may be NULL. */
+    bool (*held_name)(void *ctx, const struct fs_op *lookup, uint64_t *ino);
+    bool (*held_attr)(void *ctx, uint64_t ino, struct fs_attr *attr);
     /* J7: stores this in place of the last, for jury_resume. May be NULL. */
     void (*record)(void *ctx, struct bytes note);
     void *ctx;

@@ -1,6 +1,7 @@
 core_sources += files(
   'causal_token.c',
   'causal_wait.c',
+  'holder.c',
   'hosts.c',
   'jury.c',
   'locate.c',

@@ -23,33 +23,30 @@ static const struct cached_inode *find_inode(const struct quorum_cache *cache, u
     return ino && inode->ino == ino ? inode : NULL;
 }
 
-static const struct cached_name *find_name(const struct quorum_cache *cache, const struct fs_op *op,
-                                           uint64_t now_ns)
+bool quorum_cache_may_answer(const struct quorum_cache *cache, const struct fs_op *op)
 {
-    const struct cached_inode *directory = find_inode(cache, op->ino);
-    const struct cached_name *name = &cache->names[place_of_name(op)];
-    bool valid = directory && name->generation == directory->generation && now_ns < name->until_ns;
-    return valid && same_bytes((struct bytes){name->text, name->len}, op->name) ? name : NULL;
+    return read_lease_covers(op) && (!cache->changing || MUTANT(cache_beside_change));
 }
 
-bool quorum_cache_find(const struct quorum_cache *cache, const struct fs_op *op, uint64_t now_ns,
-                       enum err *err, struct fs_attr *attr)
+bool quorum_cache_name(const struct quorum_cache *cache, const struct fs_op *lookup,
+                       uint64_t now_ns, uint64_t *ino)
 {
-    if (!read_lease_covers(op) || (cache->changing && !MUTANT(cache_beside_change))) /* QC2 */
+    const struct cached_inode *directory = find_inode(cache, lookup->ino);
+    const struct cached_name *name = &cache->names[place_of_name(lookup)];
+    if (!directory || name->generation != directory->generation || now_ns >= name->until_ns ||
+        !same_bytes((struct bytes){name->text, name->len}, lookup->name))
         return false;
-    uint64_t ino = op->ino;
-    if (op->code == FS_LOOKUP) {
-        const struct cached_name *name = find_name(cache, op, now_ns);
-        if (!name)
-            return false;
-        ino = name->ino;
-    }
+    *ino = name->ino;
+    return true;
+}
+
+bool quorum_cache_attr(const struct quorum_cache *cache, uint64_t ino, uint64_t now_ns,
+                       struct fs_attr *attr)
+{
     const struct cached_inode *inode = find_inode(cache, ino);
-    bool missing = op->code == FS_LOOKUP && !ino;
-    if (!missing && (!inode || inode->until_ns <= now_ns))
+    if (!inode || inode->until_ns <= now_ns)
         return false;
-    *err = missing ? ERR_NOENT : OK;
-    *attr = missing ? (struct fs_attr){0} : inode->attr;
+    *attr = inode->attr;
     INVARIANT(attr->ino == ino);
     return true;
 }
@@ -96,11 +93,22 @@ static struct cached_inode *add_inode(struct quorum_cache *cache, uint64_t ino)
     return inode;
 }
 
-static void add(struct quorum_cache *cache, const struct fs_op *op, const struct fs_attr *found,
+/* QC5 */
+static bool is_held(const struct message *reply, uint64_t ino)
+{
+    for (uint32_t i = 0; i < reply->reply.ino_count; i++)
+        if (reply->reply.inos[i] == ino)
+            return true;
+    return false;
+}
+
+static void add(struct quorum_cache *cache, const struct fs_op *op, const struct message *reply,
                 uint64_t until_ns)
 {
+    const struct fs_attr *found = reply->err == OK ? &reply->reply.result.attr : NULL;
     INVARIANT(read_lease_covers(op) && !cache->changing);
-    if (op->code == FS_LOOKUP && op->ino && op->name.len && op->name.len <= FS_NAME_MAX) {
+    if (op->code == FS_LOOKUP && op->ino && op->name.len && op->name.len <= FS_NAME_MAX &&
+        !is_held(reply, op->ino)) {
         struct cached_name *name = &cache->names[place_of_name(op)];
         name->generation = add_inode(cache, op->ino)->generation;
         name->until_ns = until_ns;
@@ -108,7 +116,7 @@ static void add(struct quorum_cache *cache, const struct fs_op *op, const struct
         name->len = op->name.len;
         memcpy(name->text, op->name.data, op->name.len);
     }
-    if (found) {
+    if (found && !is_held(reply, found->ino)) {
         struct cached_inode *inode = add_inode(cache, found->ino);
         inode->attr = *found;
         inode->until_ns = until_ns;
@@ -139,7 +147,7 @@ void quorum_cache_end(struct quorum_cache *cache, const struct fs_op *op,
     else if (cache->changing & slot)
         quorum_cache_drop(cache);
     else if ((cache->leasing & slot) && leased_ns && (found || reply->err == ERR_NOENT))
-        add(cache, op, found ? &result->attr : NULL, leased_ns + READ_LEASE_TRUSTED_NS);
+        add(cache, op, reply, leased_ns + READ_LEASE_TRUSTED_NS);
     cache->changing &= ~slot;
     cache->leasing &= ~slot;
 }

@@ -12,6 +12,7 @@
  *        or its result will never be known, everything is dropped.
  *   QC4  A read asks for a lease only with a serial above those of all earlier changes. A change
  *        that was given up, also by an earlier process, therefore cannot pass that lease.
+ *   QC5  Nothing is kept of an inode that the client's write lease holds: reply.inos names these.
  *
  * Times are those of the monotonic clock. A zeroed cache is empty.
  */
@@ -42,9 +43,13 @@ struct quorum_cache {
     uint64_t last_change;       /* the greatest serial */
 };
 
-/* True: the cache has the answer, which is OK or NOENT. */
-bool quorum_cache_find(const struct quorum_cache *cache, const struct fs_op *op, uint64_t now_ns,
-                       enum err *err, struct fs_attr *attr);
+/* QC2: may this request be answered from a cache at all? */
+bool quorum_cache_may_answer(const struct quorum_cache *cache, const struct fs_op *op);
+/* False: it is not cached. `*ino` 0: there is no such name. */
+bool quorum_cache_name(const struct quorum_cache *cache, const struct fs_op *lookup,
+                       uint64_t now_ns, uint64_t *ino);
+bool quorum_cache_attr(const struct quorum_cache *cache, uint64_t ino, uint64_t now_ns,
+                       struct fs_attr *attr);
 
 /* The request is about to be sent, in place of any other in its slot. True: it asks for a lease. */
 bool quorum_cache_begin(struct quorum_cache *cache, const struct message *request);

@@ -241,7 +241,7 @@ void primary_tick(struct remote *remote)
     const struct route *route = &remote->route;
     uint64_t now = remote_now(remote), patience = 2 * remote->timing.retry;
     bool unknown = !remote->session || !route->serves;
-    if (!remote->busy && !remote->write_back.able)
+    if (!remote->busy && (!remote->write_back.able || remote->options.leased))
         patience += session_pause(remote); /* it is asked only so often */
     if (!unknown && (remote->rest.is_quiet || locate_silence(remote, now) <= patience))
         return;

@@ -14,7 +14,8 @@
 
 static bool is_awaited(const struct remote *remote)
 {
-    return remote->session && remote->write_back.able && !remote->options.stateless;
+    return remote->session && remote->write_back.able && !remote->options.stateless &&
+           !remote->options.leased;
 }
 
 static void ask_to_end(struct remote *remote, uint64_t now)

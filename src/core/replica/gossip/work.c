@@ -297,7 +297,7 @@ static void trimmed(struct work *work)
 
 void work_begin(struct lazy *l)
 {
-    l->rules = (struct replica_rules){apply, committed, l};
+    l->rules = (struct replica_rules){.apply = apply, .committed = committed, .ctx = l};
     replica_set_rules(l->replica, &l->rules);
     l->load = (struct work){.l = l, .over = loaded};
     l->take = (struct work){.l = l, .over = taken};

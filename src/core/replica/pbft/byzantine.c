@@ -169,6 +169,7 @@ static enum err open_volume(struct byzantine *b)
         err = replica_new_member(b->env, b->store, 0, NULL, &b->replica);
     if (err)
         return err;
+    write_leases_begin(b);
     err = empty ? head_found(b) : head_load(b);
     b->was_empty = empty;
     b->forgot = empty || copy_has_forgotten(b);

@@ -272,10 +272,16 @@ static enum err record(struct request *request)
 {
     struct byzantine *b = OWNER(request, struct byzantine, carrying.request);
     struct carrying *c = &b->carrying;
+    const enum lease_verb verb = c->tidying ? LEASE_NONE : lease_verb_of(&c->asked);
     struct write_set writes = ws_write_set(&request->ws);
+    if (verb == LEASE_BUNDLE) /* WS3 of write_leases.h */
+        writes.count = 0;
     if (!lessor_may_write(&b->lessor, &writes, c->tidying ? NULL : &c->asked, &request->result,
                           now_ns(b)))
         return ERR_AGAIN;
+    enum err err = verb == LEASE_TAKE ? write_leases_take(b, request) : OK;
+    if (err)
+        return err;
     link_chain(b, &request->ws);
     if (c->tidying) {
         if (!request->result.again)
@@ -338,13 +344,34 @@ static bool is_own_trouble(enum err err)
     }
 }
 
+/* Write leases are in the item's way. False: it has to be executed again. The record is outside the
+ * chain, because a restart compares that with the batch's until the first item is done. */
+static bool contest(struct byzantine *b)
+{
+    struct workspace ws;
+    ws_init(&ws);
+    const enum lease_step step = write_leases_contest(b, &b->carrying.use, &ws);
+    enum err err = step == LEASES_WAIT ? ERR_AGAIN : OK;
+    if (step == LEASES_NOTICE || step == LEASES_BREAK)
+        err = commit_progress(b, &ws);
+    ws_free(&ws);
+    if (err == OK && step != LEASES_BREAK)
+        return true;
+    request_end(&b->carrying.request);
+    stand_still(b, err ? err : ERR_AGAIN);
+    return false;
+}
+
 /* The item is over, but for what of it is not in the volume yet. False: it has to be again. */
 static bool conclude(struct byzantine *b, bool reads)
 {
     struct carrying *c = &b->carrying;
     struct request *request = &c->request;
     enum err err = request->err, failed = c->asked.request.op.code == FS_LOCK ? locks_ready(b) : OK;
-    if (failed || (is_own_trouble(err) && !c->denied)) {
+    const bool blocked = err == ERR_AGAIN && c->use.blockers;
+    if (!failed && blocked && !contest(b))
+        return false;
+    if (failed || (is_own_trouble(err) && !c->denied && !blocked)) {
         request_end(request);
         stand_still(b, failed ? failed : err);
         return false;
@@ -361,7 +388,8 @@ static bool conclude(struct byzantine *b, bool reads)
         stand_still(b, failed);
         return false;
     }
-    struct saying saying = {.asked = &c->asked, .err = err, .result = &request->result};
+    struct saying saying = {
+        .asked = &c->asked, .err = err, .result = &request->result, .use = &c->use};
     if (!err && request->into)
         saying.data = (struct bytes){request->into, request->result.length};
     if (!err && reads && c->asked.request.op.code == FS_LOCK)
@@ -426,6 +454,8 @@ static bool do_letter(struct byzantine *b, struct bytes bytes)
     if (!reads && serial >= c->asked.serial)
         return skip(b);
     request_begin(request);
+    c->use = (struct lease_use){.asked = &c->asked, .batch = &c->batch};
+    request->ctx = &c->use;
     if (!reads && !is_timely(c))
         return come_late(b);
     take_operation(request, &c->asked, &c->arena);
@@ -441,7 +471,9 @@ static bool do_letter(struct byzantine *b, struct bytes bytes)
     if (pinned_takes(&request->op))
         return pinned_execute(b, c->asked.session, request) && conclude(b, reads);
     request->err = may_ask(&c->asked.request.op);
-    c->denied = !request->err && c->batch.full && !reads && !gives_space(&c->asked.request.op);
+    const bool of_lease = write_leases_prepare(request, &c->use);
+    c->denied =
+        !request->err && c->batch.full && !reads && !of_lease && !gives_space(&c->asked.request.op);
     if (c->denied)
         request->err = ERR_NOSPC; /* BR1 of room.c */
     if (request->err || letter_renews(&c->asked.request.op) || replica_execute(b->replica, request))

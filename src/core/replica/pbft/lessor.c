@@ -26,6 +26,16 @@ bool lessor_may_answer(const struct lessor *lessor, uint64_t now_ns)
     return now_ns >= lessor->answers_from_ns;
 }
 
+uint64_t lessor_promise(struct lessor *lessor, uint64_t now_ns)
+{
+    return lessor->all_end_ns = now_ns + READ_LEASE_NS;
+}
+
+bool lessor_has_no_earlier_promises(const struct lessor *lessor, uint64_t now_ns)
+{
+    return now_ns >= lessor->executes_from_ns;
+}
+
 /* False: another inode's lease has the place. */
 static bool grant(struct lessor *lessor, uint64_t ino, const struct message *request,
                   uint64_t now_ns)
@@ -76,7 +86,7 @@ bool lessor_may_write(struct lessor *lessor, const struct write_set *writes,
                       const struct message *request, const struct fs_result *result,
                       uint64_t now_ns)
 {
-    if (now_ns < lessor->executes_from_ns)
+    if (!lessor_has_no_earlier_promises(lessor, now_ns))
         return false;
     for (size_t i = 0; i < writes->count && !MUTANT(read_leases_ignored); i++) {
         struct object_key key = writes->items[i].key;

@@ -44,6 +44,11 @@ bool lessor_may_write(struct lessor *lessor, const struct write_set *writes,
                       const struct message *request, const struct fs_result *result,
                       uint64_t now_ns);
 
+/* For a write lease's promise, which QG2 and QG3 then cover too. Returns when it ends. */
+uint64_t lessor_promise(struct lessor *lessor, uint64_t now_ns);
+/* QG2: those of the previous process have ended. */
+bool lessor_has_no_earlier_promises(const struct lessor *lessor, uint64_t now_ns);
+
 bool lessor_may_answer(const struct lessor *lessor, uint64_t now_ns);
 
 #endif

@@ -21,4 +21,6 @@ core_sources += files(
   'room.c',
   'timelines.c',
   'vote.c',
+  'write_lease.c',
+  'write_leases.c',
 )

@@ -15,7 +15,7 @@
  *        is proposed or passed on, and before the leader is blamed for its absence. So a client
  *        whose signature only some would accept cannot cause a view change.
  *   BP6  A client gets no read lease while one of its changes waits here. This replica lags, and
- *        that change would have to wait for the lease.
+ *        that change would have to wait for the lease. A bundle would not.
  *   BP7  Only its client keeps a letter here. One that only replicas have sent is proposed, but not
  *        passed on again, and the leader is not blamed for its absence. The volume keeps no trace
  *        of a read or a late letter, so replicas could otherwise hand it around for ever.
@@ -61,6 +61,12 @@ void answer(struct byzantine *b, const struct saying *saying)
     reply.err = saying->err;
     if (saying->result)
         reply.reply.result = *saying->result;
+    if (saying->use && saying->err == OK)
+        reply.reply.lease = saying->use->supply;
+    if (saying->use) {
+        reply.reply.inos = saying->use->held;
+        reply.reply.ino_count = saying->use->held_count;
+    }
     struct bytes head = wire_encode(&reply, &b->arena);
     contents_digest(b->options.signer, head, saying->data, t.digest);
     m.serial = saying->question;
@@ -280,6 +286,7 @@ struct reading {
     struct arena arena;
     struct message asked;
     struct saying saying;
+    struct lease_use use;
 };
 
 static void read_over(struct reading *reading)
@@ -289,6 +296,8 @@ static void read_over(struct reading *reading)
     enum err err = request->err;
     bool own = err == ERR_IO || err == ERR_CORRUPT || err == ERR_FAILED || err == ERR_NOMEM;
     reading->saying.asked = &reading->asked;
+    own |= reading->use.overdue; /* its client then asks in order, which can break the lease */
+    reading->saying.use = &reading->use;
     reading->saying.err = err;
     reading->saying.result = &request->result;
     if (!err && request->into)
@@ -414,8 +423,11 @@ static bool grants_lease(struct byzantine *b, const struct reading *reading)
     const struct request *request = &reading->request;
     if (request->err != OK && request->err != ERR_NOENT)
         return false;
+    if (lease_verb_of(&reading->asked) == LEASE_CONFIRM)
+        return write_leases_promise(b, &reading->use);
     for (const struct item *item = b->pool; item; item = item->next)
-        if (item->kind == ITEM_LETTER && item->session == reading->asked.session) /* BP6 */
+        if (item->kind == ITEM_LETTER && item->session == reading->asked.session &&
+            !item->is_bundle) /* BP6 */
             return false;
     return lessor_grant(&b->lessor, &reading->asked, &request->result, now_ns(b));
 }
@@ -429,6 +441,8 @@ static void read_now(struct byzantine *b, uint32_t from, const struct message *m
     enum err err =
         letter_open(b, (struct bytes){copy, m->payload.len}, &reading->arena, &reading->asked);
     request_begin(&reading->request);
+    reading->use = (struct lease_use){.asked = &reading->asked};
+    reading->request.ctx = &reading->use;
     reading->saying =
         (struct saying){.to = from, .question = m->serial, .whole = m->pbft_ask.whole};
     if (err || !letter_only_reads(&reading->asked.request.op) ||
@@ -596,6 +610,7 @@ void pool_ask(struct byzantine *b, uint32_t from, const struct message *m)
             item->session = asked.session;
             item->slot = asked.slot;
             item->serial = asked.serial;
+            item->is_bundle = lease_verb_of(&asked) == LEASE_BUNDLE;
         }
         if (item && m->serial) { /* BP7 */
             item->heard = wait_begin(b);

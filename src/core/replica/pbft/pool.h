@@ -18,6 +18,7 @@
 #define PASSES     64u          /* that were verified, remembered */
 
 struct byzantine;
+struct lease_use;
 
 /* A machine that has shown a letter, and of which client. */
 struct reader {
@@ -39,6 +40,7 @@ struct item {
     struct wait_start since, heard; /* when it came; when a client asked for it last */
     uint64_t session, serial;
     uint32_t slot;
+    bool is_bundle;          /* write_lease.h */
     bool only_authenticated; /* BP5: its signature has not been verified */
     struct asker askers[ASKERS];
     size_t len;
@@ -81,6 +83,7 @@ struct saying {
     enum err err;
     const struct fs_result *result;
     struct bytes data;
+    const struct lease_use *use; /* or NULL */
 };
 void answer(struct byzantine *b, const struct saying *saying);
 

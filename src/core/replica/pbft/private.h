@@ -9,7 +9,7 @@
  *   progress.c   timeouts and retransmissions on slow links
  *   keep.c       what has to be on the disk before it is said
  *   carry.c      the batch that was decided is carried out; locks.c: so are locks on files
- *   lessor.c     the read leases of clients
+ *   lessor.c     the read leases of clients; write_leases.c: their write leases, and bundles
  *   pinned.c     the states that backups read; timelines.c: the history that they are on
  *   amended.c    the newest charter, and so the keys that are revoked
  *   copy.c       a replica that lacks too much copies the volume from others; heal.c: one looks
@@ -59,6 +59,7 @@
 #include "core/replica/pbft/pool.h"
 #include "core/replica/pbft/progress.h"
 #include "core/replica/pbft/timelines.h"
+#include "core/replica/pbft/write_leases.h"
 
 #define PAST_ITEMS 256u /* batches that others may lack, kept in memory */
 #define PAST_BYTES (32u << 20)
@@ -76,7 +77,7 @@ struct head {
 #define ANSWER_INO   3u /* sub: session and slot */
 #define LIAR_INO     4u /* sub: place in the charter */
 #define ANCESTRY_KEY ((struct object_key){OBJECT_ORPHAN, LIAR_INO, UINT32_MAX}) /* no place */
-                                                                                /* 5: locks.c */
+/* 5: locks.c; 6: write_leases.h */
 
 /* What a member has said last. */
 struct heard {
@@ -110,6 +111,7 @@ struct carrying {
     uint32_t at; /* which item */
     struct arena arena;
     struct message asked;   /* the request of the item */
+    struct lease_use use;   /* likewise */
     struct head next;       /* as it is when the item is done */
     struct env_timer again; /* when the machine lacked something */
     bool denied;            /* the item: disks are full */
@@ -171,6 +173,7 @@ struct byzantine {
     struct reader readers[PASSES];
     uint32_t next_pass, next_reader;
     struct lessor lessor;
+    struct write_leases write_leases;
     struct holdings *holdings; /* locks; NULL: to be made from the volume */
     struct reading *readings, *free_readings;
     uint32_t reading_count;
