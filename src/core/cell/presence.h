@@ -47,7 +47,7 @@ bool places_witness_here(const struct catalog *catalog, const struct cell_volume
 enum err places_witness_may_move(struct plane *plane, const struct cell_volume *volume,
                                  const struct contract *after, struct store_error *why);
 
-/* Has the replica here missed the heartbeats that it should get from that one? This holds also for a
+/* Has the replica here missed the heartbeats that it should get from that one? That may be a
  * member that stays in the view because the registry is unreachable. */
 bool places_misses(const struct places_view *view, uint32_t node);
 
