@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * file_cache.h: an executor between a mount and its volume that keeps file contents on the local
- * disk. With `whole_files` it is the download/upload model of AFS (Howard et al. 1988). Otherwise it
- * keeps only what is read, and passes all changes on: FC3 to FC5 do not apply.
+ * disk. With `whole_files` it is the download/upload model of AFS (Howard et al. 1988). Otherwise
+ * it keeps only what is read, and passes all changes on: FC3 to FC5 do not apply.
  *
  * Invariants
  *   FC1  A read returns what the volume would return. It first learns the file's version from the

@@ -29,7 +29,7 @@ static enum err offers_cache(const struct connection *connection, struct store_e
     return contract_offers(&connection->contract, FEATURE_DISK_CACHE, connection->volume, why);
 }
 
-/* Without access = whole-file, a volume has a cache only if a mount of this home has asked for one. */
+/* Without access = whole-file, there is a cache only if a mount of this home has asked for one. */
 static bool is_wanted(const struct mounting *mounting, const struct disk *disk)
 {
     return mounting->connection.contract.access == ACCESS_WHOLE_FILE ||

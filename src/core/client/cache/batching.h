@@ -6,7 +6,7 @@
  * Invariants
  *   BA1  A change is held for HELD_NS at most, and goes out before anything else. Soon after a sync
  *        that is SYNCING_NS: the next sync will send it, and whatever arrives before that costs the
- *        replicas a write of its own. Where others see changes only at the next lock, it is LOCK_NS.
+ *        replicas a write of its own. Where changes show only at the next lock, it is LOCK_NS.
  *   BA2  Each change keeps its own slot, serial and journal entry, and is resent alone.
  *   BA3  Only changes of one kind follow each other in a batch (core/fs/batch.h).
  */

@@ -15,9 +15,9 @@
  *   D5  What could not be made, or was under way when the session ended, is told by syncs
  *       (write_errors.h). With a journal it is also kept.
  *   D6  What nobody waits for goes out together: batching.h.
- *   D7  A write that begins where the same program's last held one ends becomes a part of that: both
- *       are made as one, at the time of the second. Not if the file's version is ahead of that time:
- *       the primary would count one change where the cache has counted two.
+ *   D7  A write that begins where the same program's last held one ends becomes a part of that:
+ *       both are made as one, at the time of the second. Not if the file's version is ahead of
+ *       that time: the primary would count one change where the cache has counted two.
  *   D8  Where the machine has a copy of the volume, that makes what was answered when the primary
  *       is gone, or could not make it (apart_owed.c). So what is made here has numbers that nobody
  *       else ever gives; and what is appended waits: nobody could tell how much of it is there

@@ -10,8 +10,8 @@
  *        write_back.c).
  *   BT2  Its record has the reply of each change. So a primary of any release recognises each one
  *        that comes again.
- *   BT3  A batch that fails, or would have to wait for others, changes nothing. Its changes are then
- *        made one by one, so exactly those are refused that would be without batches.
+ *   BT3  A batch that fails, or would have to wait for others, changes nothing. Its changes are
+ *        then made one by one, so exactly those are refused that would be without batches.
  *   BT4  Followers are READY while their head is executed, and only the head ends them.
  *   BT5  A head waits at most BATCH_WAIT_NS, and not after its session has sent anything else.
  */
