@@ -23,6 +23,34 @@ static bool can_pull(const struct lazy *l, const struct neighbour *n)
     return !l->orderer && wire_has(n->version, WIRE_FEATURE_PULLS) && !MUTANT(gossip_pushes_all);
 }
 
+/* LP6 */
+static bool waits_for_author(struct lazy *l, struct neighbour *to, uint64_t now)
+{
+    if (!to->giving.lacks_ns)
+        to->giving.lacks_ns = now;
+    return now - to->giving.lacks_ns < l->timing.heartbeat &&
+ now - to->giving.level_ns < l->timing.failover &&
+           now - l->pulls.pulled_far_ns >= l->timing.heartbeat &&
+           !journal_lacks(l->journal, &to->has, l->group.net->self);
+}
+
+/* A link that is prompt has room for more. */
+static void note_acknowledged(struct lazy *l, struct neighbour *from)
+{
+    struct pull_giving *giving = &from->giving;
+    if (past_covers(&from->has, journal_past(l->journal))) {
+        giving->lacks_ns = 0;
+        giving->level_ns = now_ns(l);
+    }
+    for (uint32_t i = 0; i < from->has.count && giving->push.sent_ns; i++) {
+        if (from->has.last[i].time < giving->push.time)
+            continue;
+        if (now_ns(l) - giving->push.sent_ns < PROMPT_NS)
+            giving->pushed_until_ns = 0;
+        giving->push = (struct push){0};
+    }
+}
+
 bool pull_pushes(struct lazy *l, struct neighbour *to)
 {
     struct pull_giving *giving = &to->giving;
@@ -36,8 +64,12 @@ bool pull_pushes(struct lazy *l, struct neighbour *to)
     uint64_t bytes;
     if (journal_lacks_only_own(l->journal, &to->has, left, &bytes)) {
         giving->pushed_until_ns = now + used_ns + bytes * PUSH_BYTE_NS;
+        giving->push = (struct push){now, journal_time(l->journal)};
         return true;
     }
+    if (waits_for_author(l, to, now))
+        return false;
+    giving->lacks_ns = 0;
     giving->offered = true;
     gossip_tell(l, to->node, false);
     return false;
@@ -70,6 +102,7 @@ void pull_describe(const struct lazy *l, const struct neighbour *to, struct mess
 
 void pull_heard(struct lazy *l, struct neighbour *from, const struct message *m)
 {
+    note_acknowledged(l, from);
     if (m->have.pull) {
         from->giving.asked = m->have.pull;
         from->giving.wants_sample = m->have.wants_sample;
@@ -235,6 +268,8 @@ void pull_taken(struct lazy *l, enum err err)
     for (struct pull *pull = l->pulls.lanes; pull < l->pulls.lanes + PULL_LANES; pull++) {
         if (pull->stage != PULL_TAKING)
             continue;
+        if (pull == &l->pulls.lanes[PULL_FAR])
+            l->pulls.pulled_far_ns = now_ns(l);
         pull->stage = PULL_SYNCING;
         pull->stamp = store_last_stamp(l->store);
         struct neighbour *from = neighbour_find(l, pull->node);

@@ -17,6 +17,8 @@
  *        as long as that pulls from afar, and get the updates from it.
  *   LP4  A large answer from a peer of unknown cost is only a sample, so LP3 applies in time.
  *   LP5  Every offer is taken up in the end, whatever other peers offer.
+ *   LP6  Updates of others are offered only after a round, in which their author usually sends them;
+ *        but at once if they came from afar, or the peer has lagged for long, as after a partition.
  *
  * Replicas of release 0.5 and those with an orderer push everything.
  *
@@ -39,6 +41,11 @@ struct pull_giving {
     bool wants_sample;
     uint64_t asked, answered; /* numbers of pulls */
     uint64_t pushed_until_ns; /* the pushes so far have used the allowance up to this time */
+    struct push {
+        uint64_t sent_ns, time; /* of its latest update */
+    } push;                     /* the last, until it is acknowledged */
+    uint64_t lacks_ns;          /* LP6: since when it has lacked updates; 0: it does not */
+    uint64_t level_ns; /* likewise: when it last said that it has all */
 };
 
 /* This replica as the receiver. All zero at first. */
@@ -74,6 +81,7 @@ enum { PULL_NEAR, PULL_FAR, PULL_LANES };
 struct pulls {
     struct pull lanes[PULL_LANES];
     uint64_t count;
+    uint64_t pulled_far_ns; /* LP6: when it last took updates from afar */
 };
 
 /* --- the sender --- */
