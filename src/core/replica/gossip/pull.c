@@ -13,6 +13,7 @@
 #define NEAR_COST_NS UINT64_C(5000000)  /* so is one at 50 Mbit/s */
 #define CHEAPER      4u                 /* LP3: by this factor */
 #define DOUBLINGS    3u                 /* of the timeout */
+#define STALL_MOST   4u                 /* times `failover`, on top of it */
 #define PASSED_OVER  4u                 /* LP5, in times `failover`: for a better offer */
 #define LEFT_MOST    150u               /* likewise, for LP3 */
 
@@ -29,7 +30,7 @@ static bool waits_for_author(struct lazy *l, struct neighbour *to, uint64_t now)
     if (!to->giving.lacks_ns)
         to->giving.lacks_ns = now;
     return now - to->giving.lacks_ns < l->timing.heartbeat &&
- now - to->giving.level_ns < l->timing.failover &&
+           now - to->giving.level_ns < l->timing.failover &&
            now - l->pulls.pulled_far_ns >= l->timing.heartbeat &&
            !journal_lacks(l->journal, &to->has, l->group.net->self);
 }
@@ -285,6 +286,16 @@ void pull_lost(struct lazy *l, uint32_t node)
             fail(l, pull);
 }
 
+/* TCP stalls for seconds on a slow link that drops packets, and then goes on. */
+static uint64_t timeout_ns(const struct lazy *l, const struct pull *pull,
+                           const struct neighbour *from)
+{
+    const uint64_t most = STALL_MOST * l->timing.failover, stall = 8 * from->taking.cost_ns;
+    const bool has_begun = pull->moved_ns > pull->began_ns;
+    return (l->timing.suspect << from->taking.timeouts) +
+           (has_begun || stall > most ? most : stall);
+}
+
 /* LP2 */
 static void watch(struct lazy *l, struct pull *pull)
 {
@@ -292,7 +303,7 @@ static void watch(struct lazy *l, struct pull *pull)
     const uint64_t now = now_ns(l);
     if (transfer_answering(&pull->transfer, l->group.net))
         pull->moved_ns = now;
-    if (from && now - pull->moved_ns <= l->timing.suspect << from->taking.timeouts)
+    if (from && now - pull->moved_ns <= timeout_ns(l, pull, from))
         return;
     if (from && from->taking.timeouts < DOUBLINGS)
         from->taking.timeouts++;
