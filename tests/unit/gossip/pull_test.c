@@ -12,6 +12,7 @@
 
 #include "../mutants.h"
 #include "core/fs/inode.h"
+#include "core/replica/gossip/gossip.h"
 #include "sites.h"
 
 #define MS    UINT64_C(1000000)
@@ -142,6 +143,36 @@ static void a_file_crosses_once_between_two_sites_of_several_replicas(void **sta
     ONCE("replicas=5", NULL, 1u << 1 | 1u << 4, 4, TOTAL, 20 * MBIT, 20 * MS);
 }
 
+static const struct env_ops *plain_ops;
+static uint64_t readings;
+
+static uint64_t ticking_mono_ns(struct env *env)
+{
+    return plain_ops->mono_ns(env) + readings++;
+}
+
+/* The simulator's clock stands still during an event, and a real one does not. */
+static void a_peer_may_become_due_at_any_reading_of_the_clock(void **state)
+{
+    (void)state;
+    for (uint64_t due = 0; due < 16; due++) {
+        sites_begin((const char *const[]){"replicas=3", NULL}, 1);
+        rounds(100);
+        struct lazy *l = (struct lazy *)(void *)cell.sites[0].manager;
+        struct neighbour *peer = &l->neighbours[0];
+        assert_true(past_add(&peer->has, (struct stamp){.time = UINT64_MAX, .node = peer->node}));
+        peer->taking = (struct pull_taking){.offer_ns = 1, .again_ns = now_ns(l) + due};
+        struct env_ops ticking = *(plain_ops = l->env->ops);
+        ticking.mono_ns = ticking_mono_ns;
+        l->env->ops = &ticking;
+        for (readings = 0; l->pulls.lanes[PULL_FAR].stage == PULL_NONE; pull_go_on(l))
+            assert_true(readings < 100);
+        assert_int_equal(l->pulls.lanes[PULL_FAR].node, peer->node);
+        l->env->ops = plain_ops;
+        sites_end();
+    }
+}
+
 static void idle_replicas_say_little(void **state)
 {
     static const uint32_t first = 1;
@@ -164,6 +195,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_file_leaves_a_remote_site_once),
         cmocka_unit_test(a_backlog_crosses_once_after_a_partition),
         cmocka_unit_test(a_file_crosses_once_between_two_sites_of_several_replicas),
+        cmocka_unit_test(a_peer_may_become_due_at_any_reading_of_the_clock),
         cmocka_unit_test(idle_replicas_say_little),
     };
     if (!mutant_options(argc, argv))

@@ -196,15 +196,23 @@ static bool is_better(const struct lazy *l, const struct neighbour *a, const str
 
 static struct neighbour *choose(struct lazy *l, uint32_t lane)
 {
-    struct neighbour *best = NULL, *oldest = NULL;
-    for (struct neighbour *n = l->neighbours; n < l->neighbours + l->neighbour_count; n++)
-        if (is_candidate(l, n, lane) && (!best || is_better(l, n, best)))
+    /* Each is judged once, because the clock goes on meanwhile. */
+    struct neighbour *candidates[GROUP_MAX], *best = NULL, *oldest = NULL;
+    uint32_t count = 0;
+    for (struct neighbour *n = l->neighbours; n < l->neighbours + l->neighbour_count; n++) {
+        if (!is_candidate(l, n, lane))
+            continue;
+        candidates[count++] = n;
+        if (!best || is_better(l, n, best))
             best = n;
-    for (struct neighbour *n = l->neighbours; n < l->neighbours + l->neighbour_count; n++)
-        if (is_candidate(l, n, lane) && !past_covers(&best->has, &n->has) &&
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct neighbour *n = candidates[i];
+        if (!past_covers(&best->has, &n->has) &&
             now_ns(l) - n->taking.offer_ns > PASSED_OVER * l->timing.failover &&
             (!oldest || n->taking.offer_ns < oldest->taking.offer_ns))
             oldest = n; /* LP5 */
+    }
     return oldest ? oldest : best;
 }
 
