@@ -3,7 +3,7 @@
 """Counts what everyday workloads cost on each preset, and fails if a count exceeds that in counts.tsv by a tenth.
 
   counts_test.py [Counts.test_PRESET]     compare
-  RECORD=1 counts_test.py [...]           write the higher of two runs into counts.tsv; use an idle machine
+  RECORD=1 counts_test.py [...]           write the counts into counts.tsv
 
 Heartbeats, renewals and short-lived names depend on the clock, and so does what a preset sends or commits together. So a count may also
 grow with the time that passed, at the highest rate that the timers allow. A slow machine is judged more mildly, and never fails for its speed.
@@ -238,29 +238,28 @@ class Counts(site.Case):
         after = self.settled_counts()
         return {count: after[count] - before[count] for count in SLACK}, time.monotonic() - began, worked
 
-    def run_workloads(self, top):
+    def run_workloads(self):
         found = {}
         with self.new_mount() as where:
             for name, prepare, _, _ in WORKLOADS:
-                os.makedirs(f'{where}/{top}/{name}')
-                with opened(f'{where}/{top}/{name}', os.O_RDONLY, None) as directory:
+                os.makedirs(f'{where}/{name}')
+                with opened(f'{where}/{name}', os.O_RDONLY, None) as directory:
                     prepare(directory)
             prepared = time.monotonic()
         self.wait_for('the files to be old', lambda: time.monotonic() - prepared > OLD_S)
         with self.new_mount() as where:
             self.settled_counts()
             for name, _, warm_up, work in WORKLOADS:
-                with opened(f'{where}/{top}/{name}', os.O_RDONLY, None) as directory:
+                with opened(f'{where}/{name}', os.O_RDONLY, None) as directory:
                     warm_up(directory)
                     found[name] = self.measure(work, directory)
         return found
 
     def check(self, preset):
         self.begin(preset)
-        found, pins = self.run_workloads('first'), read_pins()
+        found, pins = self.run_workloads(), read_pins()
         if os.environ.get('RECORD'):
-            for name, (second, _, _) in self.run_workloads('second').items():
-                pins[preset, name] = {count: max(value, found[name][0][count]) for count, value in second.items()}
+            pins.update({(preset, name): counts for name, (counts, _, _) in found.items()})
             write_pins(pins)
         risen = []
         for name, (counts, seconds, worked) in found.items():
