@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * rate_limit.h: a token bucket for bytes. A sender that is admitted may overdraw it, and the next
- * one waits until that is paid for. So over any time the excess is one burst, and what is in flight.
+ * one waits until that is paid for. So over any time the excess is a burst, and what is in flight.
  */
 #ifndef PACTFS_BASE_RATE_LIMIT_H
 #define PACTFS_BASE_RATE_LIMIT_H

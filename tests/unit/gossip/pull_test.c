@@ -96,7 +96,7 @@ static uint64_t percent_carried(struct input in)
     in.partitioned = false;
     slow_down(&in);
     for (uint32_t waited = 0; !all_have(last); waited++) {
-        assert_true(waited < 3 * 5 * TOTAL / in.bytes_per_s + 300);
+        assert_true(waited < UINT64_C(15) * TOTAL / in.bytes_per_s + 300);
         rounds(1);
     }
     rounds(25);

@@ -127,7 +127,7 @@ static void tell_lease(struct holder *h, uint64_t promised_ns)
     m.terms.sent_ns = promised_ns ? promised_ns : now_ns(h);
     m.terms.lease.epoch = h->epoch;
     if (promised_ns) {
-        m.terms.lease.left_ns = READ_LEASE_TRUSTED_NS; /* WL3 */
+        m.terms.lease.left_ns = READ_LEASE_TRUSTED_NS; /* WQ3 */
         m.terms.numbers =
             (struct message_numbers){h->term.numbers, h->term.numbers + WRITE_LEASE_NUMBERS};
     }

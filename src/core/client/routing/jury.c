@@ -4,8 +4,8 @@
  *
  * Each slot of the agent has one question under way, as the agent has one request in it; the last
  * slots are the jury's own: one to see whether the replicas answer, for OPEN and RENEW, one to tell
- * them that a removed file is still open here, one to keep locks, and one for the ordered letters of
- * the write lease (holder.h), which shares the first for its promises.
+ * them that a removed file is still open here, and one to keep locks. The write lease (holder.h)
+ * has one for its ordered letters, and asks for its promises in the first.
  */
 #include "core/client/routing/jury.h"
 

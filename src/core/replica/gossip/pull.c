@@ -82,7 +82,7 @@ struct bytes pull_answer(struct neighbour *to, uint64_t number, struct bytes upd
     INVARIANT(number != 0);
     to->giving.answered = m->updates.pull = number; /* LP2 */
     to->giving.offered = updates.len > 0;
-    m->updates.is_sample = to->giving.wants_sample && updates.len > 2 * PULL_SAMPLE; /* LP4 */
+    m->updates.is_sample = to->giving.wants_sample && updates.len / 2 > PULL_SAMPLE; /* LP4 */
     return m->updates.is_sample ? (struct bytes){updates.data, PULL_SAMPLE} : updates;
 }
 

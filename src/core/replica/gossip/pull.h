@@ -17,8 +17,8 @@
  *        as long as that pulls from afar, and get the updates from it.
  *   LP4  A large answer from a peer of unknown cost is only a sample, so LP3 applies in time.
  *   LP5  Every offer is taken up in the end, whatever other peers offer.
- *   LP6  Updates of others are offered only after a round, in which their author usually sends them;
- *        but at once if they came from afar, or the peer has lagged for long, as after a partition.
+ *   LP6  Updates of others are offered only after a round, in which their author usually sends
+ *        them; but at once if they came from afar, or the peer has lagged for long.
  *
  * Replicas of release 0.5 and those with an orderer push everything.
  *
@@ -45,7 +45,7 @@ struct pull_giving {
         uint64_t sent_ns, time; /* of its latest update */
     } push;                     /* the last, until it is acknowledged */
     uint64_t lacks_ns;          /* LP6: since when it has lacked updates; 0: it does not */
-    uint64_t level_ns; /* likewise: when it last said that it has all */
+    uint64_t level_ns;          /* likewise: when it last said that it has all */
 };
 
 /* This replica as the receiver. All zero at first. */

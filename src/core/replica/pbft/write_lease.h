@@ -12,16 +12,16 @@
  *   promise   a replica's: it will not break the lease for READ_LEASE_NS
  *
  * Invariants
- *   WL1  Leases are objects of the volume, and change only by ordered letters. So correct replicas
+ *   WQ1  Leases are objects of the volume, and change only by ordered letters. So correct replicas
  *        agree on them, and no replica can grant, lose or break one alone.
- *   WL2  A correct replica answers AGAIN to a letter of another term that reads or writes a held
+ *   WQ2  A correct replica answers AGAIN to a letter of another term that reads or writes a held
  *        inode. Every quorum of answers includes one that has executed the taking.
- *   WL3  The client uses its cache only while 2f + 1 promises last. So a quorum that goes on
+ *   WQ3  The client uses its cache only while 2f + 1 promises last. So a quorum that goes on
  *        without its changes includes a correct replica that has waited for the end of its promise.
- *   WL4  The changes of a term are made in order, each once, and none behind one that has failed.
- *   WL5  A lease is broken only after its holder has had no letter ordered for WRITE_LEASE_SILENCE,
+ *   WQ4  The changes of a term are made in order, each once, and none behind one that has failed.
+ *   WQ5  A lease is broken only after its holder has had no letter ordered for WRITE_LEASE_SILENCE,
  *        and another client has then waited for WRITE_LEASE_NOTICE, both by the batches' time.
- *   WL6  No two leases get the same inode numbers.
+ *   WQ6  No two leases get the same inode numbers.
  *
  * The two sides are write_leases.h and client/routing/holder.h. This file has the encodings.
  */
@@ -88,7 +88,7 @@ enum err lease_outcome_decode(struct bytes value, struct lease_outcome *out);
 
 struct write_lease {
     uint64_t term, numbers, turn;
-    int64_t heard, noticed; /* WL5; noticed 0: no client waits */
+    int64_t heard, noticed; /* WQ5; noticed 0: no client waits */
     enum lease_failure failure;
     bool ended; /* it holds nothing, and stays for a client that repeats a bundle */
     uint32_t count;
@@ -96,7 +96,7 @@ struct write_lease {
 };
 
 struct lease_table {
-    uint64_t taken; /* leases, ever: WL6 */
+    uint64_t taken; /* leases, ever: WQ6 */
     uint32_t count;
     struct write_lease leases[WRITE_LEASES];
 };

@@ -57,7 +57,7 @@ static void end_lease(struct write_lease *lease)
     lease->count = 0;
 }
 
-/* --- other terms' leases: WL2 --- */
+/* --- other terms' leases: WQ2 --- */
 
 struct meeting {
     const struct lease_table *table;
@@ -97,7 +97,7 @@ static bool is_blocked(struct byzantine *b, const struct lease_table *table,
 static bool may_break(const struct byzantine *b, uint32_t place)
 {
     return now_ns(b) >= b->write_leases.promised_ns[place] &&
-           lessor_has_no_earlier_promises(&b->lessor, now_ns(b)); /* WL3 */
+           lessor_has_no_earlier_promises(&b->lessor, now_ns(b)); /* WQ3 */
 }
 
 enum lease_step write_leases_contest(struct byzantine *b, const struct lease_use *use,
@@ -157,7 +157,7 @@ bool write_leases_promise(struct byzantine *b, const struct lease_use *use)
     return use->promises;
 }
 
-/* --- bundles: WL4, WS3 --- */
+/* --- bundles: WQ4, WS3 --- */
 
 struct bundling {
     struct byzantine *b;

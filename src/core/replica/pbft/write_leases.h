@@ -32,7 +32,7 @@ struct lease_use {
     const struct message *asked; /* in */
     const struct batch *batch;   /* in: that has the letter; NULL: it is a read, at once */
     uint32_t blockers;           /* bits: the places of other terms' leases that are in its way */
-    bool overdue;                /* one of their holders is silent: WL5 */
+    bool overdue;                /* one of their holders is silent: WQ5 */
     bool promises;               /* LEASE_CONFIRM: nothing speaks against that */
     uint32_t place;              /* then */
     struct message_lease supply; /* for the reply; in the request's workspace */
@@ -55,7 +55,7 @@ enum lease_step {
     LEASES_BREAK,  /* it is executed again, after `ws` is committed */
     LEASES_WAIT,   /* for a promise, or for the store */
 };
-/* WL5: leases are in the way of an ordered letter. */
+/* WQ5: leases are in the way of an ordered letter. */
 enum lease_step write_leases_contest(struct byzantine *b, const struct lease_use *use,
                                      struct workspace *ws);
 
