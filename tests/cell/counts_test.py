@@ -4,6 +4,7 @@
 
   counts_test.py [Counts.test_PRESET]     compare
   RECORD=1 counts_test.py [...]           write the counts into counts.tsv
+  RECORD=higher counts_test.py [...]      only raise them; on a busy machine, this finds those that depend on a timeout
 
 Heartbeats, renewals and short-lived names depend on the clock, and so does what a preset sends or commits together. So a count may also
 grow with the time that passed, at the highest rate that the timers allow. A slow machine is judged more mildly, and never fails for its speed.
@@ -153,15 +154,17 @@ WORKLOADS = (('unpack', nothing, nothing, unpack),
              ('list', small_files, nothing, list_long),
              ('read-small', small_files, nothing, read_small),
              ('reread-small', small_files, read_small, read_small),
-             ('remove', small_files, nothing, remove),
-             ('save', nothing, nothing, save),
              ('append', nothing, nothing, append),
              ('write-large', nothing, nothing, write_large),
              ('read-large', large_file, nothing, read_large),
              ('read-aged', aged_file, nothing, read_large),
              ('overwrite-old', large_file, nothing, overwrite),
              ('fill-holes', sparse_file, nothing, fill_holes),
-             ('fill-preallocated', large_file, nothing, fill_preallocated))
+             ('fill-preallocated', large_file, nothing, fill_preallocated),
+             ('save', nothing, nothing, save),
+             ('remove', small_files, nothing, remove))
+# These come last: a primary reclaims each removed file with a record, after two seconds at the earliest.
+REMOVING, REMOVED, RECLAIMED_AFTER_S = ('save', 'remove'), FILES + FILES // 2, 2
 
 
 def read_pins():
@@ -181,11 +184,11 @@ def series(metrics, name):
     return [float(value) for value in re.findall(rf'^pactfs_{name}\S* (\S+)$', metrics, re.M)]
 
 
-def allowed(preset, count, pinned, measured_s, worked_s):
+def allowed(preset, count, pinned, measured_s, worked_s, reclaimed):
     always, measuring, working = SLACK[count]
     if preset not in UNBATCHED:
         working += BATCHES_PER_SECOND * PER_BATCH.get(count, 0)
-    return 1.1 * pinned + always + measured_s * measuring + worked_s * working
+    return 1.1 * pinned + always + measured_s * measuring + worked_s * working + reclaimed * PER_BATCH.get(count, 0)
 
 
 class Counts(site.Case):
@@ -259,13 +262,17 @@ class Counts(site.Case):
         self.begin(preset)
         found, pins = self.run_workloads(), read_pins()
         if os.environ.get('RECORD'):
-            pins.update({(preset, name): counts for name, (counts, _, _) in found.items()})
+            for name, (counts, _, _) in found.items():
+                least = pins[preset, name] if os.environ['RECORD'] == 'higher' else counts
+                pins[preset, name] = {count: max(value, least[count]) for count, value in counts.items()}
             write_pins(pins)
-        risen = []
+        risen, removing_s = [], 0
         for name, (counts, seconds, worked) in found.items():
+            removing_s += seconds if name in REMOVING else 0
+            reclaimed = REMOVED if removing_s > RECLAIMED_AFTER_S else 0
             print(preset, name, *counts.values(), f'{seconds:.2f} {worked:.3f}')
             for count, value in counts.items():
-                if value > allowed(preset, count, pins[preset, name][count], seconds, worked):
+                if value > allowed(preset, count, pins[preset, name][count], seconds, worked, reclaimed):
                     risen.append(f'{name}: {count} rose from {pins[preset, name][count]} to {value}')
         self.assertFalse(risen, '\n' + '\n'.join(risen))
 
