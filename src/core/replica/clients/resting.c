@@ -16,7 +16,7 @@ static bool has_transaction(const struct clients *c, const struct session *sessi
     return false;
 }
 
-/* RN1 */
+/* RZ1 */
 static bool holds_nothing(const struct clients *c, const struct session *session)
 {
     return !session->exclusive_count && !session->recalled_grants.oldest &&
@@ -25,7 +25,7 @@ static bool holds_nothing(const struct clients *c, const struct session *session
            !has_transaction(c, session);
 }
 
-/* RN2. A session without a footprint, as that of a hoard, ceases to be ahead instead. */
+/* RZ2. A session without a footprint, as that of a hoard, ceases to be ahead instead. */
 static bool is_recorded(struct clients *c, struct session *session)
 {
     if (session->write_back.ahead && !session->footprint.is_kept) {

@@ -3,9 +3,9 @@
  * resting.h: the primary's side of client/session/rest.h.
  *
  * Invariants
- *   RN1  A session may rest only without locks, transactions and leases that are exclusive or
+ *   RZ1  A session may rest only without locks, transactions and leases that are exclusive or
  *        recalled. So its silence delays nobody and costs it nothing.
- *   RN2  The volume records that before the client hears of it, so a new primary does not wait for
+ *   RZ2  The volume records that before the client hears of it, so a new primary does not wait for
  *        the session either.
  */
 #ifndef PACTFS_REPLICA_CLIENTS_RESTING_H
