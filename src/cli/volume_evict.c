@@ -27,6 +27,9 @@ void volume_print_silent(const struct volume_report *volume)
         say_hint("          if it is switched off: pactfs volume evict %s %s\n", volume->name,
                  client->machine);
     }
+    if (volume->held_ms.n)
+        printf("SILENT    a client; calls that need its latest files wait up to %llu s more\n",
+               volume->held_ms.n / 1000 + 1);
 }
 
 int volume_evict(const struct arguments *arguments, const struct cell_home *home)

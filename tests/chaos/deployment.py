@@ -186,9 +186,10 @@ class Cell(Deployment):
         return [next(node for node in self.nodes if node.name == row['name']) for row in rows if not row.get('witness')]
 
     def awaits(self, machine):
-        """Whether that machine is a silent client in its grace period."""
+        """Whether that machine is a silent client in its grace period. Replicas of `bft` do not know its name."""
         asked = next(node for node in self.nodes if node is not machine)
-        return f'pactfs volume evict {self.volume} {machine.name}' in self.command(asked, 'volume', 'show', self.volume)
+        shown = self.command(asked, 'volume', 'show', self.volume)
+        return f'pactfs volume evict {self.volume} {machine.name}' in shown or 'SILENT    a client;' in shown
 
     def view(self):
         return self.show()['view']['number']

@@ -137,6 +137,7 @@ struct rm_status {
     uint32_t full[GROUP_MAX], full_count; /* nodes whose disk other data has filled */
     struct rm_liar liars[GROUP_MAX];      /* that the volume has proofs of */
     uint32_t liar_count;
+    uint64_t held_ms; /* so long calls may still wait for a silent client's write lease */
 };
 
 /* A replica that looks whether it is as it should be, and mends itself: every byte is verified,

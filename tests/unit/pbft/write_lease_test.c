@@ -61,6 +61,7 @@ static struct {
     uint32_t old_member; /* its answers have the version of release 0.5; 0: none has */
     uint32_t proposals;  /* that the second member has got */
     struct fs_attr attr; /* of the last result */
+    uint64_t held_ms;    /* the most that the second member has reported during a call */
     uint64_t dir;
 } w;
 
@@ -234,6 +235,13 @@ static void answered(struct request *request)
     *(bool *)request->ctx = true;
 }
 
+static uint64_t held_ms(void)
+{
+    struct rm_status status;
+    rm_status(w.members[1].manager, &status);
+    return status.held_ms;
+}
+
 /* Without a code it is a sync. */
 static enum err call(struct client *client, struct fs_op op)
 {
@@ -250,8 +258,10 @@ static enum err call(struct client *client, struct fs_op op)
     const uint64_t until = sim_now(w.sim) + 120 * SECOND;
     const bool at_once =
         (op.code ? executor->ops->execute : executor->ops->sync)(executor, &request);
-    while (!at_once && !done)
+    while (!at_once && !done) {
         assert_true(sim_step(w.sim) && sim_now(w.sim) < until);
+        w.held_ms = held_ms() > w.held_ms ? held_ms() : w.held_ms;
+    }
     client->at_once += at_once;
     w.attr = request.result.attr;
     const enum err err = request.err;
@@ -425,8 +435,11 @@ static void a_silent_holder_loses_its_lease_and_keeps_its_changes(void **state)
     const uint64_t began = sim_now(w.sim);
     make(bob, FS_MKNOD, other, "file");
     assert_true(sim_now(w.sim) - began < SECOND);
+    assert_int_equal(w.held_ms, 0);
     make(bob, FS_MKDIR, w.dir, "unsent");
     assert_in_range(sim_now(w.sim) - began, 59 * SECOND, 65 * SECOND);
+    assert_in_range(w.held_ms, 54000, 55000);
+    assert_int_equal(held_ms(), 0);
     cut_off(ann, false);
     assert_int_not_equal(call(ann, (struct fs_op){0}), OK);
     assert_int_equal(ann->kept, 2); /* the appends are joined */

@@ -189,7 +189,7 @@ DECLARE_REPORT(rescue_report, RESCUE_REPORT);
     F(COUNT, live_bytes) F(COUNT, log_bytes) F(COUNT, problems) \
     F(COUNT, snapshot_count) F(MARK, size_reached) F(SPACE, volume_use) \
     F(ROWS, no_space, place_report) F(ROWS, liars, faulty_report) F(PART, chunks, chunks_report) \
-    F(ROWS, silent_clients, silent_client_report) SELF_REPORT(F) \
+    F(ROWS, silent_clients, silent_client_report) F(COUNT, held_ms) SELF_REPORT(F) \
     /* of all replicas. `cause`: why none can take over. `cloned`: a clone may have the data */ \
     F(ROWS, evidence, evidence_report) F(PART, registry_quorum, quorum_report) F(TEXT, cause) \
     F(NODE, cloned) F(PART, rescue, rescue_report) \

@@ -376,6 +376,7 @@ static void status(const struct replica_manager *rm, struct rm_status *out)
                               .ignored = b->ignored,
                               .replaced = b->replaced,
                               .mended_from = b->mended_from,
+                              .held_ms = write_leases_held_ms(b),
                               .waiting = b->pool_count + (b->carrying.sheet ? 1 : 0)};
     out->view = (struct view){.number = 1, .primary = b->charter.members[leader].node};
     for (uint32_t i = 0; i < b->charter.count; i++) {

@@ -7,12 +7,13 @@
 
 #define TAKEN_MOST   ((APART_INO - DRAWN_INO) / WRITE_LEASE_NUMBERS)
 #define ABANDONED_NS INT64_C(86400000000000) /* then a new lease may take a silent one's place */
+#define REPORTED_NS  INT64_C(5000000000)     /* of silence; a recalled holder answers sooner */
 #define NAMES_MOST   1000u                   /* of a directory that is supplied whole */
 #define ROOM_LEAST   (UINT64_C(64) << 20)    /* with less, changes should fail in their own calls */
 
 /* --- the table --- */
 
-static enum err table_load(struct byzantine *b, struct lease_table *table)
+static enum err table_load(const struct byzantine *b, struct lease_table *table)
 {
     struct object_version version;
     table->taken = table->count = 0;
@@ -124,6 +125,25 @@ enum lease_step write_leases_contest(struct byzantine *b, const struct lease_use
     }
     table_put(&table, ws);
     return step;
+}
+
+uint64_t write_leases_held_ms(const struct byzantine *b)
+{
+    struct lease_table table;
+    const int64_t now = (int64_t)b->env->ops->wall_ns(b->env);
+    int64_t end = now;
+    if (table_load(b, &table) != OK)
+        return 0;
+    for (uint32_t i = 0; i < table.count; i++) {
+        const struct write_lease *lease = &table.leases[i];
+        if (lease->ended || b->write_leases.wanted[i] != lease->term ||
+            now - REPORTED_NS < lease->heard)
+            continue;
+        const int64_t silent = is_silent_at(lease, now) ? now : lease->heard + WRITE_LEASE_SILENCE;
+        const int64_t broken = (lease->noticed ? lease->noticed : silent) + WRITE_LEASE_NOTICE;
+        end = broken > end ? broken : end;
+    }
+    return (uint64_t)(end - now) / 1000000;
 }
 
 /* --- promises --- */

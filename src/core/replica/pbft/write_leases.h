@@ -58,5 +58,7 @@ enum lease_step {
 /* WQ5: leases are in the way of an ordered letter. */
 enum lease_step write_leases_contest(struct byzantine *b, const struct lease_use *use,
                                      struct workspace *ws);
+/* The longest wait that is left for a silent holder whose lease another client has met; 0: none. */
+uint64_t write_leases_held_ms(const struct byzantine *b);
 
 #endif

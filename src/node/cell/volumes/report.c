@@ -248,6 +248,8 @@ static void add_manager(struct reporter *r)
     report->scrub_failed = host_scrub_failed(r->volume->host);
     if (status->leads)
         report->limits = flag_of(status->limits);
+    if (status->held_ms)
+        report->held_ms = count_of(status->held_ms);
     for (uint32_t i = 0; i < status->liar_count; i++)
         *ADD_ROW(&r->arena, report->liars) = (struct faulty_report){
             true, status->liars[i].node, count_of(status->liars[i].place), status->liars[i].what};
