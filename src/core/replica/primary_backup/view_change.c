@@ -702,6 +702,9 @@ static void count(const struct primary *p, struct stamp *committed, struct stamp
         if (stamp_less(peer->durable, *stable))
             *stable = peer->durable;
     }
+    /* M1. An overtaken acknowledgement sets `last` back, so that the stream can be rewound. */
+    if (stamp_less(*committed, *stable))
+        *stable = *committed;
 }
 
 static bool counts(const struct primary *p)
