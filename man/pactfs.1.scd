@@ -584,6 +584,10 @@ See _docs/operate/backup.md_.
 		keep the N newest backups, and let older ones go
 	*--full*
 		make a full backup instead of an increment
+	*--snapshots*
+		include the volume's snapshots
+	*--limit-upload* _KIB_
+		write at most so many KiB per second
 	*--at* _SNAPSHOT_|_TIME_
 		back up an earlier state
 	*--state* _FILE_
@@ -604,12 +608,14 @@ See _docs/operate/backup.md_.
 		list the backups that *--keep* would let go
 
 *pactfs backup restore* _TARGET_|- _DIR_
-	Restore files from a backup into a directory. TARGET is as for create, or one backup's file. If DIR is an empty volume, it also gets the saved contract, quotas and labels.
+	Restore files from a backup into a directory. TARGET is as for create, or one backup's file. If DIR is an empty volume, it also gets the saved contract, quotas, labels and snapshots.
 
 	Exit code 4: an older backup was restored, because a newer one cannot be read.
 
 	*--at* _TIME_
 		the last backup made by then, instead of the newest
+	*--snapshot* _NAME_
+		the files of this snapshot in the backup
 	*--only* _PATH_
 		only this file or directory
 	*--volume* _NAME_
@@ -619,7 +625,7 @@ See _docs/operate/backup.md_.
 	*--create* _NAME_
 		first create this volume, and mount it at DIR
 	*--files-only*
-		restore no contract, quotas or labels
+		restore no contract, quotas, labels or snapshots
 	*--key* _FILE_
 		the file with the encryption key
 	*--encrypt*

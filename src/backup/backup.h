@@ -2,7 +2,7 @@
  *
  * backup.h: what the files of `pactfs backup` share.
  *
- *   make.c      a backup is made: which volume (place.c), which has changed (save.c), into what
+ *   make.c      a backup is made: which volume (place.c), on which backup it builds (previous.c), which has changed (save.c), into what
  *               (target.c, upload.c), and which old ones go (keep.c)
  *   look.c      are the backups intact?
  *   restore.c   files out of a backup (chain.c), which lie on a shelf (shelf.c)
@@ -14,6 +14,7 @@
 #define PACTFS_CLI_BACKUP_BACKUP_H
 
 #include "admin/cell_client.h"
+#include "backup/progress.h"
 #include "backup/shelf.h"
 #include "node/client/volume_id.h"
 
@@ -41,8 +42,9 @@ void backup_place_sync(const struct place *place);
 /* What a local volume held until now is on its disk from now on; in a cell, the copies have seen to
  * that. False: it does not answer. */
 bool backup_place_settle(const struct place *place);
-/* Tells the cell that a backup has succeeded; warns if that fails. */
-void backup_place_record(const struct place *place);
+/* Tells the cell that a backup has succeeded; warns if that fails. Its state was current `age_s`
+ * ago or, unless that is 0, at `state_s` by the cell's clock. */
+void backup_place_record(const struct place *place, uint64_t age_s, uint64_t state_s);
 /* Does the path lie in the volume itself, or in its home? */
 bool backup_place_holds(const struct place *place, const char *path);
 
@@ -67,9 +69,6 @@ struct verifying {
 enum err backup_verify_chain(const struct shelf *shelf, uint32_t i, const struct verifying *how,
                              struct store_error *error);
 
-/* Finds a truncated file without reading its data: the index is at its end. */
-enum err backup_read_index(const struct shelved *one, struct seal_secret *secret);
-
 /* Zero, but for `problem` and `offsite`. */
 struct checking {
     void (*problem)(const char *where, const char *what);
@@ -92,10 +91,5 @@ struct backup_access {
  * members of the --json document, which is then not printed. */
 int backup_make(const struct arguments *arguments, const struct backup_access *access,
                 json_t *result);
-
-/* --- progress.c --- */
-
-/* A line that changes, on a terminal; NULL: it is gone. */
-void backup_progress(const char *line);
 
 #endif

@@ -11,10 +11,15 @@
  */
 #include "backup/chain.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "core/backup/resume.h"
 #include "core/base/assert.h"
+#include "core/base/grow.h"
+
+#define LINKS_MAX (2 * SHELF_LINKS_MAX) /* the last run may have added many snapshots */
 
 /* --- opening --- */
 
@@ -44,34 +49,60 @@ static void note_torn(struct chain *chain, const struct archive *archive)
     }
 }
 
-static enum err add(struct chain *chain, const struct shelved *one, struct seal_secret *secret)
+static void append(struct chain *chain, struct archive *archive)
+{
+    chain->archives = grow(chain->archives, chain->count, &chain->room, sizeof(struct archive *));
+    chain->archives[chain->count++] = archive;
+}
+
+/* Only their data counts (core/backup/resume.h). */
+static enum err add_resumed(struct chain *chain, const struct shelf *shelf, uint32_t i,
+                            struct seal_secret *secret)
+{
+    const struct backup_resumes *link = &shelf->list[i].begin.resumes;
+    for (uint32_t count = 0; link->size; count++) {
+        struct archive *upload;
+        enum err err = count < RESUME_UPLOADS_MAX
+                           ? shelf_open_resumed(shelf, i, link, secret, &upload)
+                           : ERR_CORRUPT;
+        if (err != OK)
+            return err;
+        append(chain, upload);
+        bt_older(&chain->tree);
+        link = &archive_begin(upload)->resumes;
+    }
+    return OK;
+}
+
+static enum err add(struct chain *chain, const struct shelf *shelf, uint32_t i,
+                    struct seal_secret *secret)
 {
     struct archive *archive;
-    enum err err = shelf_open(one, secret, &archive);
+    enum err err = shelf_open(&shelf->list[i], secret, &archive);
     if (err != OK)
         return err;
-    chain->archives[chain->count++] = archive;
+    append(chain, archive);
     err = load(chain, archive);
     if (err == OK)
         err = archive_index(archive);
     if (err == OK)
         note_torn(chain, archive);
     bt_older(&chain->tree);
-    return err;
+    return err == OK ? add_resumed(chain, shelf, i, secret) : err;
 }
 
 enum err chain_open(const struct shelf *shelf, uint32_t i, struct seal_secret *secret,
                     struct chain *out, struct store_error *error)
 {
-    uint32_t first;
+    uint32_t first, links = 0;
     *out = (struct chain){.offsite = shelf->offsite};
     bt_init(&out->tree);
     enum err err = shelf_chain(shelf, i, &first, error);
     for (uint32_t k = i; err == OK; k = shelf_before(shelf, k)) {
         const char *path = shelf->list[k].path;
-        if (out->count > SHELF_CHAIN_MAX)
+        if (++links > LINKS_MAX)
             err = err_say(error, ERR_LIMIT, "%.300s depends on too many earlier backups.", path);
-        else if ((err = add(out, &shelf->list[k], secret)) != OK)
+        else if ((err = add(out, shelf, k, secret)) != OK)
             shelf_say_unread(&shelf->list[k], err, error);
         if (k == first)
             break;
@@ -87,7 +118,8 @@ enum err chain_open_pipe(int fd, struct seal_secret *secret, struct chain *out,
     static const uint8_t zero[BACKUP_ID];
     *out = (struct chain){0};
     bt_init(&out->tree);
-    enum err err = archive_open(fd, secret, &out->archives[0]);
+    struct archive *archive;
+    enum err err = archive_open(fd, secret, &archive);
     if (err == ERR_ACCES)
         return err_say(error, err, "the backup is encrypted%s.",
                        secret ? " with another key or passphrase"
@@ -99,8 +131,9 @@ enum err chain_open_pipe(int fd, struct seal_secret *secret, struct chain *out,
                        "anyway, leave out --key and --encrypt.");
     if (err != OK)
         return err_say(error, err, "that is no backup that can be read: %s.", err_text(err));
-    out->count = 1;
-    if (memcmp(archive_begin(out->archives[0])->after, zero, BACKUP_ID) != 0)
+    append(out, archive);
+    if (memcmp(archive_begin(archive)->after, zero, BACKUP_ID) != 0 ||
+        archive_begin(archive)->resumes.size)
         err = err_say(error, ERR_USAGE,
                       "this backup is incremental, and needs an earlier one. Put both as files "
                       "into a directory, and restore from there.");
@@ -117,7 +150,9 @@ void chain_free(struct chain *chain)
         archive_free(chain->archives[i]);
     bt_free(&chain->tree);
     spans_free(&chain->spans);
-    chain->count = 0;
+    free(chain->archives);
+    chain->archives = NULL;
+    chain->count = chain->room = 0;
 }
 
 /* --- data --- */
@@ -196,10 +231,10 @@ enum err chain_data(struct chain *chain, const struct tree_node *node,
     return err == OK && (lacks_data(chain) || node->torn) ? ERR_CORRUPT : err;
 }
 
-enum err chain_changed_data(struct chain *chain, const struct tree_node *node,
+enum err chain_changed_data(struct chain *chain, const struct tree_node *node, uint32_t newest,
                             const struct chain_reader *reader)
 {
-    return give_file(chain, node, chain->count - 1, reader);
+    return give_file(chain, node, newest, reader);
 }
 
 /* --- the end of a pipe --- */

@@ -9,8 +9,9 @@
 #include "core/backup/tree.h"
 
 struct chain {
-    struct archive *archives[SHELF_CHAIN_MAX + 1]; /* from the newest to the whole one */
-    uint32_t count;
+    /* From the newest to the whole one. Each is followed by the uploads that it resumes. */
+    struct archive **archives;
+    uint32_t count, room;
     struct tree tree;
     struct spans spans;
     const struct offsite *offsite; /* the shelf's, or NULL */
@@ -33,8 +34,8 @@ struct chain_reader {
 };
 enum err chain_data(struct chain *chain, const struct tree_node *node,
                     const struct chain_reader *reader);
-/* The same of the data that the incremental backups have, without that of the full one. */
-enum err chain_changed_data(struct chain *chain, const struct tree_node *node,
+/* The same of the data in the `newest` archives only. */
+enum err chain_changed_data(struct chain *chain, const struct tree_node *node, uint32_t newest,
                             const struct chain_reader *reader);
 
 /* Reads a pipe to its end, which alone says whether the backup is complete. Calls torn(ctx, node)

@@ -44,11 +44,7 @@ static enum err put_again(const struct chain *chain, struct merging *merging)
 {
     uint32_t count;
     const uint64_t *inos = archive_again(chain->archives[0], &count);
-    enum err err = OK;
-    for (uint32_t i = 0; i < count && err == OK; i++)
-        err = archive_put(merging->out, &(struct backup_record){
-                                            .kind = BACKUP_AGAIN, .numbers = &inos[i], .count = 1});
-    return err;
+    return archive_put_again(merging->out, inos, count);
 }
 
 static enum err put_files(struct chain *chain, struct merging *merging)
@@ -61,7 +57,7 @@ static enum err put_files(struct chain *chain, struct merging *merging)
         if ((node->item.attr.mode & 0170000u) != 0100000u)
             continue;
         merging->ino = node->item.attr.ino;
-        err = merging->changes ? chain_changed_data(chain, node, &reader)
+        err = merging->changes ? chain_changed_data(chain, node, chain->count - 1, &reader)
                                : chain_data(chain, node, &reader);
         if (err == ERR_CORRUPT && node->torn)
             err = OK;
@@ -181,15 +177,36 @@ static enum err remove_old(struct keeping *k, uint32_t last)
     return err;
 }
 
+/* The oldest of the `keep` newest backups; those that only hold a snapshot do not count. */
+static uint32_t oldest_kept(const struct shelf *shelf, uint32_t keep)
+{
+    for (uint32_t i = shelf->count; i-- > 0;)
+        if (!shelf->list[i].begin.snapshot && --keep == 0)
+            return i;
+    return 0;
+}
+
+/* Merging loses all earlier states, so it ends at the oldest snapshot of a backup that stays. */
+static uint32_t oldest_state(const struct shelf *shelf, uint32_t kept)
+{
+    uint32_t oldest = kept;
+    for (uint32_t i = kept; i < shelf->count; i++) {
+        const uint32_t number = shelf->list[i].first_snapshot;
+        if (number && shelf_in_chain(shelf, i, number) < oldest)
+            oldest = shelf_in_chain(shelf, i, number);
+    }
+    return oldest;
+}
+
 static enum err keep_once(struct keeping *k, uint32_t keep, bool merges)
 {
     enum err err = shelf_read(k->target->dir, k->secret, &k->shelf, k->error);
-    if (err == OK && k->shelf.count > keep) {
-        uint32_t last = k->shelf.count - keep;
+    const uint32_t last = err == OK ? oldest_kept(&k->shelf, keep) : 0;
+    if (last) {
         const struct verifying how = {.secret = k->secret, .verified = &k->target->verified};
         err = backup_verify_chain(&k->shelf, k->shelf.count - 1, &how, k->error); /* SH2 */
         if (err == OK && merges)
-            err = shorten_chain(k, last, keep);
+            err = shorten_chain(k, oldest_state(&k->shelf, last), keep);
         if (err == OK)
             err = remove_old(k, last);
         for (uint32_t i = 0; i < last && merges && err == OK; i++)

@@ -10,6 +10,7 @@
 #include "admin/hint.h"
 #include "backup/backup.h"
 #include "backup/chain.h"
+#include "core/backup/resume.h"
 
 /* --- files --- */
 
@@ -17,12 +18,12 @@ static enum err read_to_end(struct archive *archive, const struct verifying *how
 {
     struct backup_record record = {.kind = BACKUP_BEGIN};
     enum err err = OK;
-    while (err == OK && record.kind != BACKUP_END) {
+    while (err == OK) {
         err = archive_next(archive, &record);
         if (how->pulse)
             how->pulse(how->ctx);
     }
-    return err;
+    return err == ERR_NOENT ? OK : err;
 }
 
 /* Every byte of the file is what was written. */
@@ -56,28 +57,38 @@ enum err backup_verify_chain(const struct shelf *shelf, uint32_t i, const struct
         if (k == first)
             break;
     }
+    if (err == OK && shelf_restorability(shelf, i, how->secret) != RESTORABLE)
+        return err_say(error, ERR_CORRUPT, "%.300s %s.", shelf->list[i].path, shelf->list[i].flaw);
     return err;
 }
 
-enum err backup_read_index(const struct shelved *one, struct seal_secret *secret)
+static enum err verify_resumed(const struct shelf *shelf, uint32_t i, const struct verifying *how)
 {
-    struct archive *archive;
-    if (one->offsite && !stored_is_complete(&one->stored))
-        return ERR_CORRUPT;
-    enum err err = shelf_open(one, secret, &archive);
-    if (err != OK)
-        return err;
-    err = archive_index(archive);
-    archive_free(archive);
+    struct backup_resumes link = shelf->list[i].begin.resumes;
+    enum err err = OK;
+    for (uint32_t count = 0; link.size && count < RESUME_UPLOADS_MAX && err == OK; count++) {
+        struct archive *upload;
+        err = shelf_open_resumed(shelf, i, &link, how->secret, &upload);
+        if (err != OK)
+            break;
+        err = read_to_end(upload, how);
+        link = archive_begin(upload)->resumes;
+        archive_free(upload);
+    }
     return err;
 }
 
 /* --- all of a target --- */
 
-static bool first_of_volume(const struct shelf *shelf, uint32_t i)
+/* Of its volume; one that only holds a snapshot counts if nothing follows. */
+static bool is_newest(const struct shelf *shelf, uint32_t i)
 {
-    return i == 0 || memcmp(shelf->list[i].begin.volume, shelf->list[i - 1].begin.volume,
-                            sizeof shelf->list[i].begin.volume) != 0;
+    const struct shelved *one = &shelf->list[i];
+    for (const struct shelved *later = one + 1; later < shelf->list + shelf->count; later++)
+        if (memcmp(later->begin.volume, one->begin.volume, sizeof one->begin.volume) == 0 &&
+            (one->begin.snapshot || !later->begin.snapshot))
+            return false;
+    return true;
 }
 
 static void find_problem(struct checking *c, const char *where, const char *what)
@@ -148,11 +159,17 @@ static void check_tree(struct checking *c, const struct shelf *shelf, uint32_t i
 void backup_check_all(const struct shelf *shelf, struct seal_secret *secret, struct checking *c)
 {
     for (uint32_t i = 0; i < shelf->count; i++) {
-        enum err err = verify_file(&shelf->list[i], &(struct verifying){.secret = secret});
+        const struct shelved *one = &shelf->list[i];
+        const struct verifying how = {.secret = secret};
+        enum err err = verify_file(one, &how);
+        if (err == OK)
+            err = verify_resumed(shelf, i, &how);
         c->backups++;
         if (err != OK)
-            find_problem(c, shelf->list[i].path, err_text(err));
-        if (i + 1 == shelf->count || first_of_volume(shelf, i + 1))
+            find_problem(c, one->path, err_text(err));
+        else if (shelf_restorability(shelf, i, secret) != RESTORABLE)
+            find_problem(c, one->path, one->flaw);
+        if (is_newest(shelf, i))
             check_tree(c, shelf, i, secret);
     }
 }

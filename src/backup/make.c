@@ -16,53 +16,28 @@
 #include "admin/own_grants.h"
 #include "admin/snapshot.h"
 #include "admin/wait.h"
-#include "backup/backup.h"
-#include "backup/paths.h"
-#include "backup/save.h"
+#include "backup/making.h"
 #include "backup/settings.h"
-#include "backup/upload.h"
+#include "backup/snapshots.h"
 #include "core/base/assert.h"
-#include "core/base/same_bytes.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "io/nofollow.h"
 #include "node/mount/time_text.h"
 
-#define ATTEMPTS 3u   /* when the primary changes meanwhile */
-#define TOLD     100u /* files that could not be read, by their paths */
-#define HOUR_NS  UINT64_C(3600000000000)
+#define ATTEMPTS  3u /* when the primary changes meanwhile */
+#define SECOND_NS UINT64_C(1000000000)
 
-struct making {
-    const struct arguments *arguments;
-    struct seal_secret *secret;
-    struct place place;
-    struct source source;
-    struct target target;
-    const struct offsite_address *address; /* of a target in S3; or NULL */
-    struct upload upload;                  /* with `address`, in place of `target` */
-    json_t *result;                        /* see backup_make */
-    uint32_t keep;                         /* 0: all */
-    const char *state; /* a file, where the target is standard output; or NULL */
-    bool pipe;
-    /* the backup before */
-    struct backup_begin last;
-    bool has_last; /* also if this one is full */
-    bool goes_on, sealed;
-    bool full_due;      /* in S3: the increment only finds out whether anything has changed */
-    bool supersedes;    /* a backup is due even without changes, as after a damaged one */
-    bool same_settings; /* including the volume's name */
-    uint8_t head[SEAL_HEAD];
-    uint64_t *again;
-    uint32_t again_count;
-    /* this one */
-    struct backup_begin begin;
-    struct text omitted; /* settings */
-    uint64_t size, told_ns;
-    struct save save;
-    struct sought_path unread[TOLD]; /* the first of save.troubles */
-    enum err causes[TOLD];
-};
+static bool only_probes(const struct making *m)
+{
+    return m->full_due && m->goes_on;
+}
+
+static uint64_t now_ns(const struct making *m)
+{
+    return m->source.env->ops->mono_ns(m->source.env);
+}
 
 /* --- what is said --- */
 
@@ -70,7 +45,7 @@ static void on_trouble(void *ctx, uint64_t ino, enum err err)
 {
     struct making *m = ctx;
     INVARIANT(m->save.troubles > 0);
-    if (m->save.troubles > TOLD)
+    if (m->save.troubles > UNREAD_TOLD)
         return;
     m->unread[m->save.troubles - 1] = (struct sought_path){.ino = ino};
     m->causes[m->save.troubles - 1] = err;
@@ -95,7 +70,8 @@ static void say_one_unread(const struct making *m, const struct sought_path *fil
 /* While the volume is held, so that the paths are those in the backup. */
 static void say_unread(struct making *m)
 {
-    const uint32_t count = m->save.troubles < TOLD ? (uint32_t)m->save.troubles : TOLD;
+    const uint32_t count =
+        m->save.troubles < UNREAD_TOLD ? (uint32_t)m->save.troubles : UNREAD_TOLD;
     backup_progress(NULL);
     paths_find(&m->source, m->unread, count);
     for (uint32_t i = 0; i < count; i++) {
@@ -104,17 +80,14 @@ static void say_unread(struct making *m)
     }
 }
 
-static void on_progress(void *ctx, const struct save *save)
+static enum err on_progress(void *ctx, const struct save *save)
 {
     struct making *m = ctx;
-    char line[100], bytes[32];
-    uint64_t now = m->source.env->ops->mono_ns(m->source.env);
-    if (now - m->told_ns < 200000000)
-        return;
-    m->told_ns = now;
-    snprintf(line, sizeof line, "%llu files and directories, %s", (unsigned long long)save->items,
-             print_bytes(save->bytes, bytes, sizeof bytes));
-    backup_progress(line);
+    backup_progress_of(save->items, save->reused + save->bytes,
+                       save->total ? save->reused + save->total : 0);
+    return m->address && save->bytes && !only_probes(m)
+               ? upload_checkpoint(&m->upload, save->out, save->left, save->left_count)
+               : OK;
 }
 
 /* --keep is advised only where it frees space. */
@@ -143,8 +116,12 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
     const char *where = m->pipe ? "standard output" : m->target.top;
     backup_progress(NULL);
     if (offsite_failure(m->upload.offsite))
-        return complain("the backup has failed, and earlier ones are unchanged: %s",
-                        offsite_failure(m->upload.offsite));
+        return complain("the backup has failed, and earlier ones are unchanged: %s%s",
+                        offsite_failure(m->upload.offsite),
+                        offsite_fault(m->upload.offsite) == OFFSITE_FULL
+                            ? " Make space in the bucket, or raise its quota"
+                        : m->upload.sent ? " Repeat the command to resume it"
+                                         : "");
     if (m->address && (err == ERR_NOSPC || err == ERR_IO || err == ERR_FBIG))
         return complain("the volume cannot be read: %s", err_text(err));
     switch (err) {
@@ -164,6 +141,10 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
         return complain("another replica took over during the backup, and programs had changed the "
                         "volume meanwhile. Try again; or take a snapshot, which all replicas keep, "
                         "and name that with --at");
+    case ERR_CONFLICT:
+        return complain("the volume's snapshots cannot be ordered before its present state, so the "
+                        "backup was not made; "
+                        "upgrade all nodes, or leave out --snapshots");
     case ERR_NOTSUP:
         return complain("the volume is served by an earlier version of PactFS, which cannot say "
                         "what has changed; upgrade that node first");
@@ -205,11 +186,17 @@ static void print_made(const struct making *m, const char *note)
     FILE *out = m->pipe ? stderr : stdout;
     backup_progress(NULL);
     if (option_given(m->arguments, "--json") && !m->pipe) {
-        print_result(m, json_pack("{s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:I}", "ok", 1, "volume",
-                                  json_name(m->place.volume), "number", (json_int_t)m->begin.number,
-                                  "whole", !m->goes_on, "items", (json_int_t)m->save.items, "bytes",
-                                  (json_int_t)m->save.bytes, "size", (json_int_t)m->size,
-                                  "unreadable", (json_int_t)m->save.troubles));
+        json_t *made = json_pack("{s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:I}", "ok", 1, "volume",
+                                 json_name(m->place.volume), "number", (json_int_t)m->begin.number,
+                                 "whole", !m->goes_on, "items", (json_int_t)m->save.items, "bytes",
+                                 (json_int_t)m->save.bytes, "size",
+                                 (json_int_t)(m->size + m->of_snapshots.size), "unreadable",
+                                 (json_int_t)(m->save.troubles + m->of_snapshots.troubles));
+        if (m->save.reused)
+            json_object_set_new(made, "resumed_bytes", json_number(m->save.reused));
+        if (m->with_snapshots)
+            json_object_set_new(made, "snapshots", json_number(json_array_size(m->snapshots)));
+        print_result(m, made);
         return;
     }
     if (note) {
@@ -218,191 +205,17 @@ static void print_made(const struct making *m, const char *note)
     }
     if (!m->pipe)
         snprintf(number, sizeof number, "backup %u, ", m->begin.number);
-    fprintf(out, "volume '%s': %s%s: %llu files and directories, %s of data, %s written\n",
-            m->place.volume, number, m->goes_on ? "what has changed" : "everything",
-            (unsigned long long)m->save.items, print_bytes(m->save.bytes, bytes, sizeof bytes),
+    fprintf(out, "volume '%s': ", m->place.volume);
+    if (m->begin.snapshot)
+        fprintf(out, "snapshot '%s' in ",
+                snapshot_name(json_array_get(m->snapshots, json_array_size(m->snapshots) - 1)));
+    fprintf(out, "%s%s: %llu files and directories, %s of data, %s written\n", number,
+            m->goes_on ? "what has changed" : "everything", (unsigned long long)m->save.items,
+            print_bytes(m->save.bytes, bytes, sizeof bytes),
             print_bytes(m->size, size, sizeof size));
 }
 
-/* --- the backup before --- */
-
-/* A bound machine may get to see a file that has not changed. */
-static bool needs_full(const struct making *m)
-{
-    return option_given(m->arguments, "--full") || source_is_bound(&m->source);
-}
-
-/* Frees the archive. */
-static enum err take_base(struct making *m, struct archive *archive)
-{
-    uint32_t count;
-    enum err err = archive_index(archive);
-    const uint64_t *again = archive_again(archive, &count);
-    m->last = *archive_begin(archive);
-    m->has_last = true;
-    m->same_settings = same_bytes(m->last.settings, m->begin.settings) &&
-                       same_bytes(m->last.name, bytes_from(m->place.volume));
-    m->last.name = m->last.settings = (struct bytes){NULL, 0};
-    m->goes_on = err == OK;
-    m->sealed = archive_head(archive) != NULL;
-    if (m->sealed)
-        memcpy(m->head, archive_head(archive), SEAL_HEAD);
-    m->again = zarray(count, sizeof *m->again);
-    m->again_count = count;
-    if (count)
-        memcpy(m->again, again, count * sizeof *again);
-    archive_free(archive);
-    return err;
-}
-
-static enum err take_last(struct making *m, const char *path)
-{
-    struct archive *archive = NULL;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    enum err err = fd < 0 ? err_from_errno(errno) : archive_open(fd, m->secret, &archive);
-    return err == OK ? take_base(m, archive) : err;
-}
-
-/* A new backup with another key, or with none, would hide a mistake in the command. */
-static int check_secret(const struct shelf *shelf)
-{
-    for (uint32_t i = 0; i < shelf->unreadable_count; i++) {
-        const struct unreadable *file = &shelf->unreadable[i];
-        if (file->locked && shelf_may_be_newer(file, &shelf->list[shelf->count - 1]))
-            return complain("%s If it does not belong there, move it elsewhere", file->why.text);
-    }
-    return EXIT_DONE;
-}
-
-/* Bases the new backup on the newest one, if that can be restored. */
-static void choose_base(struct making *m, const struct shelf *shelf)
-{
-    const struct shelved *last = &shelf->list[shelf->count - 1];
-    const struct verifying how = {m->secret, &m->target.verified, source_poll, &m->source};
-    struct store_error error = {""};
-    uint32_t first = 0;
-    m->last = last->begin;
-    m->has_last = true;
-    m->sealed = last->sealed;
-    memcpy(m->head, last->head, SEAL_HEAD);
-    if (needs_full(m))
-        return;
-    if (shelf_chain(shelf, shelf->count - 1, &first, NULL) == OK &&
-        shelf->count - first >= SHELF_CHAIN_MAX)
-        return;
-    if (backup_verify_chain(shelf, shelf->count - 1, &how, &error) != OK)
-        fprintf(stderr, "pactfs: %s A full backup is made now\n", error.text);
-    else if (take_last(m, last->path) != OK)
-        fprintf(stderr, "pactfs: %s is damaged; a full backup is made now\n", last->path);
-}
-
-static int look_at_shelf(struct making *m)
-{
-    struct shelf shelf;
-    struct store_error error = {""};
-    enum err err = shelf_read(m->target.dir, m->secret, &shelf, &error);
-    if (err == ERR_NOT_A_STORE)
-        return EXIT_DONE; /* the first */
-    if (err == ERR_ACCES)
-        return complain("%s To start with a full backup, move %s elsewhere", error.text,
-                        m->target.dir);
-    if (err != OK)
-        return complain("%s", error.text);
-    int code = shelf.count ? check_secret(&shelf) : EXIT_DONE;
-    if (code == EXIT_DONE)
-        shelf_warn(&shelf);
-    if (code == EXIT_DONE && shelf.count)
-        choose_base(m, &shelf);
-    for (uint32_t i = 0; shelf.count && i < shelf.unreadable_count; i++)
-        m->supersedes |= shelf_may_be_newer(&shelf.unreadable[i], &shelf.list[shelf.count - 1]);
-    m->last.number = shelf_last_number(&shelf);
-    shelf_free(&shelf);
-    return code;
-}
-
-/* The newest backup in S3 that opens shows whether the key is right. NOENT: none opens. */
-static enum err take_last_stored(struct making *m)
-{
-    const struct stored_list *list = &m->upload.list;
-    for (uint32_t i = list->count; i-- > 0;) {
-        struct archive *archive;
-        if (!list->items[i].size)
-            continue;
-        enum err err = offsite_read(m->upload.offsite, &list->items[i], m->secret, &archive);
-        if (err != ERR_CORRUPT && err != ERR_NOT_A_STORE)
-            return err == OK ? take_base(m, archive) : err;
-    }
-    return ERR_NOENT;
-}
-
-/* Merging would download the backups, so --keep needs a new chain from time to time. */
-static void choose_stored_base(struct making *m)
-{
-    const struct stored_list *list = &m->upload.list;
-    const struct stored last = stored_of(&m->last), *newest = NULL;
-    for (uint32_t i = 0; i < list->count; i++) {
-        if (!list->items[i].size)
-            continue;
-        /* Of two that ran at once, a restore may prefer the other. */
-        m->supersedes = newest && newest->number == list->items[i].number;
-        newest = &list->items[i];
-    }
-    if (!newest)
-        return;
-    const bool opened = m->goes_on && stored_compare(newest, &last) == 0;
-    const uint32_t length = opened ? stored_chain_length(list, newest) : 0;
-    if (!length)
-        fprintf(stderr,
-                "pactfs: backup %u, or one that it needs, is damaged; the next one is full\n",
-                newest->number);
-    m->last.number = newest->number;
-    m->goes_on = length && !needs_full(m);
-    m->full_due = length >= SHELF_CHAIN_MAX || (m->keep && length > m->keep);
-}
-
-static int look_at_offsite(struct making *m)
-{
-    char url[OFFSITE_URL_MAX];
-    struct offsite_address address = *m->address;
-    address.of_one_volume = true;
-    memcpy(address.volume, m->begin.volume, sizeof address.volume);
-    m->upload.secret = m->secret;
-    m->upload.offsite = offsite_open(&address, source_poll, &m->source);
-    enum err err = offsite_list(m->upload.offsite, &m->upload.list);
-    if (err == OK)
-        err = take_last_stored(m);
-    if (err == ERR_ACCES || err == ERR_PERM)
-        return complain("the newest backup in %s is %s, or name another target",
-                        offsite_url(m->upload.offsite, NULL, url),
-                        err == ERR_PERM ? "not encrypted. Give --no-encryption"
-                        : m->secret     ? "encrypted with another key or passphrase. Give that one"
-                                        : "encrypted. Give --key or --encrypt");
-    if (err != OK && err != ERR_NOENT && err != ERR_CORRUPT)
-        return say_why(m, err, &(struct store_error){""});
-    choose_stored_base(m);
-    return EXIT_DONE;
-}
-
-/* Where they end up nobody here can see. So those that begin anew have higher numbers than those
- * before, which may lie beside them; and after SHELF_CHAIN_MAX a whole one is due. */
-static int look_at_state(struct making *m)
-{
-    m->last.number = (uint32_t)(time_now() / HOUR_NS) * SHELF_CHAIN_MAX;
-    if (!m->state || access(m->state, F_OK) != 0)
-        return EXIT_DONE;
-    enum err err = take_last(m, m->state);
-    if (err == ERR_PERM)
-        return complain("%s is of backups that are not encrypted; name another file", m->state);
-    if (err != OK)
-        return complain(
-            "%s is not a backup's state file: %s; to start with a full backup, remove it", m->state,
-            err_text(err));
-    if (memcmp(m->last.volume, m->begin.volume, sizeof m->last.volume) != 0)
-        return complain("%s is of another volume; name another file", m->state);
-    if (needs_full(m) || m->last.number % SHELF_CHAIN_MAX == 0)
-        m->goes_on = false;
-    return EXIT_DONE;
-}
+/* --- the state file --- */
 
 /* A backup without files: all that the next one has to know of this. */
 static enum err write_state(const struct making *m)
@@ -425,9 +238,8 @@ static enum err write_state(const struct making *m)
                                   &out);
     if (err == OK)
         err = archive_put(out, &(struct backup_record){.kind = BACKUP_BEGIN, .begin = m->begin});
-    for (uint32_t i = 0; i < m->save.left_count && err == OK; i++)
-        err = archive_put(out, &(struct backup_record){
-                                   .kind = BACKUP_AGAIN, .numbers = &m->save.left[i], .count = 1});
+    if (err == OK)
+        err = archive_put_again(out, m->save.left, m->save.left_count);
     if (err == OK)
         err = archive_finish(out, 0, 0);
     archive_out_free(out);
@@ -442,8 +254,18 @@ static enum err write_state(const struct making *m)
 
 /* --- this one --- */
 
+static void fill_settings(struct making *m)
+{
+    if (m->with_snapshots)
+        json_object_set(m->settings, "snapshots", m->snapshots);
+    free(m->settings_text);
+    m->settings_text = allocated(json_dumps(m->settings, JSON_COMPACT | JSON_SORT_KEYS));
+    m->begin.settings = bytes_from(m->settings_text);
+}
+
 static void fill_begin(struct making *m)
 {
+    m->begin.resumes = (struct backup_resumes){.size = 0};
     m->begin.name = bytes_from(m->place.volume);
     m->begin.made = (int64_t)time_now();
     m->begin.number = m->last.number + 1;
@@ -467,7 +289,7 @@ static enum err refuse_older(const struct making *m, struct store_error *error)
 
 static enum err follow_last(struct making *m, struct store_error *error)
 {
-    static const char *const why_full[CHOICE_REFUSED] = {
+    static const char *const why_full[] = {
         [CHOICE_FULL_FORKED] = "the last backup is of another history, and has changes that the "
                                "volume lacks",
         [CHOICE_FULL_OTHER_CLOCK] = "the last backup was read from another replica, from a "
@@ -477,12 +299,18 @@ static enum err follow_last(struct making *m, struct store_error *error)
         [CHOICE_FULL_BASE_UNNAMED] = "the last backup does not name its history, as before release "
                                      "0.6",
         [CHOICE_FULL_UNRELATED] = "the volume's known history does not reach back to the last "
-                                  "backup"};
+                                  "backup",
+        [CHOICE_REFUSED] = "a snapshot is older than the last backup, which lacks it"};
+    if (m->last.snapshot && m->source.state &&
+        !m->begin.snapshot) /* BB2 would miss the newest backup */
+        return err_say(error, ERR_USAGE,
+                       "a backup with --snapshots is unfinished there. Finish it, or name another "
+                       "target for --at");
     const enum backup_choice choice =
         backup_choose(&m->last, &m->begin, source_reading(&m->source));
-    if (choice == CHOICE_REFUSED)
+    if (choice == CHOICE_REFUSED && !m->begin.snapshot)
         return refuse_older(m, error);
-    m->supersedes |= choice == CHOICE_RENEWAL;
+    m->supersedes |= choice == CHOICE_RENEWAL || m->last.snapshot;
     if (m->goes_on && why_full[choice]) {
         m->goes_on = false;
         backup_progress(NULL);
@@ -491,9 +319,18 @@ static enum err follow_last(struct making *m, struct store_error *error)
     return OK;
 }
 
-static bool only_probes(const struct making *m)
+/* --limit-upload. In S3, libcurl also spreads each object over its time. */
+static void keep_pace(struct making *m, size_t len)
 {
-    return m->full_due && m->goes_on;
+    struct pace *pace = &m->pace;
+    if (!pace->rate)
+        return;
+    const uint64_t now = now_ns(m);
+    const uint64_t credit_ns = m->address ? 60 * SECOND_NS : 0; /* a part is read, and then sent */
+    if (!pace->next_ns || pace->next_ns + credit_ns < now)
+        pace->next_ns = pace->next_ns ? now - credit_ns : now;
+    source_wait_until(&m->source, pace->next_ns);
+    pace->next_ns += len * SECOND_NS / pace->rate;
 }
 
 /* AGAIN: the probe has found a change. */
@@ -502,19 +339,79 @@ static enum err write_bytes(void *ctx, int fd, struct bytes bytes)
     struct making *m = ctx;
     if (only_probes(m))
         return m->save.items ? ERR_AGAIN : OK;
+    keep_pace(m, bytes.len);
     return m->address ? upload_write(&m->upload, bytes) : source_write(&m->source, fd, bytes);
 }
 
-static enum err write_once(struct making *m, struct store_error *error)
+static void prepare_save(struct making *m, struct archive_out *out)
 {
+    save_free(&m->save);
+    m->save = (struct save){.source = &m->source,
+                            .out = out,
+                            .since = m->goes_on ? m->last.at : 0,
+                            .again = m->again,
+                            .again_count = m->goes_on ? m->again_count : 0,
+                            .resume = &m->resume,
+                            .trouble = on_trouble,
+                            .progress = on_progress,
+                            .ctx = m};
+}
+
+static enum err discard(void *ctx, int fd, struct bytes bytes)
+{
+    (void)ctx, (void)fd, (void)bytes;
+    return OK;
+}
+
+/* BEGIN has to name the upload, so the metadata is read twice if there is one. */
+static enum err resume_upload(struct making *m)
+{
+    char bytes[32];
     struct archive_out *out = NULL;
+    enum err err =
+        upload_find_interrupted(&m->upload, &m->begin, source_reading(&m->source), &m->resume);
+    if (err != OK || !m->resume.count)
+        return err;
+    err = archive_create(&(struct archive_out_options){.fd = -1, .write = discard}, &out);
+    prepare_save(m, out);
+    if (err == OK)
+        err = save_survey(&m->save);
+    archive_out_free(out);
+    backup_progress(NULL);
+    if (err == OK && resume_is_worthwhile(&m->resume, m->save.reused)) {
+        fprintf(stderr, "pactfs: resuming an interrupted backup, which has sent %s\n",
+                print_bytes(m->save.reused, bytes, sizeof bytes));
+        return OK;
+    }
+    resume_clear(&m->resume);
+    m->begin.resumes = (struct backup_resumes){.size = 0};
+    return err;
+}
+
+/* Pins the state, and fills `begin` for it. CONFLICT: BS1 needs a new chain. */
+static enum err hold_state(struct making *m, struct store_error *error)
+{
+    m->held_ns = now_ns(m);
     enum err err = source_hold(&m->source, &m->begin.at);
     source_name_history(&m->source, &m->begin);
     if (err == OK && !backup_place_settle(&m->place))
         err = ERR_UNREACHABLE;
     if (err == OK && m->has_last)
         err = follow_last(m, error);
+    if (err == OK && !m->goes_on && json_array_size(m->snapshots) > (m->begin.snapshot ? 1 : 0))
+        err = ERR_CONFLICT;
     fill_begin(m);
+    fill_settings(m);
+    return err;
+}
+
+static enum err write_once(struct making *m, struct store_error *error)
+{
+    struct archive_out *out = NULL;
+    enum err err = hold_state(m, error);
+    resume_clear(&m->resume);
+    if (err == OK && m->address && !only_probes(m) && !source_is_bound(&m->source))
+        err = resume_upload(m);
     if (err == OK && m->address)
         upload_begin(&m->upload, &m->begin);
     else if (err == OK && !m->pipe)
@@ -529,15 +426,7 @@ static enum err write_once(struct making *m, struct store_error *error)
             &out);
     if (err == OK)
         err = archive_put(out, &(struct backup_record){.kind = BACKUP_BEGIN, .begin = m->begin});
-    save_free(&m->save);
-    m->save = (struct save){.source = &m->source,
-                            .out = out,
-                            .since = m->goes_on ? m->last.at : 0,
-                            .again = m->again,
-                            .again_count = m->goes_on ? m->again_count : 0,
-                            .trouble = on_trouble,
-                            .progress = on_progress,
-                            .ctx = m};
+    prepare_save(m, out);
     if (err == OK)
         err = save_volume(&m->save);
     if (err == OK && source_lapsed(&m->source))
@@ -563,7 +452,7 @@ static enum err write_whole(struct making *m, bool *same, struct store_error *er
 {
     enum err err = write_patiently(m, error);
     *same = err == OK && m->goes_on && !m->save.items && !m->save.troubles && !m->pipe &&
-            !m->supersedes && m->same_settings;
+            !m->supersedes && previous_has_same_settings(m);
     if (only_probes(m) && !*same && (err == OK || err == ERR_AGAIN)) {
         m->goes_on = false;
         err = write_patiently(m, error);
@@ -576,6 +465,90 @@ static enum err write_whole(struct making *m, bool *same, struct store_error *er
         err = target_finish(&m->target, &m->begin, NULL, error);
     return err;
 }
+
+/* --- snapshots --- */
+
+/* Forgets the saved snapshots that the volume no longer has. *next is the oldest one that is not
+ * saved, or NULL; the caller's. */
+static enum err find_unsaved(struct making *m, json_t **next, struct store_error *error)
+{
+    json_t *present;
+    enum err err = snapshots_of_source(&m->source, &present);
+    *next = NULL;
+    for (size_t i = json_array_size(m->snapshots); err == OK && i-- > 0;)
+        if (!snapshots_entry(present, json_array_get(m->snapshots, i)))
+            json_array_remove(m->snapshots, i);
+    for (size_t i = 0; err == OK && !*next && i < json_array_size(present); i++)
+        if (!snapshots_entry(m->snapshots, json_array_get(present, i)))
+            *next = json_incref(json_array_get(present, i));
+    json_decref(present);
+    if (err == ERR_SNAPSHOT_GONE)
+        return err_say(error, ERR_USAGE,
+                       "an older release serves the volume, and cannot read its snapshots for a "
+                       "backup; restart it");
+    return err;
+}
+
+static enum err write_snapshot(struct making *m, json_t *snapshot, struct store_error *error)
+{
+    bool same;
+    json_object_set_new(snapshot, "backup", json_number(m->last.number + 1));
+    json_array_append(m->snapshots, snapshot);
+    m->source.state = m->begin.snapshot = snapshot_state(snapshot);
+    m->source.of_snapshot = m->supersedes = true;
+    enum err err = write_whole(m, &same, error);
+    if (err == OK) {
+        if (!option_given(m->arguments, "--json"))
+            print_made(m, NULL);
+        m->of_snapshots.size += m->size;
+        m->of_snapshots.troubles += m->save.troubles;
+        previous_advance(m);
+    } else {
+        json_array_remove(m->snapshots, json_array_size(m->snapshots) - 1);
+    }
+    m->source.state = m->begin.snapshot = 0;
+    m->source.of_snapshot = false;
+    return err;
+}
+
+/* Lists them again after each, because one that is missed would make the next backup a full one. */
+static enum err write_snapshots(struct making *m, struct store_error *error)
+{
+    uint64_t gone = 0; /* it may have been deleted meanwhile, so only a second failure counts */
+    json_t *next;
+    enum err err = OK;
+    while (err == OK && (err = find_unsaved(m, &next, error)) == OK && next) {
+        if (snapshot_state(next) == gone)
+            err = err_say(
+                error, ERR_USAGE,
+                "the snapshot '%s' cannot be read. Try again, delete it, or leave out --snapshots",
+                snapshot_name(next));
+        else if ((err = write_snapshot(m, next, error)) == ERR_SNAPSHOT_GONE) {
+            gone = snapshot_state(next);
+            err = OK;
+        }
+        json_decref(next);
+    }
+    return err;
+}
+
+/* The snapshots that the target lacks, and then the volume. */
+static enum err write_states(struct making *m, bool *same, struct store_error *error)
+{
+    enum err err = ERR_CONFLICT;
+    for (unsigned chain = 0; chain < 2 && err == ERR_CONFLICT; chain++) {
+        if (chain) {
+            m->goes_on = false;
+            json_array_clear(m->snapshots);
+        }
+        err = m->with_snapshots ? write_snapshots(m, error) : OK;
+        if (err == OK)
+            err = write_whole(m, same, error);
+    }
+    return err;
+}
+
+/* --- the run --- */
 
 /* False: nothing is to go. */
 static bool remove_old(struct making *m, enum err *err, struct store_error *error)
@@ -600,13 +573,33 @@ static int expire_stored(struct making *m, const struct backup_begin *newest)
     return EXIT_DONE;
 }
 
+/* UP4. True: the uploads that it has resumed had data that it did not need, so it may fit now. */
+static bool discard_uploads(struct making *m)
+{
+    if (offsite_fault(m->upload.offsite) != OFFSITE_FULL || !upload_discard(&m->upload) ||
+        m->save.reused >= resume_bytes(&m->resume))
+        return false;
+    offsite_forgive(m->upload.offsite);
+    return true;
+}
+
+static void record_age(const struct making *m)
+{
+    const uint64_t state_ns =
+        m->source.state ? stamp_wall_ns((struct stamp){.time = m->source.state}) : 0;
+    backup_place_record(&m->place, (now_ns(m) - m->held_ns) / SECOND_NS, state_ns / SECOND_NS);
+}
+
 static int write_all(struct making *m)
 {
     struct store_error error = {""}, ignored = {""};
-    bool same;
-    enum err err = write_whole(m, &same, &error), removed = OK;
-    if (err == ERR_NOSPC && remove_old(m, &removed, &ignored))
-        err = write_whole(m, &same, &error); /* there may be room now */
+    bool same = false;
+    enum err err = write_states(m, &same, &error), removed = OK;
+    if ((err == ERR_NOSPC && remove_old(m, &removed, &ignored)) || discard_uploads(m)) {
+        err = write_states(m, &same, &error); /* there may be room now */
+        if (offsite_fault(m->upload.offsite) == OFFSITE_FULL)
+            (void)upload_discard(&m->upload);
+    }
     if (err == OK && m->pipe && fsync(STDOUT_FILENO) != 0 && errno != EINVAL && errno != EROFS)
         err = err_from_errno(errno); /* of a file that could not be written back */
     if (err != OK)
@@ -620,25 +613,16 @@ static int write_all(struct making *m)
         return complain("%llu files or directories could not be read completely; the next backup "
                         "tries them again",
                         (unsigned long long)m->save.troubles);
+    if (m->of_snapshots.troubles)
+        return complain("%llu files or directories in snapshots could not be read completely; "
+                        "--full tries them again",
+                        (unsigned long long)m->of_snapshots.troubles);
     if (!m->pipe && !source_is_bound(&m->source))
-        backup_place_record(&m->place);
+        record_age(m);
     if (m->address)
         return expire_stored(m, same ? &m->last : &m->begin);
     return remove_old(m, &removed, &error) && removed != OK ? complain("%s", error.text)
                                                             : EXIT_DONE;
-}
-
-static int open_target(struct making *m)
-{
-    struct store_error error = {""};
-    const char *path = m->arguments->words[1];
-    if (m->pipe)
-        return look_at_state(m);
-    if (m->address)
-        return look_at_offsite(m);
-    if (target_open(path, m->place.volume, m->begin.volume, &m->target, &error) != OK)
-        return complain("%s", error.text);
-    return look_at_shelf(m);
 }
 
 /* --at: a snapshot, or a time of which versions are kept. */
@@ -673,7 +657,8 @@ static int preview_shelf(const struct making *m, json_t *expired)
     if (err != OK && err != ERR_NOENT && err != ERR_NOT_A_STORE)
         return complain("%s", error.text);
     for (uint32_t i = m->keep ? shelf.count : 0; i-- > 0;) {
-        if (memcmp(shelf.list[i].begin.volume, m->begin.volume, 16) != 0 || newer++ < m->keep ||
+        if (memcmp(shelf.list[i].begin.volume, m->begin.volume, 16) != 0 ||
+            shelf.list[i].begin.snapshot || newer++ < m->keep ||
             shelf_ends_history(&shelf, i, shelf.count))
             continue;
         json_array_append_new(expired, json_name(shelf.list[i].path));
@@ -685,7 +670,7 @@ static int preview_shelf(const struct making *m, json_t *expired)
 
 static int preview_offsite(struct making *m, json_t *expired)
 {
-    int code = look_at_offsite(m);
+    int code = previous_find_offsite(m);
     if (code != EXIT_DONE)
         return code;
     m->goes_on &= !m->full_due;
@@ -711,12 +696,23 @@ static int preview(struct making *m)
     return code;
 }
 
+static void take_saved_snapshots(struct making *m)
+{
+    m->snapshots = snapshots_saved(
+        (struct bytes){(const uint8_t *)m->last_settings.data, m->last_settings.len});
+    if (!m->with_snapshots && json_array_size(m->snapshots))
+        fprintf(stderr, "pactfs: warning: the last backup has snapshots, and this one has none; to "
+                        "include them, give --snapshots\n");
+    if (!m->with_snapshots || !m->goes_on)
+        json_array_clear(m->snapshots);
+}
+
 static int back_up(struct making *m)
 {
     bool too_many = false;
-    char *settings = settings_collect(&m->place, &m->source, &m->omitted, &too_many);
-    m->begin.settings = bytes_from(settings);
-    int code = open_target(m);
+    m->settings = settings_collect(&m->place, &m->source, &m->omitted, &too_many);
+    int code = previous_find(m);
+    take_saved_snapshots(m);
     if (code == EXIT_DONE)
         code = write_all(m);
     if (code == EXIT_DONE && m->omitted.len) /* scripts for release 0.3 rely on code 0 */
@@ -724,7 +720,9 @@ static int back_up(struct making *m)
                        text_string(&m->omitted));
     m->begin.settings = (struct bytes){NULL, 0};
     text_free(&m->omitted);
-    free(settings);
+    free(m->settings_text);
+    json_decref(m->settings);
+    json_decref(m->snapshots);
     return code == EXIT_DONE && too_many ? EXIT_FAILED : code;
 }
 
@@ -756,6 +754,20 @@ static enum err check_replica_versions(const struct place *place, struct source 
     return err;
 }
 
+static bool refuses_snapshots(const struct making *m)
+{
+    const char *why = !source_has_common_stamps(&m->source)
+                          ? "the replicas of a multi-site volume cannot say what has changed "
+                            "between two snapshots"
+                      : source_is_bound(&m->source) ? "this machine may not read all of the volume"
+                                                    : NULL;
+    if (m->with_snapshots && why)
+        complain("--snapshots is not possible: %s. Back up each snapshot with --at NAME, to a "
+                 "target of its own",
+                 why);
+    return m->with_snapshots && why;
+}
+
 static int make(struct making *m)
 {
     const struct place *place = &m->place;
@@ -778,14 +790,15 @@ static int make(struct making *m)
     int code = m->source.connection.guest
                    ? complain("this machine is a guest, and guests make no backups; copy what you "
                               "may read from a mount of the volume")
-               : lacks_grant(place)    ? EXIT_FAILED
-               : dry_run(m->arguments) ? preview(m)
-                                       : back_up(m);
+               : lacks_grant(place) || refuses_snapshots(m) ? EXIT_FAILED
+               : dry_run(m->arguments)                      ? preview(m)
+                                                            : back_up(m);
     target_close(&m->target);
     upload_close(&m->upload);
     source_free(&m->source);
     save_free(&m->save);
-    free(m->again);
+    resume_clear(&m->resume);
+    previous_free(m);
     return code;
 }
 
@@ -821,6 +834,15 @@ static int check_words(struct making *m)
     if (!option_number(m->arguments, &range, &keep))
         return EXIT_USAGE;
     m->keep = (uint32_t)keep;
+    if (!option_number(m->arguments, &(struct option_range){"--limit-upload", 0, UINT32_MAX},
+                       &m->pace.rate))
+        return EXIT_USAGE;
+    m->pace.rate *= 1024;
+    m->with_snapshots = option_given(m->arguments, "--snapshots");
+    if (m->with_snapshots && (m->pipe || option_given(m->arguments, "--at"))) {
+        complain("--snapshots needs a directory or S3 as the target, and does not go with --at");
+        return EXIT_USAGE;
+    }
     if (m->state && !m->pipe) {
         complain("--state is for backups to standard output; a directory needs none");
         return EXIT_USAGE;

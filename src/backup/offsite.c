@@ -9,13 +9,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/progress.h"
 #include "core/base/assert.h"
 #include "core/base/hex.h"
+#include "core/base/roughly.h"
 #include "core/base/text.h"
 #include "io/s3/client.h"
 #include "io/uv/env_uv.h"
 
 #define PULSE_MS        25u
+#define QUIET_MS        2000u /* a failure that passes so soon is not worth a message */
+#define REMIND_MS       300000u
+#define SCRIPTS         "unpack"
 #define AHEAD_LEAST     (UINT64_C(128) << 10)
 #define AHEAD_FULL      (UINT64_C(8) << 20)
 #define AHEAD_INCREMENT (UINT64_C(2) << 20) /* a restore has up to 128 of them open */
@@ -31,6 +36,8 @@ struct offsite {
     void (*pulse)(void *ctx);
     void *ctx;
     struct store_error failure;
+    enum offsite_fault fault;
+    struct text scripts; /* the keys that the last listing had, each with a NUL */
     bool said_hidden;
 };
 
@@ -40,7 +47,42 @@ struct exchange {
     enum err err;
     struct store_error why;
     bool only_hidden;
+    enum offsite_fault fault; /* of the last attempt */
+    uint64_t next_message_ms;
+    const struct stored *backup; /* these two name the object of a put; NULL: its key is fixed */
+    struct stored_object *object;
 };
+
+static enum offsite_fault fault_of(const struct s3_answer *answer)
+{
+    if (s3_answer_is_full(answer))
+        return OFFSITE_FULL;
+    if (s3_answer_is(answer, "InvalidObjectState"))
+        return OFFSITE_ARCHIVED;
+    return answer->status / 100 == 4 && !s3_answer_may_pass(answer) ? OFFSITE_REFUSED
+                                                                    : OFFSITE_OUTAGE;
+}
+
+static void on_setback(void *ctx, struct bucket_call *call, const struct s3_setback *setback)
+{
+    const struct offsite *o = ctx;
+    struct exchange *x = OWNER(call, struct exchange, call);
+    char key[STORED_KEY_MAX], left[48];
+    x->fault = fault_of(setback->answer);
+    if (x->object) { /* OB5: the attempt may have arrived, or may yet */
+        x->object->attempt++;
+        snprintf(call->key, sizeof call->key, "%.79s",
+                 stored_key(x->backup, x->object, key) + STORED_FOLDER);
+    }
+    const uint64_t waited_ms = setback->failing_ms + 1000 * setback->answer->retry_after_s;
+    if (!setback->is_repeated || waited_ms < QUIET_MS + x->next_message_ms ||
+        setback->failing_ms >= setback->patience_ms)
+        return;
+    x->next_message_ms = waited_ms + REMIND_MS;
+    backup_progress(NULL);
+    fprintf(stderr, "waiting: %s: %s; trying again for up to %s\n", o->address.store.endpoint,
+            setback->why, time_roughly(setback->patience_ms - setback->failing_ms, left));
+}
 
 static void on_timer(uv_timer_t *timer)
 {
@@ -53,18 +95,22 @@ struct offsite *offsite_open(const struct offsite_address *address, void (*pulse
                              void *ctx)
 {
     struct offsite *o = zalloc(sizeof *o);
-    struct s3_limits limits = s3_limits_default();
-    limits.attempts = 9; /* a node would call again later, but a backup has to start over */
-    limits.stall_s = 30;
-    limits.patience_ms = 120000;
+    struct s3_limits limits = s3_limits_of_command();
+    limits.send_rate = address->send_rate;
     INVARIANT(!address->store.encrypted); /* the backup's own key does that */
     *o = (struct offsite){.address = *address, .pulse = pulse, .ctx = ctx, .timer.data = o};
     (void)signal(SIGPIPE, SIG_IGN);
     INVARIANT(uv_loop_init(&o->loop) == 0 && env_uv_new(&o->loop, &o->env) == OK);
     INVARIANT(uv_timer_init(&o->loop, &o->timer) == 0);
     INVARIANT(uv_timer_start(&o->timer, on_timer, PULSE_MS, PULSE_MS) == 0);
-    o->s3 = s3_open(&(struct s3_options){.loop = &o->loop, .env = o->env, .limits = limits});
+    o->s3 = s3_open(&(struct s3_options){
+        .loop = &o->loop, .env = o->env, .limits = limits, .setback = on_setback, .ctx = o});
     return o;
+}
+
+struct offsite *offsite_open_again(const struct offsite *offsite)
+{
+    return offsite_open(&offsite->address, offsite->pulse, offsite->ctx);
 }
 
 static void closed(void *ctx)
@@ -83,12 +129,23 @@ void offsite_close(struct offsite *offsite)
     uv_close((uv_handle_t *)&offsite->timer, NULL);
     uv_run(&offsite->loop, UV_RUN_DEFAULT);
     INVARIANT(uv_loop_close(&offsite->loop) == 0);
+    text_free(&offsite->scripts);
     free(offsite);
 }
 
 const char *offsite_failure(const struct offsite *offsite)
 {
-    return offsite && offsite->failure.text[0] ? offsite->failure.text : NULL;
+    return offsite_fault(offsite) == OFFSITE_SOUND ? NULL : offsite->failure.text;
+}
+
+enum offsite_fault offsite_fault(const struct offsite *offsite)
+{
+    return offsite ? offsite->fault : OFFSITE_SOUND;
+}
+
+void offsite_forgive(struct offsite *offsite)
+{
+    offsite->fault = OFFSITE_SOUND;
 }
 
 char *offsite_url(const struct offsite *offsite, const struct stored *backup,
@@ -132,6 +189,7 @@ static enum err run(struct offsite *o, struct exchange *x, const char *key)
     snprintf(store.folder + len, sizeof store.folder - len, "%.*s", folder, key);
     snprintf(x->call.key, sizeof x->call.key, "%.79s", key + folder);
     x->call.done = answered;
+    x->fault = OFFSITE_OUTAGE;
     uv_update_time(&o->loop);
     s3_begin(o->s3, &x->call, &store);
     while (x->call.impl)
@@ -140,9 +198,19 @@ static enum err run(struct offsite *o, struct exchange *x, const char *key)
         return OK;
     if (x->call.op == BUCKET_GET && (x->err == ERR_NOENT || x->err == ERR_CORRUPT))
         return ERR_CORRUPT; /* OF1 */
-    return err_say(x->call.op == BUCKET_DELETE ? NULL : &o->failure, ERR_FAILED,
-                   "%.150s at %.80s cannot be %s: %s.", offsite_url(o, NULL, url), store.endpoint,
+    if (x->call.op == BUCKET_DELETE)
+        return ERR_FAILED;
+    o->fault = x->fault;
+    return err_say(&o->failure, ERR_FAILED, "%.150s at %.80s cannot be %s: %s.",
+                   offsite_url(o, NULL, url), store.endpoint,
                    x->call.op == BUCKET_PUT ? "written" : "read", x->why.text);
+}
+
+static void take_key(struct offsite *offsite, struct stored_list *list, const char *key)
+{
+    if (!stored_list_add(list, key) && strlen(key) > STORED_FOLDER &&
+        strncmp(key + STORED_FOLDER, SCRIPTS, strlen(SCRIPTS)) == 0)
+        text_add_bytes(&offsite->scripts, key, strlen(key) + 1);
 }
 
 enum err offsite_list(struct offsite *offsite, struct stored_list *list)
@@ -153,6 +221,7 @@ enum err offsite_list(struct offsite *offsite, struct stored_list *list)
     if (offsite->address.of_one_volume)
         bucket_prefix(offsite->address.volume, prefix);
     stored_list_free(list);
+    text_clear(&offsite->scripts);
     do {
         struct exchange x = {
             .call = {.op = BUCKET_LIST, .token = next.data}, .bytes = &page, .next = &next};
@@ -161,35 +230,53 @@ enum err offsite_list(struct offsite *offsite, struct stored_list *list)
         struct bytes keys = {(const uint8_t *)page.data, page.len};
         for (const char *key; (key = bucket_next_key(&keys));)
             if (strncmp(key, prefix, strlen(prefix)) == 0)
-                stored_list_add(list, key);
+                take_key(offsite, list, key);
     } while (err == OK && next.len);
     text_free(&page);
     text_free(&next);
     return err;
 }
 
-enum err offsite_put(struct offsite *offsite, const char *key, struct bytes body)
+enum err offsite_put(struct offsite *offsite, const struct stored *backup,
+                     struct stored_object *object, struct bytes body)
 {
-    return run(offsite, &(struct exchange){.call = {.op = BUCKET_PUT, .body = body}}, key);
+    char key[STORED_KEY_MAX];
+    struct exchange x = {
+        .call = {.op = BUCKET_PUT, .body = body}, .backup = backup, .object = object};
+    return run(offsite, &x, stored_key(backup, object, key));
 }
 
-enum err offsite_delete(struct offsite *offsite, const struct stored *backup,
+enum err offsite_put_script(struct offsite *offsite, const char *name, struct bytes text)
+{
+    char key[STORED_KEY_MAX];
+    struct bytes listed = {(const uint8_t *)offsite->scripts.data, offsite->scripts.len};
+    INVARIANT(offsite->address.of_one_volume && strncmp(name, SCRIPTS, strlen(SCRIPTS)) == 0);
+    bucket_prefix(offsite->address.volume, key);
+    snprintf(key + STORED_FOLDER, sizeof key - STORED_FOLDER, "%s", name);
+    for (const char *there; (there = bucket_next_key(&listed));)
+        if (strcmp(there, key) == 0)
+            return OK;
+    return run(offsite, &(struct exchange){.call = {.op = BUCKET_PUT, .body = text}}, key);
+}
+
+enum err offsite_delete(struct offsite *offsite, const struct stored *backup, enum stored_kind kind,
                         struct store_error *error)
 {
     char key[STORED_KEY_MAX], url[OFFSITE_URL_MAX];
-    struct exchange x = {.call.op = BUCKET_DELETE};
-    enum err err = backup->size ? run(offsite, &x, stored_commit_key(backup, key)) : OK; /* OF3 */
-    for (uint32_t part = backup->part_end; err == OK && part-- > 0;)
-        err = run(offsite, &x, stored_part_key(backup, part, key));
-    if (err != OK)
-        return err_say(error, err, "%.200s cannot be deleted: %s.",
-                       offsite_url(offsite, backup, url), x.why.text);
-    if (x.only_hidden && !offsite->said_hidden)
-        fprintf(stderr,
-                "pactfs: warning: deleted backups stay as hidden versions, so let a lifecycle rule "
-                "expire noncurrent versions: %s\n",
-                x.why.text);
-    offsite->said_hidden |= x.only_hidden;
+    for (uint32_t i = backup->object_count; i-- > 0;) { /* OF3: commits are the last kinds */
+        struct exchange x = {.call.op = BUCKET_DELETE};
+        if (kind != STORED_KINDS && kind != backup->objects[i].kind)
+            continue;
+        if (run(offsite, &x, stored_key(backup, &backup->objects[i], key)) != OK)
+            return err_say(error, ERR_FAILED, "%.200s cannot be deleted: %s.",
+                           offsite_url(offsite, backup, url), x.why.text);
+        if (x.only_hidden && !offsite->said_hidden)
+            fprintf(stderr,
+                    "pactfs: warning: deleted backups stay as hidden versions, so let a lifecycle "
+                    "rule expire noncurrent versions: %s\n",
+                    x.why.text);
+        offsite->said_hidden |= x.only_hidden;
+    }
     return OK;
 }
 
@@ -198,7 +285,8 @@ enum err offsite_delete(struct offsite *offsite, const struct stored *backup,
 struct download {
     struct archive_input input;
     struct offsite *offsite;
-    struct stored backup;
+    const struct stored *backup;
+    const struct stored_object *checkpoint; /* is read in place of the parts; or NULL */
     struct text window;
     uint64_t window_at, ahead;
 };
@@ -212,18 +300,23 @@ static uint64_t smaller(uint64_t a, uint64_t b)
 static enum err move_window(struct download *d, uint64_t offset)
 {
     char key[STORED_KEY_MAX];
-    const uint32_t part = stored_part_at(offset);
-    const uint64_t end = smaller(stored_part_start(part + 1), d->backup.size);
+    struct stored_object object;
+    if (d->checkpoint)
+        object = *d->checkpoint;
+    else if (!stored_part_at(d->backup, offset, &object))
+        return ERR_CORRUPT; /* OF1 */
+    const uint64_t start = d->checkpoint ? 0 : object.offset;
+    const uint64_t end = smaller(start + object.length, d->input.size);
     const bool sequential = d->window.len && offset == d->window_at + d->window.len;
-    d->ahead = sequential ? smaller(4 * d->ahead, d->backup.base ? AHEAD_INCREMENT : AHEAD_FULL)
+    d->ahead = sequential ? smaller(4 * d->ahead, d->backup->base ? AHEAD_INCREMENT : AHEAD_FULL)
                           : AHEAD_LEAST;
     d->window_at = offset;
     text_clear(&d->window);
     struct exchange x = {.call = {.op = BUCKET_GET,
-                                  .offset = (uint32_t)(offset - stored_part_start(part)),
+                                  .offset = (uint32_t)(offset - start),
                                   .length = (uint32_t)smaller(d->ahead, end - offset)},
                          .bytes = &d->window};
-    return run(d->offsite, &x, stored_part_key(&d->backup, part, key));
+    return run(d->offsite, &x, stored_key(d->backup, &object, key));
 }
 
 static enum err download_read(struct archive_input *input, uint64_t offset, uint8_t *into,
@@ -247,12 +340,28 @@ static void download_close(struct archive_input *input)
     free(d);
 }
 
-enum err offsite_read(struct offsite *offsite, const struct stored *backup,
-                      struct seal_secret *secret, struct archive **out)
+static struct download *download_new(struct offsite *offsite, const struct stored *backup,
+                                     uint64_t size)
 {
     struct download *d = zalloc(sizeof *d);
-    *d = (struct download){.input = {backup->size, download_read, download_close},
-                           .offsite = offsite,
-                           .backup = *backup};
+    *d = (struct download){
+        .input = {size, download_read, download_close}, .offsite = offsite, .backup = backup};
+    return d;
+}
+
+enum err offsite_read(struct offsite *offsite, const struct stored *backup, uint64_t size,
+                      struct seal_secret *secret, struct archive **out)
+{
+    return archive_open_input(&download_new(offsite, backup, size)->input, secret, out);
+}
+
+enum err offsite_read_checkpoint(struct offsite *offsite, const struct stored *backup,
+                                 uint64_t size, struct seal_secret *secret, struct archive **out)
+{
+    const struct stored_object *checkpoint = stored_last(backup, STORED_CHECKPOINT, size);
+    if (!checkpoint || checkpoint->offset != size)
+        return ERR_CORRUPT;
+    struct download *d = download_new(offsite, backup, checkpoint->length);
+    d->checkpoint = checkpoint;
     return archive_open_input(&d->input, secret, out);
 }

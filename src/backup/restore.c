@@ -297,6 +297,7 @@ static enum err write_part(void *ctx, uint64_t offset, struct bytes bytes)
             return err_from_errno(errno);
         }
         w->r->bytes += (uint64_t)n;
+        w->r->progress(w->r->ctx, w->r);
         offset += (uint64_t)n;
         bytes = (struct bytes){bytes.data + n, bytes.len - (size_t)n};
     }
@@ -471,11 +472,12 @@ static void restore_link(struct restore *r, const struct tree_link *link)
 /* RS4. The marker names the backup and what was asked for of it. */
 static void name_marker(struct restore *r)
 {
-    const struct tree *tree = &r->chain->tree;
+    const struct chain *goal = r->goal ? r->goal : r->chain;
+    const struct tree *tree = &goal->tree;
     const struct tree_node *top = tree->dir_count    ? tree->dirs[0]
                                   : tree->file_count ? tree->files[0]
                                                      : NULL;
-    const uint8_t *id = archive_begin(r->chain->archives[0])->id;
+    const uint8_t *id = archive_begin(goal->archives[0])->id;
     snprintf(r->marker, sizeof r->marker, DRAFT "unfinished-%016llx",
              (unsigned long long)checksum64(id, BACKUP_ID, top ? top->item.attr.ino : 0));
 }
@@ -556,7 +558,50 @@ enum err restore_run(struct restore *r, struct store_error *error)
     return r->piped ? chain_finish_pipe(r->chain, tell_torn, r, error) : OK;
 }
 
+/* --- for replay.c --- */
+
+void restore_tell(struct restore *r, const struct tree_node *node, const char *what)
+{
+    tell(r, node, what);
+}
+
+enum err restore_inode(struct restore *r, struct tree_node *node, int dir, const char *name)
+{
+    const int made = make_file(node, dir, name);
+    if (made < 0)
+        return err_from_errno(errno);
+    if (S_ISREG(node->item.attr.mode))
+        return fill_file(r, node, made);
+    finish_name(r, node, dir, name);
+    return OK;
+}
+
+void restore_metadata(struct restore *r, const struct tree_node *node, int fd)
+{
+    finish(r, node, fd);
+}
+
+void restore_metadata_at(struct restore *r, const struct tree_node *node, int dir, const char *name)
+{
+    finish_name(r, node, dir, name);
+}
+
 /* --- looking only --- */
+
+uint64_t restore_total(const struct tree *tree)
+{
+    struct spans spans = {0};
+    uint64_t total = 0;
+    for (uint32_t i = 0; i < tree->file_count; i++) {
+        spans_clear(&spans);
+        if (S_ISREG(tree->files[i]->item.attr.mode))
+            bt_spans(tree->files[i], &spans);
+        for (uint32_t k = 0; k < spans.count; k++)
+            total += spans.list[k].to - spans.list[k].from;
+    }
+    spans_free(&spans);
+    return total;
+}
 
 int restore_open_directory(int top, const struct tree_node *dir)
 {

@@ -19,15 +19,17 @@
 
 struct restore {
     /* in */
-    struct chain *chain; /* after bt_reach */
-    const char *dir;     /* made if it is missing */
+    struct chain *chain;      /* after bt_reach */
+    const struct chain *goal; /* the backup that was asked for, while `chain` is a snapshot of it */
+    const char *dir;          /* made if it is missing */
+    uint64_t total;           /* for `progress`: the bytes that it will write; 0: not known */
     bool replace;
     bool piped; /* the chain is of chain_open_pipe */
     void (*trouble)(void *ctx, const char *path, const char *what); /* path: within dir */
     void (*progress)(void *ctx, const struct restore *restore);
     void *ctx;
     /* out */
-    uint64_t files, bytes, troubles;
+    uint64_t files, bytes, troubles, snapshots;
     uint64_t strangers;  /* files that belong to the caller, who may not give them away */
     uint64_t attributes; /* extended attributes that the file system, or the caller, cannot set */
     /* private */
@@ -50,7 +52,19 @@ bool restore_is_into_empty(struct restore *restore);
 /* Calls each(ctx, path) for the backup's files whose names are taken in `dir`. */
 void restore_each_existing(struct restore *restore, void (*each)(void *ctx, const char *path),
                            void *ctx);
+/* The bytes of data in the reached files of a tree. */
+uint64_t restore_total(const struct tree *tree);
 /* Opens a restored directory below `top`, without following links. -1 with errno. */
 int restore_open_directory(int top, const struct tree_node *dir);
+
+/* --- for replay.c; failures are told --- */
+
+void restore_tell(struct restore *restore, const struct tree_node *node, const char *what);
+/* Creates the file, with its data and metadata, under this name. CORRUPT: the backup lacks some of it. */
+enum err restore_inode(struct restore *restore, struct tree_node *node, int dir, const char *name);
+/* These set owner, mode, attributes and times; the second of a file that cannot be opened. */
+void restore_metadata(struct restore *restore, const struct tree_node *node, int fd);
+void restore_metadata_at(struct restore *restore, const struct tree_node *node, int dir,
+                         const char *name);
 
 #endif

@@ -79,6 +79,13 @@ static uint64_t data_since(const struct save *save)
     return save->retrying ? 0 : save->since;
 }
 
+/* Has an interrupted upload sent the page at this offset, which was last changed at `stamp`? */
+static bool is_uploaded(const struct save *save, uint64_t ino, uint64_t offset, uint64_t stamp)
+{
+    const uint64_t state = save->retrying ? 0 : resume_state_of(save->resume, ino, offset);
+    return state && stamp <= state;
+}
+
 static void add_piece(struct save *save, uint64_t ino, uint64_t from, uint64_t to)
 {
     struct piece *last = save->piece_count ? &save->pieces[save->piece_count - 1] : NULL;
@@ -132,7 +139,7 @@ static enum err add_block(struct map *map, struct cursor *c)
 {
     uint64_t first = get_u64(c) * BLOCK_PAGES, size = map->attr->size;
     uint32_t pages = get_u32(c);
-    bool changed = get_u64(c) > data_since(map->save);
+    const uint64_t stamp = get_u64(c);
     enum err err = OK;
     for (uint32_t i = 0, end; i < BLOCK_PAGES && err == OK; i = end) {
         bool data = pages >> i & 1;
@@ -140,10 +147,15 @@ static enum err add_block(struct map *map, struct cursor *c)
             ;
         if (!data)
             continue;
-        uint64_t to = (first + end) * PAGE_BYTES;
+        const uint64_t from = (first + i) * PAGE_BYTES, limit = (first + end) * PAGE_BYTES;
+        const uint64_t to = limit < size ? limit : size;
         err = add_run(map, first + i, first + end);
-        if (changed)
-            add_piece(map->save, map->attr->ino, (first + i) * PAGE_BYTES, to < size ? to : size);
+        if (stamp <= data_since(map->save) || from >= to)
+            continue;
+        if (is_uploaded(map->save, map->attr->ino, to - 1, stamp))
+            map->save->reused += to - from;
+        else
+            add_piece(map->save, map->attr->ino, from, to);
     }
     return err;
 }
@@ -155,7 +167,7 @@ static bool wants_map(const struct save *save, const struct fs_attr *attr)
 {
     uint64_t full = (attr->size + PAGE_BYTES - 1) / PAGE_BYTES * (PAGE_BYTES / 512);
     return (attr->mode & TYPE) == FILE_TYPE && attr->size > 0 &&
-           (attr->blocks < full || data_since(save));
+           (attr->blocks < full || data_since(save) || is_uploaded(save, attr->ino, 0, 0));
 }
 
 static struct ask *ask_first(struct save *save, const struct fs_attr *attr)
@@ -387,7 +399,8 @@ static enum err put_changed(struct save *save, uint32_t kind)
             next = ask_page(save, kind, result->next_ino, result->next_sub);
         if (err == OK)
             err = put_page(save, result);
-        save->progress(save->ctx, save);
+        if (err == OK)
+            err = save->progress(save->ctx, save);
         source_done(page);
         page = next;
     }
@@ -463,7 +476,8 @@ static enum err put_directory(struct save *save, struct walk *walk, uint64_t dir
         if (!end)
             op.offset = listing->entries[listing->entry_count - 1].cookie;
         source_done(ask);
-        save->progress(save->ctx, save);
+        if (err == OK)
+            err = save->progress(save->ctx, save);
     }
     if (err != OK || unread == OK || unread == ERR_ACCES) /* put_item has reported that one */
         return err;
@@ -552,27 +566,15 @@ static enum err put_all_data(struct save *save)
             err = put_data(save, ask);
         else
             source_done(ask);
-        save->progress(save->ctx, save);
+        if (err == OK)
+            err = save->progress(save->ctx, save);
     } while (true);
     return err;
 }
 
 /* --- --- */
 
-static enum err put_left(struct save *save)
-{
-    enum err err = OK;
-    for (uint32_t i = 0; i < save->left_count && err == OK; i += LIST_MOST) {
-        uint32_t count = save->left_count - i;
-        err = archive_put(save->out,
-                          &(struct backup_record){.kind = BACKUP_AGAIN,
-                                                  .numbers = save->left + i,
-                                                  .count = count < LIST_MOST ? count : LIST_MOST});
-    }
-    return err;
-}
-
-enum err save_volume(struct save *save)
+static enum err put_items(struct save *save)
 {
     arena_init(&save->arena);
     enum err err = put_again(save);
@@ -580,19 +582,39 @@ enum err save_volume(struct save *save)
         err = source_is_bound(save->source) ? put_reachable(save) : put_changed(save, OBJECT_INODE);
     if (err == OK && save->since)
         err = put_changed(save, OBJECT_BLOCK);
-    if (err == OK)
-        err = put_all_data(save);
-    if (err == OK && !save->troubles)
-        report_dangling(save);
-    if (err == OK)
-        err = put_left(save);
-    if (err == OK)
-        err = archive_finish(save->out, save->items, save->bytes);
+    for (uint32_t i = 0; i < save->piece_count; i++)
+        save->total += save->pieces[i].to - save->pieces[i].from;
+    return err;
+}
+
+static void release(struct save *save)
+{
     arena_free(&save->arena);
     ino_set_free(&save->named);
     ino_set_free(&save->saved);
     free(save->pieces);
     save->pieces = NULL;
+}
+
+enum err save_volume(struct save *save)
+{
+    enum err err = put_items(save);
+    if (err == OK)
+        err = put_all_data(save);
+    if (err == OK && !save->troubles)
+        report_dangling(save);
+    if (err == OK)
+        err = archive_put_again(save->out, save->left, save->left_count);
+    if (err == OK)
+        err = archive_finish(save->out, save->items, save->bytes);
+    release(save);
+    return err;
+}
+
+enum err save_survey(struct save *save)
+{
+    enum err err = put_items(save);
+    release(save);
     return err;
 }
 

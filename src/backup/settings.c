@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -118,8 +119,8 @@ static json_t *collect_quotas(struct source *source, struct text *omitted, bool 
     return NULL;
 }
 
-char *settings_collect(const struct place *place, struct source *source, struct text *omitted,
-                       bool *too_many)
+json_t *settings_collect(const struct place *place, struct source *source, struct text *omitted,
+                         bool *too_many)
 {
     struct store_error why = {""};
     INVARIANT(!source->held);
@@ -128,14 +129,53 @@ char *settings_collect(const struct place *place, struct source *source, struct 
     json_t *contract = contract_of_place(place, &why);
     if (!contract)
         text_add(omitted, " It lacks the contract: %s", why.text);
-    json_t *all =
-        json_pack("{s:o*, s:o*, s:o*}", "contract", contract, "labels", labels, "quotas", quotas);
-    char *text = allocated(json_dumps(all, JSON_COMPACT | JSON_SORT_KEYS));
-    json_decref(all);
-    return text;
+    return allocated(
+        json_pack("{s:o*, s:o*, s:o*}", "contract", contract, "labels", labels, "quotas", quotas));
 }
 
 /* --- applying --- */
+
+static bool has_node(const json_t *nodes, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (strcasecmp(answer_text(json_array_get(nodes, i), "name"), name) == 0)
+            return true;
+    return false;
+}
+
+static bool lacks_named_node(const struct contract *contract, const struct cell_home *home)
+{
+    if (!contract->witness[0] && !contract->vote_count)
+        return false;
+    json_t *answer = cell_ask_patiently(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
+    const json_t *nodes = json_object_get(answer, "nodes");
+    bool lacks = contract->witness[0] && !has_node(nodes, contract->witness);
+    for (uint32_t i = 0; i < contract->vote_count; i++)
+        lacks |= !has_node(nodes, contract->votes[i].node);
+    lacks &= answer_ok(answer);
+    json_decref(answer);
+    return lacks;
+}
+
+bool settings_fit_contract(json_t *settings, const struct cell_home *home)
+{
+    char text[CONTRACT_PRINT_MAX];
+    struct contract contract;
+    struct contract_fault fault;
+    const char *saved = json_get_string(settings, "contract");
+    if (!saved || contract_parse(bytes_from(saved), &contract, &fault) != OK ||
+        !lacks_named_node(&contract, home))
+        return false;
+    contract.witness[0] = '\0';
+    if (contract.vote_count) {
+        contract.vote_count = 0;
+        contract.write_votes = contract.replicas / 2 + 1;
+        contract.read_votes = contract.replicas + 1 - contract.write_votes;
+    }
+    contract_print_portable(&contract, text, sizeof text);
+    json_object_set_new(settings, "contract", json_string(text));
+    return true;
+}
 
 /* All that the backup has is restored, so this is no failure. */
 static int lacks(const char *what)

@@ -6,7 +6,7 @@
  *      "quotas": [{"type": "user" | "group" | "directory", "id": N, "bytes": N, "files": N}]}
  *
  * A directory's id is its inode. A member that could not be read is absent. The settings are those
- * at the time of the backup, also with --at: snapshots have none.
+ * at the time of the backup, also with --at: snapshots have none. snapshots.h adds a member.
  */
 #ifndef PACTFS_BACKUP_SETTINGS_H
 #define PACTFS_BACKUP_SETTINGS_H
@@ -17,11 +17,15 @@
 
 struct source;
 
-/* Equal settings give equal text, which the caller frees. Adds a sentence to `omitted` for each
+/* The result is the caller's. Adds a sentence to `omitted` for each
  * member that is absent. The source is open, and not held.
  * `too_many`: the quotas are missing because they do not fit a backup. */
-char *settings_collect(const struct place *place, struct source *source, struct text *omitted,
-                       bool *too_many);
+json_t *settings_collect(const struct place *place, struct source *source, struct text *omitted,
+                         bool *too_many);
+
+/* If the contract names a node that the cell lacks, it no longer names any, and each replica has one
+ * vote. Returns whether that has changed it. */
+bool settings_fit_contract(json_t *settings, const struct cell_home *home);
 
 /* These apply a backup's settings to the volume `place`. Each returns an exit code, after saying
  * what it could not apply. */

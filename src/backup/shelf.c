@@ -15,7 +15,8 @@
 #include <unistd.h>
 
 #include "admin/output.h"
-#include "core/backup/base.h"
+#include "backup/snapshots.h"
+#include "core/backup/resume.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "core/base/hex.h"
@@ -30,6 +31,7 @@
 void shelf_free(struct shelf *shelf)
 {
     offsite_close(shelf->offsite);
+    stored_list_free(&shelf->stored);
     free(shelf->list);
     free(shelf->unreadable);
     *shelf = (struct shelf){0};
@@ -43,6 +45,18 @@ static bool is_zero(const uint8_t id[BACKUP_ID])
     return memcmp(id, zero, BACKUP_ID) == 0;
 }
 
+static void note_snapshots(struct shelved *one, struct bytes settings)
+{
+    json_t *snapshots = snapshots_saved(settings);
+    const size_t count = json_array_size(snapshots);
+    if (count)
+        one->first_snapshot = snapshot_backup(json_array_get(snapshots, 0));
+    if (count && one->begin.snapshot)
+        snprintf(one->snapshot, sizeof one->snapshot, "%s",
+                 snapshot_name(json_array_get(snapshots, count - 1)));
+    json_decref(snapshots);
+}
+
 static struct shelved *add(struct shelf *shelf, const char *path, const struct archive *archive,
                            uint64_t size)
 {
@@ -54,6 +68,7 @@ static struct shelved *add(struct shelf *shelf, const char *path, const struct a
         .begin = *begin, .size = size, .sealed = head != NULL, .whole = is_zero(begin->after)};
     snprintf(one->path, sizeof one->path, "%s", path);
     snprintf(one->name, sizeof one->name, "%.*s", (int)begin->name.len, begin->name.data);
+    note_snapshots(one, begin->settings);
     one->begin.name = one->begin.settings = (struct bytes){NULL, 0};
     if (head)
         memcpy(one->head, head, SEAL_HEAD);
@@ -226,6 +241,9 @@ static enum err explain_none(const struct shelf *shelf, const char *path, struct
     for (uint32_t i = 0; i < shelf->unreadable_count; i++)
         if (shelf->unreadable[i].locked)
             return err_say(error, ERR_ACCES, "%s", shelf->unreadable[i].why.text);
+    for (uint32_t i = shelf->unreadable_count; i-- > 0;)
+        if (shelf->unreadable[i].withheld)
+            return err_say(error, ERR_FAILED, "%s", shelf->unreadable[i].why.text);
     if (shelf->open)
         return err_say(error, ERR_PERM,
                        "the backups in %.300s are not encrypted. To read them, leave out --key and "
@@ -256,6 +274,7 @@ enum err shelf_read(const char *path, struct seal_secret *secret, struct shelf *
     if (stat(path, &st) != 0)
         return err_say(error, err_from_errno(errno), "%.300s cannot be read: %s.", path,
                        strerror(errno));
+    out->is_one_file = !S_ISDIR(st.st_mode);
     enum err err = S_ISDIR(st.st_mode) ? read_folders(out, path, secret, error)
                                        : read_one(out, path, secret, error);
     return finish_reading(out, err, path, error);
@@ -267,19 +286,26 @@ static void read_stored(struct shelf *shelf, const struct stored *stored,
     char url[OFFSITE_URL_MAX];
     struct store_error why;
     struct archive *archive;
-    enum err err = offsite_read(shelf->offsite, stored, secret, &archive);
+    enum err err = offsite_read(shelf->offsite, stored, stored->size, secret, &archive);
     offsite_url(shelf->offsite, stored, url);
     if (err == OK) {
         struct shelved *one = add(shelf, url, archive, stored->size);
         one->offsite = shelf->offsite;
-        one->stored = *stored;
+        one->stored = stored;
         archive_free(archive);
     } else if (err == ERR_PERM) {
         shelf->open++;
     } else {
         errno = 0;
         complain_of(url, err, secret != NULL, &why);
+        const bool withheld = offsite_fault(shelf->offsite) > OFFSITE_OUTAGE;
+        if (withheld) { /* a restore may not need it */
+            err_say(&why, err, "backup %u in %s", stored->number, offsite_failure(shelf->offsite));
+            offsite_forgive(shelf->offsite);
+        }
         struct unreadable *one = add_unreadable(shelf, url, err, &why);
+        one->withheld = withheld;
+        shelf->withheld += withheld;
         one->number = stored->number;
         one->made = (int64_t)stored->began_s * SECOND_NS;
     }
@@ -289,19 +315,18 @@ enum err shelf_read_offsite(const struct offsite_address *address, struct seal_s
                             struct shelf *out, struct store_error *error)
 {
     char url[OFFSITE_URL_MAX];
-    struct stored_list list = {0};
+    const struct stored_list *list = &out->stored;
     *out = (struct shelf){.offsite = offsite_open(address, NULL, NULL)};
-    enum err err = offsite_list(out->offsite, &list);
-    for (uint32_t i = 0; i < list.count;) {
-        const uint8_t *volume = list.items[i].volume;
+    enum err err = offsite_list(out->offsite, &out->stored);
+    for (uint32_t i = 0; i < list->count;) {
+        const uint8_t *volume = list->items[i].volume;
         const uint32_t readable = out->count, first = out->unreadable_count;
-        for (; i < list.count && memcmp(list.items[i].volume, volume, 16) == 0; i++)
-            if (list.items[i].size)
-                read_stored(out, &list.items[i], secret);
+        for (; i < list->count && memcmp(list->items[i].volume, volume, 16) == 0; i++)
+            if (list->items[i].size)
+                read_stored(out, &list->items[i], secret);
         if (!secret || out->count == readable)
             mark_locked(out, first);
     }
-    stored_list_free(&list);
     if (offsite_failure(out->offsite))
         err = err_say(error, ERR_FAILED, "%s", offsite_failure(out->offsite));
     return finish_reading(out, err, offsite_url(out->offsite, NULL, url), error);
@@ -310,10 +335,96 @@ enum err shelf_read_offsite(const struct offsite_address *address, struct seal_s
 enum err shelf_open(const struct shelved *one, struct seal_secret *secret, struct archive **out)
 {
     if (one->offsite)
-        return offsite_read(one->offsite, &one->stored, secret, out);
+        return offsite_read(one->offsite, one->stored, one->stored->size, secret, out);
     int fd = open(one->path, O_RDONLY | O_CLOEXEC);
     return fd < 0 ? err_from_errno(errno) : archive_open(fd, secret, out);
 }
+
+enum err shelf_open_resumed(const struct shelf *shelf, uint32_t i,
+                            const struct backup_resumes *link, struct seal_secret *secret,
+                            struct archive **out)
+{
+    struct archive *checkpoint = NULL, *upload = NULL;
+    const struct stored *stored =
+        shelf->offsite ? stored_sibling(&shelf->stored, shelf->list[i].stored, stored_tag(link->id))
+                       : NULL;
+    enum err err =
+        stored ? offsite_read_checkpoint(shelf->offsite, stored, link->size, secret, &checkpoint)
+               : ERR_CORRUPT;
+    if (err == OK)
+        err = offsite_read(shelf->offsite, stored, link->size, secret, &upload);
+    if (err == OK && memcmp(archive_begin(upload)->id, link->id, BACKUP_ID) != 0)
+        err = ERR_CORRUPT;
+    if (err == OK)
+        err = archive_index_by(upload, checkpoint);
+    archive_free(checkpoint);
+    if (err == OK)
+        *out = upload;
+    else
+        archive_free(upload);
+    return err;
+}
+
+/* --- which can be restored --- */
+
+/* The index is at the end, so this finds a truncated file without reading its data. */
+static const char *flaw_of_own(const struct shelf *shelf, uint32_t i, struct seal_secret *secret)
+{
+    struct archive *archive = NULL;
+    enum err err = shelf_open(&shelf->list[i], secret, &archive);
+    if (err == OK)
+        err = archive_index(archive);
+    archive_free(archive);
+    if (err != OK)
+        return "is truncated, or its end is damaged";
+    struct backup_resumes link = shelf->list[i].begin.resumes;
+    for (uint32_t count = 0; link.size; count++) {
+        if (count == RESUME_UPLOADS_MAX ||
+            shelf_open_resumed(shelf, i, &link, secret, &archive) != OK)
+            return shelf->offsite ? "resumes an interrupted upload, which is missing or damaged"
+                                  : "resumes an interrupted upload; restore it from S3, or with "
+                                    "unpack.py from a copy of its volume's folder";
+        link = archive_begin(archive)->resumes;
+        archive_free(archive);
+    }
+    return NULL;
+}
+
+static void examine(const struct shelf *shelf, uint32_t i, struct seal_secret *secret)
+{
+    struct shelved *one = &shelf->list[i];
+    const uint32_t base = one->whole || shelf->is_one_file ? i : shelf_before(shelf, i);
+    one->flaw = flaw_of_own(shelf, i, secret);
+    one->restorability = one->flaw ? NOT_RESTORABLE : RESTORABLE;
+    if (!one->flaw && one->offsite && !stored_is_complete(&shelf->stored, one->stored)) {
+        one->flaw = "lacks some of its objects";
+        one->restorability = RESTORABLE_IN_PART;
+    }
+    const enum restorability of_base =
+        base == shelf->count ? NOT_RESTORABLE : shelf->list[base].restorability;
+    if (of_base > one->restorability) {
+        one->flaw = base == shelf->count && shelf->withheld
+                        ? "needs an earlier backup, which is missing or cannot be read"
+                        : "needs an earlier backup, which is missing or damaged";
+        one->restorability = of_base;
+    }
+}
+
+enum restorability shelf_restorability(const struct shelf *shelf, uint32_t i,
+                                       struct seal_secret *secret)
+{
+    while (shelf->list[i].restorability == RESTORABILITY_UNKNOWN) {
+        uint32_t oldest = i;
+        for (uint32_t base; !shelf->list[oldest].whole &&
+                            (base = shelf_before(shelf, oldest)) < shelf->count &&
+                            shelf->list[base].restorability == RESTORABILITY_UNKNOWN;)
+            oldest = base;
+        examine(shelf, oldest, secret);
+    }
+    return shelf->list[i].restorability;
+}
+
+/* --- reporting --- */
 
 enum err shelf_say_unread(const struct shelved *one, enum err err, struct store_error *error)
 {
@@ -334,6 +445,7 @@ enum err shelf_read_file(const char *path, struct seal_secret *secret, struct sh
     const struct backup_begin named = out->list[0].begin;
     snprintf(folder, sizeof folder, "%.*s", slash ? (int)(slash - path) + 1 : 1,
              slash ? path : ".");
+    out->is_one_file = false;
     read_folder(out, folder, secret);
     qsort(out->list, out->count, sizeof *out->list, compare);
     while (memcmp(out->list[*chosen].begin.id, named.id, BACKUP_ID) != 0)
@@ -504,6 +616,13 @@ uint32_t shelf_before(const struct shelf *shelf, uint32_t i)
     return shelf->count;
 }
 
+uint32_t shelf_in_chain(const struct shelf *shelf, uint32_t i, uint32_t number)
+{
+    while (i < shelf->count && shelf->list[i].begin.number != number)
+        i = shelf->list[i].whole ? shelf->count : shelf_before(shelf, i);
+    return i;
+}
+
 enum err shelf_chain(const struct shelf *shelf, uint32_t i, uint32_t *first,
                      struct store_error *error)
 {
@@ -521,11 +640,16 @@ enum err shelf_chain(const struct shelf *shelf, uint32_t i, uint32_t *first,
 
 bool shelf_ends_history(const struct shelf *shelf, uint32_t i, uint32_t end)
 {
-    uint32_t later = i + 1;
-    for (; later < end && same_volume(&shelf->list[i], &shelf->list[later]); later++)
+    bool followed = false;
+    if (shelf->list[i].begin.snapshot)
+        return false;
+    for (uint32_t later = i + 1; later < end && same_volume(&shelf->list[i], &shelf->list[later]);
+         later++) {
         if (backup_supersedes(&shelf->list[later].begin, &shelf->list[i].begin))
             return false;
-    return later > i + 1;
+        followed |= !shelf->list[later].begin.snapshot;
+    }
+    return followed;
 }
 
 void shelf_say_spared(const char *path)

@@ -19,6 +19,14 @@
 #include "node/home.h"
 
 #define SHELF_CHAIN_MAX 128u /* backups that one may go on from; then the next is whole */
+#define SHELF_LINKS_MAX 512u /* likewise, with those that only hold snapshots */
+
+enum restorability {
+    RESTORABILITY_UNKNOWN, /* not examined yet */
+    RESTORABLE,
+    RESTORABLE_IN_PART, /* objects with data are missing */
+    NOT_RESTORABLE,
+};
 
 /* One backup that is there. */
 struct shelved {
@@ -27,9 +35,14 @@ struct shelved {
     struct backup_begin begin;      /* without name and settings */
     uint64_t size;                  /* of the file */
     bool sealed, whole;
-    uint8_t head[SEAL_HEAD]; /* if sealed */
-    struct offsite *offsite; /* NULL: it is a file; else `path` is its URL */
-    struct stored stored;    /* with `offsite` */
+    uint8_t head[SEAL_HEAD];        /* if sealed */
+    struct offsite *offsite;        /* NULL: it is a file; else `path` is its URL */
+    const struct stored *stored;    /* with `offsite`: in the shelf's listing */
+    char snapshot[FS_NAME_MAX + 1]; /* with begin.snapshot: its name */
+    uint32_t first_snapshot; /* the number of the oldest backup with one of its snapshots; or 0 */
+    /* shelf_restorability's */
+    enum restorability restorability;
+    const char *flaw;
 };
 
 /* A file that is named like a backup and does not open. */
@@ -38,6 +51,7 @@ struct unreadable {
     struct store_error why;
     bool sealed;     /* it does not open with this secret, or without one */
     bool locked;     /* and nothing in its folder does: the secret is wrong or missing */
+    bool withheld;   /* the server refuses to send it, so nothing is known of damage */
     uint32_t number; /* from its name; 0: the name has none */
     int64_t made;    /* from its name, to the second; or else when it was changed last */
 };
@@ -47,9 +61,11 @@ struct shelf {
     uint32_t count, room;
     struct unreadable *unreadable;
     uint32_t unreadable_count, unreadable_room;
-    uint32_t locked;         /* of those; the others count as damaged */
-    uint32_t open;           /* that are not sealed, where only sealed ones count */
-    struct offsite *offsite; /* its own; NULL: it is a directory */
+    uint32_t locked, withheld; /* of those; the others count as damaged */
+    uint32_t open;             /* that are not sealed, where only sealed ones count */
+    struct offsite *offsite;   /* its own; NULL: it is a directory */
+    bool is_one_file;          /* the backups beside it were not read */
+    struct stored_list stored; /* with `offsite` */
 };
 
 /* All backups at `path`: a target, one of its folders, or one backup. out->count is 0 when all are
@@ -62,6 +78,15 @@ enum err shelf_read_offsite(const struct offsite_address *address, struct seal_s
                             struct shelf *out, struct store_error *error);
 /* As archive_open. */
 enum err shelf_open(const struct shelved *one, struct seal_secret *secret, struct archive **out);
+/* Opens and indexes the interrupted upload that the i-th needs: `link` is in its BEGIN, or in that of
+ * an upload that it resumes. */
+enum err shelf_open_resumed(const struct shelf *shelf, uint32_t i,
+                            const struct backup_resumes *link, struct seal_secret *secret,
+                            struct archive **out);
+/* Can the i-th be restored, as far as that shows without reading data? Every command asks this.
+ * Otherwise list[i].flaw ends a sentence that begins with its path. */
+enum restorability shelf_restorability(const struct shelf *shelf, uint32_t i,
+                                       struct seal_secret *secret);
 /* The sentence for an error in reading it. Returns `err`. */
 enum err shelf_say_unread(const struct shelved *one, enum err err, struct store_error *error);
 /* The backup in the file `path`, which is number *chosen, and the backups beside it if it needs
@@ -90,6 +115,8 @@ void shelf_free(struct shelf *shelf);
 enum err shelf_choose(struct shelf *shelf, const char *volume, struct store_error *error);
 /* The one that the i-th, which is not whole, goes on from; shelf->count: it is not there. */
 uint32_t shelf_before(const struct shelf *shelf, uint32_t i);
+/* The backup with this number among the i-th and those that it needs; shelf->count: there is none. */
+uint32_t shelf_in_chain(const struct shelf *shelf, uint32_t i, uint32_t number);
 /* The whole one with which those begin that the i-th needs. CORRUPT, with a sentence: one is
  * missing. */
 enum err shelf_chain(const struct shelf *shelf, uint32_t i, uint32_t *first,

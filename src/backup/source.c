@@ -314,6 +314,14 @@ void source_poll(void *ctx)
     uv_run(&source->loop, UV_RUN_NOWAIT);
 }
 
+void source_wait_until(struct source *source, uint64_t ns)
+{
+    for (uint64_t now; (now = source->env->ops->mono_ns(source->env)) < ns;) {
+        usleep((useconds_t)((ns - now < POLL_NS ? ns - now : POLL_NS) / 1000));
+        source_poll(source);
+    }
+}
+
 /* --- the end --- */
 
 static void closed(void *ctx)

@@ -99,6 +99,8 @@ bool source_is_byzantine(const struct source *source);
 bool source_is_bound(const struct source *source);
 /* Keeps the session alive during other work. Does not block. */
 void source_poll(void *source);
+/* Likewise, but blocks until that time of the monotonic clock. */
+void source_wait_until(struct source *source, uint64_t ns);
 /* It may be held again; nothing may be under way. Does nothing when it is not held. */
 void source_let_go(struct source *source);
 void source_free(struct source *source);

@@ -5,7 +5,8 @@
 Needs the program zstd. Encrypted backups also need the Python module cryptography, and the key file or a file that
 holds the passphrase and nothing else. FOLDER is that of one volume, and its newest backup is restored; to restore an
 earlier one, name its file. Existing files are left alone. Exit code 0 means that the whole backup was restored.
-To finish an interrupted restore into a new folder, repeat the command. The manual of PactFS describes the format.
+The file of a backup that holds a snapshot restores that snapshot. To finish an interrupted restore into a new
+folder, repeat the command. The manual of PactFS describes the format.
 Copy backups in S3 to a local folder first, for example with rclone copy.
 """
 import bisect
@@ -29,10 +30,11 @@ Fields = Dict[int, List[Union[int, bytes]]]
 Span = Tuple[int, int]
 
 SEALED, SEALED_HEAD, ZSTD, TRAILER = b'pactfs sealed backup 1\n\n', 64, b'\x28\xb5\x2f\xfd', b'\x5e\x2a\x4d\x18\x10\0\0\0'
-FORMAT, UNIT, ROOT, FRAME_MAX = 1, 4096, 1, 17 << 20
+FORMAT, UNIT, ROOT, FRAME_MAX, RESUMED_MAX = 2, 4096, 1, 17 << 20, 128
 BEGIN, ITEM, NAMES, MAP, DATA, AGAIN, FRAMES, END = range(1, 9)  # the fields of a Record
 ACLS = ('system.posix_acl_access', 'system.posix_acl_default')
 PARTED = re.compile(r'([0-9]+)-[0-9]+-[0-9a-f]{8}-[0-9a-f]{8}\.pactfs')
+OBJECT = re.compile(r'(index-)?([0-9]{15})-([0-9]+)(?:\.([0-9]+))?')  # offset, length, attempt
 DIRECTORY = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
 
 
@@ -119,6 +121,15 @@ def master_key(secret: bytes, salt: bytes) -> bytes:
     return hashlib.scrypt(secret, salt=salt, n=1 << 17, r=8, p=1, maxmem=160 << 20, dklen=32)
 
 
+@functools.lru_cache(maxsize=None)
+def spellings(secret: bytes) -> List[bytes]:
+    """A text may have had other line ends when the backup was made."""
+    if re.search(rb'[\0-\x08\x0e-\x1f]', secret):
+        return [secret]
+    lines = re.sub(rb'\A\xef\xbb\xbf|\r', b'', secret).rstrip().split(b'\n')
+    return list(dict.fromkeys([secret] + [end.join(lines) + last for end in (b'\n', b'\r\n') for last in (end, b'')]))
+
+
 def decrypt(secret: bytes, head: bytes, number: int, box: bytes) -> bytes:
     """AES-256-GCM, with a key made by scrypt and HKDF."""
     try:
@@ -128,16 +139,34 @@ def decrypt(secret: bytes, head: bytes, number: int, box: bytes) -> bytes:
         from cryptography.hazmat.primitives.kdf.hkdf import HKDF
     except ImportError:
         sys.exit('unpack.py: encrypted backups need the Python module cryptography (Debian: python3-cryptography)')
-    key = HKDF(SHA256(), 32, head[40:56], b'boxes').derive(master_key(secret, head[24:40]))
-    try:
-        return AESGCM(key).decrypt(bytes(4) + number.to_bytes(8, 'little'), box, None)
-    except InvalidTag:
-        raise Unreadable('it is damaged, or encrypted with another key') from None
+    for spelling in spellings(secret):
+        key = HKDF(SHA256(), 32, head[40:56], b'boxes').derive(master_key(spelling, head[24:40]))
+        with contextlib.suppress(InvalidTag):
+            return AESGCM(key).decrypt(bytes(4) + number.to_bytes(8, 'little'), box, None)
+    raise Unreadable('it is damaged, or encrypted with another key')
+
+
+def objects_in(path: str, prefix: Optional[str]) -> Dict[int, str]:
+    """The parts, or the checkpoints, of a backup from S3 by their offsets. Of several attempts the last one counts."""
+    found = (OBJECT.fullmatch(name) for name in os.listdir(path))
+    ranked = sorted((int(one[2]), int(one[4] or 0), one[0]) for one in found if one and one[1] == prefix)
+    return {offset: os.path.join(path, name) for offset, _, name in ranked}
+
+
+@functools.lru_cache(maxsize=None)
+def parts_in(path: str) -> List[Tuple[int, str]]:
+    """With their offsets. Those of release 0.5 are numbered, and begin at 0, 1, 2, 4, ... 64 MiB, and then every 64 MiB."""
+    numbers = sorted(int(name) for name in os.listdir(path) if re.fullmatch(r'[0-9]{8}', name))
+    old = [(((part - 6) * 64 if part > 6 else 1 << part >> 1) << 20, os.path.join(path, f'{part:08}')) for part in numbers]
+    return list(objects_in(path, None).items()) or old
 
 
 def committed_size(path: str) -> int:
     """A backup from S3 is a folder of parts, and its entry size-BYTES says that all were uploaded. 0: it has none."""
-    return max((int(name[5:]) for name in os.listdir(path) if re.fullmatch(r'size-[0-9]+', name)), default=0)
+    commits = (re.fullmatch(r'(?:size|snapshot)-([0-9]+)(?:\.[0-9]+)?', name) for name in os.listdir(path))
+    sizes = sorted(int(commit[1]) for commit in commits if commit)
+    ends = {offset + os.path.getsize(part) for offset, part in parts_in(path)} if len(sizes) > 1 else set()
+    return max(ends.intersection(sizes) or sizes, default=0)
 
 
 def is_parted(path: str) -> bool:
@@ -151,12 +180,10 @@ def read_file(path: str, offset: int, length: int) -> bytes:
 
 
 def read_parts(path: str, offset: int, stop: int) -> bytes:
-    """The parts begin at 0, 1, 2, 4, ... 64 MiB, and then every 64 MiB."""
-    data = b''
-    while offset < stop:
-        mib = offset >> 20
-        part, start = (mib // 64 + 6, mib - mib % 64) if mib >= 64 else (mib.bit_length(), 1 << mib.bit_length() >> 1)
-        piece = read_file(os.path.join(path, f'{part:08}'), offset - (start << 20), stop - offset)
+    data, parts = b'', parts_in(path)
+    while offset < stop and parts and parts[0][0] <= offset:
+        start, part = parts[bisect.bisect_left(parts, (offset + 1, '')) - 1]
+        piece = read_file(part, offset - start, stop - offset)
         if not piece:
             break
         data, offset = data + piece, offset + len(piece)
@@ -166,11 +193,12 @@ def read_parts(path: str, offset: int, stop: int) -> bytes:
 class Backup:
     """One file. Its constructor reads the record Begin, and `read_index` the records from Again on."""
 
-    def __init__(self, path: str, secret: Optional[bytes]) -> None:
+    def __init__(self, path: str, secret: Optional[bytes], size: int = 0) -> None:
+        """`size` is given for an interrupted upload."""
         self.path, self.secret, self.parted = path, secret, is_parted(path)
         if not self.parted and not os.path.isfile(path):
             raise Unreadable('it is no file')
-        self.size = committed_size(path) if self.parted else os.path.getsize(path)
+        self.size = (size or committed_size(path)) if self.parted else os.path.getsize(path)
         self.head = self.read(0, SEALED_HEAD, exactly=False)
         self.sealed = self.head.startswith(SEALED)
         if not self.sealed and not self.head.startswith(ZSTD):
@@ -182,13 +210,15 @@ class Backup:
         self.offsets = [SEALED_HEAD if self.sealed else 0]  # of the frames
         self.last_inos: List[int] = []  # of the last data in each frame; 0: it has none
         self.again: Set[int] = set()
+        self.uploads: List[Backup] = []  # that it resumes, the newest first
         self.cached: Tuple[int, Optional[Dict[int, List[Fields]]]] = (-1, None)
         nothing: Tuple[int, Fields] = (0, {})
         kind, begin = next(self.records(self.offsets[0], 0), nothing)
-        if kind != BEGIN or integer(begin, 1) != FORMAT:
+        if kind != BEGIN or not 1 <= integer(begin, 1) <= FORMAT:
             raise Unreadable('it is no backup of a format that this script knows')
         self.id, self.after, self.volume = raw(begin, 2), raw(begin, 3), raw(begin, 4)
         self.made, self.number = integer(begin, 6), integer(begin, 8)
+        self.resumes, self.of_snapshot = fields(raw(begin, 12)), bool(integer(begin, 14))
 
     def read(self, offset: int, length: int, exactly: bool = True) -> bytes:
         try:
@@ -248,6 +278,30 @@ class Backup:
             offset, number = self.frame_end(offset), number + 1
         self.offsets = list(itertools.accumulate(self.offsets[:1] + lengths))
         self.last_inos = list(itertools.accumulate(steps))
+
+    def resumed(self) -> Optional['Backup']:
+        """The interrupted upload that has some of its data. A checkpoint has that upload's index."""
+        wanted, size, folder = raw(self.resumes, 1), integer(self.resumes, 2), os.path.dirname(self.path) or '.'
+        if not size:
+            return None
+        tag = f'-{int.from_bytes(wanted[:4], "little") | 1:08x}-'
+        for path in (os.path.join(folder, name) for name in os.listdir(folder) if tag in name):
+            if is_parted(path) and size in objects_in(path, 'index-'):
+                upload, checkpoint = Backup(path, self.secret, size), Backup(objects_in(path, 'index-')[size], self.secret)
+                checkpoint.read_index()
+                upload.offsets, upload.last_inos = checkpoint.offsets, checkpoint.last_inos
+                if upload.id == checkpoint.id == wanted and upload.offsets[-1] == size:
+                    return upload
+        raise Unreadable('it resumes an interrupted upload, which is missing or damaged')
+
+    def read_resumed(self) -> None:
+        self.uploads = []
+        upload = self.resumed()
+        while upload:
+            if len(self.uploads) == RESUMED_MAX:
+                raise Unreadable('it is damaged')
+            self.uploads.append(upload)
+            upload = upload.resumed()
 
     def metadata(self) -> Iterator[Tuple[int, Fields]]:
         for number in range(bisect.bisect_left(self.last_inos, 1)):
@@ -337,7 +391,9 @@ def choose(path: str, secret: Optional[bytes]) -> Tuple[List[Backup], Dict[bytes
         raise Unreadable('it has backups of several volumes; name one file' if known else 'it has no backup that can be read')
     if named:
         return [named], known, []
-    candidates = sorted(known.values(), key=lambda backup: (backup.number, backup.made), reverse=True)
+    candidates = sorted((one for one in known.values() if not one.of_snapshot), key=lambda one: (one.number, one.made), reverse=True)
+    if not candidates:
+        raise Unreadable('its first backup was interrupted, and has saved only snapshots; name the file of one')
     return candidates, known, [file for file in unreadable if may_be_newer(file, candidates[0])]
 
 
@@ -365,6 +421,7 @@ def read_inodes(chain: List[Backup]) -> Dict[int, Inode]:
     for age, backup in enumerate(chain):
         try:
             backup.read_index()
+            backup.read_resumed()
             latest = None
             for kind, message in backup.metadata():
                 ino = integer(message, 1)
@@ -504,7 +561,7 @@ class Unpacker:
         """Of each byte the newest backup counts. False: some of the data is missing or damaged."""
         missing, sound = inode.spans(), not inode.torn
         os.ftruncate(fd, inode.size)
-        for backup in self.chain[inode.age:]:
+        for backup in (one for link in self.chain[inode.age:] for one in (link, *link.uploads)):
             damaged = False
             for record in backup.data(inode.ino) if missing else []:
                 damaged |= record is None

@@ -17,6 +17,7 @@
 #include "cli/backup_target.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
+#include "cli/restore_snapshots.h"
 #include "cli/restore_volume.h"
 #include "core/base/assert.h"
 #include "core/base/hex.h"
@@ -82,7 +83,7 @@ static int find_secret(const struct arguments *arguments, struct seal_secret **o
     char *text = whole_file_read(key, &len);
     if (!text)
         return complain("the key file %s cannot be read: %s", key, strerror(errno));
-    if (len < 16) {
+    if (len < (makes ? 16 : 14)) { /* it may have lost its line end */
         free(text);
         return complain("the key file %s has less than 16 bytes. To make one: openssl rand -out "
                         "FILE 32",
@@ -103,26 +104,23 @@ static enum err read_shelf(const char *path, const struct backup_access *access,
                            : shelf_read(path, access->secret, out, error);
 }
 
-/* Marks and reports the backups that are truncated, or need one that is truncated or missing.
- * Returns their number. */
-static uint32_t find_unusable(const struct shelf *shelf, struct seal_secret *secret, bool one_file,
-                              bool *unusable)
+/* Marks and reports the backups that cannot be restored. Returns their number. */
+static uint32_t find_unusable(const struct shelf *shelf, struct seal_secret *secret, bool *unusable)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < shelf->count; i++) {
-        const struct shelved *one = &shelf->list[i];
-        uint32_t base = one->whole ? i : shelf_before(shelf, i);
-        const char *why = NULL;
-        if (backup_read_index(one, secret) != OK)
-            why = "is truncated, or its end is damaged";
-        else if (!one_file && (base == shelf->count || unusable[base]))
-            why = "needs an earlier backup, which is missing or damaged";
-        if (why && !offsite_failure(shelf->offsite))
-            fprintf(stderr, "pactfs: %s %s.\n", shell_word(one->path), why);
-        unusable[i] = why != NULL;
+        unusable[i] = shelf_restorability(shelf, i, secret) != RESTORABLE;
+        if (unusable[i] && !offsite_failure(shelf->offsite))
+            fprintf(stderr, "pactfs: %s %s.\n", shell_word(shelf->list[i].path),
+                    shelf->list[i].flaw);
         count += unusable[i];
     }
     return count;
+}
+
+static uint32_t damaged_files(const struct shelf *shelf)
+{
+    return shelf->unreadable_count - shelf->locked - shelf->withheld;
 }
 
 static json_t *shelf_json(const struct shelf *shelf, const bool *unusable)
@@ -141,6 +139,8 @@ static json_t *shelf_json(const struct shelf *shelf, const bool *unusable)
         json_object_set_new(json_array_get(list, i), "uuid", json_string(uuid));
         if (shelf_ends_history(shelf, i, shelf->count))
             json_object_set_new(json_array_get(list, i), "ends_history", json_true());
+        if (one->begin.snapshot)
+            json_object_set_new(json_array_get(list, i), "snapshot", json_name(one->snapshot));
     }
     return json_pack("{s:b, s:o}", "ok", 1, "backups", list);
 }
@@ -180,7 +180,8 @@ static void print_shelf(const struct shelf *shelf, const bool *unusable)
         table_cell(&table, "%u", one->begin.number);
         table_cell(&table, "%s", time_print((uint64_t)one->begin.made, when));
         table_cell(&table, "%s", print_bytes(one->size, size, sizeof size));
-        table_cell(&table, "%s%s%s%s", one->whole ? "whole" : "changes",
+        table_cell(&table, "%s%s%s%s%s%s", one->whole ? "whole" : "changes",
+                   one->begin.snapshot ? ", snapshot " : "", one->snapshot,
                    one->sealed ? ", encrypted" : "",
                    shelf_ends_history(shelf, i, shelf->count) ? ", ends another history" : "",
                    unusable[i] ? ", UNUSABLE" : "");
@@ -199,11 +200,8 @@ static int backup_list(const struct arguments *arguments, const struct backup_ac
     if (err != OK)
         return complain_error(&error, err);
     shelf_warn(&shelf);
-    struct stat st;
-    bool one_file = !access->offsite && stat(arguments->words[0], &st) == 0 && !S_ISDIR(st.st_mode);
     bool *unusable = zarray(shelf.count + 1, sizeof *unusable);
-    uint32_t damaged = find_unusable(&shelf, access->secret, one_file, unusable) +
-                       shelf.unreadable_count - shelf.locked;
+    uint32_t damaged = find_unusable(&shelf, access->secret, unusable) + damaged_files(&shelf);
     int code = damaged ? EXIT_DAMAGE : EXIT_DONE;
     if (offsite_failure(shelf.offsite))
         code = complain("%s", offsite_failure(shelf.offsite));
@@ -211,6 +209,11 @@ static int backup_list(const struct arguments *arguments, const struct backup_ac
         print_json(shelf_json(&shelf, unusable));
     else
         print_shelf(&shelf, unusable);
+    if (code == EXIT_DONE && shelf.withheld) {
+        fprintf(stderr, "pactfs: %u further backups cannot be read from the server\n",
+                shelf.withheld);
+        code = EXIT_FAILED;
+    }
     free(unusable);
     shelf_free(&shelf);
     return code;
@@ -246,7 +249,7 @@ static int backup_check(const struct arguments *arguments, const struct backup_a
     enum err err = read_shelf(arguments->words[0], access, &shelf, &error);
     if (err != OK)
         return complain_error(&error, err);
-    uint32_t locked = shelf.locked, damaged = shelf.unreadable_count - locked;
+    uint32_t locked = shelf.locked, withheld = shelf.withheld, damaged = damaged_files(&shelf);
     struct checking c = {.problem = print_problem,
                          .offsite = shelf.offsite,
                          .problems = damaged,
@@ -258,6 +261,10 @@ static int backup_check(const struct arguments *arguments, const struct backup_a
     shelf_free(&shelf);
     if (code != EXIT_DONE)
         return code;
+    if (withheld && !c.problems)
+        return complain("%llu backups are sound, but %u others cannot be read from the server and "
+                        "were not checked",
+                        (unsigned long long)c.backups, withheld);
     if (locked && !c.problems)
         return complain("%llu backups are sound, but %u others need another key and were not "
                         "checked; name the folder of one volume",
@@ -300,9 +307,14 @@ static int find_newer(const struct arguments *arguments, const struct shelf *she
             return complain("%s may be a backup of another volume than '%s'; say which volume you "
                             "mean with --volume NAME, or name its folder",
                             file->path, chosen->name);
-        if (beside && shelf_may_be_newer(file, chosen) &&
-            (!file->number || (uint64_t)file->made <= until))
-            choice->newer = file->path;
+        if (!beside || !shelf_may_be_newer(file, chosen) ||
+            (file->number && (uint64_t)file->made > until))
+            continue;
+        if (file->withheld) /* OF1 */
+            return complain("%s is newer, and cannot be read. Nothing was restored; --at chooses "
+                            "an earlier backup",
+                            file->path);
+        choice->newer = file->path;
     }
     return EXIT_DONE;
 }
@@ -339,8 +351,12 @@ static int choose(const struct arguments *arguments, struct shelf *shelf, struct
         return EXIT_USAGE;
     }
     uint32_t i = shelf->count;
-    while (i > 0 && moment && (uint64_t)shelf->list[i - 1].begin.made > at)
+    while (i > 0 &&
+           (shelf->list[i - 1].begin.snapshot || (uint64_t)shelf->list[i - 1].begin.made > at))
         i--;
+    if (i == 0 && !moment)
+        return complain("the first backup was interrupted, and has saved only snapshots; finish it "
+                        "with pactfs backup create --snapshots");
     if (i == 0)
         return complain("there is no backup of that time; the earliest is from %s",
                         time_print((uint64_t)shelf->list[0].begin.made, when));
@@ -349,14 +365,43 @@ static int choose(const struct arguments *arguments, struct shelf *shelf, struct
     return find_newer(arguments, shelf, at, out);
 }
 
+static enum err open_restorable(const struct shelf *shelf, uint32_t i, struct seal_secret *secret,
+                                struct chain *out, struct store_error *error)
+{
+    enum err err = chain_open(shelf, i, secret, out, error);
+    if (err != OK || shelf_restorability(shelf, i, secret) != NOT_RESTORABLE)
+        return err;
+    chain_free(out);
+    return err_say(error, ERR_CORRUPT, "%.300s %s.", shelf->list[i].path, shelf->list[i].flaw);
+}
+
+/* OF1 */
+static bool needs_withheld(const struct shelf *shelf, uint32_t i, struct store_error *error)
+{
+    uint32_t first;
+    if (shelf_chain(shelf, i, &first, NULL) == OK)
+        return false;
+    const struct shelved *oldest = &shelf->list[first];
+    for (const struct unreadable *file = shelf->unreadable;
+         file < shelf->unreadable + shelf->unreadable_count; file++)
+        if (file->withheld && file->number + 1 == oldest->begin.number &&
+            shelf_same_folder(file->path, oldest->path))
+            return err_say(error, ERR_FAILED,
+                           "%.300s needs backup %u, which the server does not send.", oldest->path,
+                           file->number) != OK;
+    return false;
+}
+
 /* Opens the chosen backup or, if that is damaged, the newest earlier one that opens. The error is
  * that of the chosen one. */
 static enum err open_or_earlier(const struct shelf *shelf, struct seal_secret *secret,
                                 struct choice *choice, struct chain *out, struct store_error *error)
 {
-    enum err err = chain_open(shelf, choice->backup, secret, out, error);
+    if (needs_withheld(shelf, choice->backup, error))
+        return ERR_FAILED;
+    enum err err = open_restorable(shelf, choice->backup, secret, out, error);
     for (uint32_t i = choice->backup; err != OK && i-- > 0;) {
-        if (chain_open(shelf, i, secret, out, NULL) != OK)
+        if (shelf->list[i].begin.snapshot || open_restorable(shelf, i, secret, out, NULL) != OK)
             continue;
         fprintf(stderr, "pactfs: %s\n", error->text);
         *choice = (struct choice){.backup = i, .newer = shelf->list[choice->backup].path};
@@ -377,13 +422,8 @@ static void on_trouble(void *ctx, const char *path, const char *what)
 
 static void on_progress(void *ctx, const struct restore *restore)
 {
-    char line[100], bytes[32];
     (void)ctx;
-    if (restore->files % 256)
-        return;
-    snprintf(line, sizeof line, "%llu files, %s", (unsigned long long)restore->files,
-             print_bytes(restore->bytes, bytes, sizeof bytes));
-    backup_progress(line);
+    backup_progress_of(restore->files, restore->bytes, restore->total);
 }
 
 static void print_restored(const struct arguments *arguments, const struct restore *r,
@@ -392,14 +432,19 @@ static void print_restored(const struct arguments *arguments, const struct resto
     char bytes[32];
     backup_progress(NULL);
     if (option_given(arguments, "--json")) {
-        print_json(json_pack("{s:b, s:I, s:I, s:I, s:I, s:I}", "ok", complete, "files",
-                             (json_int_t)r->files, "bytes", (json_int_t)r->bytes, "troubles",
-                             (json_int_t)r->troubles, "other_owners", (json_int_t)r->strangers,
-                             "attributes_lost", (json_int_t)r->attributes));
+        json_t *restored = json_pack(
+            "{s:b, s:I, s:I, s:I, s:I, s:I}", "ok", complete, "files", (json_int_t)r->files,
+            "bytes", (json_int_t)r->bytes, "troubles", (json_int_t)r->troubles, "other_owners",
+            (json_int_t)r->strangers, "attributes_lost", (json_int_t)r->attributes);
+        if (r->snapshots)
+            json_object_set_new(restored, "snapshots", json_number(r->snapshots));
+        print_json(restored);
         return;
     }
     printf("restored %llu files with %s of data in %s\n", (unsigned long long)r->files,
            print_bytes(r->bytes, bytes, sizeof bytes), r->dir);
+    if (r->snapshots)
+        printf("restored %llu snapshots\n", (unsigned long long)r->snapshots);
     if (r->strangers)
         printf("%llu files and directories belonged to others and are yours now; root can restore "
                "owners\n",
@@ -410,7 +455,8 @@ static void print_restored(const struct arguments *arguments, const struct resto
                (unsigned long long)r->attributes);
 }
 
-static int restore_from(const struct arguments *arguments, struct chain *chain, const char *newer)
+static int restore_from(const struct arguments *arguments, struct chain *chain,
+                        const struct restore_origin *origin, const char *newer)
 {
     uint64_t told = 0;
     struct store_error error = {""};
@@ -431,11 +477,18 @@ static int restore_from(const struct arguments *arguments, struct chain *chain, 
     }
     if (dry_run(arguments))
         return r.troubles ? EXIT_FAILED : restore_dry_run(arguments, &r);
-    if (restore_volume_create(arguments, &r) != EXIT_DONE)
+    if (restore_check_not_between(r.dir) != EXIT_DONE ||
+        restore_volume_create(arguments, &r) != EXIT_DONE)
         return EXIT_FAILED;
     bool applies, settings_lost = restore_volume_begin(arguments, &r, &applies) != EXIT_DONE;
-    err = restore_run(&r, &error);
-    if (offsite_failure(chain->offsite))
+    bool snapshots_lost = false;
+    r.total = restore_total(&chain->tree);
+    if (!applies && !only && !option_given(arguments, "--files-only"))
+        restore_mention_snapshots(&r);
+    err = applies ? restore_with_snapshots(&r, origin, &snapshots_lost, &error)
+                  : restore_run(&r, &error);
+    settings_lost |= snapshots_lost;
+    if (offsite_failure(chain->offsite) && !r.snapshots)
         return complain("the restore is incomplete: %s To finish it, repeat the command%s",
                         offsite_failure(chain->offsite),
                         option_given(arguments, "--create") ? " without --create" : "");
@@ -473,17 +526,25 @@ static int restore_from_shelf(const struct arguments *arguments, const struct ba
         return complain("%s", error.text);
     shelf_warn(&shelf);
     int code = one_file ? EXIT_DONE : choose(arguments, &shelf, &choice);
+    const char *snapshot = option_value(arguments, "--snapshot");
+    struct restore_origin origin = {&shelf, choice.backup, access->secret};
+    if (code == EXIT_DONE && snapshot)
+        code = restore_choose_snapshot(&origin, snapshot);
+    choice.backup = origin.backup;
     if (code == EXIT_DONE &&
-        (one_file ? chain_open(&shelf, choice.backup, access->secret, &chain, &error)
-                  : open_or_earlier(&shelf, access->secret, &choice, &chain, &error)) != OK) {
+        (one_file || snapshot
+             ? open_restorable(&shelf, choice.backup, access->secret, &chain, &error)
+             : open_or_earlier(&shelf, access->secret, &choice, &chain, &error)) != OK) {
         code = complain("%s %s", error.text,
-                        offsite_failure(shelf.offsite) ? "Nothing was restored"
+                        offsite_failure(shelf.offsite) || shelf.withheld || snapshot
+                            ? "Nothing was restored"
                         : one_file ? "To restore another backup, name its file or give --at"
                                    : "No earlier backup there can be restored");
     } else if (code == EXIT_DONE) {
         code = check_replace(arguments, &shelf, &choice);
+        origin.backup = choice.backup;
         if (code == EXIT_DONE)
-            code = restore_from(arguments, &chain, choice.newer);
+            code = restore_from(arguments, &chain, &origin, choice.newer);
         chain_free(&chain);
     }
     shelf_free(&shelf);
@@ -498,14 +559,16 @@ static int backup_restore(const struct arguments *arguments, const struct backup
         return EXIT_USAGE;
     if (strcmp(arguments->words[0], "-") != 0)
         return restore_from_shelf(arguments, access);
-    if (option_given(arguments, "--at") || option_given(arguments, "--volume")) {
-        complain("--at and --volume choose among the backups of a directory; standard input has "
+    if (option_given(arguments, "--at") || option_given(arguments, "--volume") ||
+        option_given(arguments, "--snapshot")) {
+        complain("--at, --snapshot and --volume choose among the backups of a directory; standard "
+                 "input has "
                  "only one");
         return EXIT_USAGE;
     }
     if (chain_open_pipe(dup(STDIN_FILENO), access->secret, &chain, &error) != OK)
         return complain("%s", error.text);
-    int code = restore_from(arguments, &chain, NULL);
+    int code = restore_from(arguments, &chain, &(struct restore_origin){.shelf = NULL}, NULL);
     chain_free(&chain);
     return code;
 }
@@ -605,7 +668,9 @@ static int check_options(const struct arguments *arguments, const char *way)
                    {"--state", NULL},          {"--only", "--restore"},
                    {"--replace", "--restore"}, {"--volume", "--restore"},
                    {"--create", "--restore"},  {"--files-only", "--restore"},
-                   {"--where", NULL},          {"--no-encryption", NULL}};
+                   {"--where", NULL},          {"--no-encryption", NULL},
+                   {"--snapshots", NULL},      {"--snapshot", "--restore"},
+                   {"--limit-upload", NULL}};
     if (dry_run(arguments) && way && strcmp(way, "--restore") != 0)
         return dry_run_unsupported(strcmp(way, "--list") == 0 ? "backup --list" : "backup --check");
     if (option_given(arguments, "--at") && way && strcmp(way, "--restore") != 0) {

@@ -58,6 +58,7 @@ cli_sources += files(
   'main.c',
   'paths_now.c',
   'quota_place.c',
+  'restore_snapshots.c',
   'restore_volume.c',
   'revoke_machine.c',
   'scrub_files.c', 'snapshot_local.c',

@@ -26,6 +26,19 @@ static json_t *settings_of(const struct restore *r)
     return text.len ? json_loadb((const char *)text.data, text.len, 0, NULL) : NULL;
 }
 
+/* For the cell of `home`, which may be NULL. */
+static json_t *fitted_settings(const struct restore *r, struct cell_home *home, bool tells)
+{
+    json_t *settings = settings_of(r);
+    if (home && settings_fit_contract(settings, home) && tells)
+        fprintf(
+            stderr,
+            "pactfs: warning: the backup's contract names nodes that this cell lacks, so the cell "
+            "chooses the nodes, and each replica has one vote\n");
+    free(home);
+    return settings;
+}
+
 int run_command(const struct arguments *outer, const char *words[8])
 {
     const struct command *command = find_command(words[0]);
@@ -107,7 +120,7 @@ int restore_volume_create(const struct arguments *arguments, struct restore *r)
     const char *name = volume_to_create(arguments, r);
     if (!name)
         return EXIT_DONE;
-    json_t *settings = settings_of(r);
+    json_t *settings = fitted_settings(r, cell_home_look(arguments), true);
     int code = check_create(name, settings, r->dir);
     if (code == EXIT_DONE &&
         (create(arguments, name, json_get_string(settings, "contract")) != EXIT_DONE ||
@@ -129,8 +142,11 @@ int restore_volume_begin(const struct arguments *arguments, struct restore *r, b
     *applies = false;
     if (!wants_settings(arguments) || !backup_place_mounted(r->dir, &place))
         return EXIT_DONE;
-    json_t *settings = settings_of(r);
-    *applies = settings && restore_is_into_empty(r); /* RV1 */
+    const bool is_empty = restore_is_into_empty(r);
+    json_t *settings =
+        fitted_settings(r, place.of_cell && is_empty ? cell_home_at(place.home) : NULL,
+                        !option_given(arguments, "--create"));
+    *applies = settings && is_empty; /* RV1 */
     if (!*applies)
         printf("the volume keeps its contract, quotas and labels: %s\n",
                settings ? "it is not empty" : "backups before release 0.4 have none");
@@ -200,8 +216,8 @@ static int preview_create(const struct arguments *arguments, const char *name, c
 int restore_dry_run(const struct arguments *arguments, struct restore *r)
 {
     struct place place;
-    json_t *settings = settings_of(r);
     const char *name = volume_to_create(arguments, r);
+    json_t *settings = fitted_settings(r, name ? cell_home_look(arguments) : NULL, true);
     if (check_create(name, settings, r->dir) != EXIT_DONE) {
         json_decref(settings);
         return EXIT_FAILED;

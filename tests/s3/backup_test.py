@@ -9,12 +9,14 @@ import http.client
 import itertools
 import os
 import pathlib
+import pty
 import re
 import shutil
 import socket
 import subprocess
 import sys
 import threading
+import time
 import unittest
 
 import harness
@@ -29,7 +31,8 @@ DENIED = 403, 'AccessDenied'
 
 
 class Relay(s3_server.Handler):
-    """The proxy's `before` may return a refusal. Its `after` runs when the server has acted, and the client does not know yet."""
+    """The proxy's `before` may return a refusal. Its `after` runs when the server has acted, and the client does not know yet;
+    it may return 'hang up'."""
 
     def serve(self):
         body = self.rfile.read(int(self.headers.get('Content-Length', 0)))
@@ -42,15 +45,17 @@ class Relay(s3_server.Handler):
         answer = server.getresponse()
         data = answer.read()
         server.close()
-        self.server.after()
+        if self.server.after() == 'hang up':
+            self.close_connection = True
+            return
         self.send(answer.status, data, [pair for pair in answer.getheaders() if pair[0].lower().startswith(('x-amz', 'content-range'))])
 
     do_GET = do_PUT = do_DELETE = serve
 
 
-def listens(port):
+def listens(port, host='127.0.0.1'):
     with socket.socket() as probe:
-        return probe.connect_ex(('127.0.0.1', port)) == 0
+        return probe.connect_ex((host, port)) == 0
 
 
 def write_tree(top, files):
@@ -210,7 +215,7 @@ class Faults(Bucket):
         self.assertIn('AccessDenied', self.create(code=1).stderr)
         self.assertTrue(site.read(f'{self.unpack()}/file') == old)
         young = self.objects().keys() - whole.keys()
-        stale = {re.sub(r'-\d{10}-', '-1000000000-', key): b'part' for key in young}
+        stale = {re.sub(r'-\d{10}-.{8}-', '-1000000000-00000001-', key): b'part' for key in young}
         foreign = {f'{min(stale)}.bak': b'mine'}
         self.start_from({**self.objects(), **stale, **foreign})
         self.proxy.before = lambda request: request.startswith('DELETE') and DENIED
@@ -255,8 +260,10 @@ class Faults(Bucket):
         old = self.data
         self.change(2200_000)
         self.create()
-        for part in '012':
-            self.proxy.before = lambda request, part=part: re.search(f'/000002-.*{part}$', request) and DENIED
+        parts = sorted(key for key in self.objects() if re.search(r'/000002-.*/\d+-\d+$', key))
+        self.assertEqual(len(parts), 3)
+        for part in parts:
+            self.proxy.before = lambda request, part=part: request.endswith(part) and DENIED
             for words in ('verify',), ('restore', self.path('out')):
                 done = self.backup(*words, code=1)
                 self.assertIn('AccessDenied', done.stderr)
@@ -265,13 +272,130 @@ class Faults(Bucket):
         self.backup('restore', self.path('out'))
         self.assert_same(self.mount, self.path('out'))
         whole = self.objects()
-        self.start_from({key: data for key, data in whole.items() if not re.search('/000002-.*/00000000', key)})
+        self.start_from({key: data for key, data in whole.items() if key != parts[0]})
         self.assertTrue(self.restored(code=4) == site.read(f'{self.unpack(code=4)}/file') == old)
-        self.start_from({key: data for key, data in whole.items() if not re.search('/000002-.*/00000001', key)})
+        self.start_from({key: data for key, data in whole.items() if key != parts[1]})
         self.assertIn('UNUSABLE', self.backup('list', code=4).stdout)
         self.backup('verify', code=4)
         self.assertIn('everything', self.create().stdout)
         self.assertTrue(self.restored() == self.data)
+
+    def interrupt(self, parts):
+        """Kills a backup when it begins another part after so many."""
+        self.heal()
+        self.proxy.before = lambda _: self.parts_sent() > parts and (until('it runs', lambda: children)[0].kill() or DENIED)
+        children = []
+        children.append(self.spawn())
+        said = children[0].communicate(timeout=harness.PATIENCE_S)[1]
+        self.assertEqual(children[0].returncode, -9, said)
+        self.heal()
+
+    def parts_sent(self):
+        return sum(bool(re.match(r'PUT .*/\d{15}-', request)) for request in self.proxy.requests)
+
+    def test_resuming(self):
+        self.key = '--key', self.path('key')
+        edits = ('dd if=/dev/urandom of=file bs=5000 seek=3 count=1 conv=notrunc; echo more >>file; mv other moved',
+                 'truncate -s 2500001 file; truncate -s 6M file; fallocate -p -o 0 -l 8192 file; echo new >other')
+        for number in 1, 2:
+            self.change(5 << 20)
+            site.write(f'{self.mount}/other', os.urandom(6 << 20))
+            for edit in edits:
+                self.interrupt(3)
+                self.local.shell(f'cd {self.mount}; {edit}')
+                if number == 1:
+                    self.assertIn('there is no backup', self.backup('restore', self.path('none'), code=1).stderr)
+            made = self.local.json(*self.creating())
+            self.assertEqual((made['number'], made['whole']), (number, number == 1))
+            self.assertGreater(made['resumed_bytes'], 3 << 20)
+            self.assertLess(made['bytes'], 6 << 20)
+            self.backup('verify')
+            self.backup('restore', self.path(f'resumed-{number}'))
+            self.assert_same(self.mount, self.path(f'resumed-{number}'))
+            self.assert_same(self.mount, self.unpack())
+        whole = self.objects()
+        self.start_from({key: data for key, data in whole.items() if not re.search('/000002-.*/index-', key)})
+        self.assertIn('UNUSABLE', self.backup('list', code=4).stdout)
+        self.backup('verify', code=4)
+        self.restored(code=4)
+        self.assertIn('everything', self.create().stdout)
+
+    def test_no_key_is_written_twice(self):
+        def lose_answer():
+            return 'hang up' if re.match(r'PUT .*pactfs/[^.]*$', self.proxy.requests[-1]) else None
+        self.proxy.after = lose_answer
+        for _ in range(2):
+            self.change(2200_000)
+            self.create('--full')
+        puts = [request for request in self.proxy.requests if request.startswith('PUT')]
+        self.assertEqual(sorted(puts), sorted(set(puts)))
+        self.assertTrue(self.restored() == site.read(f'{self.unpack()}/file') == self.data)
+
+    def test_an_outage_is_waited_out(self):
+        refusals = [(503, 'SlowDown', [('Retry-After', '2')]), (500, 'InternalError')]
+        self.proxy.before = lambda request: '/size-' in request and refusals and refusals.pop()
+        self.assertRegex(self.create().stderr, 'waiting: .*SlowDown.*trying again')
+        self.assertTrue(self.restored() == self.data)
+
+    def test_leftovers_make_room(self):
+        def quota(request):
+            return re.match(r'PUT .*/\d{15}-', request) and sum(map(len, self.objects().values())) > 5 << 20 and (403, 'QuotaExceeded')
+        self.create()
+        whole = self.objects().keys()
+        self.change(9 << 20)
+        self.proxy.before = quota
+        self.assertIn('raise its quota', self.create(code=1).stderr)
+        self.assertEqual(self.objects().keys(), whole)
+        self.interrupt(4)
+        self.change(2 << 20)
+        self.proxy.before = quota
+        self.create()
+        self.assertTrue(self.restored() == self.data)
+
+    def test_an_abandoned_writer_reports_no_success(self):
+        self.create()
+        self.change(1000)
+        finish, refusals = self.hold('PUT .*/size-'), [(403, 'QuotaExceeded')]
+        self.proxy.before = lambda request: request.startswith('PUT') and refusals and refusals.pop()
+        self.create()
+        self.assertEqual((finish()[0], self.listed()), (1, [1, 2]))
+
+    def test_archived_and_foreign_objects(self):
+        def archive(number):
+            self.proxy.before = lambda request: re.match(f'GET .*/00000{number}-', request) and (403, 'InvalidObjectState')
+        for words in (), ('--full',), ():
+            self.change(1000)
+            self.create(*words)
+        folder = max(key for key in self.objects() if '/size-' in key).rpartition('/')[0]
+        self.start_from({**self.objects(), **{f'{folder}/{name}': b'mine' for name in ('size-1', 'size-999999', '00000007', 'a & b')}})
+        archive(1)
+        self.assertTrue(self.restored() == site.read(f'{self.unpack()}/file') == self.data)
+        for verb in 'list', 'verify':
+            self.assertIn('archive class', self.backup(verb, code=1).stderr)
+        archive(2)
+        self.assertIn('Nothing was restored', self.backup('restore', self.path('none'), code=1).stderr)
+        self.assertIn('everything', self.create().stdout)
+        self.assertTrue(self.restored() == self.data)
+
+    def test_rate_limit_and_progress(self):
+        began = time.monotonic()
+        for words in self.creating('--limit-upload', '1000'), ('backup', 'restore', *self.target(), self.path('out')):
+            terminal, its_end = pty.openpty()
+            self.addCleanup(os.close, terminal)
+            self.addCleanup(os.close, its_end)
+            subprocess.run([self.program, *words], stdout=subprocess.DEVNULL, stderr=its_end, check=True)
+            self.assertRegex(os.read(terminal, 4096).decode(), r' of 1\.1 MiB \(\d+%\)')
+            self.assertGreater(time.monotonic() - began, 1)
+
+    def test_a_text_key_with_another_line_end(self):
+        self.key = '--key', self.path('key')
+        write_tree(self.top, {'key': b'a key of one line, as text\n'})
+        self.create()
+        write_tree(self.top, {'key': b'a key of one line, as text\r\n'})
+        self.change(1000)
+        self.assertIn('what has changed', self.create().stdout)
+        write_tree(self.top, {'key': b'a key of one line, as text'})
+        self.assertTrue(self.restored() == site.read(f'{self.unpack()}/file') == self.data)
 
     def test_refusals_change_nothing(self):
         self.key = '--key', self.path('key')
@@ -353,7 +477,7 @@ class Cell(Bucket):
         os.setxattr(f'{where}/holes', 'user.colour', b'blue')
         node.shell(f'echo more >>{where}/hard; mv {where}/d/e {where}/f; rsync -aHAXS {where}/ expected/')
         self.assertLess(node.json('backup', 'create', 'work', 's3(FAR)', *self.key)['size'], 200_000)
-        self.assertEqual({data[:13] for key, data in self.objects().items() if key.endswith('/00000000')}, {b'pactfs sealed'})
+        self.assertEqual({data[:13] for key, data in self.objects().items() if re.search('/0{15}-|/index-', key)}, {b'pactfs sealed'})
         until('all nodes have the time', lambda: all(one.json('volume', 'show', 'work')['last_backup'] for one in self.machines))
         self.check_ages(node)
         self.check_clients(node)

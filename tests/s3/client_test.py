@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """The S3 client against a server that throttles, fails, stalls and cuts its answers."""
+import email.utils
 import json
 import os
 import socket
 import subprocess
 import tempfile
+import time
 import unittest
 
 from harness import s3_server
@@ -66,6 +68,16 @@ class Client(unittest.TestCase):
         self.good('put', 'b', body=DATA, faults=[(503, 'SlowDown'), 'hang up'])
         self.assertEqual(self.server.objects['in/b'], DATA)
 
+    def test_retry_after(self):
+        for value in lambda: '1', lambda: email.utils.formatdate(time.time() + 3, usegmt=True):
+            began = time.monotonic()
+            self.good('get', 'a', 1, 9, faults=[(503, 'SlowDown', [('Retry-After', value())])])
+            self.assertGreaterEqual(time.monotonic() - began, 1)
+
+    def test_keys_that_xml_forbids(self):
+        self.server.objects.update({f'in/v/{name}': b'' for name in ('&#x1;', '\x02 & \uffff', 'a&amp;b', 'z')})
+        self.assertEqual(self.good('list', 'v/').split(b'\0')[2:], [b'v/a&b', b'v/z', b''])
+
     def test_a_silent_server(self):
         self.assertEqual(self.good('get', 'a', 1, 9, faults=['silence'], stall=2), DATA[1:10])
 
@@ -77,6 +89,7 @@ class Client(unittest.TestCase):
 
     def test_refusals_are_not_repeated_and_are_no_absence(self):
         self.bad('^ACCES.*AccessDenied', 1, 'get', 'a', 1, 9, faults=[(403, 'AccessDenied')])
+        self.bad('^ACCES.*507', 1, 'put', 'b', faults=[(507, 'XMinioStorageFull')])
         self.bad('^ACCES.*404', 1, 'delete', 'a', faults=[(404, '')])
         self.bad('^ACCES.*Range', 1, 'get', 'a', 1, 9, faults=['no ranges'])
         self.bad('^CORRUPT', 1, 'get', 'a', len(DATA) - 1, 2)

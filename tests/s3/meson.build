@@ -7,3 +7,5 @@ test('s3_stores', python, suite: 'cell', args: files('stores_test.py'), depends:
   env: {'PACTFS': pactfs.full_path()})
 test('s3_backup', python, suite: 'cell', args: files('backup_test.py'), depends: pactfs, timeout: 600,
   env: {'PACTFS': pactfs.full_path()})
+test('s3_uplink', python, suite: 'cell', args: files('uplink_test.py'), depends: pactfs, timeout: 600,
+  env: {'PACTFS': pactfs.full_path()})

@@ -72,7 +72,6 @@ int main(int argc, char **argv)
     INVARIANT(uv_loop_init(&loop) == 0 && env_uv_new(&loop, &options.env) == OK);
     options.limits = (struct s3_limits){.attempts = 4,
                                         .pause_ms = 2,
-                                        .patience_ms = 100000,
                                         .stall_s = (uint32_t)strtoul(argv[2], NULL, 10),
                                         .page_keys = 2};
     s3 = s3_open(&options);

@@ -31,6 +31,8 @@ static const struct verb verbs[] = {
          FLAGS(FLAG("--where", "SELECTOR", "instead of VOLUME: all volumes whose labels match"),
                FLAG("--keep", "N", "keep the N newest backups, and let older ones go"),
                FLAG("--full", NULL, "make a full backup instead of an increment"),
+               FLAG("--snapshots", NULL, "include the volume's snapshots"),
+               FLAG("--limit-upload", "KIB", "write at most so many KiB per second"),
                FLAG("--at", "SNAPSHOT|TIME", "back up an earlier state"),
                FLAG("--state", "FILE", "with -: record what was sent, for later increments"),
                ENCRYPTION, FLAG("--no-encryption", NULL, "upload to S3 without a key"), BUCKET,
@@ -44,15 +46,17 @@ static const struct verb verbs[] = {
      .summary = "restore files from a backup into a directory",
      .text = "TARGET is as for create, or one backup's file. If DIR is an empty volume, it also "
              "gets the "
-             "saved contract, quotas and labels.\n"
+             "saved contract, quotas, labels and snapshots.\n"
              "Exit code 4: an older backup was restored, because a newer one cannot be read.",
      .flags = FLAGS(FLAG("--at", "TIME", "the last backup made by then, instead of the newest"),
+                    FLAG("--snapshot", "NAME", "the files of this snapshot in the backup"),
                     FLAG("--only", "PATH", "only this file or directory"),
                     FLAG("--volume", "NAME", "which volume, by name, folder or start of its UUID"),
                     OVERWRITE("--replace", "overwrite existing files; otherwise they stay"),
                     FLAG("--create", "NAME", "first create this volume, and mount it at DIR"),
-                    FLAG("--files-only", NULL, "restore no contract, quotas or labels"), ENCRYPTION,
-                    BUCKET, FLAG("--dry-run", NULL, "list the files that already exist in DIR")),
+                    FLAG("--files-only", NULL, "restore no contract, quotas, labels or snapshots"),
+                    ENCRYPTION, BUCKET,
+                    FLAG("--dry-run", NULL, "list the files that already exist in DIR")),
      .examples = "pactfs backup restore /media/usb/backups ~/restored --only thesis --at '2d ago'\n"
                  "pactfs backup restore /media/usb/backups ~/work --create work",
      .as = "backup --restore $*"},

@@ -32,7 +32,22 @@ static bool is_zero(const uint8_t id[BACKUP_ID])
 static void pack_begin(const struct backup_begin *begin, struct arena *arena,
                        Pactfs__Backup__Begin *out)
 {
-    out->format = BACKUP_FORMAT;
+    /* Releases up to 0.5 would misread a backup that has these, and can read any other. */
+    out->format = begin->resumes.size || begin->reached.ino || begin->snapshot ? 2 : 1;
+    out->snapshot = begin->snapshot;
+    if (begin->resumes.size) {
+        out->resumes = ARENA_NEW(arena, Pactfs__Backup__Resumes);
+        pactfs__backup__resumes__init(out->resumes);
+        out->resumes->id = binary((struct bytes){begin->resumes.id, BACKUP_ID});
+        out->resumes->size = begin->resumes.size;
+    }
+    if (begin->reached.ino) {
+        out->reached = ARENA_NEW(arena, Pactfs__Backup__Reached);
+        pactfs__backup__reached__init(out->reached);
+        out->reached->ino = begin->reached.ino;
+        out->reached->offset = begin->reached.offset;
+        out->reached->bytes = begin->reached.bytes;
+    }
     out->id = binary((struct bytes){begin->id, BACKUP_ID});
     if (!is_zero(begin->after))
         out->after = binary((struct bytes){begin->after, BACKUP_ID});
@@ -192,7 +207,9 @@ static enum err unpack_begin(const Pactfs__Backup__Begin *m, struct backup_begin
     if (m->format > BACKUP_FORMAT)
         return ERR_NEWER_FORMAT;
     if (m->format == 0 || m->id.len != BACKUP_ID || m->volume.len != sizeof out->volume ||
-        (m->after.len && m->after.len != BACKUP_ID) || m->name.len > BACKUP_NAME_MAX)
+        (m->after.len && m->after.len != BACKUP_ID) || m->name.len > BACKUP_NAME_MAX ||
+        (m->resumes && (m->resumes->id.len != BACKUP_ID || !m->resumes->size)) ||
+        (m->reached && !m->reached->ino))
         return ERR_DECODE;
     memcpy(out->id, m->id.data, BACKUP_ID);
     if (m->after.len)
@@ -205,6 +222,14 @@ static enum err unpack_begin(const Pactfs__Backup__Begin *m, struct backup_begin
     out->view = m->view;
     out->number = m->number;
     out->format = m->format;
+    out->snapshot = m->snapshot;
+    if (m->resumes) {
+        memcpy(out->resumes.id, m->resumes->id.data, BACKUP_ID);
+        out->resumes.size = m->resumes->size;
+    }
+    if (m->reached)
+        out->reached =
+            (struct backup_reached){m->reached->ino, m->reached->offset, m->reached->bytes};
     (void)ancestry_decode(bytes_of(m->ancestry), &out->ancestry); /* else the history is unknown */
     return OK;
 }

@@ -21,7 +21,7 @@
 #include "core/base/timeline.h"
 #include "core/fs/fs.h"
 
-#define BACKUP_FORMAT     1u
+#define BACKUP_FORMAT     2u
 #define BACKUP_ID         16u
 #define BACKUP_UNIT       4096u      /* of a map */
 #define BACKUP_DATA_MAX   FS_IO_MAX  /* bytes of one DATA */
@@ -41,6 +41,11 @@ enum backup_kind {
     BACKUP_END
 };
 
+/* The end of the last DATA that an upload has sent, and the bytes of data up to there. */
+struct backup_reached {
+    uint64_t ino, offset, bytes;
+};
+
 struct backup_begin {
     uint8_t id[BACKUP_ID], after[BACKUP_ID]; /* after: zeros where it is whole */
     uint8_t volume[16];
@@ -53,6 +58,13 @@ struct backup_begin {
     uint64_t view;
     uint32_t number; /* from 1 on */
     uint32_t format; /* decode: BACKUP_FORMAT at most */
+    /* The interrupted upload whose first `size` bytes have some of its data (resume.h); or zeros. */
+    struct backup_resumes {
+        uint8_t id[BACKUP_ID];
+        uint64_t size;
+    } resumes;
+    struct backup_reached reached; /* of a checkpoint; else zeros */
+    uint64_t snapshot;             /* not 0: it only holds that snapshot for later backups */
 };
 
 struct backup_attribute {

@@ -15,10 +15,14 @@
 #include "core/base/grow.h"
 #include "core/base/hex.h"
 
-#define DOUBLINGS 6u
-#define COMMIT    "size-"
+#define OLD_DOUBLINGS 6u /* the parts of release 0.5 double from 1 MiB to STORED_PART_MAX */
+#define PART_SECONDS  15u
+#define PART_SHARE    8u /* a part has at most this fraction of the bytes before it */
 
-static uint32_t tag_of(const uint8_t id[BACKUP_ID])
+static const char *const prefixes[STORED_KINDS] = {"",         "",      "claim",    "index-",
+                                                   "resumes-", "size-", "snapshot-"};
+
+uint32_t stored_tag(const uint8_t id[BACKUP_ID])
 {
     static const uint8_t none[BACKUP_ID];
     struct cursor c = cursor_over(id, BACKUP_ID);
@@ -29,8 +33,8 @@ struct stored stored_of(const struct backup_begin *begin)
 {
     struct stored backup = {.number = begin->number,
                             .began_s = (uint64_t)begin->made / 1000000000u,
-                            .tag = tag_of(begin->id),
-                            .base = tag_of(begin->after)};
+                            .tag = stored_tag(begin->id),
+                            .base = stored_tag(begin->after)};
     memcpy(backup.volume, begin->volume, sizeof backup.volume);
     return backup;
 }
@@ -54,36 +58,122 @@ char *stored_name(const struct stored *backup, char out[STORED_KEY_MAX])
     return out;
 }
 
-char *stored_part_key(const struct stored *backup, uint32_t part, char out[STORED_KEY_MAX])
+static uint64_t old_part_start(uint32_t part)
 {
-    size_t len = strlen(stored_name(backup, out));
-    (void)snprintf(out + len, STORED_KEY_MAX - len, "/%08u", part);
-    return out;
+    if (part > OLD_DOUBLINGS)
+        return (part - OLD_DOUBLINGS) * STORED_PART_MAX;
+    return part ? STORED_PART_MAX >> (OLD_DOUBLINGS + 1 - part) : 0;
 }
 
-char *stored_commit_key(const struct stored *backup, char out[STORED_KEY_MAX])
+static uint32_t old_part_at(uint64_t offset)
 {
-    size_t len = strlen(stored_name(backup, out));
-    INVARIANT(backup->size > 0);
-    (void)snprintf(out + len, STORED_KEY_MAX - len, "/" COMMIT "%llu",
-                   (unsigned long long)backup->size);
-    return out;
-}
-
-uint64_t stored_part_start(uint32_t part)
-{
-    if (part > DOUBLINGS)
-        return (part - DOUBLINGS) * STORED_PART_MAX;
-    return part ? STORED_PART_MAX >> (DOUBLINGS + 1 - part) : 0;
-}
-
-uint32_t stored_part_at(uint64_t offset)
-{
-    uint32_t part = (uint32_t)(offset / STORED_PART_MAX) + DOUBLINGS;
-    while (stored_part_start(part) > offset)
+    uint32_t part = (uint32_t)(offset / STORED_PART_MAX) + OLD_DOUBLINGS;
+    while (old_part_start(part) > offset)
         part--;
     return part;
 }
+
+char *stored_key(const struct stored *backup, const struct stored_object *object,
+                 char out[STORED_KEY_MAX])
+{
+    char numbers[40] = "", attempt[16] = "";
+    const unsigned long long offset = object->offset;
+    const size_t len = strlen(stored_name(backup, out));
+    if (object->kind == STORED_OLD_PART)
+        (void)snprintf(numbers, sizeof numbers, "%08u", old_part_at(offset));
+    else if (object->kind == STORED_PART || object->kind == STORED_CHECKPOINT)
+        (void)snprintf(numbers, sizeof numbers, "%015llu-%u", offset, object->length);
+    else if (object->kind == STORED_RESUMES)
+        (void)snprintf(numbers, sizeof numbers, "%08x-%llu", object->tag, offset);
+    else if (object->kind != STORED_CLAIM)
+        (void)snprintf(numbers, sizeof numbers, "%llu", offset);
+    if (object->attempt)
+        (void)snprintf(attempt, sizeof attempt, ".%u", object->attempt);
+    (void)snprintf(out + len, STORED_KEY_MAX - len, "/%s%s%s", prefixes[object->kind], numbers,
+                   attempt);
+    return out;
+}
+
+/* --- the objects of one backup --- */
+
+uint64_t stored_part_size(uint64_t sent, uint64_t rate)
+{
+    uint64_t size = sent / PART_SHARE;
+    if (size / PART_SECONDS > rate)
+        size = rate * PART_SECONDS;
+    return size < STORED_PART_LEAST ? STORED_PART_LEAST
+           : size < STORED_PART_MAX ? size
+                                    : STORED_PART_MAX;
+}
+
+static bool is_after(const struct stored_object *a, const struct stored_object *b)
+{
+    if (a->kind != b->kind)
+        return a->kind > b->kind;
+    return a->offset != b->offset ? a->offset > b->offset : a->attempt > b->attempt;
+}
+
+/* The number of objects that are not after this one. */
+static uint32_t object_rank(const struct stored *backup, const struct stored_object *object)
+{
+    uint32_t low = 0, high = backup->object_count;
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (is_after(&backup->objects[middle], object))
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return low;
+}
+
+const struct stored_object *stored_last(const struct stored *backup, enum stored_kind kind,
+                                        uint64_t offset)
+{
+    const uint32_t rank = object_rank(
+        backup, &(struct stored_object){.kind = kind, .attempt = UINT32_MAX, .offset = offset});
+    return rank && backup->objects[rank - 1].kind == kind ? &backup->objects[rank - 1] : NULL;
+}
+
+static enum stored_kind part_kind(const struct stored *backup)
+{
+    return stored_last(backup, STORED_PART, UINT64_MAX) ? STORED_PART : STORED_OLD_PART;
+}
+
+bool stored_part_at(const struct stored *backup, uint64_t offset, struct stored_object *out)
+{
+    const struct stored_object *part = stored_last(backup, part_kind(backup), offset);
+    if (!part || offset - part->offset >= part->length)
+        return false;
+    *out = *part;
+    return true;
+}
+
+uint64_t stored_extent(const struct stored *backup)
+{
+    uint64_t extent = 0;
+    for (struct stored_object part; stored_part_at(backup, extent, &part);)
+        extent = part.offset + part.length;
+    return extent;
+}
+
+/* Of several commits, which only a foreign object can cause, the one that fits the parts counts. */
+static void add_object(struct stored *backup, const struct stored_object *object)
+{
+    const uint32_t rank = object_rank(backup, object);
+    backup->objects =
+        grow(backup->objects, backup->object_count, &backup->object_room, sizeof *object);
+    memmove(&backup->objects[rank + 1], &backup->objects[rank],
+            (backup->object_count++ - rank) * sizeof *object);
+    backup->objects[rank] = *object;
+    if (object->kind >= STORED_COMMIT &&
+        (!backup->size || object->offset == stored_extent(backup))) {
+        backup->size = object->offset;
+        backup->of_snapshot = object->kind == STORED_SNAPSHOT;
+    }
+}
+
+/* --- listings --- */
 
 /* Skips one separator, and reads at most `digits`. SK1 finds all that is malformed. */
 static uint64_t take_number(const char **at, int radix, unsigned digits)
@@ -95,8 +185,32 @@ static uint64_t take_number(const char **at, int radix, unsigned digits)
     return number;
 }
 
-/* Gives a backup that has only this object. */
-static bool parse(const char *key, struct stored *out)
+/* `at` is the slash before its name. False: it has no bytes, and should have some. */
+static bool parse_object(const char *at, struct stored_object *out)
+{
+    out->kind = strchr(at, '-') ? STORED_PART : STORED_OLD_PART;
+    for (unsigned kind = STORED_CLAIM; kind < STORED_KINDS; kind++)
+        if (strncmp(at + 1, prefixes[kind], strlen(prefixes[kind])) == 0)
+            out->kind = (enum stored_kind)kind;
+    at += strlen(prefixes[out->kind]);
+    if (out->kind == STORED_OLD_PART) {
+        const uint32_t part = (uint32_t)take_number(&at, 10, 8);
+        out->offset = old_part_start(part);
+        out->length = (uint32_t)(old_part_start(part + 1) - out->offset);
+        return true;
+    }
+    if (out->kind == STORED_RESUMES)
+        out->tag = (uint32_t)take_number(&at, 16, 8);
+    out->offset = take_number(&at, 10, 16);
+    if (out->kind == STORED_PART || out->kind == STORED_CHECKPOINT)
+        out->length = (uint32_t)take_number(&at, 10, 9);
+    out->attempt = (uint32_t)take_number(&at, 10, 9);
+    if (out->kind == STORED_PART || out->kind == STORED_CHECKPOINT)
+        return out->length > 0;
+    return out->kind == STORED_CLAIM || out->offset > 0;
+}
+
+static bool parse(const char *key, struct stored *out, struct stored_object *object)
 {
     char text[STORED_KEY_MAX];
     const char *last = strrchr(key, '/');
@@ -108,14 +222,7 @@ static bool parse(const char *key, struct stored *out)
     out->began_s = (uint32_t)take_number(&at, 10, 10);
     out->tag = (uint32_t)take_number(&at, 16, 8);
     out->base = (uint32_t)take_number(&at, 16, 8);
-    if (strncmp(last + 1, COMMIT, strlen(COMMIT)) == 0) {
-        last += strlen(COMMIT);
-        out->size = take_number(&last, 10, 16);
-        return out->size && strcmp(key, stored_commit_key(out, text)) == 0;
-    }
-    out->parts = 1;
-    out->part_end = (uint32_t)take_number(&last, 10, 8) + 1;
-    return strcmp(key, stored_part_key(out, out->part_end - 1, text)) == 0;
+    return parse_object(last, object) && strcmp(key, stored_key(out, object, text)) == 0;
 }
 
 /* The number of entries up to that of `backup`. Keys mostly come in order. */
@@ -134,27 +241,36 @@ struct stored *stored_find(const struct stored_list *list, const struct stored *
     return found ? &list->items[rank - 1] : NULL;
 }
 
+struct stored *stored_sibling(const struct stored_list *list, const struct stored *backup,
+                              uint32_t tag)
+{
+    for (struct stored *one = list->items; one < list->items + list->count; one++)
+        if (one->tag == tag && one->number == backup->number &&
+            memcmp(one->volume, backup->volume, sizeof one->volume) == 0)
+            return one;
+    return NULL;
+}
+
 bool stored_list_add(struct stored_list *list, const char *key)
 {
     struct stored one = {0};
-    if (!parse(key, &one))
+    struct stored_object object = {0};
+    if (!parse(key, &one, &object))
         return false;
-    struct stored *known = stored_find(list, &one);
-    if (known) {
-        known->parts += one.parts;
-        known->part_end = one.part_end > known->part_end ? one.part_end : known->part_end;
-        known->size = one.size > known->size ? one.size : known->size;
-        return true;
+    if (!stored_find(list, &one)) {
+        const uint32_t rank = rank_of(list, &one);
+        list->items = grow(list->items, list->count, &list->room, sizeof one);
+        memmove(&list->items[rank + 1], &list->items[rank], (list->count++ - rank) * sizeof one);
+        list->items[rank] = one;
     }
-    uint32_t rank = rank_of(list, &one);
-    list->items = grow(list->items, list->count, &list->room, sizeof one);
-    memmove(&list->items[rank + 1], &list->items[rank], (list->count++ - rank) * sizeof one);
-    list->items[rank] = one;
+    add_object(stored_find(list, &one), &object);
     return true;
 }
 
 void stored_list_free(struct stored_list *list)
 {
+    for (uint32_t i = 0; i < list->count; i++)
+        free(list->items[i].objects);
     free(list->items);
     *list = (struct stored_list){0};
 }

@@ -36,8 +36,14 @@ struct archive_out_options {
 enum err archive_create(const struct archive_out_options *options, struct archive_out **out);
 /* Any record but FRAMES and END. The first error is given again by whatever follows. */
 enum err archive_put(struct archive_out *out, const struct backup_record *record);
+/* As many AGAIN as these inodes need. */
+enum err archive_put_again(struct archive_out *out, const uint64_t *inos, uint32_t count);
 /* Adds FRAMES and END with these numbers, and writes what is left. */
 enum err archive_finish(struct archive_out *out, uint64_t items, uint64_t bytes);
+/* The end of the last DATA in the frames that were written. */
+struct backup_reached archive_reached(const struct archive_out *out);
+/* As archive_finish, but FRAMES describes the frames that `of` has written so far. */
+enum err archive_finish_checkpoint(struct archive_out *out, const struct archive_out *of);
 uint64_t archive_size(const struct archive_out *out); /* bytes written */
 void archive_out_free(struct archive_out *out);       /* NULL: nothing */
 
@@ -74,6 +80,9 @@ void archive_back(struct archive *archive);
 enum err archive_seek_end(struct archive *archive);
 /* Reads where the frames are; then goes to the first DATA. As archive_seek_end. */
 enum err archive_index(struct archive *archive);
+/* In place of archive_index, for an interrupted upload: it ends with the frames that its checkpoint
+ * describes. CORRUPT: that is of another backup, or of another size than the input. */
+enum err archive_index_by(struct archive *archive, struct archive *checkpoint);
 /* The inodes of its AGAIN in their order, after archive_index. */
 const uint64_t *archive_again(const struct archive *archive, uint32_t *count);
 /* Passes over frames that have nothing but data of inodes before this one, where the index is

@@ -28,6 +28,7 @@ struct archive {
     struct archive_input *input; /* in place of `fd`; or NULL */
     uint64_t input_at;
     bool sealed, ended, again;
+    bool interrupted; /* it has no END, and ends with its last indexed frame */
     uint8_t head[SEAL_HEAD];
     struct seal seal;
     ZSTD_DCtx *zstd;
@@ -188,7 +189,7 @@ enum err archive_next(struct archive *a, struct backup_record *record)
         *record = a->last;
         return OK;
     }
-    if (a->ended)
+    if (a->ended || (a->interrupted && !a->left.len && a->number >= a->frame_count))
         return ERR_NOENT;
     do {
         while (err == OK && !a->left.len)
@@ -426,6 +427,26 @@ enum err archive_index(struct archive *a)
     sort_again(a);
     uint32_t first = frame_of(a, 1);
     return err == OK ? go_to(a, a->offsets[first], first) : err;
+}
+
+enum err archive_index_by(struct archive *a, struct archive *checkpoint)
+{
+    INVARIANT(a->input && !a->offsets);
+    enum err err = archive_index(checkpoint);
+    if (err != OK)
+        return err;
+    if (!checkpoint->begin.reached.ino ||
+        memcmp(checkpoint->begin.id, a->begin.id, BACKUP_ID) != 0 ||
+        checkpoint->offsets[checkpoint->frame_count] != a->input->size)
+        return ERR_CORRUPT;
+    a->interrupted = true;
+    a->offsets = checkpoint->offsets;
+    a->inos = checkpoint->inos;
+    a->frame_count = checkpoint->frame_count;
+    checkpoint->offsets = checkpoint->inos = NULL;
+    checkpoint->frame_count = checkpoint->offset_room = checkpoint->ino_room = 0;
+    const uint32_t first = frame_of(a, 1);
+    return go_to(a, a->offsets[first], first);
 }
 
 enum err archive_skip_to(struct archive *a, uint64_t ino)

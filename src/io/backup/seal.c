@@ -5,6 +5,7 @@
  */
 #include "io/backup/seal.h"
 
+#include <ctype.h>
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <openssl/kdf.h>
@@ -26,19 +27,76 @@
 #define COST_LANES 1u
 #define COST_BYTES (UINT64_C(160) << 20) /* OpenSSL refuses more than it is told */
 
-struct seal_secret {
+#define SPELLINGS 5u
+#define UTF8_BOM  "\xef\xbb\xbf"
+
+/* One way in which the secret may have been written. */
+struct spelling {
+    uint8_t *bytes;
     size_t len;
     bool derived; /* `master` is that of `salt` */
     uint8_t salt[SALT], master[MASTER];
-    uint8_t bytes[];
 };
+
+struct seal_secret {
+    struct spelling spellings[SPELLINGS]; /* the first is the one that was given */
+    uint32_t count;
+    struct spelling *in_use; /* has last opened or sealed a backup; or NULL */
+};
+
+static bool is_text(struct bytes secret)
+{
+    for (size_t i = 0; i < secret.len; i++)
+        if (secret.data[i] < ' ' && !isspace(secret.data[i]))
+            return false;
+    return true;
+}
+
+/* Takes over `bytes`. */
+static void add_spelling(struct seal_secret *secret, uint8_t *bytes, size_t len)
+{
+    bool known = len == 0;
+    for (uint32_t i = 0; i < secret->count; i++)
+        known |=
+            secret->spellings[i].len == len && memcmp(secret->spellings[i].bytes, bytes, len) == 0;
+    if (known) {
+        OPENSSL_cleanse(bytes, len);
+        free(bytes);
+        return;
+    }
+    INVARIANT(secret->count < SPELLINGS);
+    secret->spellings[secret->count++] = (struct spelling){.bytes = bytes, .len = len};
+}
+
+/* With `line_end` between its lines and, if `terminated`, after the last. */
+static void add_text(struct seal_secret *secret, struct bytes text, const char *line_end,
+                     bool terminated)
+{
+    if (text.len >= strlen(UTF8_BOM) && memcmp(text.data, UTF8_BOM, strlen(UTF8_BOM)) == 0)
+        text = (struct bytes){text.data + strlen(UTF8_BOM), text.len - strlen(UTF8_BOM)};
+    while (text.len && isspace(text.data[text.len - 1]))
+        text.len--;
+    uint8_t *bytes = zalloc(2 * text.len + 3), *end = bytes;
+    for (size_t i = 0; i < text.len + terminated; i++) {
+        if (i == text.len || text.data[i] == '\n')
+            end = mempcpy(end, line_end, strlen(line_end));
+        else if (text.data[i] != '\r')
+            *end++ = text.data[i];
+    }
+    add_spelling(secret, bytes, (size_t)(end - bytes));
+}
 
 struct seal_secret *seal_secret_new(struct bytes secret)
 {
     INVARIANT(secret.len > 0 && secret.len <= SEAL_SECRET_MAX);
-    struct seal_secret *out = zalloc(sizeof *out + secret.len);
-    memcpy(out->bytes, secret.data, secret.len);
-    out->len = secret.len;
+    struct seal_secret *out = zalloc(sizeof *out);
+    add_spelling(out, memcpy(zalloc(secret.len), secret.data, secret.len), secret.len);
+    if (is_text(secret)) {
+        add_text(out, secret, "\n", true);
+        add_text(out, secret, "\n", false);
+        add_text(out, secret, "\r\n", true);
+        add_text(out, secret, "\r\n", false);
+    }
     return out;
 }
 
@@ -46,7 +104,11 @@ void seal_secret_free(struct seal_secret *secret)
 {
     if (!secret)
         return;
-    OPENSSL_cleanse(secret, sizeof *secret + secret->len);
+    for (uint32_t i = 0; i < secret->count; i++) {
+        OPENSSL_cleanse(secret->spellings[i].bytes, secret->spellings[i].len);
+        free(secret->spellings[i].bytes);
+    }
+    OPENSSL_cleanse(secret, sizeof *secret);
     free(secret);
 }
 
@@ -67,7 +129,7 @@ static enum err derive(const char *how, const OSSL_PARAM *params, uint8_t *out, 
     return good ? OK : ERR_IO;
 }
 
-static enum err master_of(struct seal_secret *secret, const uint8_t salt[SALT])
+static enum err master_of(struct spelling *secret, const uint8_t salt[SALT])
 {
     uint64_t cost = COST, most = COST_BYTES;
     uint32_t block = COST_BLOCK, lanes = COST_LANES;
@@ -89,7 +151,7 @@ static enum err master_of(struct seal_secret *secret, const uint8_t salt[SALT])
 }
 
 /* HKDF (RFC 5869) with SHA-256. */
-static enum err expand(const struct seal_secret *secret, struct bytes salt, const char *purpose,
+static enum err expand(const struct spelling *secret, struct bytes salt, const char *purpose,
                        struct bytes out)
 {
     char digest[] = "SHA256";
@@ -103,8 +165,8 @@ static enum err expand(const struct seal_secret *secret, struct bytes salt, cons
     return derive("HKDF", params, (uint8_t *)(uintptr_t)out.data, out.len);
 }
 
-static enum err keys_of(const struct seal_secret *secret, const uint8_t *number,
-                        uint8_t check[CHECK], struct seal *out)
+static enum err keys_of(const struct spelling *secret, const uint8_t *number, uint8_t check[CHECK],
+                        struct seal *out)
 {
     struct bytes salt = {number, SALT};
     enum err err = expand(secret, salt, "check", (struct bytes){check, CHECK});
@@ -126,23 +188,39 @@ enum err seal_make(struct seal_secret *secret, const uint8_t *like, uint8_t head
     memcpy(head, LINE, sizeof LINE - 1);
     if (RAND_bytes(salt, 2 * SALT) != 1)
         return ERR_IO;
-    if (like)
-        memcpy(salt, like + sizeof LINE - 1, SALT);
-    enum err err = master_of(secret, salt);
-    return err ? err : keys_of(secret, number, check, out);
+    if (like && seal_open(secret, like, out) != OK)
+        secret->in_use = NULL;
+    if (secret->in_use)
+        memcpy(salt, secret->in_use->salt, SALT);
+    else
+        secret->in_use = &secret->spellings[0];
+    enum err err = master_of(secret->in_use, salt);
+    return err ? err : keys_of(secret->in_use, number, check, out);
+}
+
+static enum err open_with(struct spelling *spelling, const uint8_t head[SEAL_HEAD],
+                          struct seal *out)
+{
+    const uint8_t *salt = head + sizeof LINE - 1, *number = salt + SALT, *check = number + SALT;
+    uint8_t expected[CHECK];
+    enum err err = master_of(spelling, salt);
+    if (err == OK)
+        err = keys_of(spelling, number, expected, out);
+    if (err == OK && memcmp(check, expected, CHECK) != 0)
+        err = ERR_ACCES;
+    return err;
 }
 
 enum err seal_open(struct seal_secret *secret, const uint8_t head[SEAL_HEAD], struct seal *out)
 {
-    const uint8_t *salt = head + sizeof LINE - 1, *number = salt + SALT, *check = number + SALT;
-    uint8_t expected[CHECK];
     if (memcmp(head, LINE, sizeof LINE - 1) != 0)
         return ERR_NEWER_FORMAT;
-    enum err err = master_of(secret, salt);
-    if (err == OK)
-        err = keys_of(secret, number, expected, out);
-    if (err == OK && memcmp(check, expected, CHECK) != 0)
-        err = ERR_ACCES;
+    enum err err = secret->in_use ? open_with(secret->in_use, head, out) : ERR_ACCES;
+    for (uint32_t i = 0; i < secret->count && err == ERR_ACCES; i++) {
+        err = open_with(&secret->spellings[i], head, out);
+        if (err == OK)
+            secret->in_use = &secret->spellings[i];
+    }
     return err;
 }
 

@@ -22,7 +22,8 @@
 
 struct seal_secret; /* a passphrase, or what a key file holds */
 
-/* Copies it; 1 to SEAL_SECRET_MAX bytes. */
+/* Copies it; 1 to SEAL_SECRET_MAX bytes. A text also opens backups that were made with the same
+ * text and other line ends, because password managers and editors change those. */
 struct seal_secret *seal_secret_new(struct bytes secret);
 void seal_secret_free(struct seal_secret *secret); /* NULL: nothing */
 
@@ -33,7 +34,8 @@ struct seal {
 /* Is this the head of a sealed backup? */
 bool seal_is_head(const uint8_t head[SEAL_HEAD]);
 /* For a new backup: its head, and the key. `like`: the head of another that the same secret opens,
- * whose salt is used again, because deriving a key takes half a second; or NULL. */
+ * whose salt is used again, because deriving a key takes half a second. NULL: the salt that
+ * the secret was last used with, or a new one. */
 enum err seal_make(struct seal_secret *secret, const uint8_t *like, uint8_t head[SEAL_HEAD],
                    struct seal *out);
 /* ACCES: it is sealed with another secret; NEWER_FORMAT; IO: the library failed. */

@@ -24,7 +24,8 @@ struct archive_out {
     struct arena arena;
     uint8_t *plain, *packed;
     size_t used, room, packed_room;
-    uint64_t written, number, end_at, end_number, last_ino;
+    uint64_t written, number, end_at, end_number;
+    struct backup_reached put, reached; /* of all data; of that in written frames */
     uint64_t *lengths, *inos;
     uint32_t frame_count, length_room, ino_room;
 };
@@ -92,14 +93,25 @@ uint64_t archive_size(const struct archive_out *out)
     return out->written;
 }
 
+struct backup_reached archive_reached(const struct archive_out *out)
+{
+    return out->reached;
+}
+
+static void add_frame(struct archive_out *out, uint64_t length, uint64_t ino)
+{
+    out->lengths = grow(out->lengths, out->frame_count, &out->length_room, sizeof *out->lengths);
+    out->inos = grow(out->inos, out->frame_count, &out->ino_room, sizeof *out->inos);
+    out->lengths[out->frame_count] = length;
+    out->inos[out->frame_count++] = ino;
+}
+
 static void note_frame(struct archive_out *out, uint64_t length)
 {
     if (out->in_end)
         return;
-    out->lengths = grow(out->lengths, out->frame_count, &out->length_room, sizeof *out->lengths);
-    out->inos = grow(out->inos, out->frame_count, &out->ino_room, sizeof *out->inos);
-    out->lengths[out->frame_count] = length;
-    out->inos[out->frame_count++] = out->last_ino;
+    add_frame(out, length, out->put.ino);
+    out->reached = out->put;
 }
 
 /* Behind what was compressed there is room for its box. */
@@ -166,9 +178,20 @@ enum err archive_put(struct archive_out *out, const struct backup_record *record
     if (out->err == OK)
         out->err = turn(out, record->kind);
     if (record->kind == BACKUP_DATA)
-        out->last_ino = record->ino;
+        out->put = (struct backup_reached){record->ino, record->offset + record->data.len,
+                                           out->put.bytes + record->data.len};
     if (out->err == OK)
         out->err = add(out, record);
+    return out->err;
+}
+
+enum err archive_put_again(struct archive_out *out, const uint64_t *inos, uint32_t count)
+{
+    for (uint32_t i = 0; i < count && out->err == OK; i += BACKUP_LIST_MAX)
+        archive_put(out, &(struct backup_record){
+                             .kind = BACKUP_AGAIN,
+                             .numbers = inos + i,
+                             .count = count - i < BACKUP_LIST_MAX ? count - i : BACKUP_LIST_MAX});
     return out->err;
 }
 
@@ -211,4 +234,15 @@ enum err archive_finish(struct archive_out *out, uint64_t items, uint64_t bytes)
     if (out->err == OK)
         out->err = write_all(out, trailer, sizeof trailer);
     return out->err;
+}
+
+enum err archive_finish_checkpoint(struct archive_out *out, const struct archive_out *of)
+{
+    INVARIANT(out->sealed == of->sealed);
+    if (out->err == OK)
+        out->err = turn(out, BACKUP_FRAMES);
+    out->frame_count = 0;
+    for (uint32_t i = 0; i < of->frame_count; i++)
+        add_frame(out, of->lengths[i], of->inos[i]);
+    return archive_finish(out, 0, 0);
 }

@@ -21,8 +21,9 @@
 #define PATH_MOST    4096u
 #define IDLE_S       30L /* a connection that was not used for so long is not used again */
 #define CONNECTS_MAX 32L
-#define TO_ONE_MAX   8L /* connections to one host; further calls wait for one */
-#define WAKE_LATE_MS 5L /* libcurl rounds its times */
+#define TO_ONE_MAX   8L     /* connections to one host; further calls wait for one */
+#define BURST_BYTES  16384L /* under a rate limit; libcurl allows no fewer */
+#define WAKE_LATE_MS 5L     /* libcurl rounds its times */
 
 struct talk { /* a call on its way */
     struct http_call *call;
@@ -108,7 +109,8 @@ static size_t on_header(char *data, size_t size, size_t count, void *ctx)
 /* libcurl knows the file of the distribution that built it, and the bundle runs on others. */
 static void find_authorities(CURL *easy)
 {
-    static const char *const files[] = {"/etc/pki/tls/certs/ca-bundle.crt",
+    static const char *const files[] = {"/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+                                        "/etc/pki/tls/certs/ca-bundle.crt",
                                         "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"};
     char *usual = NULL;
     curl_easy_getinfo(easy, CURLINFO_CAINFO, &usual);
@@ -161,8 +163,12 @@ static void set_signed(struct talk *talk)
     curl_easy_setopt(easy, CURLOPT_AWS_SIGV4, call->signer.provider);
     curl_easy_setopt(easy, CURLOPT_USERNAME, call->signer.key_id);
     curl_easy_setopt(easy, CURLOPT_PASSWORD, call->signer.secret);
-    curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1024L);
+    curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
     curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)call->stall_s);
+    if (call->send_rate) {
+        curl_easy_setopt(easy, CURLOPT_MAX_SEND_SPEED_LARGE, (curl_off_t)call->send_rate);
+        curl_easy_setopt(easy, CURLOPT_UPLOAD_BUFFERSIZE, BURST_BYTES);
+    }
 }
 
 /* libcurl gives the first address of a name half of the time for connecting. Version 7.88 sets no
@@ -261,6 +267,18 @@ static enum http_outcome outcome_of(const struct talk *talk, CURLcode code)
     return talk->touched ? HTTP_BROKEN : HTTP_NOT_SENT;
 }
 
+static enum http_cause cause_of(const struct talk *talk, CURLcode code)
+{
+    long number = 0;
+    if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
+        return HTTP_CAUSE_CERTIFICATE;
+    curl_easy_getinfo(talk->easy, CURLINFO_OS_ERRNO, &number);
+    return code == CURLE_SSL_CONNECT_ERROR ||
+                   (code == CURLE_COULDNT_CONNECT && number == ECONNREFUSED)
+               ? HTTP_CAUSE_REFUSED
+               : HTTP_CAUSE_OTHER;
+}
+
 /* Certificates are what people get wrong; libcurl tells of them in the words of OpenSSL. When a
  * connection breaks it may try another until the time is up, and keeps the words for the first. */
 static void explain(const struct talk *talk, CURLcode code, char *why, size_t size)
@@ -284,6 +302,7 @@ static void finish(struct talk *talk, CURLcode code)
 {
     struct http_call *call = talk->call;
     call->outcome = outcome_of(talk, code);
+    call->cause = cause_of(talk, code);
     call->late = code == CURLE_OPERATION_TIMEDOUT;
     curl_easy_getinfo(talk->easy, CURLINFO_RESPONSE_CODE, &call->status);
     if (code != CURLE_OK)

@@ -30,19 +30,23 @@ enum http_outcome {
     HTTP_TOO_LONG, /* more than HTTP_ANSWER_MAX */
 };
 
+/* Of a call that was not answered: signs of a wrong address or set-up, rather than of an outage. */
+enum http_cause { HTTP_CAUSE_OTHER, HTTP_CAUSE_REFUSED, HTTP_CAUSE_CERTIFICATE };
+
 struct http_call {
     const char *url, *body;          /* must live until done */
     uint32_t timeout_ms, connect_ms; /* timeout_ms 0: no end */
     bool once;
-    /* NULL: `body` is posted as JSON (GET if it is empty), and the next four are not used. They
+    /* NULL: `body` is posted as JSON (GET if it is empty), and the next five are not used. They
      * live until done. */
     const char *method;
     struct bytes payload;       /* of a PUT */
     const char *const *headers; /* ended by NULL */
     struct {
         const char *provider, *key_id, *secret;
-    } signer;         /* see CURLOPT_AWS_SIGV4 */
-    uint32_t stall_s; /* it ends when less than 1 KiB/s have moved for so long */
+    } signer;                             /* see CURLOPT_AWS_SIGV4 */
+    uint32_t stall_s;                     /* it ends when nothing has moved for so long */
+    uint64_t send_rate;                   /* bytes per second at most; 0: no limit */
     void (*part)(struct http_call *call); /* NULL, or: more of a long answer has come; takes
                                                  what it wants out of `answer` */
     /* NULL, or: takes a line of the answer's head. It runs inside libcurl, so it only notes it. */
@@ -51,6 +55,7 @@ struct http_call {
     void *ctx;
     /* out */
     enum http_outcome outcome;
+    enum http_cause cause;
     bool late; /* it ended because its time was up */
     long status;
     struct text answer; /* the library's; freed after done, or by http_cancel */

@@ -5,9 +5,11 @@
 #include "io/s3/answer.h"
 
 #include <ctype.h>
+#include <curl/curl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
 /* --- headers --- */
 
@@ -29,6 +31,15 @@ static void take_origin(struct s3_answer *answer, char *url)
         take_text(answer->origin, sizeof answer->origin, url);
 }
 
+/* Seconds, or a date (RFC 9110). */
+static uint64_t seconds_until(const char *value)
+{
+    if (isdigit((unsigned char)value[0]))
+        return strtoull(value, NULL, 10);
+    const time_t then = curl_getdate(value, NULL), now = time(NULL);
+    return then > now ? (uint64_t)(then - now) : 0;
+}
+
 static void take_field(struct s3_answer *answer, const char *name, char *value)
 {
     if (strcasecmp(name, "location") == 0)
@@ -39,6 +50,8 @@ static void take_field(struct s3_answer *answer, const char *name, char *value)
         take_text(answer->version, sizeof answer->version, value);
     else if (strcasecmp(name, "x-amz-delete-marker") == 0)
         answer->delete_marker = strcasecmp(value, "true") == 0;
+    else if (strcasecmp(name, "retry-after") == 0)
+        answer->retry_after_s = seconds_until(value);
     else if (strcasecmp(name, "content-range") == 0 && strncasecmp(value, "bytes ", 6) == 0)
         answer->range_start = strtoull(value + 6, NULL, 10);
 }
@@ -81,6 +94,17 @@ static bool is_one_of(const struct s3_answer *answer, const char *const *codes)
     return *codes != NULL;
 }
 
+/* S3 itself has no such code, so each server has its own. */
+bool s3_answer_is_full(const struct s3_answer *answer)
+{
+    const struct s3_error *error = &answer->error;
+    if (answer->status == 429 || answer->status == 503) /* a quota of requests */
+        return false;
+    return answer->status == 507 || strcasestr(error->code, "quota") ||
+           strcasestr(error->code, "StorageFull") || strcasestr(error->code, "Insufficient") ||
+           strcasestr(error->message, "storage cap");
+}
+
 /* 307 is what a new bucket answers until its name has spread; 501 and 505 do not pass. */
 bool s3_answer_may_pass(const struct s3_answer *answer)
 {
@@ -92,6 +116,8 @@ bool s3_answer_may_pass(const struct s3_answer *answer)
                                         "ConditionalRequestConflict",
                                         NULL};
     long status = answer->status;
+    if (s3_answer_is_full(answer))
+        return false;
     return (status >= 500 && status != 501 && status != 505) || status == 408 || status == 429 ||
            status == 307 || is_one_of(answer, codes);
 }

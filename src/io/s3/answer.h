@@ -16,8 +16,9 @@ struct s3_answer {
     char origin[S3_TEXT_MAX];   /* of Location: http[s]://HOST[:PORT] */
     char region[S3_REGION_MAX]; /* of the bucket */
     char version[S3_VERSION_MAX];
-    bool delete_marker;   /* that version is one */
-    uint64_t range_start; /* of Content-Range; 0 without it */
+    bool delete_marker;     /* that version is one */
+    uint64_t range_start;   /* of Content-Range; 0 without it */
+    uint64_t retry_after_s; /* of Retry-After; 0 without it */
     struct s3_error error;
 };
 
@@ -30,6 +31,8 @@ bool s3_answer_is(const struct s3_answer *answer, const char *code);
 /* May the same request succeed later? Or one with newer keys? */
 bool s3_answer_may_pass(const struct s3_answer *answer);
 bool s3_answer_blames_keys(const struct s3_answer *answer);
+/* Is the bucket, or its quota, full? */
+bool s3_answer_is_full(const struct s3_answer *answer);
 /* Returns `err`. The sentence has the server's message and a remedy, and no key. */
 enum err s3_answer_explain(const struct s3_answer *answer, enum err err, struct store_error *why);
 

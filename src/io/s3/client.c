@@ -19,8 +19,21 @@ STATIC_ASSERT(S3_NAME_MAX >= BUCKET_KEY_MAX, "the cipher takes every name");
 
 struct s3_limits s3_limits_default(void)
 {
-    return (struct s3_limits){
-        .attempts = 6, .pause_ms = 100, .patience_ms = 20000, .stall_s = 10, .page_keys = 1000};
+    return (struct s3_limits){.attempts = 2,
+                              .pause_ms = 100,
+                              .patience_ms = 3000,
+                              .setup_patience_ms = 3000,
+                              .stall_s = 10,
+                              .page_keys = 1000};
+}
+
+struct s3_limits s3_limits_of_command(void)
+{
+    struct s3_limits limits = s3_limits_default();
+    limits.patience_ms = 60 * 60 * 1000;
+    limits.setup_patience_ms = 45 * 1000;
+    limits.stall_s = 30;
+    return limits;
 }
 
 /* --- the end of a call --- */
@@ -110,8 +123,6 @@ static void get(struct s3_request *r)
 static enum err check_page(struct s3_request *r, struct bytes body)
 {
     struct s3_page *page = &r->page;
-    text_clear(&page->keys);
-    text_clear(&page->next);
     if (!s3_page_parse(body, r->store.folder, page))
         return err_say(&r->why, ERR_TIMEOUT, "a page of the listing is incomplete");
     if (page->next.len && strcmp(page->next.data, text_string(&r->token)) == 0)
@@ -274,7 +285,7 @@ static void cancel(struct buckets *buckets, struct bucket_call *call)
 struct s3 *s3_open(const struct s3_options *options)
 {
     struct s3 *s3 = zalloc(sizeof *s3);
-    INVARIANT(options->limits.pause_ms > 0 && options->limits.attempts < 32);
+    INVARIANT(options->limits.pause_ms > 0);
     s3->buckets = (struct buckets){begin, cancel};
     s3->options = *options;
     enum err err = http_open(options->loop, NULL, &s3->http, NULL);

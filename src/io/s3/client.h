@@ -6,7 +6,9 @@
  * Invariants, beside BK1 to BK4
  *   SC1  It uses no proxy, and connects only to the hosts that route.h allows for the endpoint.
  *   SC2  Throttling, 5xx, time-outs, broken connections and answers that are not whole are repeated
- *        with exponential backoff and full jitter. Every request is idempotent.
+ *        with exponential backoff and full jitter, and never sooner than Retry-After says. Every
+ *        request is idempotent. An attempt that moves bytes has no time limit, and only the time
+ *        since the first failure counts towards giving up.
  *   SC3  Only the code NoSuchKey means that an object is absent.
  *   SC4  A deletion frees every version of the object, or says that it has only hidden it.
  *   SC5  A store's file of keys is read for each attempt, and never on the loop.
@@ -19,18 +21,32 @@
 #include <uv.h>
 
 #include "core/chunk/cold/bucket.h"
-#include "io/s3/store.h"
+#include "io/s3/answer.h"
 
 struct s3;
 
 struct s3_limits {
-    uint32_t attempts;
-    uint32_t pause_ms;    /* the longest after the first attempt; it doubles */
-    uint32_t patience_ms; /* no attempt begins later */
-    uint32_t stall_s;     /* an attempt ends that connects, or hardly moves, for so long */
-    uint32_t page_keys;   /* that a page of a listing has at most */
+    uint32_t attempts;    /* at least */
+    uint32_t pause_ms;    /* the longest after the first attempt; it doubles up to 15 s */
+    uint32_t patience_ms; /* a call ends when its attempts have failed for so long */
+    /* Instead, while no call has succeeded and the failure suggests a wrong endpoint or keys. */
+    uint32_t setup_patience_ms;
+    uint32_t stall_s;   /* an attempt ends that connects, or does not move, for so long */
+    uint32_t page_keys; /* that a page of a listing has at most */
+    uint64_t send_rate; /* bytes per second of each put; 0: no limit */
 };
+/* For a node. Its callers report a failure, and begin the call again (BK4). */
 struct s3_limits s3_limits_default(void);
+/* For a command, which fails with its call. */
+struct s3_limits s3_limits_of_command(void);
+
+/* An attempt that has failed. */
+struct s3_setback {
+    const struct s3_answer *answer; /* status 0: there was none */
+    const char *why;
+    uint64_t failing_ms, patience_ms; /* since the first failure; when the call will end */
+    bool is_repeated;
+};
 
 struct s3_options {
     uv_loop_t *loop;
@@ -38,6 +54,8 @@ struct s3_options {
     struct s3_limits limits;
     /* The store of that name. NOENT: there is none; AGAIN: that is not known yet. */
     enum err (*find)(void *ctx, const char *name, struct s3_store *out);
+    /* May be NULL. It may give a put another key for its next attempt, unless that is encrypted. */
+    void (*setback)(void *ctx, struct bucket_call *call, const struct s3_setback *setback);
     void *ctx;
 };
 

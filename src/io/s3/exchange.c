@@ -11,8 +11,12 @@
 #include "core/base/assert.h"
 #include "io/s3/private.h"
 
-#define ATTEMPT_MS (10u * 60 * 1000) /* for a body that trickles */
-#define HOPS_MAX   3u
+#define HOPS_MAX          3u
+#define PAUSE_MAX_MS      UINT64_C(15000)
+#define RETRY_AFTER_MAX_S UINT64_C(3600)
+/* The kernel may hold megabytes of a body, and libcurl does not see a slow link drain them. So the
+ * time for a stall doubles after each. */
+#define STALL_DOUBLINGS 4u
 
 struct s3_keys_job {
     struct env_job job;
@@ -39,17 +43,54 @@ void s3_after(struct s3_request *r, uint64_t ns, void (*fire)(struct env_timer *
 
 /* --- the end of an attempt --- */
 
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t patience_ms(const struct s3_request *r)
+{
+    const struct s3_limits *limits = &r->s3->options.limits;
+    if (r->s3->has_succeeded)
+        return limits->patience_ms;
+    if (r->http.cause == HTTP_CAUSE_CERTIFICATE)
+        return 0;
+    const bool suggests_setup = r->http.cause == HTTP_CAUSE_REFUSED || r->answer.status == 307 ||
+                                r->answer.status / 100 == 2 || s3_answer_blames_keys(&r->answer);
+    return suggests_setup ? limits->setup_patience_ms : limits->patience_ms;
+}
+
+static uint64_t pause_ns(const struct s3_request *r)
+{
+    const struct s3_options *o = &r->s3->options;
+    const uint64_t doubled_ms = (uint64_t)o->limits.pause_ms << smaller(r->failures - 1, 16);
+    return smaller(r->answer.retry_after_s, RETRY_AFTER_MAX_S) * 1000 * S3_MS +
+           o->env->ops->random(o->env) % (smaller(doubled_ms, PAUSE_MAX_MS) * S3_MS);
+}
+
 /* SC2 */
 static void repeat_or_end(struct s3_request *r, enum err err)
 {
     const struct s3_options *o = &r->s3->options;
-    if (err != ERR_TIMEOUT || ++r->attempts >= o->limits.attempts ||
-        now_ns(r) - r->began_ns >= o->limits.patience_ms * S3_MS) {
-        r->exchange.ended(r, err);
+    if (err == OK) {
+        r->s3->has_succeeded = true;
+        r->exchange.ended(r, OK);
         return;
     }
-    uint64_t longest_ns = o->limits.pause_ms * S3_MS << (r->attempts - 1);
-    s3_after(r, o->env->ops->random(o->env) % longest_ns, attempt);
+    if (r->failures++ == 0)
+        r->first_failure_ns = now_ns(r);
+    struct s3_setback setback = {.answer = &r->answer,
+                                 .why = r->why.text,
+                                 .failing_ms = (now_ns(r) - r->first_failure_ns) / S3_MS,
+                                 .patience_ms = patience_ms(r)};
+    setback.is_repeated = err == ERR_TIMEOUT && (r->failures < o->limits.attempts ||
+                                                 setback.failing_ms < setback.patience_ms);
+    if (o->setback)
+        o->setback(o->ctx, r->call, &setback);
+    if (setback.is_repeated)
+        s3_after(r, pause_ns(r), attempt);
+    else
+        r->exchange.ended(r, err);
 }
 
 static enum err meaning_of_refusal(const struct s3_request *r)
@@ -81,6 +122,7 @@ static void answered(struct http_call *http)
     const struct bytes body = {(const uint8_t *)http->answer.data, http->answer.len};
     r->answer.status = http->status;
     if (http->outcome != HTTP_ANSWERED) {
+        r->stalls += http->late && http->outcome == HTTP_BROKEN;
         repeat_or_end(r, err_say(&r->why, ERR_TIMEOUT, "%s", http->why));
         return;
     }
@@ -153,9 +195,10 @@ static void send_signed(struct s3_request *r)
                                  .payload = r->upload.body,
                                  .headers = r->headers,
                                  .signer = {r->provider.data, r->keys.key_id, r->keys.secret},
-                                 .timeout_ms = ATTEMPT_MS,
+                                 .once = true, /* so that `setback` hears of each repetition */
                                  .connect_ms = limits->stall_s * 1000,
-                                 .stall_s = limits->stall_s,
+                                 .stall_s = limits->stall_s << smaller(r->stalls, STALL_DOUBLINGS),
+                                 .send_rate = limits->send_rate,
                                  .header = header_came,
                                  .done = answered,
                                  .ctx = r};
@@ -216,8 +259,7 @@ void s3_exchange_begin(struct s3_request *r, const struct s3_exchange *exchange)
     INVARIANT(!r->http.impl && !r->keys_job);
     r->exchange = *exchange;
     r->route = s3_route_find(&r->s3->routes, &r->store);
-    r->attempts = r->hops = 0;
-    r->began_ns = now_ns(r);
+    r->failures = r->hops = r->stalls = 0;
     attempt(&r->timer);
 }
 

@@ -19,6 +19,7 @@ struct s3 {
     struct s3_options options;
     struct http *http;
     struct s3_routes routes;
+    bool has_succeeded; /* some attempt has */
     uint32_t calls;
     uint32_t jobs;             /* that read files of keys */
     void (*closed)(void *ctx); /* not NULL: it is closed after the last job */
@@ -75,8 +76,9 @@ struct s3_request {
     struct s3_exchange exchange;
     struct text query; /* sorted and encoded, with its '?' */
     struct s3_route route;
-    uint32_t attempts, hops;
-    uint64_t began_ns;
+    uint32_t failures, hops;
+    uint32_t stalls; /* attempts whose body did not move */
+    uint64_t first_failure_ns;
 
     /* of the attempt */
     struct s3_keys_job *keys_job;

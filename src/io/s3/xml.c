@@ -7,6 +7,7 @@
 #include <expat.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/base/assert.h"
@@ -93,13 +94,57 @@ static void of_listing(void *ctx, const char *path, const char *content)
     }
 }
 
-bool s3_page_parse(struct bytes xml, const char *folder, struct s3_page *page)
+/* The bytes of an entity or a character reference that XML allows; 0: there is none at `at`. */
+static size_t reference_at(const char *at)
+{
+    static const char *const entities[] = {"&amp;", "&lt;", "&gt;", "&quot;", "&apos;"};
+    char *end;
+    for (size_t i = 0; i < sizeof entities / sizeof *entities; i++)
+        if (strncmp(at, entities[i], strlen(entities[i])) == 0)
+            return strlen(entities[i]);
+    if (at[1] != '#')
+        return 0;
+    const unsigned long code = at[2] == 'x' ? strtoul(at + 3, &end, 16) : strtoul(at + 2, &end, 10);
+    return *end == ';' && code >= ' ' && code <= '~' ? (size_t)(end + 1 - at) : 0;
+}
+
+/* A key may have bytes that XML forbids, and servers send them anyway. Such a key is never ours.
+ * A token may be such a key too, so its replacement sorts on the same side of our keys. */
+static void replace_forbidden(struct bytes xml, struct text *out)
+{
+    text_add_bytes(out, xml.data, xml.len);
+    for (char *at = out->data; at < out->data + out->len; at++) {
+        const unsigned char byte = (unsigned char)*at;
+        if (byte > '~')
+            *at = '~';
+        else if ((byte < ' ' && byte != '\n') || (byte == '&' && !reference_at(at)))
+            *at = ' ';
+    }
+}
+
+static bool parse_page(struct bytes xml, const char *folder, struct s3_page *page)
 {
     struct listing l = {.folder = folder, .page = page};
+    text_clear(&page->keys);
+    text_clear(&page->next);
     bool whole = parse(xml, of_listing, &l);
     if (l.last)
         text_clear(&page->next);
     return whole && (l.last || (l.truncated && page->next.len));
+}
+
+bool s3_page_parse(struct bytes xml, const char *folder, struct s3_page *page)
+{
+    struct text plain = {0};
+    if (parse_page(xml, folder, page))
+        return true;
+    if (!xml.len)
+        return false;
+    replace_forbidden(xml, &plain);
+    const bool whole =
+        parse_page((struct bytes){(const uint8_t *)plain.data, plain.len}, folder, page);
+    text_free(&plain);
+    return whole;
 }
 
 void s3_page_free(struct s3_page *page)

@@ -8,8 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/fs/snapshots.h"
 #include "core/replica/ancestry.h"
 #include "core/replica/changes.h"
+#include "core/store/snapshots.h"
 #include "core/wire/message.h"
 #include "io/json.h"
 #include "node/local/node_private.h"
@@ -84,13 +86,15 @@ static enum err begin(struct node *node, struct request *request)
     if (!reading && node->readings.count == READINGS_MAX)
         return ERR_LIMIT;
     if (!reading) {
-        struct stamp last = store_last_stamp(node->store);
-        if (request->op.state_time && request->op.state_time < last.time)
+        struct stamp at = store_last_stamp(node->store);
+        if (request->op.state_time && request->op.state_time < at.time &&
+            !(store_snapshot_at(node->store, request->op.state_time, &at) &&
+              store_readable(node->store, at)))
             return ERR_SNAPSHOT_GONE;
         reading = zalloc(sizeof *reading);
         *reading = (struct reading){.txn = request->op.txn, .next = node->readings.first};
-        reading->at = last;
-        store_pin(node->store, last, &reading->pin);
+        reading->at = at;
+        store_pin(node->store, at, &reading->pin);
         node->readings.first = reading;
         node->readings.count++;
     }
@@ -152,6 +156,8 @@ static bool carry_out(struct node *node, struct request *request)
     const struct fs_op *op = &request->op;
     struct reading **reading = find(node, op->txn);
     if (!op->txn && op->code == FS_GETXATTR) /* quotas, which no earlier state has */
+        return replica_execute(node->replica, request);
+    if (!op->txn && op->code == FS_READDIR && op->ino == FS_SNAPSHOTS_INO)
         return replica_execute(node->replica, request);
     request->err = op->code == FS_BEGIN ? begin(node, request) : OK;
     if (op->code == FS_BEGIN)

@@ -16,6 +16,7 @@ struct recording {
     struct edit edit; /* first */
     struct ask *ask;
     uint8_t uuid[16];
+    uint64_t state_s;
 };
 
 static uint64_t now_s(const struct cell *cell)
@@ -38,6 +39,17 @@ void last_backup_report(const struct cell *cell, const struct cell_volume *volum
     report->last_backup_age_s = count_if(last > 0, now > last ? now - last : 0);
 }
 
+/* LB1 */
+static uint64_t state_time(const struct ask *ask)
+{
+    const uint64_t now = now_s(ask->cell);
+    const uint64_t age = (uint64_t)json_get_integer(ask->json, "age_s");
+    const uint64_t then = (uint64_t)json_get_integer(ask->json, "state_s");
+    if (then)
+        return then < now ? then : now;
+    return age < now ? now - age : 1;
+}
+
 static enum err recording_make(struct edit *edit)
 {
     const struct recording *recording = (struct recording *)edit;
@@ -45,7 +57,10 @@ static enum err recording_make(struct edit *edit)
     char key[REGISTRY_KEY_MAX + 1], time[24];
     if (!volume || volume->record.deleted) /* LB2 */
         return ERR_NO_VOLUME;
-    snprintf(time, sizeof time, "%llu", (unsigned long long)now_s(edit->cell)); /* LB1 */
+    /* Another target may have a newer state. A time in the future was that of a wrong clock. */
+    const uint64_t last = last_backup_s(edit->cell, volume);
+    const bool stays = last > recording->state_s && last <= now_s(edit->cell);
+    snprintf(time, sizeof time, "%llu", (unsigned long long)(stays ? last : recording->state_s));
     edit_put_text(edit, record_key_uuid(key, "backup", recording->uuid), time);
     return OK;
 }
@@ -76,6 +91,7 @@ void request_backup_done(struct ask *ask)
         return;
     struct recording *recording = ask_edit(sizeof *recording, ask, recording_make, recording_done);
     recording->ask = ask;
+    recording->state_s = state_time(ask);
     memcpy(recording->uuid, volume->record.identity.uuid, sizeof recording->uuid);
     edit_begin(&recording->edit);
 }
