@@ -266,7 +266,8 @@ void scenarios_of_contract(const struct contract *contract,
     }
     add_losses(&f);
     if (options.client.behind) {
-        set(&f.base, "option.atime", "0"); /* as mounts of a cell do */
+        if (!contract_traits(contract)->byzantine)
+            set(&f.base, "option.atime", "0"); /* as mounts of a cell do */
         set(&f.base, "durable", "30%");
         set(&f.base, "syncs", "5%");
     }
