@@ -41,6 +41,26 @@ class Sites(site.Case):
         until('the standby is current', lambda: self.state(nodes).get('as_of', 0) > now)
 
 
+class Degraded(Sites):
+    def findings(self, nodes):
+        return [finding['code'] for finding in nodes[0].json('doctor', code=None)['findings']]
+
+    def test_full_disks_and_a_lost_replica(self):
+        lab, cloud = self.new_site('lab'), self.new_site('cloud', disk='330m')
+        lab[0].create('work', 'replicas=2', 'failover=1s')
+        mount = lab[0].mount('work')
+        lab[0].run('standby', 'create', 'work', '--to', self.code(cloud))
+        self.await_current(lab)
+        lab[0].shell(f'head -c 200M /dev/urandom >{mount}/big; sync {mount}/big')
+        until('the standby is full', lambda: self.state(lab).get('held_up'))
+        lab[0].shell(f'rm {mount}/big; echo small >{mount}/file; sync {mount}/file')
+        self.await_current(lab)
+        until('both replicas have caught up', lambda: not self.state(lab)['stalled'] and self.state(lab)['whole_replicas'] == 2)
+        self.assertNotIn('standby-degraded', self.findings(lab))
+        cloud[1].kill()
+        until('doctor reports it', lambda: 'standby-degraded' in self.findings(lab))
+
+
 class Standby(Sites):
     def setUp(self):
         super().setUp()

@@ -23,6 +23,7 @@
 struct target {
     struct migration_packet report; /* the last one */
     uint64_t heard;                 /* when; 0: never */
+    uint64_t had_point;             /* when it last reported a recovery point; 0: never */
     /* What was committed at `marked`; and how long the mark before that took to be durable. */
     struct stamp mark;
     uint64_t marked, lag;
@@ -51,6 +52,7 @@ struct departure {
     struct migration_import import;
     uint64_t import_heard, import_progressed;
     uint64_t reported;                 /* when a report came, or this node was not the primary */
+    uint64_t watched;                  /* since when this node could have had reports */
     struct migration_packet promotion; /* SB5: the report of a forced one, or zeros */
     struct migration_packet unjudged;  /* SB9: a report that waits for the records, or zeros */
 };
@@ -139,6 +141,8 @@ static void note_report(struct departure *d, const struct migration_packet *repo
         target->credited = report->received; /* it has restarted */
     target->report = *report;
     target->heard = d->reported = now;
+    if (report->as_of)
+        target->had_point = now;
 }
 
 /* --- the registry --- */
@@ -412,7 +416,7 @@ static enum export_stage advance(struct departure *d)
     if (stage == EXPORT_UNABLE || (stage == EXPORT_SERVING && d->phase >= DEPARTURE_FREEZING))
         enter(d, DEPARTURE_WAITING); /* MG1: the view has changed */
     if (stage == EXPORT_UNABLE)
-        d->reported = now_of(d);
+        d->reported = d->watched = now_of(d);
     if (stage == EXPORT_SERVING)
         copy(d, rm);
     else if (d->phase == DEPARTURE_FREEZING)
@@ -470,6 +474,7 @@ static void order_copying(struct departure *d, const struct migration_packet *re
                                             : MIGRATION_ORDER_WAIT;
     order->attempt = d->attempt;
     order->stamp = d->point.stamp;
+    order->live_bytes = order->standby ? d->point.live_bytes : 0;
     order->promotes = order->standby && stage != EXPORT_UNABLE && wants_switch(d);
     order->as_of = (int64_t)d->options.env->ops->wall_ns(d->options.env);
 }
@@ -578,7 +583,7 @@ void departure_update(struct departure *d, const struct migration *record, uint6
     d->record = *record;
     d->revision = revision;
     d->promotion.forced = false;
-    d->reported = now_of(d);
+    d->reported = d->watched = now_of(d);
     forget_import(d);
     enter(d, DEPARTURE_WAITING);
     const struct migration_packet unjudged = d->unjudged;
@@ -598,7 +603,7 @@ struct departure *departure_new(const struct departure_options *options,
     d->record = *record;
     d->revision = revision;
     d->timer.fire = tick;
-    d->reported = now_of(d);
+    d->reported = d->watched = now_of(d);
     forget_import(d);
     options->env->ops->timer_start(options->env, &d->timer, 0);
     return d;
@@ -633,6 +638,9 @@ void departure_progress(const struct departure *d, struct departure_progress *ou
         const struct target *target = &d->targets[i];
         out->heard += is_heard(d, target);
         out->whole += is_heard(d, target) && target->report.as_of;
+        const uint64_t since = target->had_point > d->watched ? target->had_point : d->watched;
+        if (now_of(d) - since > out->lacking_ns)
+            out->lacking_ns = now_of(d) - since;
         out->received += target->report.received;
         if (target->report.as_of > out->as_of)
             out->as_of = target->report.as_of;

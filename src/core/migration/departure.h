@@ -61,11 +61,12 @@ struct departure_progress {
     uint32_t failures;          /* freezes that were given up */
     const char *obstacle;       /* why the last one was, or what else hinders; static; or NULL */
     /* of a standby */
-    bool switches;      /* a promotion is requested */
-    uint32_t whole;     /* replicas that are heard, and have a recovery point */
-    int64_t as_of;      /* of the newest one that was reported; 0: none was */
-    uint64_t silent_ns; /* since the last report, or since this node could have had one */
-    uint64_t received;  /* bytes, by all replicas since they started */
+    bool switches;       /* a promotion is requested */
+    uint32_t whole;      /* replicas that are heard, and have a recovery point */
+    int64_t as_of;       /* of the newest one that was reported; 0: none was */
+    uint64_t silent_ns;  /* since the last report, or since this node could have had one */
+    uint64_t lacking_ns; /* likewise, of the replica that has been longest without a point */
+    uint64_t received;   /* bytes, by all replicas since they started */
 };
 void departure_progress(const struct departure *departure, struct departure_progress *out);
 

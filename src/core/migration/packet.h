@@ -43,7 +43,7 @@ struct migration_packet {
     /* reports */
     uint32_t node;       /* the sender's number in its cell */
     uint64_t received;   /* bytes of data, since the sender started */
-    uint64_t live_bytes; /* of its store */
+    uint64_t live_bytes; /* of its store; also in COPY to a standby */
     bool copied;         /* its store has been whole */
     bool full;           /* its disk is */
     bool serving;        /* its cell has a view, and needs no chunk of the source (MG6) */

@@ -10,7 +10,10 @@
 #include "core/replica/ancestry.h"
 #include "core/replica/group.h"
 #include "core/replica/lineage.h"
+#include "core/replica/offline/follower.h"
 #include "core/store/own.h"
+
+#define RECORD_BYTES (UINT64_C(1) << 20) /* of a large write */
 
 /* --- where the store is from --- */
 
@@ -144,6 +147,14 @@ static void drop_closest_milestone(struct standby *s)
     memmove(all + closest, all + closest + 1, (--s->milestone_count - closest) * sizeof *all);
 }
 
+/* SB10. Release 0.5 does not tell its size. */
+static bool needs_to_shrink(const struct arrival *a, const struct migration_packet *order)
+{
+    return order->live_bytes && order->live_bytes < store_live_bytes(a->store) &&
+           stamp_less(store_last_stamp(a->store), order->stamp) &&
+           store_space_told(a->store, RECORD_BYTES) == SPACE_NONE;
+}
+
 void standby_hear(struct arrival *a, const struct view *view, const struct migration_packet *order)
 {
     struct standby *s = &a->standby;
@@ -159,6 +170,8 @@ void standby_hear(struct arrival *a, const struct view *view, const struct migra
     s->milestones[s->milestone_count++] =
         (struct milestone){view->number, order->stamp, order->as_of};
     s->source_switches = order->promotes;
+    if (a->follower)
+        follower_skip_log(a->follower, needs_to_shrink(a, order));
 }
 
 /* SB1. A later stamp alone proves nothing, since it may be of a diverged log. */

@@ -37,6 +37,8 @@
  *   SB9  A node may learn a view before the record that was written with it. A view beyond the away
  *        view is that of a rescue or of a return. A node that has one, and then hears the promoted
  *        cell, does not serve until its records show a return.
+ *   SB10 A replica whose disk is full asks for a state transfer once the source is smaller than it.
+ *        The log has the deletions only after records that do not fit.
  */
 #ifndef PACTFS_CORE_MIGRATION_STANDBY_H
 #define PACTFS_CORE_MIGRATION_STANDBY_H

@@ -187,7 +187,7 @@ enum err store_adopt_absent(struct store *store, const struct object_key *keys, 
     for (uint32_t done = 0; done < count && !err;) {
         arena_reset(&store->arena);
         struct append append = {.entries = ARENA_ARRAY(&store->arena, struct entry, ABSENT_MOST),
-                                .claim = CLAIM_SHIPPED};
+                                .claim = CLAIM_FREES};
         for (; done < count && append.count < ABSENT_MOST; done++)
             if (!done || !object_key_equal(&keys[done], &keys[done - 1]))
                 append.entries[append.count++] =

@@ -17,6 +17,8 @@ OF_VOLUME(import_unfinished, "import-unfinished", "Another cell still imports @"
 OF_VOLUME(move_unconfirmed, "move-unconfirmed", "No cell is known to serve @", NULL);
 OF_VOLUME(standby_split, "standby-split", "@ is served by two cells", NULL);
 OF_VOLUME(standby_stalled, "standby-stalled", "@ has no current standby", NULL);
+OF_VOLUME(standby_degraded, "standby-degraded", "The standby of @ lacks a replica",
+          "The standbys of @ lack replicas");
 
 /* The first symptom that a volume shows gives its heading. */
 static const struct heading {
@@ -192,6 +194,12 @@ static void check_health(struct exam *exam, const struct volume_report *volume)
                  replica->trouble);
 }
 
+static bool lacks_only_replicas(const struct standby_report *standby)
+{
+    return standby->whole_replicas.n && standby->whole_replicas.n < standby->replicas.n &&
+           !standby->held_up.yes;
+}
+
 static void check_other_cell(struct exam *exam, const struct volume_report *volume)
 {
     const struct migration_report *move = &volume->migration;
@@ -203,8 +211,8 @@ static void check_other_cell(struct exam *exam, const struct volume_report *volu
         FIND(exam, &standby_split, SEVERITY_CRITICAL, volume->name, "split brain: %s",
              volume->standby.text);
     else if (volume->standby.stalled.yes)
-        FIND(exam, &standby_stalled, SEVERITY_WARNING, volume->name, "standby: %s",
-             volume->standby.text);
+        FIND(exam, lacks_only_replicas(&volume->standby) ? &standby_degraded : &standby_stalled,
+             SEVERITY_WARNING, volume->name, "standby: %s", volume->standby.text);
 }
 
 void check_volumes(struct exam *exam)

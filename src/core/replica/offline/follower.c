@@ -43,7 +43,8 @@ struct follower {
     uint64_t synced_at;
     bool holds, broken, syncing;
     bool prepares; /* it is held, and gathers what it will go on with */
-    bool ahead;    /* what was copied is not known to be committed */
+    bool skips_log;
+    bool ahead; /* what was copied is not known to be committed */
 };
 
 static struct follower *of(const struct group *group)
@@ -228,6 +229,7 @@ static void say(struct follower *f, enum message_kind kind, uint64_t sent_ns)
     struct stamp last = last_of(f);
     bool whole =
         (f->group.whole || f->rejoin) && !repair_copies(f->repair) && !follower_has_own(last);
+    whole &= !(f->skips_log && kind == MESSAGE_JOIN);
     m.position.sent_ns = sent_ns;
     m.position.whole = whole;
     m.position.keeps_data = f->sent != NULL;
@@ -487,6 +489,11 @@ void follower_hurry(struct follower *f)
     f->gap_told = now;
     f->next_join = 0;
     ask_to_join(f, now);
+}
+
+void follower_skip_log(struct follower *f, bool skips)
+{
+    f->skips_log = skips;
 }
 
 void follower_rest(struct follower *f, uint64_t pause_ns)

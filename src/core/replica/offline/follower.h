@@ -78,6 +78,8 @@ void follower_hold(struct follower *f, bool holds);
 void follower_prepare(struct follower *f);
 /* Something was answered here that the copy lacks: it asks for the records. */
 void follower_hurry(struct follower *f);
+/* While this is set, it asks for a state transfer instead of the records that it lacks. */
+void follower_skip_log(struct follower *f, bool skips);
 /* AC7. `pause_ns`: as in remote_status. */
 void follower_rest(struct follower *f, uint64_t pause_ns);
 /* The primary is out of reach: what the copy has, and what waits, has to do. */

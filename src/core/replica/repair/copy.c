@@ -15,6 +15,8 @@
  *   P5  A deleted object that is not compared keeps no old version. Its deletion may belong to a
  *       history that the volume has given up, and be later than a snapshot that is not listed here
  *       yet. That snapshot would then have the object on this replica alone.
+ *   P6  On a full disk the comparison goes on to the end, because its deletions may make the room
+ *       that the copies need. What it finds to copy meanwhile is left to another pass.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -381,12 +383,24 @@ static void end(struct repair *r)
     r->ops->copied(r->group);
 }
 
+/* P6 */
+static void postpone_when_full(struct repair *r)
+{
+    struct copy *copy = &r->copy;
+    if (copy->wanted_count - copy->wanted_next < WANTED_MOST ||
+        store_space_told(r->store, SYNC_BYTES) != SPACE_NONE)
+        return;
+    copy->wanted_next = copy->wanted_count = 0;
+    copy->retry = true;
+}
+
 static void pump(struct repair *r)
 {
     struct copy *copy = &r->copy;
     bool busy = false;
     if (!copy->active)
         return;
+    postpone_when_full(r);
     compare_leaves(r);
     if (copy->leaf_next == copy->leaf_count && !copy->leaves_done && !copy->leaves_asked &&
         !copy->names_asked)

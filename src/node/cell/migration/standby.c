@@ -131,7 +131,9 @@ static void describe_source(const struct move *move, struct summary *summary)
     summary->report.heard_replicas = count_of(now.heard);
     summary->report.whole_replicas = count_of(now.whole);
     summary->report.received_bytes = count_of(now.received);
-    summary->stalled |= now.silent_ns > MIGRATION_STALLED_NS || (now.obstacle && !now.switches);
+    summary->stalled |=
+        now.silent_ns > MIGRATION_STALLED_NS || (now.obstacle && !now.switches) ||
+        (now.as_of && now.whole < move->out.count && now.lacking_ns > MIGRATION_STALLED_NS);
     if (now.silent_ns > MIGRATION_STALLED_NS && add_forgotten(move, &move->out, summary))
         add_remedy(summary, "Make the cell '%s' the standby again: pactfs standby rejoin %s",
                    move->out.other.name, move->out.name);
