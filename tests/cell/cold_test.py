@@ -11,6 +11,7 @@ import shutil
 import signal
 import struct
 import subprocess
+import time
 import unittest
 from unittest import mock
 
@@ -176,6 +177,18 @@ class InS3(Cold):
         self.server.secret = s3_server.SECRET
         self.wait_for('it is found', lambda: self.counted().get('unreadable') == 0)
         self.assert_holds(self.uncached(), 8)
+
+    @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
+    def test_a_read_outlasts_an_outage(self):
+        self.cell_on_disks(3, 600)
+        self.define(self.server.endpoint)
+        self.create('cold = s3(archive)\ncold-after = 0s\n')
+        write(self.uncached(), 0, 8)
+        self.wait_for('a chunk has moved', lambda: self.chunks() and not self.copies())
+        path, end = self.uncached(), time.monotonic() + 100
+        self.server.fault = lambda *_: (503, 'SlowDown') if time.monotonic() < end else None
+        self.assert_holds(path, 8)
+        self.assertGreater(time.monotonic(), end)
 
     @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
     def test_a_store_that_makes_faults(self):

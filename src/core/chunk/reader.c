@@ -23,6 +23,8 @@
 #define DOUBLINGS   3u /* of the timeout, which begins at a quarter of `failover` */
 #define PATIENCE    15u
 #define PATIENCE_NS UINT64_C(30000000000)
+#define S3_PATIENCE_NS \
+    (30 * PATIENCE_NS) /* an object has no other copy, and links fail for minutes */
 #define SEARCH_WAIT 4u /* failover times */
 #define SAY_EVERY   30u
 
@@ -278,6 +280,14 @@ static bool may_wait(const struct chunk_fetch *f)
     return waited < PATIENCE * f->reader->failover_ns || waited < PATIENCE_NS;
 }
 
+/* D3 */
+static bool awaits_store(const struct part *part, const struct chunk_record *record)
+{
+    const struct chunk_fetch *f = part->fetch;
+    return record->encoding == CHUNK_IN_S3 && !part->in_origin &&
+           chunk_client_now(f->reader->client) - f->progress_ns < S3_PATIENCE_NS;
+}
+
 static uint64_t timeout_of(const struct part *part)
 {
     if (part->in_origin) /* the link between cells may be slow, and each retry adds to its load */
@@ -496,7 +506,7 @@ static void cold_done(void *ctx, enum err err, const struct chunk_record *used)
         ask(part);
     } else if (!f->reader->leads(f->reader->ctx)) {
         fail(f, ERR_MOVED);
-    } else if (err == ERR_TIMEOUT && may_wait(f)) {
+    } else if (err == ERR_TIMEOUT && (may_wait(f) || awaits_store(part, &now))) {
         part->round++;
         ask(part);
     } else if (!awaits_search(part, &now)) {

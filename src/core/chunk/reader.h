@@ -7,8 +7,8 @@
  *   D2  All places are looked up in the turn of the loop in which the read begins, as by
  *       store_read. Chunks do not change, and this node collects none that is being read.
  *   D3  A read fails only when every copy has refused, or none has answered for 30 s and for 15
- *       failover times. A replica that does not lead may know outdated records, so it answers MOVED
- *       instead, and waits less.
+ *       failover times; an S3 store gets 15 minutes. A replica that does not lead may know outdated
+ *       records, so it answers MOVED instead, and waits less.
  *   D4  Pieces that lie near each other in a chunk share a request (coalesce.h). Damage between
  *       them fails no read: it is tried again without those bytes.
  *   D5  A read whose S3 object is lost waits for the search, for at most 4 failover times. A rescue

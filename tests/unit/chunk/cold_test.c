@@ -402,7 +402,9 @@ static void a_failing_store_gives_an_error_and_never_other_bytes(void **state)
     w->s3.fail_per_mille = 700;
     reads();
     w->s3.fail_per_mille = 1000;
+    const uint64_t began = sim_now(w->sim);
     assert_int_equal(read_range(0, SIZE), ERR_CHUNK);
+    assert_in_range((sim_now(w->sim) - began) / (60000 * MS), 15, 16);
     w->s3.fail_per_mille = 0;
     reads();
     w->s3.objects[0].data[CHUNK_FRAME] ^= 1;

@@ -316,7 +316,7 @@ enum err world_do(struct world *w, struct fs_op op, uint8_t *into)
     if (op.txn)
         assert_int_equal(replica_look_back(w->replica, request), OK);
     if (!replica_execute(w->replica, request))
-        assert_true(sim_run_until(w->sim, is_true, &over, 100 * FAILOVER));
+        assert_true(sim_run_until(w->sim, is_true, &over, 2500 * FAILOVER)); /* D3 of reader.h */
     request->ctx = NULL;
     return request->err;
 }
