@@ -2,10 +2,12 @@
  *
  * backup.h: what the files of `pactfs backup` share.
  *
- *   make.c      a backup is made: which volume (place.c), on which backup it builds (previous.c), which has changed (save.c), into what
- *               (target.c, upload.c), and which old ones go (keep.c)
+ *   make.c      a backup is made: which volume (place.c), on which backup it builds (previous.c),
+ *               what has changed (save.c), into what (target.c, upload.c), and which old ones go
+ *               (keep.c)
  *   look.c      are the backups intact?
  *   restore.c   files out of a backup (chain.c), which lie on a shelf (shelf.c)
+ *   replay.c    from one restored state to the next, for snapshots (snapshots.c)
  *   source.c    a volume as it is at one moment
  *
  * The command line is cli/command_backup.c.

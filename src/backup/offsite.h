@@ -61,8 +61,8 @@ enum err offsite_put_script(struct offsite *offsite, const char *name, struct by
 /* Deletes the objects of one kind, or all with STORED_KINDS. With a sentence. */
 enum err offsite_delete(struct offsite *offsite, const struct stored *backup, enum stored_kind kind,
                         struct store_error *error);
-/* As archive_open, of the first `size` bytes of a listed backup. `offsite` and the list must outlive
- * the archive. */
+/* As archive_open, of the first `size` bytes of a listed backup. `offsite` and the list must
+ * outlive the archive. */
 enum err offsite_read(struct offsite *offsite, const struct stored *backup, uint64_t size,
                       struct seal_secret *secret, struct archive **out);
 /* Likewise, of the checkpoint that describes those bytes. */

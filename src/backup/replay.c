@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * replay.c: see replay.h. A file or directory that changes or gets a name waits in REPLAY_HOLD, under
- * its inode number. So all old names can go before any new one is made, whatever was renamed.
+ * replay.c: see replay.h. A file or directory that changes or gets a name waits in REPLAY_HOLD,
+ * under its inode number. So all old names can go before any new one is made, whatever was renamed.
  * Functions that return bool fail with errno.
  */
 #include "backup/replay.h"
@@ -358,7 +358,7 @@ static bool finish_directory(const struct replay *p, const struct tree_node *nod
 
 static bool replay(struct replay *p)
 {
-    if (mkdirat(p->top, REPLAY_HOLD, 0700) != 0) /* RP1 */
+    if (mkdirat(p->top, REPLAY_HOLD, 0700) != 0 && errno != EEXIST) /* RP1 */
         return false;
     p->hold = openat(p->top, REPLAY_HOLD, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     bool good = p->hold >= 0 && unlock_directories(p) && hold_files(p) && remove_names(p) &&
@@ -367,6 +367,12 @@ static bool replay(struct replay *p)
         good = !differs(p, p->after->dirs[i]) || finish_directory(p, p->after->dirs[i]);
     good = close_after(p->hold, good && remove_hold(p));
     return good && finish_directory(p, p->after->dirs[0]) && syncfs(p->top) == 0;
+}
+
+void replay_expect(const char *dir)
+{
+    const int top = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    (void)close_after(top, top >= 0 && mkdirat(top, REPLAY_HOLD, 0700) == 0 && fsync(top) == 0);
 }
 
 enum err replay_run(struct restore *r, const struct chain *before, struct store_error *error)

@@ -60,7 +60,8 @@ int restore_open_directory(int top, const struct tree_node *dir);
 /* --- for replay.c; failures are told --- */
 
 void restore_tell(struct restore *restore, const struct tree_node *node, const char *what);
-/* Creates the file, with its data and metadata, under this name. CORRUPT: the backup lacks some of it. */
+/* Creates the file, with its data and metadata, under this name. CORRUPT: the backup lacks some of
+ * it. */
 enum err restore_inode(struct restore *restore, struct tree_node *node, int dir, const char *name);
 /* These set owner, mode, attributes and times; the second of a file that cannot be opened. */
 void restore_metadata(struct restore *restore, const struct tree_node *node, int fd);

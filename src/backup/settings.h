@@ -23,8 +23,8 @@ struct source;
 json_t *settings_collect(const struct place *place, struct source *source, struct text *omitted,
                          bool *too_many);
 
-/* If the contract names a node that the cell lacks, it no longer names any, and each replica has one
- * vote. Returns whether that has changed it. */
+/* If the contract names a node that the cell lacks, it no longer names any, and each replica has
+ * one vote. Returns whether that has changed it. */
 bool settings_fit_contract(json_t *settings, const struct cell_home *home);
 
 /* These apply a backup's settings to the volume `place`. Each returns an exit code, after saying

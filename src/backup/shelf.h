@@ -78,8 +78,8 @@ enum err shelf_read_offsite(const struct offsite_address *address, struct seal_s
                             struct shelf *out, struct store_error *error);
 /* As archive_open. */
 enum err shelf_open(const struct shelved *one, struct seal_secret *secret, struct archive **out);
-/* Opens and indexes the interrupted upload that the i-th needs: `link` is in its BEGIN, or in that of
- * an upload that it resumes. */
+/* Opens and indexes the interrupted upload that the i-th needs: `link` is in its BEGIN, or in that
+ * of an upload that it resumes. */
 enum err shelf_open_resumed(const struct shelf *shelf, uint32_t i,
                             const struct backup_resumes *link, struct seal_secret *secret,
                             struct archive **out);
@@ -115,7 +115,8 @@ void shelf_free(struct shelf *shelf);
 enum err shelf_choose(struct shelf *shelf, const char *volume, struct store_error *error);
 /* The one that the i-th, which is not whole, goes on from; shelf->count: it is not there. */
 uint32_t shelf_before(const struct shelf *shelf, uint32_t i);
-/* The backup with this number among the i-th and those that it needs; shelf->count: there is none. */
+/* The backup with this number among the i-th and those that it needs; shelf->count: there is
+ * none. */
 uint32_t shelf_in_chain(const struct shelf *shelf, uint32_t i, uint32_t number);
 /* The whole one with which those begin that the i-th needs. CORRUPT, with a sentence: one is
  * missing. */

@@ -2,9 +2,9 @@
  *
  * snapshots.h: a volume's snapshots in its backups.
  *
- * A snapshot is a state, so it is saved like any other: as a backup with `snapshot` in its BEGIN, on
- * which the next state builds. The member "snapshots" of a backup's settings lists those that belong
- * to it, oldest first, each with the number of the backup that holds it:
+ * A snapshot is a state, so it is saved like any other: as a backup with `snapshot` in its BEGIN,
+ * on which the next state builds. The member "snapshots" of a backup's settings lists those that
+ * belong to it, oldest first, each with the number of the backup that holds it:
  *
  *     [{"name": TEXT, "state": N, "ns": N, "backup": N}]
  *

@@ -117,6 +117,8 @@ enum err restore_with_snapshots(struct restore *r, const struct restore_origin *
         r->total = before ? 0 : restore_total(&r->chain->tree);
         err = restore_state(r, before, error);
         taken += err == OK && take_snapshot(r->dir, snapshot_name(snapshot));
+        if (err == OK)
+            replay_expect(r->dir);
         free_chain(before);
         before = r->chain;
     }

@@ -110,6 +110,15 @@ class Local(Backups):
         self.assertIn("snapshot '1-0' in backup", self.create('--full', '--keep', '1'))
         self.check()
 
+    def test_list_and_verify_agree(self):
+        for number in range(4):
+            if number == 3:
+                os.remove(min(glob.glob(self.path('target/*/*.pactfs'))))
+            self.work(changes=0)
+            self.create()
+        self.assertEqual(self.local.run('backup', 'list', 'target', code=4).stdout.count('UNUSABLE'), 2)
+        self.assertEqual(self.local.run('backup', 'verify', 'target', code=4).stdout.count('needs an earlier backup'), 2)
+
     def test_other_destinations(self):
         self.work('old')
         self.work()

@@ -320,6 +320,23 @@ class Faults(Bucket):
         self.restored(code=4)
         self.assertIn('everything', self.create().stdout)
 
+    def test_snapshots_outlast_retention(self):
+        old = self.data
+        os.mkdir(f'{self.mount}/.snapshots/old')
+        for kept in [1, 2], [1, 2, 3], [4, 5], [4, 5, 6]:
+            self.change(1000)
+            self.create('--snapshots', '--keep', '1')
+            self.assertEqual(self.listed(), kept)
+            self.assertTrue(self.restored('--snapshot', 'old') == old)
+        self.assertTrue(site.read(f'{self.unpack()}/file') == self.data)
+        self.machine('new').up('--mount', self.path('again'))
+        self.change(300_000)
+        self.create('--snapshots')
+        self.proxy.before = lambda _: os.listdir(self.path('again/.snapshots')) and DENIED
+        self.assertIn('repeat the command', self.backup('restore', self.path('again'), code=1).stderr)
+        self.heal()
+        self.assertIn('between two snapshots', self.backup('restore', self.path('again'), '--overwrite', code=1).stderr)
+
     def test_no_key_is_written_twice(self):
         def lose_answer():
             return 'hang up' if re.match(r'PUT .*pactfs/[^.]*$', self.proxy.requests[-1]) else None
@@ -419,7 +436,7 @@ class Faults(Bucket):
     @unittest.skipUnless(SOAK, 'needs PACTFS_SOAK')
     def test_memory(self):
         peaks = []
-        for mib in 256, 1024:
+        for mib in 640, 1280:  # both reach the largest objects
             subprocess.run(['dd', 'if=/dev/urandom', f'of={self.mount}/file', 'bs=1M', f'count={mib}', 'status=none'], check=True)
             seen = []
             self.proxy.after = lambda: seen.append(pathlib.Path(f'/proc/{child.pid}/status').read_text(encoding='ascii'))
@@ -430,7 +447,7 @@ class Faults(Bucket):
             self.create()
             print(f'{mib} MiB: {peaks[-1]} MiB of memory, {len(seen)} requests; unchanged: {len(self.proxy.requests)} requests')
             self.assertLessEqual(len(self.proxy.requests), 10)
-            if mib == 256:
+            if mib == 640:
                 self.backup('restore', self.path('out'))
                 self.assert_same(self.mount, self.path('out'))
                 self.assert_same(self.mount, self.unpack())

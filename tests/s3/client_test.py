@@ -5,6 +5,7 @@ import email.utils
 import json
 import os
 import socket
+import ssl
 import subprocess
 import tempfile
 import time
@@ -80,6 +81,22 @@ class Client(unittest.TestCase):
 
     def test_a_silent_server(self):
         self.assertEqual(self.good('get', 'a', 1, 9, faults=['silence'], stall=2), DATA[1:10])
+
+    @unittest.skipUnless(os.geteuid() == 0, 'a mount namespace needs root')
+    def test_the_authorities_of_fedora(self):
+        top = self.enterContext(tempfile.TemporaryDirectory())
+        bundle = f'{top}/pki/ca-trust/extracted/pem/tls-ca-bundle.pem'
+        os.makedirs(os.path.dirname(bundle))
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-keyout', f'{top}/key', '-out', bundle, '-subj', '/CN=s3',
+                        '-addext', 'subjectAltName=IP:127.0.0.1'], capture_output=True, check=True)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(bundle, f'{top}/key')
+        plain = self.server.get_request
+        self.server.get_request = lambda: (context.wrap_socket(plain()[0], server_side=True), ('127.0.0.1', 0))
+        self.store['endpoint'] = self.server.endpoint.replace('http:', 'https:')
+        self.bad('^TIMEOUT.*certificate', 0, 'get', 'a', 1, 9)
+        words = [os.environ['S3_TOOL'], json.dumps(self.store), '60', 'get', 'a', '1', '9']
+        self.assertEqual(subprocess.check_output(['unshare', '--mount', 'sh', '-c', f'mount --bind {top} /etc && exec "$@"', 'sh', *words]), DATA[1:10])
 
     def test_no_server(self):
         with socket.socket() as taken:

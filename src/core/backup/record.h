@@ -58,7 +58,7 @@ struct backup_begin {
     uint64_t view;
     uint32_t number; /* from 1 on */
     uint32_t format; /* decode: BACKUP_FORMAT at most */
-    /* The interrupted upload whose first `size` bytes have some of its data (resume.h); or zeros. */
+    /* The upload that has some of its data in the first `size` bytes (resume.h); or zeros. */
     struct backup_resumes {
         uint8_t id[BACKUP_ID];
         uint64_t size;

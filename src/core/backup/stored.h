@@ -124,7 +124,8 @@ struct retention {
 };
 /* These take the list of one volume, set `expired` in all entries, and return how many are. */
 uint32_t stored_expire(struct stored_list *list, const struct retention *retention);
-/* To make room: all uncommitted uploads that no backup needs, except `running`, which may be NULL. */
+/* To make room: all uncommitted uploads that no backup needs, except `running`, which may be
+ * NULL. */
 uint32_t stored_abandon(struct stored_list *list, const struct stored *running, uint64_t now_s);
 
 #endif

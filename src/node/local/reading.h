@@ -7,8 +7,8 @@
  * an operation that only reads. The answer {"ok": true, "reply": R}, exactly in this form, holds
  * the MESSAGE_REPLY with the data behind it. FS_BEGIN with FS_BEGIN_AT begins a state, under the
  * number in op.txn, and operations with that number read there, until FS_ROLLBACK, as with a
- * replica of a cell (core/replica/clients/snapshot_read.c). Only the newest state and snapshots can be had. One
- * that nobody has used for a minute ends; SNAPSHOT_GONE says so.
+ * replica of a cell (core/replica/clients/snapshot_read.c). Only the newest state and snapshots can
+ * be had. One that nobody has used for a minute ends; SNAPSHOT_GONE says so.
  */
 #ifndef PACTFS_NODE_LOCAL_READING_H
 #define PACTFS_NODE_LOCAL_READING_H
