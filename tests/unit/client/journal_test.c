@@ -79,6 +79,17 @@ static void a_crash_at_any_write_fails_nothing_and_repeats_nothing(void **state)
     assert_int_equal(w.kept, 0);
 }
 
+static void a_session_is_resumed_whole_before_its_first_use(void **state)
+{
+    (void)state;
+    while (!remote_session(w.remote))
+        step(NULL);
+    kill_client();
+    start_client(true, 0);
+    append(make(FS_MKNOD, FS_ROOT_INO, "file"), "a");
+    assert_true(remote_owes(w.remote));
+}
+
 static void the_next_mount_sends_the_changes_and_frees_the_locks(void **state)
 {
     const struct files f = leave_unsent(1);
@@ -275,6 +286,7 @@ static void each_open_file_hears_of_a_failure_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_session_is_resumed_whole_before_its_first_use),
         TEST(the_next_mount_sends_the_changes_and_frees_the_locks),
         TEST(after_a_reboot_changes_are_kept_and_not_sent),
         TEST(without_room_a_change_is_written_through),

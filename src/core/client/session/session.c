@@ -130,12 +130,13 @@ void session_opened(struct remote *remote, uint32_t from, const struct message *
     }
     if (remote->session)
         return;
+    /* The journal records the session with its position, and must get all of it at once. */
     remote->session = message->session;
+    memcpy(remote->seal, message->visit.seal, sizeof remote->seal);
+    write_back_begin(remote, &message->terms.numbers);
     if (!position_takes_terms(remote, message))
         return;
     take_space(remote, &message->terms);
-    memcpy(remote->seal, message->visit.seal, sizeof remote->seal);
-    write_back_begin(remote, &message->terms.numbers);
     direct_offered(remote, message);
     logged_pages_offered(remote, message);
     remote->renewed_ns = now;
