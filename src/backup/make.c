@@ -500,6 +500,7 @@ static enum err write_snapshot(struct making *m, json_t *snapshot, struct store_
     if (err == OK) {
         if (!option_given(m->arguments, "--json"))
             print_made(m, NULL);
+        fflush(stdout);
         m->of_snapshots.size += m->size;
         m->of_snapshots.troubles += m->save.troubles;
         previous_advance(m);

@@ -186,9 +186,17 @@ class InS3(Cold):
         write(self.uncached(), 0, 8)
         self.wait_for('a chunk has moved', lambda: self.chunks() and not self.copies())
         path, end = self.uncached(), time.monotonic() + 100
-        self.server.fault = lambda *_: (503, 'SlowDown') if time.monotonic() < end else None
+        refused = []
+
+        def refuse(verb, _):
+            if verb != 'GET' or time.monotonic() > end:
+                return None
+            refused.append(time.monotonic())
+            return 503, 'SlowDown', [('Retry-After', '10')]
+        self.server.fault = refuse
         self.assert_holds(path, 8)
         self.assertGreater(time.monotonic(), end)
+        self.assertLessEqual(len(refused), 11 * sum(when < refused[0] + 9 for when in refused))  # also across calls
 
     @unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'PACTFS_SOAK=1')
     def test_a_store_that_makes_faults(self):

@@ -60,11 +60,27 @@ static uint64_t patience_ms(const struct s3_request *r)
     return suggests_setup ? limits->setup_patience_ms : limits->patience_ms;
 }
 
+static void note_retry_after(const struct s3_request *r)
+{
+    if (!r->answer.retry_after_s)
+        return;
+    memcpy(r->s3->retry_after.endpoint, r->store.endpoint, sizeof r->store.endpoint);
+    r->s3->retry_after.until_ns =
+        now_ns(r) + smaller(r->answer.retry_after_s, RETRY_AFTER_MAX_S) * 1000 * S3_MS;
+}
+
+static uint64_t retry_after_ns(const struct s3_request *r)
+{
+    const uint64_t now = now_ns(r), until = r->s3->retry_after.until_ns;
+    return until > now && strcmp(r->s3->retry_after.endpoint, r->store.endpoint) == 0 ? until - now
+                                                                                      : 0;
+}
+
 static uint64_t pause_ns(const struct s3_request *r)
 {
     const struct s3_options *o = &r->s3->options;
     const uint64_t doubled_ms = (uint64_t)o->limits.pause_ms << smaller(r->failures - 1, 16);
-    return smaller(r->answer.retry_after_s, RETRY_AFTER_MAX_S) * 1000 * S3_MS +
+    return retry_after_ns(r) +
            o->env->ops->random(o->env) % (smaller(doubled_ms, PAUSE_MAX_MS) * S3_MS);
 }
 
@@ -77,6 +93,8 @@ static void repeat_or_end(struct s3_request *r, enum err err)
         r->exchange.ended(r, OK);
         return;
     }
+    if (err == ERR_TIMEOUT)
+        note_retry_after(r);
     if (r->failures++ == 0)
         r->first_failure_ns = now_ns(r);
     struct s3_setback setback = {.answer = &r->answer,
@@ -260,7 +278,10 @@ void s3_exchange_begin(struct s3_request *r, const struct s3_exchange *exchange)
     r->exchange = *exchange;
     r->route = s3_route_find(&r->s3->routes, &r->store);
     r->failures = r->hops = r->stalls = 0;
-    attempt(&r->timer);
+    if (retry_after_ns(r))
+        s3_after(r, retry_after_ns(r), attempt);
+    else
+        attempt(&r->timer);
 }
 
 void s3_exchange_cancel(struct s3_request *r)

@@ -20,6 +20,10 @@ struct s3 {
     struct http *http;
     struct s3_routes routes;
     bool has_succeeded; /* some attempt has */
+    struct {
+        char endpoint[S3_TEXT_MAX];
+        uint64_t until_ns;
+    } retry_after; /* the last one, which also holds for calls that begin later */
     uint32_t calls;
     uint32_t jobs;             /* that read files of keys */
     void (*closed)(void *ctx); /* not NULL: it is closed after the last job */
