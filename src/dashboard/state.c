@@ -4,6 +4,7 @@
  */
 #include "dashboard/state.h"
 
+#include "admin/own_cells.h"
 #include "admin/volume_state.h"
 #include "dashboard/matters.h"
 #include "io/json.h"
@@ -80,6 +81,9 @@ static struct cell_facts *facts_of(const json_t *json, struct arena *arena)
             continue;
         node->status.registry = overview->registry;
         node->status.isolated = overview->isolated;
+        char dir[HOME_PATH_MAX];
+        if (overview->isolated_home && demo_of_home(overview->isolated_home, dir))
+            node->demo_dir = report_text(arena, "%s", dir);
         if (!node->current.known) /* before release 0.6 */
             node->current = overview->registry.reachable;
     }

@@ -87,7 +87,7 @@ DECLARE_REPORT(cell_facts, CELL_FACTS);
 /* The rest of an answer to `overview`, whose nodes, volumes and events read as cell_facts. */
 #define OVERVIEW_REPORT(F) \
     F(COUNT, at_ms) F(PART, cell, cell_report) F(NODE, node) F(PART, registry, registry_report) \
-    F(FLAG, isolated) F(ROWS, elsewhere, volume_report)
+    F(FLAG, isolated) F(TEXT, isolated_home) F(ROWS, elsewhere, volume_report)
 DECLARE_REPORT(overview_report, OVERVIEW_REPORT);
 
 /* clang-format on */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "io/json.h"
+#include "io/json_name.h"
 #include "node/cell/ask.h"
 #include "node/cell/figures.h"
 #include "node/cell/health/evidence.h"
@@ -325,8 +326,10 @@ static json_t *compose_now(struct cell *cell, const struct gathered *all, uint32
                   json_number(now), "cell", "name", cell->file.name, "uuid", uuid, "node",
                   json_number(cell->file.node), "registry", report_registry(cell), "nodes",
                   nodes_now(cell, all, count), "events", events_json(&cell->overview->events, now));
-    json_object_set_new(json, "isolated",
-                        json_boolean(cell->partition.deaf || cell->partition.mute));
+    const bool isolated = cell->partition.deaf || cell->partition.mute;
+    json_object_set_new(json, "isolated", json_boolean(isolated));
+    if (isolated) /* for the command that ends a demo's partition */
+        json_object_set_new(json, "isolated_home", json_name(cell->home.path));
     add_volumes(cell, json, evidence);
     json_decref(evidence);
     return json;
