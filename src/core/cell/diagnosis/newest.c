@@ -22,11 +22,11 @@ static void offer_running(const struct exam *exam, struct volume_summary *summar
     const bool follow = summary->report && summary->report->health.is == IS_HEALTHY;
     uint64_t latest_us = 0;
     EACH_ROW (node, facts->nodes) {
-        const struct volume_report *own = replica_on(node, summary->uuid);
+        const struct volume_report *own = replica_on_node(node, summary->uuid);
         latest_us = own && own->last.us.n > latest_us ? own->last.us.n : latest_us;
     }
     EACH_ROW (node, facts->nodes) {
-        const struct volume_report *own = replica_on(node, summary->uuid);
+        const struct volume_report *own = replica_on_node(node, summary->uuid);
         if (own && own->whole.yes && own->here.is != PLAYS_WITNESS &&
             node_condition(facts, node) != NODE_OLD_HOME)
             offer(exam, summary,

@@ -232,7 +232,7 @@ static struct step *repair_snapshots(const struct exam *exam, const struct volum
 static struct step *salvage_former(const struct exam *exam, const struct volume_report *volume)
 {
     EACH_ROW (node, exam->facts->nodes) {
-        if (report_has_replica(volume, node->number) || !replica_on(node, volume->uuid))
+        if (report_has_replica(volume, node->number) || !replica_on_node(node, volume->uuid))
             continue;
         const char *home = home_path(exam->facts, node);
         struct step *step =

@@ -27,7 +27,7 @@ static inline bool same_text(const char *a, const char *b)
 
 /* `home` may be NULL. */
 const struct stored_facts *stored_in(const struct home_facts *home, const char *uuid);
-const struct volume_report *replica_on(const struct node_facts *node, const char *uuid);
+const struct volume_report *replica_on_node(const struct node_facts *node, const char *uuid);
 
 /* Is it a node's home that should not run, or only the remains of one? */
 bool is_unused(const struct cell_facts *facts, const struct home_facts *home);

@@ -26,7 +26,7 @@ const struct stored_facts *stored_in(const struct home_facts *home, const char *
     return NULL;
 }
 
-const struct volume_report *replica_on(const struct node_facts *node, const char *uuid)
+const struct volume_report *replica_on_node(const struct node_facts *node, const char *uuid)
 {
     EACH_ROW (volume, node->status.volumes)
         if (same_text(volume->uuid, uuid))
