@@ -145,7 +145,7 @@ static bool parse_size(const char *word, uint64_t *bytes)
     if (strcmp(word, "0") == 0 ||
         (size_parse(word, bytes) && (*bytes == 0 || *bytes >= DISK_LIMIT_LEAST)))
         return true;
-    complain("the cache size is a whole number with a unit, such as 500M or 50G, and at least 8M; "
+    complain("the cache size is a number with a unit, such as 500M or 50G, and at least 8M; "
              "or 0 for no cache. It cannot be '%s'",
              word);
     return false;

@@ -13,6 +13,7 @@
 #include "cli/volume.h"
 #include "cli/volume_evict.h"
 #include "core/contract/duration.h"
+#include "core/contract/size.h"
 #include "core/membership/view.h"
 #include "io/json.h"
 
@@ -48,6 +49,8 @@ static void print_contract(const struct volume_report *volume)
         printf(", snapshots %s", kept_print(c.snapshots, kept));
     if (c.share != SHARE_UNIX)
         printf(", share %s", contract_share_name(c.share));
+    if (c.repair_rate)
+        printf(", repair-rate %s", size_print(c.repair_rate, (char[SIZE_TEXT_MAX]){0}));
     putchar('\n');
 }
 

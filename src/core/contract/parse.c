@@ -252,8 +252,8 @@ static enum err take_repair_rate(struct reading *r, const struct line *line)
     uint64_t bytes = 0;
     const bool unlimited = strcmp(line->value, "unlimited") == 0;
     if (!unlimited && !size_parse(line->value, &bytes))
-        return not_legal(r, line, "it is neither unlimited nor the bytes of one second, like 50M",
-                         "50M");
+        return not_legal(r, line, "it is neither unlimited nor a rate of 1M a second or more",
+                         "1M");
     if (!unlimited && bytes < UINT64_C(1) << 20)
         return not_legal(r, line, "a repair needs at least 1 MiB a second", "1M");
     r->contract.repair_rate = bytes >> 20 << 20; /* C2: it is printed in whole MiB */
