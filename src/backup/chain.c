@@ -85,6 +85,8 @@ static enum err add(struct chain *chain, const struct shelf *shelf, uint32_t i,
     err = load(chain, archive);
     if (err == OK)
         err = archive_index(archive);
+    else if (err == ERR_CORRUPT) /* only the first data shows that the metadata has ended */
+        err = archive_index_after_damage(archive);
     if (err == OK)
         note_torn(chain, archive);
     bt_older(&chain->tree);

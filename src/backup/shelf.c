@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "admin/admin.h"
 #include "admin/output.h"
 #include "backup/snapshots.h"
 #include "core/backup/resume.h"
@@ -453,8 +454,30 @@ enum err shelf_read_file(const char *path, struct seal_secret *secret, struct sh
     return OK;
 }
 
+static bool is_unfinished(const struct stored_list *list, const struct stored *upload)
+{
+    for (uint32_t i = 0; i < list->count && !upload->size; i++)
+        if (stored_resumed(list, &list->items[i]) == upload)
+            return false;
+    return !upload->size;
+}
+
+/* A backup that has lost its commit object looks the same. */
+static void warn_of_unfinished(const struct shelf *shelf)
+{
+    char url[OFFSITE_URL_MAX], size[32];
+    for (uint32_t i = 0; i < shelf->stored.count; i++) {
+        const struct stored *one = &shelf->stored.items[i];
+        if (is_unfinished(&shelf->stored, one))
+            fprintf(stderr, "pactfs: %s (%s) is unfinished, and does not count as a backup\n",
+                    offsite_url(shelf->offsite, one, url),
+                    print_bytes(stored_extent(one), size, sizeof size));
+    }
+}
+
 void shelf_warn(const struct shelf *shelf)
 {
+    warn_of_unfinished(shelf);
     for (uint32_t i = 0; i < shelf->unreadable_count; i++) {
         const struct unreadable *one = &shelf->unreadable[i];
         if (!one->locked || i == 0 || !one[-1].locked ||

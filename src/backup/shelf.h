@@ -93,7 +93,7 @@ enum err shelf_say_unread(const struct shelved *one, enum err err, struct store_
  * them. Errors as above. */
 enum err shelf_read_file(const char *path, struct seal_secret *secret, struct shelf *out,
                          uint32_t *chosen, struct store_error *error);
-/* Says on stderr which files were passed over. */
+/* Says on stderr which files and unfinished uploads were passed over. */
 void shelf_warn(const struct shelf *shelf);
 /* Are the two files in one folder? */
 bool shelf_same_folder(const char *one, const char *other);

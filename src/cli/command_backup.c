@@ -232,7 +232,8 @@ static int print_checked(const struct arguments *arguments, const struct checkin
                (unsigned long long)c->backups, (unsigned long long)c->files,
                print_bytes(c->bytes, bytes, sizeof bytes));
     else
-        printf("%llu problems in %llu backups; `pactfs backup --full` makes a new full backup\n",
+        printf("%llu problems in %llu backups; `pactfs backup create` with --full makes a new "
+               "full backup\n",
                (unsigned long long)c->problems, (unsigned long long)c->backups);
     return c->problems ? EXIT_DAMAGE : EXIT_DONE;
 }
@@ -337,7 +338,14 @@ static void warn_of_other_histories(const struct shelf *shelf, uint32_t chosen)
     }
 }
 
-/* The newest backup that --volume and --at mean. */
+/* After an interrupted run, no later backup lists the snapshots that it has saved. */
+static bool may_be_meant(const struct arguments *arguments, const struct shelved *one)
+{
+    const char *snapshot = option_value(arguments, "--snapshot");
+    return !one->begin.snapshot || (snapshot && strcmp(one->snapshot, snapshot) == 0);
+}
+
+/* The newest backup that --volume, --snapshot and --at mean. */
 static int choose(const struct arguments *arguments, struct shelf *shelf, struct choice *out)
 {
     uint64_t at = UINT64_MAX;
@@ -351,12 +359,13 @@ static int choose(const struct arguments *arguments, struct shelf *shelf, struct
         return EXIT_USAGE;
     }
     uint32_t i = shelf->count;
-    while (i > 0 &&
-           (shelf->list[i - 1].begin.snapshot || (uint64_t)shelf->list[i - 1].begin.made > at))
+    while (i > 0 && (!may_be_meant(arguments, &shelf->list[i - 1]) ||
+                     (uint64_t)shelf->list[i - 1].begin.made > at))
         i--;
     if (i == 0 && !moment)
-        return complain("the first backup was interrupted, and has saved only snapshots; finish it "
-                        "with pactfs backup create --snapshots");
+        return complain(
+            "the first backup was interrupted, and has saved only snapshots; finish it "
+            "with pactfs backup create --snapshots, or restore one with --snapshot NAME");
     if (i == 0)
         return complain("there is no backup of that time; the earliest is from %s",
                         time_print((uint64_t)shelf->list[0].begin.made, when));

@@ -136,7 +136,21 @@ class Local(Backups):
         self.assert_same(self.mount / '.snapshots/old', f'{again}/.snapshots/old.restored')
         os.remove(max(glob.glob(self.path('target/*/*.pactfs'))))
         self.assertIn('only snapshots', self.local.run('backup', 'restore', 'target', 'never', code=1).stderr)
+        self.local.run('backup', 'restore', 'target', 'saved', '--snapshot', 'old')
+        self.assert_same(self.mount / '.snapshots/old', self.path('saved'))
         self.assertIn('backup 2, what has changed', self.create('--full'))
+
+    def test_damage_to_the_first_data_spares_other_files(self):
+        data = {name: self.chance.randbytes(3 << 20) for name in ('first', 'second')}
+        for name, content in data.items():
+            site.write(self.mount / name, content)
+        self.create()
+        with open(*glob.glob(self.path('target/*/*.pactfs')), 'r+b') as file:
+            file.seek(500000)
+            file.write(bytes(16))
+        self.local.run('backup', 'restore', 'target', 'rest', code=1)
+        self.assertEqual(sorted(os.listdir(self.path('rest'))), ['first.damaged', 'second'])
+        self.assertTrue(pathlib.Path(self.path('rest/second')).read_bytes() == data['second'])
 
 
 class Cell(Backups):

@@ -364,6 +364,7 @@ class Faults(Bucket):
         self.assertIn('raise its quota', self.create(code=1).stderr)
         self.assertEqual(self.objects().keys(), whole)
         self.interrupt(4)
+        self.assertRegex(self.backup('list').stderr, r'/000002-\S+ \(.*\) is unfinished')
         self.change(2 << 20)
         self.proxy.before = quota
         self.create()

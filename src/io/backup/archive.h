@@ -80,6 +80,8 @@ void archive_back(struct archive *archive);
 enum err archive_seek_end(struct archive *archive);
 /* Reads where the frames are; then goes to the first DATA. As archive_seek_end. */
 enum err archive_index(struct archive *archive);
+/* Likewise, after archive_next has met damage. CORRUPT also if that lies before the first DATA. */
+enum err archive_index_after_damage(struct archive *archive);
 /* In place of archive_index, for an interrupted upload: it ends with the frames that its checkpoint
  * describes. CORRUPT: that is of another backup, or of another size than the input. */
 enum err archive_index_by(struct archive *archive, struct archive *checkpoint);

@@ -429,6 +429,13 @@ enum err archive_index(struct archive *a)
     return err == OK ? go_to(a, a->offsets[first], first) : err;
 }
 
+enum err archive_index_after_damage(struct archive *a)
+{
+    const uint64_t next = a->number;
+    const enum err err = archive_index(a);
+    return err == OK && (next <= frame_of(a, 1) || next > a->frame_count) ? ERR_CORRUPT : err;
+}
+
 enum err archive_index_by(struct archive *a, struct archive *checkpoint)
 {
     INVARIANT(a->input && !a->offsets);
