@@ -81,14 +81,15 @@ bool caller_is_told_to_end(uint32_t who)
     return (pending & ~blocked & ending) != 0;
 }
 
-enum caller_place caller_place(uint32_t who, const char *function)
+enum caller_place caller_place(uint32_t who, const char *const *functions)
 {
     char *stack = read_thread(who, "stack");
     enum caller_place place = CALLER_ELSEWHERE;
     if (stack && !stack[0])
         place = CALLER_RUNNING;
-    if (stack && strstr(stack, function))
-        place = CALLER_WITHIN;
+    for (; stack && *functions; functions++)
+        if (strstr(stack, *functions))
+            place = CALLER_WITHIN;
     free(stack);
     return place;
 }

@@ -43,9 +43,9 @@ bool caller_is_told_to_end(uint32_t who);
 bool caller_lacks(uint32_t who, uint32_t capabilities);
 
 enum caller_place { CALLER_ELSEWHERE, CALLER_WITHIN, CALLER_RUNNING };
-/* Does it wait within a kernel function whose name contains `function`? RUNNING: it has not gone to
- * sleep yet. Only the host's root can see that; others get ELSEWHERE. */
-enum caller_place caller_place(uint32_t who, const char *function);
+/* Does it wait within a kernel function whose name contains one of `functions`? RUNNING: it has
+ * not gone to sleep yet. Only the host's root can see that; others get ELSEWHERE. */
+enum caller_place caller_place(uint32_t who, const char *const *functions); /* ended by NULL */
 
 /* Replaces CALLER_NO_ID in the call's credentials by the caller's IDs, unless it is hidden. No ID
  * mapping applies, so a container's root is not the volume's. Takes some microseconds. */

@@ -23,6 +23,9 @@
 #define TOGETHER_NS UINT64_C(2000000)
 #define REPEAT_NS   UINT64_C(10000000000)
 
+/* Which of these a stack shows depends on how the kernel was compiled. */
+static const char *const revalidating[] = {"ovl_dentry_revalidate", "ovl_revalidate_real", NULL};
+
 struct former {
     uint64_t name, ino;
 };
@@ -160,7 +163,7 @@ static void decide(struct call *call)
     struct mount *mount = call->mount;
     struct overlay_asker *asker = asker_of(call);
     const enum caller_place place =
-        former_file(call) ? caller_place(call->who, "ovl_dentry_revalidate") : CALLER_ELSEWHERE;
+        former_file(call) ? caller_place(call->who, revalidating) : CALLER_ELSEWHERE;
     const bool repeats = place == CALLER_WITHIN && asker->who == call->who &&
                          asker->name == asked_name(call) &&
                          uv_hrtime() < asker->told_ns + REPEAT_NS;
