@@ -48,7 +48,8 @@ class Dashboard(site.Case):
         self.assertEqual(page.run('document.querySelectorAll(".matter:not(.consequence)").length'), 1)
         for text in page.run('document.body.innerText'), n1.run('doctor', code=5).stdout, n1.run('status').stdout:
             self.assertNotRegex(text, '(?i)cannot reach n|is running')
-        self.assertEqual([one['subject'] for one in n1.json('doctor', code=5)['findings']], ['n2', 'n3', 'cell', 'v'])
+        findings = n1.json('doctor', code=5)['findings']
+        self.assertEqual([one['subject'] for one in findings], ['n2', 'n3', 'cell', 'v'], findings)
 
         steps = [(re.match(r'On (\w+)', text)[1], command) for text, command in page.run(STEPS)]
         self.assertEqual([where for where, _ in steps], ['n2', 'n3', 'this'])

@@ -88,6 +88,13 @@ static bool is_found(const struct exam *exam, const char *subject, const char *t
     return false;
 }
 
+/* A controller cannot revise its wait without the registry, and this one says that a node runs. */
+static bool is_outdated(const struct cell_facts *facts, const struct wait_report *wait)
+{
+    const struct node_facts *node = node_numbered(facts, wait->node);
+    return node && same_text(wait->cause, "ports") && !current_node(facts) && !node->status.known;
+}
+
 static void check_wait(struct exam *exam, const struct wait_report *wait)
 {
     const uint64_t now_s = exam->facts->now_s.n;
@@ -95,7 +102,8 @@ static void check_wait(struct exam *exam, const struct wait_report *wait)
     const char *text =
         runs ? report_text(exam->arena, "work waits until %s reaches the registry", runs->name)
              : wait->text;
-    if (!wait_is_told(wait) || is_found(exam, wait->subject, text))
+    if (!wait_is_told(wait) || is_outdated(exam->facts, wait) ||
+        is_found(exam, wait->subject, text))
         return;
     struct finding *finding =
         FIND(exam, &controller_waits, wait->remedy ? SEVERITY_WARNING : SEVERITY_NOTICE,
