@@ -10,8 +10,8 @@
 
 #include "core/fs/fs.h"
 
-#define FS_BATCH_MOST  32u              /* changes */
-#define FS_BATCH_VALUE (4 * PAGE_BYTES) /* bytes of one change's data, at most */
+#define FS_BATCH_MOST  32u                      /* changes */
+#define FS_BATCH_VALUE ((size_t)4 * PAGE_BYTES) /* bytes of one change's data, at most */
 
 enum fs_batch { FS_BATCH_NEVER, FS_BATCH_ADDS, FS_BATCH_REMOVES };
 

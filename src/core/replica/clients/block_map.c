@@ -9,6 +9,8 @@
 
 #define WINDOW (WIRE_MAPPED_MAX / 2) /* a map begins at a multiple of so many blocks */
 
+static const uint32_t block_bytes = BLOCK_SIZE;
+
 STATIC_ASSERT(WINDOW + FS_IO_MAX / BLOCK_SIZE < WIRE_MAPPED_MAX, "a map covers its write");
 
 struct mapping {
@@ -46,11 +48,11 @@ const struct message_block_map *block_map_for(struct call *call)
     struct mapping m = {.map = arena_alloc(arena, sizeof *m.map),
                         .blocks = arena_alloc(arena, sizeof *m.blocks * WIRE_MAPPED_MAX),
                         .pages = arena_alloc(arena, sizeof *m.pages * WIRE_MAPPED_MAX)};
-    *m.map = (struct message_block_map){.from = offset / BLOCK_SIZE / WINDOW * WINDOW,
+    *m.map = (struct message_block_map){.from = offset / block_bytes / WINDOW * WINDOW,
                                         .to = UINT64_MAX,
                                         .blocks = m.blocks,
                                         .pages = m.pages};
     const struct blocks_range range = {
-        {OBJECT_BLOCK, op->ino, m.map->from}, FS_FILE_MAX / BLOCK_SIZE, STAMP_MAX};
+        {OBJECT_BLOCK, op->ino, m.map->from}, FS_FILE_MAX / block_bytes, STAMP_MAX};
     return blocks_scan(call->clients->store, &range, add_block, &m) == OK ? m.map : NULL;
 }
