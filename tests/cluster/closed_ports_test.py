@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """A firewall closes the ports of a registry member: `join` and the other nodes name that node, and its ports."""
+import socket
 import subprocess
 import unittest
 
@@ -11,7 +12,7 @@ from harness.processes import run, until
 
 def firewall(machine, verb, *match):
     """Loopback is routed before any such rule, so the node still reaches its own member."""
-    run('ip', '-n', machine.space, 'rule', verb, 'ipproto', 'tcp', *match, 'blackhole')
+    run('ip', '-n', machine.space, 'rule', verb, 'ipproto', str(socket.IPPROTO_TCP), *match, 'blackhole')
 
 
 @unittest.skipIf(mm.why_not(), mm.why_not())
