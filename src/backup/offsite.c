@@ -20,6 +20,7 @@
 #define PULSE_MS        25u
 #define QUIET_MS        2000u /* a failure that passes so soon is not worth a message */
 #define REMIND_MS       300000u
+#define ERRORS_IF_FULL  6u /* answers with status 500 to one object */
 #define SCRIPTS         "unpack"
 #define AHEAD_LEAST     (UINT64_C(128) << 10)
 #define AHEAD_FULL      (UINT64_C(8) << 20)
@@ -51,6 +52,8 @@ struct exchange {
     uint64_t next_message_ms;
     const struct stored *backup; /* these two name the object of a put; NULL: its key is fixed */
     struct stored_object *object;
+    const struct offsite_relief *relief;
+    uint32_t internal_errors;
 };
 
 static enum offsite_fault fault_of(const struct s3_answer *answer)
@@ -74,6 +77,8 @@ static void on_setback(void *ctx, struct bucket_call *call, const struct s3_setb
         snprintf(call->key, sizeof call->key, "%.79s",
                  stored_key(x->backup, x->object, key) + STORED_FOLDER);
     }
+    if (x->relief && setback->answer->status == 500 && ++x->internal_errors == ERRORS_IF_FULL)
+        x->relief->make_room(x->relief->ctx);
     const uint64_t waited_ms = setback->failing_ms + 1000 * setback->answer->retry_after_s;
     if (!setback->is_repeated || waited_ms < QUIET_MS + x->next_message_ms ||
         setback->failing_ms >= setback->patience_ms)
@@ -238,11 +243,14 @@ enum err offsite_list(struct offsite *offsite, struct stored_list *list)
 }
 
 enum err offsite_put(struct offsite *offsite, const struct stored *backup,
-                     struct stored_object *object, struct bytes body)
+                     struct stored_object *object, struct bytes body,
+                     const struct offsite_relief *relief)
 {
     char key[STORED_KEY_MAX];
-    struct exchange x = {
-        .call = {.op = BUCKET_PUT, .body = body}, .backup = backup, .object = object};
+    struct exchange x = {.call = {.op = BUCKET_PUT, .body = body},
+                         .backup = backup,
+                         .object = object,
+                         .relief = relief};
     return run(offsite, &x, stored_key(backup, object, key));
 }
 

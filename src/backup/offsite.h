@@ -53,9 +53,15 @@ char *offsite_url(const struct offsite *offsite, const struct stored *backup,
 
 /* Replaces the contents of `list`. */
 enum err offsite_list(struct offsite *offsite, struct stored_list *list);
-/* Counts object->attempt up for each key that it has used (OB5). */
+/* Some servers report a full disk as an internal error, which is repeated like an outage. */
+struct offsite_relief {
+    void (*make_room)(void *ctx); /* once, after several such answers; must not use this offsite */
+    void *ctx;
+};
+/* Counts object->attempt up for each key that it has used (OB5). `relief` may be NULL. */
 enum err offsite_put(struct offsite *offsite, const struct stored *backup,
-                     struct stored_object *object, struct bytes body);
+                     struct stored_object *object, struct bytes body,
+                     const struct offsite_relief *relief);
 /* Puts a script into the volume's folder, unless the last listing has shown it there. */
 enum err offsite_put_script(struct offsite *offsite, const char *name, struct bytes text);
 /* Deletes the objects of one kind, or all with STORED_KINDS. With a sentence. */

@@ -158,19 +158,27 @@ void upload_begin(struct upload *upload, const struct backup_begin *begin)
     text_clear(&upload->part);
 }
 
+static void relieve(void *ctx)
+{
+    struct upload *upload = ctx;
+    (void)make_room(upload, &upload->backup); /* UP4; the put is repeated in any case */
+}
+
 static enum err put(struct upload *upload, struct stored_object object, struct bytes body)
 {
-    enum err err = offsite_put(upload->offsite, &upload->backup, &object, body);
-    upload->is_unlisted = true;
-    if (err == OK || offsite_fault(upload->offsite) == OFFSITE_OUTAGE)
-        return err;
     /* Until its link is written, nothing would protect the upload that it resumes. */
     const bool is_linked = !upload->begin.resumes.size ||
                            (object.kind != STORED_CLAIM && object.kind != STORED_RESUMES);
+    const struct offsite_relief relief = {relieve, upload};
+    const enum err err =
+        offsite_put(upload->offsite, &upload->backup, &object, body, is_linked ? &relief : NULL);
+    upload->is_unlisted = true;
+    if (err == OK || offsite_fault(upload->offsite) == OFFSITE_OUTAGE)
+        return err;
     if (!is_linked || !make_room(upload, &upload->backup)) /* UP4 */
         return err;
     offsite_forgive(upload->offsite);
-    return offsite_put(upload->offsite, &upload->backup, &object, body);
+    return offsite_put(upload->offsite, &upload->backup, &object, body, NULL);
 }
 
 static struct bytes bytes_of(const struct text *text)

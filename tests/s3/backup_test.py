@@ -370,6 +370,16 @@ class Faults(Bucket):
         self.create()
         self.assertTrue(self.restored() == self.data)
 
+    def test_leftovers_make_room_after_internal_errors(self):
+        self.create()
+        self.change(9 << 20)
+        self.interrupt(4)
+        self.change(2 << 20)
+        self.proxy.before = lambda request: (re.match(r'PUT .*/\d{15}-', request) and sum(map(len, self.objects().values())) > 5 << 20
+                                             and (500, 'InternalError'))
+        self.create()
+        self.assertTrue(self.restored() == self.data)
+
     def test_an_abandoned_writer_reports_no_success(self):
         self.create()
         self.change(1000)
