@@ -28,6 +28,8 @@ SLACK = {'fuse': (6, 0, 100), 'waits': (4, 0, 10), 'messages': (60, 300, 0), 'li
 # The other presets gather changes, and may begin a batch every 2 ms. That has a record and an acknowledgement at each replica.
 UNBATCHED = ('local', 'fast-read', 'config', 'vm')
 BATCHES_PER_SECOND = 500
+# Replicas that gossip may pass an update on only in a later round, so their logs must stand still for several.
+STILL_S = {'edge': 0.8, 'calendar': 0.8}
 PER_BATCH = {'messages': 14, 'link_bytes': 4000, 'records': 3, 'disk_bytes': 3 * (PAGE + 500)}
 
 
@@ -198,7 +200,7 @@ class Counts(site.Case):
         else:
             self.nodes = self.cell(4 if preset == 'bft' else 3)
             self.nodes[0].create('v', '--contract', preset)
-        self.client, self.is_local = self.nodes[0], preset == 'local'
+        self.client, self.is_local, self.still_s = self.nodes[0], preset == 'local', STILL_S.get(preset, 0)
 
     @contextlib.contextmanager
     def new_mount(self):
@@ -223,13 +225,17 @@ class Counts(site.Case):
 
     def settled_counts(self):
         """Replicas that gossip, and the reclamation of removed files, go on after the workload."""
-        last = [self.counts()]
+        last, changed = self.counts(), time.monotonic()
 
         def stands():
-            last.append(self.counts())
-            return last[-1]['records'] == last[-2]['records']
+            nonlocal last, changed
+            before, last = last, self.counts()
+            if last['records'] != before['records']:
+                changed = time.monotonic()
+                return False
+            return time.monotonic() - changed >= self.still_s
         self.wait_for('the replicas to stand still', stands)
-        return last[-1]
+        return last
 
     def measure(self, work, directory):
         """The counts, the seconds that they cover, and those of the workload alone."""
