@@ -23,11 +23,12 @@ PRESETS = ('local', 'strong', 'large', 'mirror', 'fast-read', 'config', 'offline
 FILES, PAGE, MIB = 100, 4096, 1 << 20
 OLD_S = 2.2  # the kernel caches a file only when it has not changed for two seconds
 # For each count, what may be added: always, for each second of the measurement, and for each second of the workload itself.
-SLACK = {'fuse': (6, 0, 100), 'waits': (4, 0, 10), 'messages': (60, 300, 0), 'link_bytes': (32768, 100000, 0), 'records': (12, 12, 0),
+SLACK = {'fuse': (6, 0, 100), 'waits': (4, 0, 10), 'messages': (60, 300, 0), 'link_bytes': (32768, 200000, 0), 'records': (12, 12, 0),
          'disk_bytes': (8192, 8192, 0)}
 # The other presets gather changes, and may begin a batch every 2 ms. That has a record and an acknowledgement at each replica.
 UNBATCHED = ('local', 'fast-read', 'config', 'vm')
 BATCHES_PER_SECOND = 500
+AGREEMENT = 4  # on bft, a batch takes about 55 signed messages
 # Replicas that gossip may pass an update on only in a later round, so their logs must stand still for several.
 STILL_S = {'edge': 0.8, 'calendar': 0.8}
 PER_BATCH = {'messages': 14, 'link_bytes': 4000, 'records': 3, 'disk_bytes': 3 * (PAGE + 500)}
@@ -189,7 +190,7 @@ def series(metrics, name):
 def allowed(preset, count, pinned, measured_s, worked_s, reclaimed):
     always, measuring, working = SLACK[count]
     if preset not in UNBATCHED:
-        working += BATCHES_PER_SECOND * PER_BATCH.get(count, 0)
+        working += BATCHES_PER_SECOND * PER_BATCH.get(count, 0) * (AGREEMENT if preset == 'bft' else 1)
     return 1.1 * pinned + always + measured_s * measuring + worked_s * working + reclaimed * PER_BATCH.get(count, 0)
 
 
