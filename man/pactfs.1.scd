@@ -326,6 +326,16 @@ See _docs/operate/contracts.md_.
 	*--on* _NODES_|_SELECTOR_
 		pin the replicas to these nodes, as in alpha,beta or rack=b
 
+*pactfs volume import* _HOME_ [_NAME_] [_KEY_=_VALUE_]...
+	Copy a local volume into the cell, with its snapshots. HOME is the local volume's home, which is only read. Stop it first with pactfs down, or mount it read-only. The new volume has the home's name unless you give one, and a contract as with pactfs volume create. It gets that name only when everything has arrived; after an interruption, repeat the command.
+
+	See docs/uses/import.md.
+
+	*--contract* _PRESET_|_FILE_
+		a preset (default: strong), or a file of KEY = VALUE lines
+	*--on* _NODES_|_SELECTOR_
+		pin the replicas to these nodes
+
 *pactfs volume set* _VOLUME_ [_KEY_=_VALUE_]...
 	Change a volume's contract, or the nodes of its replicas. pactfs contract list shows the presets and keys. With the preset bft, *--on* replaces one replica at a time, and needs the owner's key.
 

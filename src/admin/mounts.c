@@ -371,7 +371,8 @@ static json_t *start_agent(const struct mount_start *start, const char *const *w
                                  .timeout_ms = MOUNT_MS + (int)start->wait_s * 1000,
                                  .line = start->waits,
                                  .ctx = start->ctx,
-                                 .apart = start->apart};
+                                 .apart = start->apart,
+                                 .death_signal = start->death_signal};
     json_t *answer = start_process(&process);
     if (pid)
         *pid = process.pid;

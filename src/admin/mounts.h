@@ -60,6 +60,7 @@ struct mount_start {
     const char *subdirectory; /* as the user wrote it; NULL: the whole volume */
     bool allow_other;
     bool apart;           /* the process leaves this one's control group */
+    int death_signal;     /* as in struct background */
     uint64_t at_ns;       /* not 0: as it was then */
     uint64_t state;       /* not 0: it is this snapshot, as of moment_begin_state */
     const char *snapshot; /* its name */

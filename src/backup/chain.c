@@ -146,6 +146,22 @@ enum err chain_open_pipe(int fd, struct seal_secret *secret, struct chain *out,
     return err;
 }
 
+static enum err add_record(void *tree, const struct backup_record *record)
+{
+    return bt_add(tree, record);
+}
+
+void chain_continue(struct chain *chain, const struct chain *before)
+{
+    const struct tree *old = &before->tree;
+    chain->passed = before->count + before->passed;
+    bt_older(&chain->tree);
+    for (uint32_t i = 0; i < old->dir_count; i++)
+        INVARIANT(bt_tell(old->dirs[i], add_record, &chain->tree) == OK);
+    for (uint32_t i = 0; i < old->file_count; i++)
+        INVARIANT(bt_tell(old->files[i], add_record, &chain->tree) == OK);
+}
+
 void chain_free(struct chain *chain)
 {
     for (uint32_t i = 0; i < chain->count; i++)

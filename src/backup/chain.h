@@ -12,6 +12,7 @@ struct chain {
     /* From the newest to the whole one. Each is followed by the uploads that it resumes. */
     struct archive **archives;
     uint32_t count, room;
+    uint32_t passed; /* older backups of which only the metadata is left: chain_continue */
     struct tree tree;
     struct spans spans;
     const struct offsite *offsite; /* the shelf's, or NULL */
@@ -23,6 +24,9 @@ enum err chain_open(const struct shelf *shelf, uint32_t i, struct seal_secret *s
 /* A whole backup that comes through a pipe. Takes over the descriptor. */
 enum err chain_open_pipe(int fd, struct seal_secret *secret, struct chain *out,
                          struct store_error *error);
+/* The pipe has the changes since `before`, which is reached. The data of `before` stays out of
+ * reach, so the chain is only good for replay.h. */
+void chain_continue(struct chain *chain, const struct chain *before);
 void chain_free(struct chain *chain);
 
 /* Calls each(ctx, offset, bytes) for all data of a file, each byte once, in no order, until it

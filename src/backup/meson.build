@@ -18,6 +18,7 @@ cli_sources += files(
   'snapshots.c',
   'source.c',
   'source_local.c',
+  'stream.c',
   'target.c',
   'upload.c',
   'verified.c',

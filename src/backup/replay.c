@@ -377,12 +377,13 @@ void replay_expect(const char *dir)
 
 enum err replay_run(struct restore *r, const struct chain *before, struct store_error *error)
 {
+    const uint32_t known = before->count + before->passed, all = r->chain->count + r->chain->passed;
     struct replay p = {.r = r,
                        .before = &before->tree,
                        .after = &r->chain->tree,
-                       .newest = r->chain->count - before->count,
+                       .newest = all - known,
                        .top = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-    INVARIANT(r->chain->count > before->count && p.before->dir_count && p.after->dir_count);
+    INVARIANT(all > known && p.before->dir_count && p.after->dir_count);
     p.removed = edges_only_in(&p, p.before, p.after);
     p.added = edges_only_in(&p, p.after, p.before);
     r->handed_on = true; /* the earlier state's directories may have default ACLs */
@@ -393,7 +394,8 @@ enum err replay_run(struct restore *r, const struct chain *before, struct store_
     r->files = 0;
     for (uint32_t i = 0; i < p.after->file_count; i++)
         r->files += !p.after->files[i]->left_out;
-    return good ? OK
-                : err_say(error, err_from_errno(number), "%.300s could not be written: %s.", r->dir,
-                          strerror(number));
+    if (!good)
+        return err_say(error, err_from_errno(number), "%.300s could not be written: %s.", r->dir,
+                       strerror(number));
+    return restore_finish_pipe(r, error);
 }

@@ -555,10 +555,15 @@ enum err restore_run(struct restore *r, struct store_error *error)
                        "there and run the command again%s.",
                        r->dir, target_err_text(err),
                        r->marked || r->replace ? "" : " with --replace");
-    return r->piped ? chain_finish_pipe(r->chain, tell_torn, r, error) : OK;
+    return restore_finish_pipe(r, error);
 }
 
 /* --- for replay.c --- */
+
+enum err restore_finish_pipe(struct restore *r, struct store_error *error)
+{
+    return r->piped ? chain_finish_pipe(r->chain, tell_torn, r, error) : OK;
+}
 
 void restore_tell(struct restore *r, const struct tree_node *node, const char *what)
 {

@@ -59,6 +59,8 @@ int restore_open_directory(int top, const struct tree_node *dir);
 
 /* --- for replay.c; failures are told --- */
 
+/* Reads the rest of a piped chain. With a sentence. */
+enum err restore_finish_pipe(struct restore *restore, struct store_error *error);
 void restore_tell(struct restore *restore, const struct tree_node *node, const char *what);
 /* Creates the file, with its data and metadata, under this name. CORRUPT: the backup lacks some of
  * it. */

@@ -44,6 +44,7 @@ int command_quarantine(const struct arguments *arguments);
 int command_leave(const struct arguments *arguments);
 int command_certificates(const struct arguments *arguments);
 int command_volume(const struct arguments *arguments);
+int command_import(const struct arguments *arguments);
 int command_quota(const struct arguments *arguments);
 int command_agree(const struct arguments *arguments);
 int command_snapshot(const struct arguments *arguments);

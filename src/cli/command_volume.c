@@ -282,6 +282,35 @@ static int refuse_name(const char *name)
                     name, RECORD_NAME_MAX - 1);
 }
 
+/* The cell's answer, which may be a refusal; NULL after saying what is wrong. */
+static json_t *ask_create(const struct cell_home *home, const struct volume_wish *wish,
+                          const char *text)
+{
+    json_t *request = json_pack("{s:s, s:s, s:s}", "request", "volume-create", "name", wish->name,
+                                "contract", text);
+    if (wish->nodes || wish->selector) {
+        json_t *numbers =
+            wish->selector ? labels_on(home, wish->selector) : wished_nodes(home, wish->nodes);
+        if (!numbers) {
+            json_decref(request);
+            return NULL;
+        }
+        json_object_set_new(request, "replicas", numbers);
+    }
+    if (volume_add_owner(home->path, text, request) != EXIT_DONE) {
+        json_decref(request);
+        return NULL;
+    }
+    struct cell_work work = {.line = wish->json ? NULL : print_progress, .timeout_ms = CREATE_MS};
+    json_t *answer = cell_ask_work(home, request, &work);
+    if (answer_ok(answer) &&
+        volume_check_owner(home->path, wish->name, text, answer) != EXIT_DONE) {
+        json_decref(answer);
+        return NULL;
+    }
+    return answer;
+}
+
 static int volume_create(const struct cell_home *home, const struct volume_wish *wish)
 {
     char text[CONTRACT_PRINT_MAX];
@@ -290,30 +319,9 @@ static int volume_create(const struct cell_home *home, const struct volume_wish 
     int code = wished_contract(wish, text);
     if (code != EXIT_DONE)
         return code;
-    json_t *request = json_pack("{s:s, s:s, s:s}", "request", "volume-create", "name", wish->name,
-                                "contract", text);
-    if (wish->nodes || wish->selector) {
-        json_t *numbers =
-            wish->selector ? labels_on(home, wish->selector) : wished_nodes(home, wish->nodes);
-        if (!numbers) {
-            json_decref(request);
-            return EXIT_FAILED;
-        }
-        json_object_set_new(request, "replicas", numbers);
-    }
-    code = volume_add_owner(home->path, text, request);
-    if (code != EXIT_DONE) {
-        json_decref(request);
-        return code;
-    }
-    struct cell_work work = {.line = wish->json ? NULL : print_progress, .timeout_ms = CREATE_MS};
-    json_t *answer = cell_ask_work(home, request, &work);
-    if (answer_ok(answer))
-        code = volume_check_owner(home->path, wish->name, text, answer);
-    if (code != EXIT_DONE) {
-        json_decref(answer);
-        return code;
-    }
+    json_t *answer = ask_create(home, wish, text);
+    if (!answer)
+        return EXIT_FAILED;
     if (wish->json || !answer_ok(answer))
         return print_answer(answer);
     print_created(answer, wish, text);
@@ -334,20 +342,59 @@ static char *split_on(const struct arguments *arguments, const char *nodes[GROUP
     return list;
 }
 
+/* What the options say; `nodes` is of split_on. */
+static struct volume_wish wish_of(const struct arguments *arguments, const char *const *nodes)
+{
+    const char *on = option_value(arguments, "--on");
+    return (struct volume_wish){.contract = option_value(arguments, "--contract"),
+                                .nodes = nodes[0] && !labels_is_selector(on) ? nodes : NULL,
+                                .selector = labels_is_selector(on) ? on : NULL,
+                                .json = option_given(arguments, "--json")};
+}
+
 static int do_create(const struct arguments *arguments, const struct cell_home *home)
 {
     const char *nodes[GROUP_MAX + 1];
     char *list = split_on(arguments, nodes);
-    const char *on = option_value(arguments, "--on");
-    struct volume_wish wish = {.name = arguments->words[1],
-                               .contract = option_value(arguments, "--contract"),
-                               .words = arguments->words + 2,
-                               .nodes = nodes[0] && !labels_is_selector(on) ? nodes : NULL,
-                               .selector = labels_is_selector(on) ? on : NULL,
-                               .json = option_given(arguments, "--json")};
+    struct volume_wish wish = wish_of(arguments, nodes);
+    wish.name = arguments->words[1];
+    wish.words = arguments->words + 2;
     int code = volume_create(home, &wish);
     free(list);
     return code;
+}
+
+int volume_wished_new(const struct arguments *arguments, const char *const *words,
+                      struct contract *out)
+{
+    const char *nodes[GROUP_MAX + 1];
+    char text[CONTRACT_PRINT_MAX], *list = split_on(arguments, nodes);
+    struct contract_fault fault;
+    struct volume_wish wish = wish_of(arguments, nodes);
+    wish.name = "NAME";
+    wish.words = words;
+    int code = wished_contract(&wish, text);
+    if (code == EXIT_DONE && contract_parse(bytes_from(text), out, &fault) != OK)
+        code = complain("%s", fault.text);
+    free(list);
+    return code;
+}
+
+json_t *volume_create_quietly(const struct arguments *arguments, const struct cell_home *home,
+                              const char *name, const char *text)
+{
+    const char *nodes[GROUP_MAX + 1];
+    char *list = split_on(arguments, nodes);
+    struct volume_wish wish = wish_of(arguments, nodes);
+    wish.name = name;
+    wish.json = true;
+    json_t *answer = ask_create(home, &wish, text);
+    free(list);
+    if (!answer || answer_ok(answer))
+        return answer;
+    complain_answer(answer);
+    json_decref(answer);
+    return NULL;
 }
 
 /* --- list, show --- */

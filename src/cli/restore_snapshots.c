@@ -29,7 +29,7 @@ static json_t *snapshots_of(const struct backup_begin *begin)
 }
 
 /* The volume's own schedule may have taken a snapshot of that name. */
-static bool take_snapshot(const char *dir, const char *name)
+bool restore_take_snapshot(const char *dir, const char *name)
 {
     char path[sizeof SNAPSHOTS + FS_NAME_MAX + 1];
     const int top = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -91,7 +91,7 @@ static enum err restore_state(struct restore *r, const struct chain *before,
                                                       : why.text);
 }
 
-static bool has_snapshots_directory(const char *dir)
+bool restore_can_take_snapshots(const char *dir)
 {
     char path[HOME_PATH_MAX + sizeof SNAPSHOTS];
     snprintf(path, sizeof path, "%s/" SNAPSHOTS, dir);
@@ -106,7 +106,7 @@ enum err restore_with_snapshots(struct restore *r, const struct restore_origin *
     size_t count = json_array_size(snapshots), taken = 0;
     enum err err = OK;
     const bool is_possible =
-        origin->shelf && goal->tree.dir_count && has_snapshots_directory(r->dir);
+        origin->shelf && goal->tree.dir_count && restore_can_take_snapshots(r->dir);
     r->goal = goal;
     for (size_t i = 0; is_possible && i < count && err == OK && !offsite_failure(goal->offsite);
          i++) {
@@ -116,7 +116,7 @@ enum err restore_with_snapshots(struct restore *r, const struct restore_origin *
             continue;
         r->total = before ? 0 : restore_total(&r->chain->tree);
         err = restore_state(r, before, error);
-        taken += err == OK && take_snapshot(r->dir, snapshot_name(snapshot));
+        taken += err == OK && restore_take_snapshot(r->dir, snapshot_name(snapshot));
         if (err == OK)
             replay_expect(r->dir);
         free_chain(before);

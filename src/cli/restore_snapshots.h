@@ -22,6 +22,10 @@ enum err restore_with_snapshots(struct restore *restore, const struct restore_or
 /* For any other restore: says that the backup has snapshots, if it does. */
 void restore_mention_snapshots(const struct restore *restore);
 
+/* Of the volume that is mounted at `dir`. The second says why it fails. */
+bool restore_can_take_snapshots(const char *dir);
+bool restore_take_snapshot(const char *dir, const char *name);
+
 /* These return exit codes, after saying what is wrong. */
 
 /* Refuses a directory that an interrupted restore has left between two states. */

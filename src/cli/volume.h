@@ -29,6 +29,13 @@ void volume_print_list(const json_t *volumes);
  * (NULL: preset strong); or says what is wrong. */
 int volume_wished(const char *from, const char *const *words, struct contract *out);
 
+/* The two steps of `volume create`, with its options --contract and --on. The second returns the
+ * cell's positive answer, or NULL after saying what is wrong. */
+int volume_wished_new(const struct arguments *arguments, const char *const *words,
+                      struct contract *out);
+json_t *volume_create_quietly(const struct arguments *arguments, const struct cell_home *home,
+                              const char *name, const char *text);
+
 /* True when the one who typed it means it: --yes, or "yes" on a terminal. `doing` is what needs it,
  * as "deleting", and `name` its object. Says why not. */
 bool volume_confirmed(const struct arguments *arguments, const char *name, const char *doing,

@@ -15,6 +15,7 @@ from harness.manual import steps
 from tutorial_test import run
 
 SNAPSHOTS = ['z first', 'a second', '.third']
+BELOW = [''] + [f'/.snapshots/{name}' for name in SNAPSHOTS]
 LOCAL = '''pactfs up vol --mount files; cd files; chown 7:8 .; setfattr -n user.root -v yes .
 mkdir -p gone limited/deep; echo old >gone/file; echo same >one; ln one two; echo aaaa >quiet; touch -d @1000000000.5 quiet
 ln -s one link; mkfifo fifo; mknod null c 1 3; truncate -s 64M sparse; echo end >>sparse; echo x >$'odd\\n\\xff'
@@ -48,10 +49,10 @@ def describe(top):
     return found
 
 
-def compare(one, other):
-    before, after = describe(one), describe(other)
+def compare(before, other):
+    after = describe(other)
     different = {name: (before.get(name), after.get(name)) for name in {*before, *after} if before.get(name) != after.get(name)}
-    assert len(before) > 10 and not different, f'{one} and {other} differ: {different}'
+    assert len(before) > 10 and not different, f'{other} differs: {different}'
 
 
 def follow(top, work):
@@ -66,18 +67,18 @@ def follow(top, work):
         text = file.read()
     good('ip address add 10.0.0.1/32 dev lo; ' + LOCAL)
     home = os.path.join(work, 'user')
-    with open(f'{home}/snapshots.sh', 'w', encoding='utf-8') as file:
-        file.write(re.search(r'```sh\n(.*?)```', text, re.S)[1])
+    before = {below: describe(f'{home}/files{below}') for below in BELOW}
     for _, command, expected in steps(text):
-        if command.startswith('pactfs down'):
-            assert [one['name'] for one in json.loads(good('pactfs snapshot list work --json'))['snapshots']] == SNAPSHOTS
-            for below in [''] + [f'/.snapshots/{name}' for name in SNAPSHOTS]:
-                compare(f'{home}/files{below}', f'{home}/work{below}')
-            quotas = good('pactfs quota work --json')
-            assert str(1 << 30) in quotas and str(2 << 30) in quotas, quotas
         output = good(command)
         assert command.startswith('pactfs') or output.splitlines() == expected, f'{command}\n{output}'
-    compare(f'{home}/old', f'{home}/work/imported')
+        if command.startswith('pactfs mount'):
+            assert [one['name'] for one in json.loads(good('pactfs snapshot list work --json'))['snapshots']] == SNAPSHOTS
+            for below in BELOW:
+                compare(before[below], f'{home}/files{below}')
+            quotas = good('pactfs quota work --json')
+            assert str(1 << 30) in quotas and str(2 << 30) in quotas, quotas
+            good('pactfs umount files; pactfs mount work work')
+    compare(describe(f'{home}/old'), f'{home}/work/imported')
     if shutil.which('rclone') and ' s3 ' in subprocess.run(['rclone', 'serve', '--help'], capture_output=True, text=True, check=False).stdout:
         with open(os.path.join(top, 'docs/uses/nfs-samba.md'), encoding='utf-8') as file:
             good(S3.format(serve=re.search(r'rclone serve s3 .*', file.read())[0]))

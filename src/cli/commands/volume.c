@@ -38,6 +38,20 @@ static const struct verb verbs[] = {
                  "pactfs volume create scratch replicas=2 failover=1s\n"
                  "pactfs volume create archive --contract ./archive.contract --on alpha,beta",
      .as = "volume create $*"},
+    {.name = "import",
+     .words = "HOME [NAME] [KEY=VALUE]...",
+     .summary = "copy a local volume into the cell, with its snapshots",
+     .text = "HOME is the local volume's home, which is only read. Stop it first with pactfs down, "
+             "or mount it read-only. The new volume has the home's name unless you give one, and "
+             "a contract as with pactfs volume create. It gets that name only when everything has "
+             "arrived; after an interruption, repeat the command.",
+     .details = "See docs/uses/import.md.",
+     .flags = FLAGS(FLAG("--contract", "PRESET|FILE",
+                         "a preset (default: strong), or a file of KEY = VALUE lines"),
+                    FLAG("--on", "NODES|SELECTOR", "pin the replicas to these nodes")),
+     .examples = "pactfs volume import ~/vol\n"
+                 "pactfs volume import ~/vol work replicas=2",
+     .run = command_import},
     {.name = "set",
      .words = "VOLUME [KEY=VALUE]...",
      .summary = "change a volume's contract, or the nodes of its replicas",
