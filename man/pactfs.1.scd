@@ -434,7 +434,7 @@ See _docs/operate/contracts.md_.
 	Describe a volume's guarantees in plain sentences. The same as pactfs explain; see below.
 
 *pactfs volume top* [_VOLUME_|_HOME_]
-	Find out why a volume is slow: latency, and the busiest users and files. The same as pactfs top; see below.
+	Find out why a volume is slow: latency, busiest users and files. The same as pactfs top; see below.
 
 ## contract
 
@@ -1375,7 +1375,7 @@ See _docs/uses/kubernetes.md_.
 	Exit code 0: healthy; 4: warning; 5: critical; 6: unknown.
 
 *pactfs top* [_VOLUME_|_HOME_]
-	Find out why a volume is slow: latency, and the busiest users and files. At a mount it shows programs; at the node of the volume's primary, client machines. Without an argument it shows everything that runs here. A terminal is refreshed every two seconds until you press q; other output is printed once.
+	Find out why a volume is slow: latency, busiest users and files. At a mount it shows programs; at the node of the volume's primary, client machines. Without an argument it shows everything that runs here. A terminal is refreshed every two seconds until you press q; other output is printed once.
 
 	To see what each slow operation waited for: pactfs log VOLUME *--slow* 500ms
 

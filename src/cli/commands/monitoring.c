@@ -31,7 +31,7 @@ const struct verb monitoring_commands[] = {
      .run = command_doctor},
     {.name = "top",
      .words = "[VOLUME|HOME]",
-     .summary = "find out why a volume is slow: latency, and the busiest users and files",
+     .summary = "find out why a volume is slow: latency, busiest users and files",
      .text = "At a mount it shows programs; at the node of the volume's primary, client machines. "
              "Without an argument it shows everything that runs here. A terminal is refreshed "
              "every two seconds until you press q; other output is printed once.\n"
