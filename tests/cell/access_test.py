@@ -11,6 +11,7 @@ import json
 import mmap
 import os
 import pathlib
+import shutil
 import signal
 import sys
 import unittest
@@ -433,6 +434,10 @@ class TwoNodes(Case):
         self.as_user(web, f'umask 077; echo mine > {a}/private')
         self.assertEqual([error_of(open, a / 'file'), error_of(open, a / 'private'), error_of(os.listdir, a / 'team'),
                           error_of(os.chown, a / 'by-root', 0, 0)], ['EACCES', 'EACCES', 'EACCES', 'EPERM'])
+        for name, mode in ('program', 0o711), ('roots', 0o700):
+            shutil.copy('/bin/true', here / name)
+            (here / name).chmod(mode)
+        self.as_user(web, f'cd {a}; ./program; if cat program || ./roots; then false; fi')
         self.check_descriptors(here, a)
         self.admin.run('grant', 'set', 'work/projects/a', '--no-root-squash')
         self.wait_for('root is root', lambda: error_of((a / 'private').read_text) is None)

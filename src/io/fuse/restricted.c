@@ -10,6 +10,9 @@
 #include "core/fs/closed.h"
 #include "core/wire/scopes.h"
 
+#define OPEN_FOR_EXEC \
+    0x20 /* __FMODE_EXEC: set by execve(2), and cleared from the flags of open(2) */
+
 static enum mount_rights rights_of(const struct mount *mount)
 {
     return mount->options.rights ? mount->options.rights(mount->options.ctx) : RIGHTS_FULL;
@@ -31,7 +34,9 @@ bool restricted_opens(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_inf
     if (rights == RIGHTS_FULL || (rights == RIGHTS_LIMITED && mode == O_RDONLY))
         return false;
     struct call *call = call_new(req, FS_OPEN, ino);
-    call->request.op.mask = (mode != O_WRONLY ? 4u : 0) | (mode != O_RDONLY ? 2u : 0);
+    call->request.op.mask = fi->flags & OPEN_FOR_EXEC
+                                ? X_OK
+                                : (mode != O_WRONLY ? 4u : 0) | (mode != O_RDONLY ? 2u : 0);
     call->opens = fi->flags;
     call->opened_node = ino;
     call_run(call, permitted);

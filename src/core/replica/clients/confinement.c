@@ -21,6 +21,8 @@
  *   CF8  Under root squash, a call through an open file is exempt from the permission check if some
  *        user that the client may name could open the file for it now. So a descriptor keeps its
  *        rights, and claiming one gains nothing. The client has had its open checked.
+ *        As in NFS, execution counts as reading, because the client's kernel must load the program.
+ *        That holds only where the kernel is trusted to keep it from its users: not if bound.
  */
 #include "core/replica/clients/confinement.h"
 
@@ -387,13 +389,19 @@ static bool could_open(struct call *call, struct stamp at, uint64_t ino, uint32_
            (squashed(inode.gid) == inode.gid && (inode.mode >> 3 & mask) == mask);
 }
 
+static bool could_execute(struct call *call, struct stamp at)
+{
+    const struct fs_op *op = &call->request.op;
+    return op->code == FS_READ && !op->cred.bound && could_open(call, at, op->ino, PERM_X);
+}
+
 /* CF8 */
 static bool is_through_open_file(struct call *call, struct stamp at)
 {
     const struct fs_op *op = &call->request.op;
     const uint32_t mask = opened_for(op);
     return mask && (op->handle.rights & mask) && op->ino < FS_VERSIONS_INO &&
-           could_open(call, at, op->ino, mask) &&
+           (could_open(call, at, op->ino, mask) || could_execute(call, at)) &&
            (op->code != FS_COPY || could_open(call, at, op->ino2, PERM_W));
 }
 
