@@ -325,6 +325,8 @@ See _docs/operate/contracts.md_.
 		a preset (default: strong), or a file of KEY = VALUE lines
 	*--on* _NODES_|_SELECTOR_
 		pin the replicas to these nodes, as in alpha,beta or rack=b
+	*--owner* _USER_[:_GROUP_]
+		the owner of its root directory (default: you)
 
 *pactfs volume import* _HOME_ [_NAME_] [_KEY_=_VALUE_]...
 	Copy a local volume into the cell, with its snapshots. HOME is the local volume's home, which is only read. Stop it first with pactfs down, or mount it read-only. The new volume has the home's name unless you give one, and a contract as with pactfs volume create. It gets that name only when everything has arrived; after an interruption, repeat the command.
@@ -1332,7 +1334,7 @@ See _docs/uses/kubernetes.md_.
 	*--fstab*
 		also mount it at every boot, by a line in /etc/fstab
 	*--create*
-		first create the volume with the default contract, if it is missing
+		first create the volume if it is missing; also takes *--owner*
 	*--all*
 		all with mount = auto or boot, at DIR/CELL/NAME (default: /pactfs)
 	*--allow-other*

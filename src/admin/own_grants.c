@@ -42,7 +42,7 @@ static json_t *read_pages(const struct cell_home *home, const char *volume)
 
 json_t *own_grants(const char *home, const char *volume)
 {
-    struct cell_home *cell = is_restricted_home(home) ? cell_home_at(home) : NULL;
+    struct cell_home *cell = home[0] && is_restricted_home(home) ? cell_home_at(home) : NULL;
     json_t *own = cell ? read_pages(cell, volume) : NULL;
     free(cell);
     return own;

@@ -108,8 +108,9 @@ bool path_mount_each(uint64_t device, bool (*each)(void *ctx, const struct path_
     bool found = false;
     mount_table_open(&table, 0);
     while (!found && mount_table_next(&table, &entry))
-        found = makedev(entry.major, entry.minor) == device && describe(&entry, &mount) &&
-                is_visible(&mount) && each(ctx, &mount);
+        found = (device == PATH_MOUNT_ANY ? mount_type_is_pactfs(entry.type)
+                                          : makedev(entry.major, entry.minor) == device) &&
+                describe(&entry, &mount) && is_visible(&mount) && each(ctx, &mount);
     mount_table_close(&table);
     return found;
 }

@@ -27,6 +27,7 @@ enum path_place {
 /* `path` is absolute and has no symbolic links; it need not exist. Unless it is outside, *out is
  * the innermost mount of a volume on the way to it. */
 enum path_place path_mount_find(const char *path, struct path_mount *out);
+#define PATH_MOUNT_ANY UINT64_MAX /* as a device: that of any volume */
 /* Calls `each` for every visible mount of the device, oldest first, until it returns true. Returns
  * whether it did. */
 bool path_mount_each(uint64_t device, bool (*each)(void *ctx, const struct path_mount *mount),

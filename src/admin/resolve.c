@@ -89,6 +89,11 @@ static enum err take_foreign(const struct resolving *r)
     memcpy(place.volume, ref->id.uuid, sizeof ref->id.uuid);
     if (place.volume[0] && resolve_place(r, &place) == OK)
         return OK;
+    volume_ref_free(ref);
+    ref->home[0] = '\0';
+    memcpy(ref->id.uuid, place.volume, sizeof ref->id.uuid);
+    if (resolve_relayed(r))
+        return OK;
     return err_say(r->why, ERR_ACCES,
                    "no process of this user serves the volume at %.300s: another user has mounted "
                    "it, or its process has ended. Run the command as that user, or see: pactfs "
@@ -263,6 +268,21 @@ static enum err take_name(const struct resolving *r, const struct as_path *path,
     return volume_is_absent(err) ? take_path(r, path) : resolve_place(r, place);
 }
 
+/* A user without a home knows volumes only by root's mounts. `err` is the name's refusal. */
+static enum err try_relayed_name(const struct resolving *r, struct as_path *path, enum err err)
+{
+    struct cell_home *home = r->flags & RESOLVE_RELAYED ? resolve_given_home(r) : NULL;
+    const bool homeless =
+        (r->flags & RESOLVE_RELAYED) && !home && !option_given(r->arguments, "--home");
+    free(home);
+    if (!homeless || leads_into_volume(path) || !resolve_relaying_mount(r->word, &path->mount))
+        return err;
+    volume_ref_free(r->ref);
+    memset(r->ref, 0, sizeof *r->ref);
+    memcpy(path->path, path->mount.point, sizeof path->path);
+    return take_mounted(r, path);
+}
+
 static enum err choose(const struct resolving *r, struct as_path *path)
 {
     struct volume_place place;
@@ -274,7 +294,7 @@ static enum err choose(const struct resolving *r, struct as_path *path)
         return take_path(r, path);
     if (!path_comes_first(r, path, &place)) {
         err = take_name(r, path, &place);
-        return err == OK ? take_dir(r, dir) : err;
+        return err == OK ? take_dir(r, dir) : try_relayed_name(r, path, err);
     }
     err = take_path(r, path);
     if (err == OK && r->ref->id.uuid[0])
@@ -296,7 +316,8 @@ enum err volume_find(const struct arguments *arguments, const char *word, unsign
         volume_ref_free(out);
     else if (out->cell)
         resolve_hints(&r);
-    INVARIANT(err != OK || !out->cell == (out->kind == REF_LOCAL_VOLUME));
+    INVARIANT(err != OK ||
+              !out->cell == (out->kind == REF_LOCAL_VOLUME || out->kind == REF_RELAYED_VOLUME));
     return err;
 }
 

@@ -45,14 +45,18 @@ enum resolve_flag {
     RESOLVE_NO_HINTS = 1 << 9,
     /* A volume that is still arriving from another cell is taken too, and gets no UUID here. */
     RESOLVE_ARRIVING = 1 << 10,
+    /* The command needs only the mount and volume_errand, so root's mount serves an ordinary user
+     * who has no home in its cell. `home` is empty then, also for a local volume. */
+    RESOLVE_RELAYED = 1 << 11,
 };
 
-enum ref_kind { REF_CELL_VOLUME, REF_LOCAL_VOLUME, REF_CELL_HOME };
+enum ref_kind { REF_CELL_VOLUME, REF_LOCAL_VOLUME, REF_CELL_HOME, REF_RELAYED_VOLUME };
 
 struct volume_ref {
     enum ref_kind kind;
-    struct volume_id id;    /* of a cell's volume */
-    struct cell_home *cell; /* this machine's home in the cell where it is now; NULL if local */
+    struct volume_id id; /* of a cell's volume */
+    struct cell_home
+        *cell; /* this machine's home in the cell where it is now; NULL if local or relayed */
     /* The local volume's home; or the home that was named or serves the mount, which has the
      * volume's mounts and hoard. It differs from `cell` after a move. */
     char home[HOME_PATH_MAX];
@@ -64,6 +68,7 @@ struct volume_ref {
     char path[HOME_PATH_MAX];  /* the named path, below origin.point */
     /* The process behind a cell's volume. Without `runs` it is another user's or container's. */
     struct mount_entry mount;
+    char relay[32]; /* of a relayed volume: as for relay_connect */
 };
 
 /* `word` NULL: the home of --home, or the default one. `flags`: of enum resolve_flag. Hints name

@@ -7,9 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #include "admin/resolve_private.h"
 #include "core/base/assert.h"
+#include "core/jobs/fields.h"
 #include "io/fuse/volume_attribute.h"
 #include "node/mount/mounting.h"
 
@@ -115,6 +117,72 @@ enum err resolve_mounted(const struct resolving *r, const char *path)
     return err == OK && served && ref->kind == REF_CELL_VOLUME ? identify(r) : err;
 }
 
+/* --- root's mounts, for other users --- */
+
+/* 0, or an errno. */
+static int read_node(const char *point, struct fields *out)
+{
+    uint8_t value[16384];
+    const ssize_t len = getxattr(point, NODE_ATTRIBUTE, value, sizeof value);
+    if (len < 0)
+        return errno;
+    return fields_decode((struct bytes){value, (size_t)len}, out) ? 0 : EINVAL;
+}
+
+static bool take_if_whole(void *ctx, const struct path_mount *mount)
+{
+    if (mount->root[0] || access(mount->point, F_OK) != 0)
+        return false;
+    *(struct path_mount *)ctx = *mount;
+    return true;
+}
+
+bool resolve_relayed(const struct resolving *r)
+{
+    struct volume_ref *ref = r->ref;
+    struct fields node = {0};
+    if (!(r->flags & RESOLVE_RELAYED) || geteuid() == 0)
+        return false;
+    if (ref->origin.root[0])
+        (void)path_mount_each(ref->through.device, take_if_whole, &ref->origin);
+    const bool is_local = read_node(ref->origin.point, &node) == ENODATA;
+    (void)snprintf(ref->relay, sizeof ref->relay, "%s", fields_get(&node, "relay"));
+    (void)snprintf(ref->id.name, sizeof ref->id.name, "%s", fields_get(&node, "volume"));
+    fields_free(&node);
+    ref->kind = is_local ? REF_LOCAL_VOLUME : REF_RELAYED_VOLUME;
+    return (is_local || ref->relay[0]) && translate(r) == OK;
+}
+
+struct name_search {
+    const char *name;
+    char uuid[VOLUME_UUID_TEXT]; /* of the first that was found */
+    struct path_mount *out;
+};
+
+/* True: a second volume has the name. */
+static bool note_relaying(void *ctx, const struct path_mount *mount)
+{
+    struct name_search *search = ctx;
+    struct fields node = {0};
+    char uuid[VOLUME_UUID_TEXT];
+    const bool fits = !mount->root[0] && read_node(mount->point, &node) == 0 &&
+                      fields_get(&node, "relay")[0] && fields_have(&node, "volume", search->name) &&
+                      read_uuid(mount->point, uuid) == 0;
+    fields_free(&node);
+    if (fits && !search->uuid[0]) {
+        memcpy(search->uuid, uuid, sizeof uuid);
+        *search->out = *mount;
+    }
+    return fits && strcmp(uuid, search->uuid) != 0;
+}
+
+bool resolve_relaying_mount(const char *name, struct path_mount *out)
+{
+    struct name_search search = {.name = name, .out = out};
+    return geteuid() != 0 && !path_mount_each(PATH_MOUNT_ANY, note_relaying, &search) &&
+           search.uuid[0];
+}
+
 /* --- from a volume to its mount --- */
 
 struct mount_search {
@@ -170,7 +238,9 @@ bool volume_ref_dir(const struct volume_ref *ref, char dir[HOME_PATH_MAX])
     char home[HOME_PATH_MAX];
     struct mount_entry entry;
     struct home_state state = {0};
-    if (ref->kind == REF_LOCAL_VOLUME) {
+    if (ref->by_path && !ref->home[0] && !ref->cell) {
+        snprintf(dir, HOME_PATH_MAX, "%s", ref->origin.root[0] ? "" : ref->origin.point);
+    } else if (ref->kind == REF_LOCAL_VOLUME) {
         home_load_state(ref->home, &state);
         snprintf(dir, HOME_PATH_MAX, "%s", state.mount);
     } else {

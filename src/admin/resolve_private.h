@@ -29,6 +29,13 @@ struct cell_home *resolve_given_home(const struct resolving *r);
  * process is known, ref->home stays empty. */
 enum err resolve_mounted(const struct resolving *r, const char *path);
 
+/* RESOLVE_RELAYED, after resolve_mounted has found no process. False: root's mount does not serve
+ * this user. */
+bool resolve_relayed(const struct resolving *r);
+/* A mount of root's that serves this user the volume of that name. False: there is none, or the
+ * name is ambiguous. */
+bool resolve_relaying_mount(const char *name, struct path_mount *out);
+
 /* Is `name` a cell that this machine has joined? */
 bool resolve_is_cell(const struct resolving *r, const char *name);
 /* A name or UUID. */

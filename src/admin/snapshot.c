@@ -44,7 +44,9 @@ struct errand *volume_errand(const struct volume_ref *volume)
 {
     struct store_error error = {""};
     struct errand *errand =
-        errand_reach(volume->cell->path, &volume->id, ERRAND_PATIENCE_MS, &error);
+        volume->kind == REF_RELAYED_VOLUME
+            ? errand_relay(volume->origin.point, volume->relay, &error)
+            : errand_reach(volume->cell->path, &volume->id, ERRAND_PATIENCE_MS, &error);
     if (errand)
         errand_explain_waits(errand, name_silent_clients);
     else
@@ -211,6 +213,22 @@ static int check_dated(const struct cell_home *home, const struct mount_start *s
     }
     json_decref(answer);
     return code;
+}
+
+int snapshot_or_time(struct errand *errand, const char *text, char out[FS_NAME_MAX + 1])
+{
+    struct snapshot_found found;
+    uint64_t now = time_now(), ns;
+    if (strlen(text) <= FS_NAME_MAX && snapshot_find(errand, text, &found) == OK)
+        snprintf(out, FS_NAME_MAX + 1, "%s", text);
+    else if (!time_parse(text, now, &ns))
+        return errand_refuses(errand, FEATURE_SNAPSHOTS) ? EXIT_USAGE : refuse_word(errand, text);
+    else if (ns > now)
+        return complain("'%s' is in the future", text);
+    else
+        snprintf(out, FS_NAME_MAX + 1, "@%llu.%09llu", (unsigned long long)ns / 1000000000,
+                 (unsigned long long)ns % 1000000000);
+    return EXIT_DONE;
 }
 
 int snapshot_or_moment(const struct cell_home *home, const char *text, struct mount_start *start)

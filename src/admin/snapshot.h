@@ -39,5 +39,7 @@ int snapshot_refuse_name(void);
  * snapshot also state and snapshot. EXIT_DONE, or another code after saying what is wrong. `text`
  * NULL: as it is. */
 int snapshot_or_moment(const struct cell_home *home, const char *text, struct mount_start *start);
+/* The same word for another process, which may have another time zone. Likewise. */
+int snapshot_or_time(struct errand *errand, const char *text, char out[FS_NAME_MAX + 1]);
 
 #endif

@@ -32,7 +32,7 @@
 #include "node/discovery/homes.h"
 #include "node/mount/time_text.h"
 
-static int create_if_missing(const struct cell_home *home, const char *volume)
+static int create_if_missing(const struct cell_home *home, const char *volume, const char *owner)
 {
     static const struct option option = {"--home", "DIR"};
     const struct arguments in_home = {
@@ -46,7 +46,8 @@ static int create_if_missing(const struct cell_home *home, const char *volume)
     }
     int code = answer_ok(answer) ? EXIT_DONE
                : volume_is_absent(refusal_code(answer))
-                   ? run_command(&in_home, (const char *[8]){"volume", "create", volume})
+                   ? run_command(&in_home, (const char *[8]){"volume", "create", volume,
+                                                             owner ? "--owner" : NULL, owner})
                    : complain_answer(answer);
     json_decref(answer);
     return code;
@@ -84,9 +85,12 @@ static int mount_cell(const struct arguments *arguments, const struct cell_home 
     if ((fstab || create) && (start.committed || option_given(arguments, "--at")))
         return complain("--fstab and --create are for a volume's current state; leave --at and "
                         "--committed out");
+    if (!create && option_given(arguments, "--owner"))
+        return complain(
+            "--owner is for a volume that --create makes. For an existing one, use chown");
     int code = fstab ? fstab_check(home, &start, dir) : EXIT_DONE;
     if (code == EXIT_DONE && create)
-        code = create_if_missing(home, volume);
+        code = create_if_missing(home, volume, option_value(arguments, "--owner"));
     if (code == EXIT_DONE)
         code = snapshot_or_moment(home, option_value(arguments, "--at"), &start);
     if (code != EXIT_DONE)

@@ -25,6 +25,7 @@
 #include "backup/rollback.h"
 #include "cli/cli.h"
 #include "cli/dir_path.h"
+#include "cli/relay/earlier.h"
 #include "cli/snapshot_local.h"
 #include "core/client/snapshots.h"
 #include "io/fuse/volume_attribute.h"
@@ -327,21 +328,29 @@ static int bring_back(const struct arguments *arguments, struct restoring *r)
 
 /* --- where --- */
 
+/* The path's own inode if it is a directory now (*itself), else the one above it; 0: neither exists. */
+static uint64_t nearest_directory(const char *path, bool *itself)
+{
+    char above[HOME_PATH_MAX];
+    struct stat st;
+    snprintf(above, sizeof above, "%.*s", (int)(strrchr(path, '/') - path), path);
+    *itself = lstat(path, &st) == 0 && S_ISDIR(st.st_mode);
+    return *itself || stat(above, &st) == 0 ? st.st_ino : 0;
+}
+
 /* A directory that is there now, or the one above, may have been elsewhere then. */
 static void follow_directory(struct restoring *r, const struct cell_home *home,
                              const struct mount_start *start)
 {
-    char above[HOME_PATH_MAX];
     const char *name = strrchr(r->path, '/');
-    struct stat st;
-    snprintf(above, sizeof above, "%.*s", (int)(name - r->path), r->path);
-    bool itself = lstat(r->path, &st) == 0 && S_ISDIR(st.st_mode);
-    if (exists(r->from) || (!itself && stat(above, &st) != 0))
+    bool itself;
+    const uint64_t dir = nearest_directory(r->path, &itself);
+    if (exists(r->from) || !dir)
         return;
     struct dir_paths paths = {.errand = snapshot_errand(home, start->volume)};
     uint64_t time = start->state ? start->state : stamp_time(start->at_ns);
     if (paths.errand && dir_paths_begin(&paths, time, start->state != 0) == OK) {
-        const char *then = dir_path(&paths, st.st_ino);
+        const char *then = dir_path(&paths, dir);
         if (then)
             snprintf(r->from, sizeof r->from, "%s%s%s", r->then, then, itself ? "" : name);
     }
@@ -422,6 +431,34 @@ static int from_cell(const struct arguments *arguments, struct restoring *r,
     return code;
 }
 
+/* Root's mount shows the user this one path as it was. All other paths here are absolute. */
+static int from_relay(const struct arguments *arguments, struct restoring *r,
+                      const struct volume_ref *volume)
+{
+    char at[FS_NAME_MAX + 1];
+    struct store_error why;
+    bool itself;
+    struct earlier_wish wish = {
+        .at = at, .path = volume->inside, .dir = nearest_directory(r->path, &itself)};
+    wish.name = itself ? "" : last_name(r->path);
+    r->mount = volume->origin.point;
+    snprintf(r->from, sizeof r->from, "./" EARLIER_ENTRY);
+    struct errand *errand = volume_errand(volume);
+    int code = errand ? snapshot_or_time(errand, r->at, at) : EXIT_FAILED;
+    const int dir = code == EXIT_DONE ? earlier_ask(errand, &wish, &why) : -1;
+    if (code == EXIT_DONE && dir < 0)
+        code = complain("%s cannot be restored: %s", r->path, why.text);
+    else if (code == EXIT_DONE)
+        code = fchdir(dir) == 0 ? bring_back(arguments, r)
+                                : complain("the earlier state cannot be read: %s", strerror(errno));
+    if (dir >= 0) {
+        close(dir);
+        code = chdir("/") == 0 ? code : EXIT_FAILED;
+    }
+    errand_close(errand);
+    return code;
+}
+
 /* From what the mount at `dir` itself shows: a volume of this machine has no other earlier state.
  * The directory is followed if it has moved; one that was made anew since is looked for by name. */
 static int from_local(const struct arguments *arguments, struct restoring *r, const char *dir)
@@ -457,13 +494,20 @@ static bool has_snapshots(const char *path, char dir[HOME_PATH_MAX])
     return false;
 }
 
+static bool has_snapshot(const char *dir, const char *name)
+{
+    char path[PLACE_MAX];
+    snprintf(path, sizeof path, "%s/" SNAPSHOTS_NAME "/%.255s", dir, name);
+    return !strchr(name, '/') && exists(path);
+}
+
 static int refuse_mount_point(const struct restoring *r, const struct volume_ref *volume)
 {
     if (volume->inside[0])
         return complain("%s is a mount point. Restore the files in it, or restore %s in a mount of "
                         "the whole volume",
                         r->path, volume->inside);
-    if (volume->cell)
+    if (volume->kind != REF_LOCAL_VOLUME)
         return complain(
             "%s is the whole volume; mount its earlier state with: pactfs mount --at %s %s DIR",
             r->path, shell_word(r->at), volume->id.name);
@@ -480,7 +524,7 @@ static bool is_bound_into_itself(const struct volume_ref *volume)
 
 static int ask_for_moment(const struct arguments *arguments)
 {
-    const unsigned flags = RESOLVE_FILE | RESOLVE_LOCAL | RESOLVE_OFFLINE;
+    const unsigned flags = RESOLVE_FILE | RESOLVE_LOCAL | RESOLVE_OFFLINE | RESOLVE_RELAYED;
     struct volume_ref volume;
     struct store_error why;
     const bool found = volume_find(arguments, arguments->words[0], flags, &volume, &why) == OK;
@@ -488,7 +532,7 @@ static int ask_for_moment(const struct arguments *arguments)
     complain("name a snapshot or a time: pactfs restore %s --at TIME|SNAPSHOT",
              shell_word(arguments->words[0]));
     complain("to list the snapshots: pactfs snapshot list %s", name);
-    if (!found || volume.cell)
+    if (!found || volume.kind != REF_LOCAL_VOLUME)
         complain("to list deleted files, with their times: pactfs trash list %s", name);
     if (found)
         volume_ref_free(&volume);
@@ -507,11 +551,13 @@ int command_restore(const struct arguments *arguments)
     if (code != EXIT_DONE)
         return code;
     hear_signals();
-    enum err err = volume_find(arguments, r.path, RESOLVE_FILE | RESOLVE_LOCAL, &volume, &why);
-    const bool foreign = err == ERR_ACCES || (volume.cell && !volume.mount.id[0]);
+    enum err err = volume_find(arguments, r.path, RESOLVE_FILE | RESOLVE_LOCAL | RESOLVE_RELAYED,
+                               &volume, &why);
+    const bool relayed = err == OK && volume.kind == REF_RELAYED_VOLUME;
+    const bool foreign = err == ERR_ACCES || relayed || (volume.cell && !volume.mount.id[0]);
     if (err == OK)
         memcpy(r.path, volume.path, sizeof r.path);
-    if (foreign && has_snapshots(r.path, dir))
+    if (foreign && has_snapshots(r.path, dir) && (!relayed || has_snapshot(dir, r.at)))
         code = from_local(arguments, &r, dir);
     else if (err != OK)
         code = complain_error(&why, err);
@@ -521,6 +567,8 @@ int command_restore(const struct arguments *arguments)
             volume.through.point, r.path);
     else if (strcmp(r.path, volume.origin.point) == 0)
         code = refuse_mount_point(&r, &volume);
+    else if (relayed)
+        code = from_relay(arguments, &r, &volume);
     else if (volume.cell)
         code = from_cell(arguments, &r, &volume);
     else

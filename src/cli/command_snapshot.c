@@ -343,11 +343,11 @@ int command_snapshot(const struct arguments *arguments)
     if (count != verb.words)
         return missing();
     struct volume_ref volume;
-    if (volume_resolve(arguments, words[0], RESOLVE_LOCAL, &volume) != EXIT_DONE)
+    if (volume_resolve(arguments, words[0], RESOLVE_LOCAL | RESOLVE_RELAYED, &volume) != EXIT_DONE)
         return EXIT_FAILED;
-    if (!volume.cell)
+    if (volume.kind == REF_LOCAL_VOLUME)
         return snapshot_local(arguments, &volume, verb.action, words[1]);
-    if (verb.run == take)
+    if (verb.run == take && volume.cell)
         mounts_note_seen(volume.home, &volume.id);
     struct errand *errand = volume_errand(&volume);
     const char *const named[] = {volume.id.name, words[1]};

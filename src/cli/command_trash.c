@@ -217,8 +217,11 @@ static void say_way_back(const struct trash *trash, const struct volume_ref *ref
 
 /* --- all of it --- */
 
-static void name_paths(struct trash *trash)
+static void name_paths(struct trash *trash, const struct volume_ref *ref)
 {
+    uint64_t named;
+    /* The user may be unable to list the directories above the named one. */
+    (void)dir_paths_walk(&trash->paths, ref->inside, &named);
     note_dirs(trash);
     find_beginnings(trash);
     for (uint32_t i = 0; i < trash->count; i++) {
@@ -255,7 +258,7 @@ static int list_trash(const struct arguments *arguments, const struct volume_ref
                               volume)
                    : complain("cannot list the trash of '%s': %s", volume, err_text(err));
     if (code == EXIT_DONE)
-        name_paths(&trash);
+        name_paths(&trash, ref);
     errand_close(trash.paths.errand);
     if (code == EXIT_DONE && option_given(arguments, "--json")) {
         print_json(as_json(&trash, volume));
@@ -272,8 +275,9 @@ int command_trash(const struct arguments *arguments)
 {
     char dir[HOME_PATH_MAX];
     struct volume_ref ref;
-    int code = volume_resolve(arguments, arguments->words[0], RESOLVE_LOCAL, &ref);
-    if (code == EXIT_DONE && ref.cell)
+    int code =
+        volume_resolve(arguments, arguments->words[0], RESOLVE_LOCAL | RESOLVE_RELAYED, &ref);
+    if (code == EXIT_DONE && ref.kind != REF_LOCAL_VOLUME)
         code = list_trash(arguments, &ref);
     else if (code == EXIT_DONE)
         code = complain(

@@ -140,11 +140,12 @@ static int find_file(struct past_file *file)
 static int open_file(const struct arguments *arguments, struct past_file *file)
 {
     struct volume_ref *volume = &file->volume;
-    int code = volume_resolve(arguments, arguments->words[0], RESOLVE_FILE | RESOLVE_LOCAL, volume);
+    int code = volume_resolve(arguments, arguments->words[0],
+                              RESOLVE_FILE | RESOLVE_LOCAL | RESOLVE_RELAYED, volume);
     if (code != EXIT_DONE)
         return code;
     memcpy(file->path, volume->path, sizeof file->path);
-    if (!volume->cell)
+    if (volume->kind == REF_LOCAL_VOLUME)
         return complain(
             "%s is in a local volume, which has snapshots but no versions: ls %s/.snapshots",
             file->path, shell_word(volume->origin.point));

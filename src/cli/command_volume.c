@@ -24,6 +24,7 @@
 #include "cli/volume_evict.h"
 #include "cli/volume_migrate.h"
 #include "cli/volume_replace.h"
+#include "cli/volume_root.h"
 #include "core/base/saved.h"
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
@@ -46,6 +47,7 @@ struct volume_wish {
     const char *const *words;
     const char *const *nodes; /* ended by NULL; or NULL: the cell chooses */
     const char *selector;     /* of nodes by labels, in place of `nodes`; or NULL */
+    const char *owner;        /* of its root directory; NULL: the caller */
     bool json;
 };
 
@@ -297,7 +299,8 @@ static json_t *ask_create(const struct cell_home *home, const struct volume_wish
         }
         json_object_set_new(request, "replicas", numbers);
     }
-    if (volume_add_owner(home->path, text, request) != EXIT_DONE) {
+    if (volume_add_root_owner(home->path, wish->owner, request) != EXIT_DONE ||
+        volume_add_owner(home->path, text, request) != EXIT_DONE) {
         json_decref(request);
         return NULL;
     }
@@ -349,6 +352,7 @@ static struct volume_wish wish_of(const struct arguments *arguments, const char 
     return (struct volume_wish){.contract = option_value(arguments, "--contract"),
                                 .nodes = nodes[0] && !labels_is_selector(on) ? nodes : NULL,
                                 .selector = labels_is_selector(on) ? on : NULL,
+                                .owner = option_value(arguments, "--owner"),
                                 .json = option_given(arguments, "--json")};
 }
 
@@ -727,7 +731,7 @@ static const struct verb {
      "volume create NAME [--contract PRESET|FILE] [--on NODE,NODE...|SELECTOR] [KEY=VALUE]...",
      2,
      2 + CONTRACT_WORDS_MAX,
-     {"--contract", "--on"},
+     {"--contract", "--on", "--owner"},
      do_create},
     {"list",
      "volume list [--where SELECTOR] [--ldif [--map DN]]",

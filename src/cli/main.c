@@ -8,12 +8,13 @@
 #include "admin/admin.h"
 #include "admin/hint.h"
 #include "cli/line/line.h"
+#include "cli/relay/service.h"
 #include "cli/txn/service.h"
 #include "io/os/crash_note.h"
 #include "io/os/memory.h"
 #include "mount_helper/helper.h"
 #include "node/mount/keeper.h"
-#include "node/mount/txn_listener.h"
+#include "node/mount/service_listener.h"
 
 /* Is --json among the options of a command line that runs no command? */
 static bool mentions_json(char **argv)
@@ -56,6 +57,8 @@ int main(int argc, char **argv)
         return keeper_main(argc, argv);
     if (argc == 2 && strcmp(argv[0], TXN_SERVICE_TITLE) == 0)
         return txn_service_main(argv[1]);
+    if (argc == 2 && strcmp(argv[0], RELAY_SERVICE_TITLE) == 0)
+        return relay_service_main(argv[1]);
     hint_begin(line_hinted_command, argv);
     if (argc > 0 && is_mount_helper(argv[0]))
         return mount_helper(argc, argv);

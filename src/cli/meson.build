@@ -79,6 +79,10 @@ cli_sources += files(
   'volume_replace.c',
   'volume_evict.c',
   'volume_rescue.c',
+  'volume_root.c',
+  'relay/earlier.c',
+  'relay/operations.c',
+  'relay/service.c',
 )
 subdir('access')
 subdir('commands')

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""tutorial_test.py FOLDER [-v]: runs the commands in the `console` blocks of docs/start, in the order of the pages.
+"""tutorial_test.py FOLDER [-v]: runs the README's first example, and the commands in the `console` blocks of docs/start, as an ordinary user.
 
 Each command must exit with 0. The output of any program but pactfs must be what the page shows; that of pactfs has addresses and times.
 A prompt `NAME$` is a machine with a home directory of its own. All machines share one private network namespace, whose loopback
@@ -15,25 +15,36 @@ import subprocess
 import sys
 import tempfile
 
-from harness import case, supervisor
+from harness import case, supervisor, users
 from harness.manual import steps
 
 PAGES = ('choose.md', 'install.md', 'tutorial.md', 'concepts.md')
+USER = 65534
 
 
 def run(top, work, machine, command):
-    home = os.path.join(work, machine or 'user')
-    os.makedirs(home, exist_ok=True)
-    env = {key: value for key, value in os.environ.items() if key == 'PACTFS_CRASH_DIR' or not key.startswith(('PACTFS_', 'XDG_', 'MAKE'))}
-    env.update(HOME=home, PACTFS_CELLS=os.path.join(home, 'cells'), PACTFS_WAYS='kept',
-               PATH=os.path.dirname(os.path.abspath(os.environ['PACTFS'])) + os.pathsep + os.environ['PATH'])
+    home = users.home_of(USER, os.path.join(work, machine or 'user'))
+    env = users.environment(os.path.join(work, 'bin'), home)
     making = re.match(r'(?:sudo )?make\b(.*)', command)
     # A file, not a pipe: the processes that a command starts outlive it.
     with tempfile.TemporaryFile('w+') as output:
-        done = subprocess.run(['bash', '-e', '-c', f'make --dry-run {making[1]}' if making else command], cwd=top if making else home,
-                              env=env, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, timeout=120, check=False)
+        words = ['bash', '-e', '-c', f'make --dry-run {making[1]}'] if making else [*users.become(USER), 'bash', '-e', '-c', command]
+        done = subprocess.run(words, cwd=top if making else home, env=env, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, timeout=120, check=False)
         output.seek(0)
         return done.returncode, output.read()
+
+
+def follow_readme(top, work):
+    """.ci/readme runs these commands as root, who can install the packages. Here `make demo` is its recipe, in a checkout that is built."""
+    with open(os.path.join(top, 'README.md'), encoding='utf-8') as file:
+        commands = re.findall(r'^    (\S.*?)(?: +#.*)?$', file.read().split('\n## ')[0], re.M)
+    assert (commands[0], commands[-1]) == ('make demo', 'make test'), commands
+    transcript = ''
+    for command in ['ln -s ../bin build', 'build/pactfs demo', *commands[1:-1]]:
+        status, output = run(top, work, 'checkout', command)
+        transcript += f'$ {command}\n{output}'
+        assert status == 0, f'README.md: exit code {status} at the end of\n{transcript}'
+    assert '\nstill here\n' in transcript, transcript
 
 
 def follow(top, work):
@@ -67,6 +78,8 @@ def main():
         case.skip_all('needs root, /dev/fuse, namespaces and etcd')
     work = tempfile.mkdtemp(prefix='pactfs-tutorial-')
     try:
+        users.prepare(work)
+        follow_readme(os.path.abspath(sys.argv[1]), work)
         follow(os.path.abspath(sys.argv[1]), work)
     finally:
         case.end_processes()

@@ -27,8 +27,8 @@ const struct verb mount_commands[] = {
          FLAG("--syncfs", NULL, "make sync(1) flush it; needs root, Linux 6.18 and a loop device"),
          FLAG("--notify", NULL, "raise inotify events for other machines' changes"),
          FLAG("--fstab", NULL, "also mount it at every boot, by a line in /etc/fstab"),
-         FLAG("--create", NULL,
-              "first create the volume with the default contract, if it is missing"),
+         FLAG("--create", NULL, "first create the volume if it is missing; also takes --owner"),
+         HIDDEN("--owner", "USER[:GROUP]"),
          FLAG("--all", NULL, "all with mount = auto or boot, at DIR/CELL/NAME (default: /pactfs)"),
          ALLOW_OTHER, MOUNT_FLAGS),
      .examples = "pactfs mount work ~/work\n"

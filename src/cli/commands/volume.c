@@ -30,10 +30,12 @@ static const struct verb verbs[] = {
              "of it; " KEYS_TEXT " Next: pactfs mount NAME DIR",
      .details = "Pinned replicas stay on their nodes even after one is lost. A selector after --on "
                 "needs = or !.",
-     .flags = FLAGS(FLAG("--contract", "PRESET|FILE",
-                         "a preset (default: strong), or a file of KEY = VALUE lines"),
-                    FLAG("--on", "NODES|SELECTOR",
-                         "pin the replicas to these nodes, as in alpha,beta or rack=b")),
+     .flags =
+         FLAGS(FLAG("--contract", "PRESET|FILE",
+                    "a preset (default: strong), or a file of KEY = VALUE lines"),
+               FLAG("--on", "NODES|SELECTOR",
+                    "pin the replicas to these nodes, as in alpha,beta or rack=b"),
+               FLAG("--owner", "USER[:GROUP]", "the owner of its root directory (default: you)")),
      .examples = "pactfs volume create work\n"
                  "pactfs volume create scratch replicas=2 failover=1s\n"
                  "pactfs volume create archive --contract ./archive.contract --on alpha,beta",

@@ -20,6 +20,7 @@
 #include "cli/demo/demo.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
+#include "cli/volume_root.h"
 #include "core/cell/members.h"
 #include "core/contract/pages.h"
 #include "io/fuse/mount.h"
@@ -279,7 +280,9 @@ static int make_volume(const struct demo *demo, const struct contract *contract)
     contract_print_portable(contract, text, sizeof text);
     json_t *request = json_pack("{s:s, s:s, s:s}", "request", "volume-create", "name", DEMO_VOLUME,
                                 "contract", text);
-    int code = volume_add_owner(demo->nodes[0].home, text, request);
+    int code = volume_add_root_owner(demo->nodes[0].home, NULL, request);
+    if (code == EXIT_DONE)
+        code = volume_add_owner(demo->nodes[0].home, text, request);
     json_t *answer = ask_patiently(demo, request);
     if (refused_with(answer, ERR_EXIST) || refused_with(answer, ERR_NO_VIEW)) {
         /* An earlier try may have made it, or its replicas are slow to start. */

@@ -29,6 +29,8 @@ enum err charter_plan(struct cell_command *command, uint32_t replicas, struct ch
                                   : "nodes run and have free space");
     for (uint32_t i = 0; i < command->record.replica_count; i++)
         view_add(&sorted, command->record.replicas[i]);
+    charter->uid = command->root_uid;
+    charter->gid = command->root_gid;
     charter->salt = command->identity.salt;
     charter->created = command->identity.created;
     command->selector = NULL; /* labels choose the first replicas, and move none */

@@ -49,6 +49,7 @@ struct cell_command {
     struct placement_on on;
     const char *selector; /* that `on` shall stand for, or NULL */
     struct bytes charter;
+    uint32_t root_uid, root_gid; /* of COMMAND_CREATE */
     struct replica_move move;
     uint64_t bytes; /* of the volume */
     uint32_t node;

@@ -90,6 +90,8 @@ enum err command_plan_volume(struct cell_command *command)
                                              .replica_count = replicas.count,
                                              .created = command->identity.created,
                                              .made_by = plane->catalog.self,
+                                             .root_uid = command->root_uid,
+                                             .root_gid = command->root_gid,
                                              .charter = command->charter};
     memcpy(command->record.name, command->name, sizeof command->name);
     memcpy(command->record.replicas, replicas.nodes, sizeof *replicas.nodes * replicas.count);

@@ -284,6 +284,8 @@ struct bytes record_encode_volume(const struct record_volume *volume, struct are
     m.move_cancelled = volume->move.cancelled;
     m.returns_to_log = volume->returns_to_log;
     m.chunks_held = volume->chunks_held;
+    m.root_uid = volume->root_uid;
+    m.root_gid = volume->root_gid;
     return packed(&m.base, arena);
 }
 
@@ -304,6 +306,8 @@ static bool volume_of(const Pactfs__VolumeRecord *m, struct record_volume *out)
     out->move = (struct replica_move){m->move_from, m->move_to, m->move_primary, m->move_cancelled};
     out->returns_to_log = m->returns_to_log != 0;
     out->chunks_held = m->chunks_held != 0;
+    out->root_uid = m->root_uid;
+    out->root_gid = m->root_gid;
     return move_sound(&out->move) && take_name(&m->name, out->name) &&
            take_uuid(&m->uuid, out->identity.uuid);
 }

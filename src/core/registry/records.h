@@ -80,8 +80,9 @@ struct record_volume {
     /* A node of release 0.2 that rewrites the record leaves this out; placement then drops the
      * surplus replica. */
     struct replica_move move;
-    bool chunks_held;    /* it was rescued, and deletes no copy of a chunk */
-    bool returns_to_log; /* its contract keeps data = chunks until no chunk remains */
+    bool chunks_held;            /* it was rescued, and deletes no copy of a chunk */
+    bool returns_to_log;         /* its contract keeps data = chunks until no chunk remains */
+    uint32_t root_uid, root_gid; /* the owner that the root directory is created with */
 };
 
 struct record_invite {

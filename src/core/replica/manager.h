@@ -22,7 +22,8 @@ struct activity_event;
 struct chunk_site; /* core/chunk/keeper.h */
 struct replica_manager;
 struct repair;
-struct signer; /* core/env/sign.h */
+struct rm_usage; /* core/replica/usage.h */
+struct signer;   /* core/env/sign.h */
 
 #define RM_MACHINE_NAME 64u /* bytes, with the NUL */
 
@@ -195,6 +196,8 @@ struct rm_ops {
      * replica manager is freed meanwhile, then not before the store has closed. */
     void (*scrub)(struct replica_manager *rm, struct rm_scrub *scrub);
     void (*status)(const struct replica_manager *rm, struct rm_status *out);
+    /* Lists the sessions and locks that this replica knows. May be NULL. */
+    void (*usage)(struct replica_manager *rm, const struct rm_usage *usage);
     void (*check)(const struct replica_manager *rm); /* asserts its invariants; slow */
     /* Hands over, answers nothing any more, lets requests end. done once; then free. It serves on
      * before that, for half of `failover` at most, until what it has promised to agents has ended;

@@ -74,6 +74,8 @@ enum wire_scope {
     X(RESTING, 6, PEER, "expects idle clients to renew their sessions often")           \
     X(BFT_WRITE_LEASES, 6, REPLICAS, "cannot grant write leases on a Byzantine volume") \
     X(REPAIR_RATE, 6, REPLICAS, "cannot limit the bandwidth of repair")                 \
+    X(ROOT_OWNER, 6, CELL, "gives the root directory of every new volume to root")      \
+    X(USAGE, 6, PEER, "cannot list clients and locks")                                  \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

@@ -28,7 +28,9 @@
  *     node    the machine's name in the cell
  *     labels  the node's (core/labels/labels.h), as of the previous read of this attribute
  *     near    1: the node answers reads of the volume
- *     transactions   where other users begin one: node/mount/txn_listener.h */
+ *     volume  the volume's name
+ *     relay   where other users reach its trash, versions and snapshots: node/client/relay.h
+ *     transactions   where other users begin one: node/mount/service_listener.h */
 #define NODE_ATTRIBUTE "system.pactfs.node"
 
 #endif

@@ -237,7 +237,7 @@ static const struct row rows[] = {
     /* Volumes: see volumes/. "replicas" and "on" list node numbers, or one label selector. */
     {{"volume-create", SINCE_0_1, REQUEST_ONCE,
       {NEEDS(TEXT, "name"), NEEDS(CONTRACT, "contract"), MAY(NODES, "replicas"),
-       MAY(OPAQUE, "owner")}},
+       MAY(OPAQUE, "owner"), MAY(NUMBER, "root_uid"), MAY(NUMBER, "root_gid")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_create},
     {{"volume-set", SINCE_0_1, REQUEST_DRY_RUN,
       {NEEDS(TEXT, "volume"), NEEDS(CONTRACT, "contract"), MAY(OPAQUE, "was"), MAY(NODES, "on"),

@@ -65,7 +65,8 @@ struct connection {
     const char *home; /* absolute; of a cell, with a client's or administrator's certificate */
     uv_loop_t *loop;
     struct env *env;
-    bool quiet; /* nothing is written to the journal */
+    const char *mount_point; /* in: for pactfs volume clients; NULL: it serves no mount */
+    bool quiet;              /* nothing is written to the journal */
     /* As in remote_options: keeps nothing (neither leases nor changes). */
     bool isolated;
     bool resumes; /* it continues the mount of an earlier process */

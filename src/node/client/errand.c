@@ -4,15 +4,21 @@
  */
 #include "node/client/errand.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
 #include "core/contract/grace.h"
+#include "io/json.h"
 #include "io/uv/env_uv.h"
 #include "node/cell/machines/renewal.h"
 #include "node/client/connection.h"
+#include "node/client/relay.h"
 
 #define TICK_MS     100u
 #define GROUPS_MOST 1024
@@ -28,6 +34,9 @@ struct errand {
     void (*explain)(const struct errand *errand); /* or NULL */
     bool ready, closed, gave_up;
     enum err begun;
+    /* Of a relayed errand, whose connection has only the volume's name and contract; else -1. */
+    int channel;
+    struct arena reply;
 };
 
 static uint64_t waited_ns(const struct errand *errand)
@@ -135,8 +144,30 @@ static enum err run(struct errand *errand, bool (*what)(struct executor *, struc
     return errand->request.err;
 }
 
+static enum err run_relayed(struct errand *errand)
+{
+    struct request *request = &errand->request;
+    struct message message = {.kind = MESSAGE_REQUEST, .request.op = request->op};
+    if (request->op.code == FS_WRITE)
+        message.payload = request->op.value;
+    arena_reset(&errand->reply);
+    if (!relay_send(errand->channel, &message, -1) ||
+        !relay_receive(errand->channel, &errand->reply, &message, NULL) ||
+        message.kind != MESSAGE_REPLY ||
+        message.payload.len > (request->into ? request->op.length : 0))
+        return request->err = fs_only_reads(&request->op) ? ERR_UNREACHABLE : ERR_UNSURE;
+    request->result = message.reply.result;
+    if (request->into)
+        request->result.length = message.payload.len;
+    if (request->into && message.payload.len)
+        memcpy(request->into, message.payload.data, message.payload.len);
+    return request->err = message.err;
+}
+
 enum err errand_do(struct errand *errand)
 {
+    if (errand->channel >= 0)
+        return run_relayed(errand);
     return run(errand, remote_executor(errand->connection.stack.remote)->ops->execute);
 }
 
@@ -188,10 +219,32 @@ const struct fs_result *errand_result(const struct errand *errand)
     return &errand->request.result;
 }
 
+static void end_relayed(struct errand *errand)
+{
+    if (errand->channel >= 0)
+        close(errand->channel);
+    request_free(&errand->request);
+    arena_free(&errand->reply);
+    free(errand);
+}
+
+/* Root's process closes its own errand when it sees the end, and replies with the outcome. */
+static enum err close_relayed(struct errand *errand)
+{
+    struct message last;
+    const bool replied = shutdown(errand->channel, SHUT_WR) == 0 &&
+                         relay_receive(errand->channel, &errand->reply, &last, NULL);
+    const enum err err = replied ? last.err : ERR_UNSURE;
+    end_relayed(errand);
+    return err;
+}
+
 enum err errand_close(struct errand *errand)
 {
     if (!errand)
         return OK;
+    if (errand->channel >= 0)
+        return close_relayed(errand);
     errand_request(errand);
     enum err err = run(errand, remote_executor(errand->connection.stack.remote)->ops->sync);
     end(errand);
@@ -205,6 +258,7 @@ struct errand *errand_reach(const char *home, const struct volume_id *volume, ui
     struct connection *connection = &errand->connection;
     INVARIANT(uv_loop_init(&errand->loop) == 0 && uv_timer_init(&errand->loop, &errand->tick) == 0);
     INVARIANT(env_uv_new(&errand->loop, &connection->env) == OK);
+    errand->channel = -1;
     errand->tick.data = errand;
     INVARIANT(uv_timer_start(&errand->tick, on_tick, TICK_MS, TICK_MS) == 0);
     connection->home = home;
@@ -232,6 +286,51 @@ struct errand *errand_open(const char *home, const char *name, struct store_erro
     struct volume_id volume = {.by_name = true};
     snprintf(volume.name, sizeof volume.name, "%s", name);
     return errand_reach(home, &volume, ERRAND_PATIENCE_MS, error);
+}
+
+static enum err greet(struct errand *errand, int point, struct store_error *error)
+{
+    struct connection *connection = &errand->connection;
+    struct contract_fault fault;
+    json_t *answer = relay_call(errand->channel, json_object(), &point);
+    const char *volume = json_get_string(answer, "volume"), *why = json_get_string(answer, "error");
+    const char *contract = json_get_string(answer, "contract");
+    enum err err = OK;
+    if (volume && contract &&
+        contract_parse(bytes_from(contract), &connection->contract, &fault) == OK)
+        (void)snprintf(connection->volume, sizeof connection->volume, "%s", volume);
+    else
+        err = err_say(error, ERR_FAILED, "%s",
+                      why ? why : "root's mount runs a newer version of PactFS.");
+    json_decref(answer);
+    return err;
+}
+
+struct errand *errand_relay(const char *point, const char *address, struct store_error *error)
+{
+    struct errand *errand = zalloc(sizeof *errand);
+    const int opened = open(point, O_PATH | O_CLOEXEC);
+    arena_init(&errand->reply);
+    request_begin(&errand->request);
+    errand->channel = opened < 0 ? -1 : relay_connect(address);
+    const enum err err =
+        errand->channel >= 0
+            ? greet(errand, opened, error)
+            : err_say(error, ERR_UNREACHABLE,
+                      "cannot reach the process of the mount at %.300s: %s. Run the "
+                      "command outside a container or sandbox.",
+                      point, strerror(errno));
+    if (opened >= 0)
+        close(opened);
+    if (err == OK)
+        return errand;
+    end_relayed(errand);
+    return NULL;
+}
+
+int errand_channel(const struct errand *errand)
+{
+    return errand->channel;
 }
 
 const char *errand_volume(const struct errand *errand)

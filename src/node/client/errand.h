@@ -23,10 +23,15 @@ struct errand *errand_reach(const char *home, const struct volume_id *volume, ui
                             struct store_error *error);
 /* The same by a name or UUID, within ERRAND_PATIENCE_MS. */
 struct errand *errand_open(const char *home, const char *name, struct store_error *error);
+/* The same through root's mount at `point`, for a user without a home in the cell. `address` is as
+ * for relay_connect. It has only the operations of cli/relay/operations.h, and no errand_remote. */
+struct errand *errand_relay(const char *point, const char *address, struct store_error *error);
+/* Of such an errand; else -1. */
+int errand_channel(const struct errand *errand);
 /* The volume's present name. */
 const char *errand_volume(const struct errand *errand);
 const struct contract *errand_contract(const struct errand *errand);
-/* This machine's home in the cell where the volume is now. */
+/* This machine's home in the cell where the volume is now; empty for a relayed errand. */
 const char *errand_home(const struct errand *errand);
 /* As contract_offers, of the errand's volume. */
 enum err errand_offers(const struct errand *errand, enum feature feature, struct store_error *why);

@@ -70,8 +70,11 @@ void attributes_of_node(void *ctx, struct fields *out)
 {
     struct mounting *mounting = OWNER(ctx, struct mounting, connection);
     fields_add(out, "node", mounting->connection.file->self);
+    fields_add(out, "volume", mounting->connection.volume);
+    if (mounting->relay_listener)
+        fields_add(out, "relay", service_listener_name(mounting->relay_listener));
     if (mounting->txn_listener)
-        fields_add(out, "transactions", txn_listener_name(mounting->txn_listener));
+        fields_add(out, "transactions", service_listener_name(mounting->txn_listener));
     if (!mounting->connection.file->node)
         return;
     fields_add(out, "labels", mounting->attributes.labels);

@@ -317,8 +317,9 @@ void mounting_stop(struct mounting *mounting)
     if (mounting->stopping)
         return;
     mounting->stopping = true;
-    txn_listener_close(mounting->txn_listener);
-    mounting->txn_listener = NULL;
+    service_listener_close(mounting->txn_listener);
+    service_listener_close(mounting->relay_listener);
+    mounting->txn_listener = mounting->relay_listener = NULL;
     restarts_stop(mounting);
     if (!mounting->mount) {
         end(mounting);
@@ -599,6 +600,15 @@ static enum err open_mount(struct mounting *mounting)
     return err;
 }
 
+static void listen_to_users(struct mounting *mounting)
+{
+    const char *home = mounting->options->home;
+    mounting->txn_listener = service_listener_open(&mounting->loop, TXN_SERVICE_TITLE, home);
+    if (!mounting->as_of)
+        mounting->relay_listener =
+            service_listener_open(&mounting->loop, RELAY_SERVICE_TITLE, home);
+}
+
 static void announce(struct mounting *mounting)
 {
     struct remote_status status;
@@ -608,7 +618,7 @@ static void announce(struct mounting *mounting)
     remote_status(mounting->connection.stack.remote, &status);
     mounting->ready = true;
     if (geteuid() == 0 && !mounting->options->transaction)
-        mounting->txn_listener = txn_listener_open(&mounting->loop, mounting->options->home);
+        listen_to_users(mounting);
     mounting->connection.grants_learned = grants_learned;
     restarts_mounted(mounting);
     entry_update(mounting);
@@ -806,6 +816,7 @@ static void open_loop(struct mounting *mounting)
 static void prepare_connection(struct mounting *mounting, const struct mounting_options *options)
 {
     mounting->connection.home = options->home;
+    mounting->connection.mount_point = options->dir;
     mounting->connection.loop = &mounting->loop;
     mounting->connection.isolated = options->transaction || options->at_ns;
     mounting->connection.resumes = options->inherited != NULL;

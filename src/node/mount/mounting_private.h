@@ -12,7 +12,7 @@
  *   notifying.c       closed files, and inotify events
  *   caching.c         whole files on the local disk
  *   transaction.c     a command whose changes take effect together
- *   txn_listener.c    such commands of other users
+ *   service_listener.c  commands of other users
  *   other_volumes.c   the other volumes that it goes over
  *   subdirectory.c    a mount of one directory
  *   as_of.c           the volume as it was
@@ -50,10 +50,10 @@
 #include "node/mount/other_volumes.h"
 #include "node/mount/read_only_flag.h"
 #include "node/mount/restarts.h"
+#include "node/mount/service_listener.h"
 #include "node/mount/sharing.h"
 #include "node/mount/subdirectory.h"
 #include "node/mount/transaction.h"
-#include "node/mount/txn_listener.h"
 #include "node/mount/unsent_file.h"
 
 #define MOUNTING_WAITERS 16u
@@ -96,8 +96,8 @@ struct mounting {
     void (*mounted)(struct mounting *mounting); /* or NULL */
     struct activity activity;                   /* of the mount */
     struct control *control;
-    struct txn_listener *txn_listener;              /* or NULL */
-    struct control_peer *waiters[MOUNTING_WAITERS]; /* for the end of the unmount */
+    struct service_listener *txn_listener, *relay_listener; /* or NULL */
+    struct control_peer *waiters[MOUNTING_WAITERS];         /* for the end of the unmount */
     uint32_t waiter_count;
     char waits_for[sizeof((struct store_error){0}.text)]; /* while it starts; "": nothing */
     uint64_t started_ns;

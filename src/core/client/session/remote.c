@@ -441,6 +441,7 @@ void remote_status(struct remote *remote, struct remote_status *out)
     out->serves = remote->route.serves;
     out->session = remote->session;
     out->pause_ns = remote->rest.pause_ns;
+    out->idle_ns = remote->rest.used_ns ? remote_now(remote) - remote->rest.used_ns : 0;
     out->in_flight = remote->busy + remote->waiting_count;
     out->silent_ns = remote_silence(remote, remote_now(remote));
     out->answered = remote->leases.answered + remote->memo.answered;

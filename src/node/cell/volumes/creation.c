@@ -201,6 +201,16 @@ static enum err draw_identity(struct cell_command *command)
     return OK;
 }
 
+static enum err read_id(struct order *order, const char *name, uint32_t *id)
+{
+    const json_int_t number = json_get_integer(order->ask->json, name);
+    *id = (uint32_t)number;
+    return number >= 0 && number < UINT32_MAX
+               ? OK
+               : err_say(&order->command.why, ERR_USAGE, "The request's '%s' is out of range.",
+                         name);
+}
+
 void request_volume_create(struct ask *ask)
 {
     const char *name = ask_text(ask, "name", RECORD_NAME_MAX - 1);
@@ -217,6 +227,10 @@ void request_volume_create(struct ask *ask)
     struct order *order = &creation->order;
     memcpy(order->command.name, name, strlen(name) + 1);
     enum err err = order_read(order, json_object_get(ask->json, "replicas"), &creation->contract);
+    if (err == OK)
+        err = read_id(order, "root_uid", &order->command.root_uid);
+    if (err == OK)
+        err = read_id(order, "root_gid", &order->command.root_gid);
     if (err == OK)
         err = draw_identity(&order->command);
     if (err != OK) {

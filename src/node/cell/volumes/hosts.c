@@ -339,6 +339,8 @@ static enum err start_manager(struct host *host)
                                  .registry = relay_registry(host->relay),
                                  .identity = &volume->record.identity,
                                  .contract = &host->contract,
+                                 .uid = volume->record.root_uid,
+                                 .gid = volume->record.root_gid,
                                  .name = cell->file.self,
                                  .say = manager_says,
                                  .failed = manager_failed,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
- * txn_listener.c: see txn_listener.h.
+ * service_listener.c: see service_listener.h.
  */
-#include "node/mount/txn_listener.h"
+#include "node/mount/service_listener.h"
 
 #include <bsd/sys/queue.h>
 #include <stdlib.h>
@@ -22,10 +22,10 @@ struct service {
     uid_t user;
 };
 
-struct txn_listener {
+struct service_listener {
     uv_poll_t poll;
     int fd;
-    const char *home;
+    const char *title, *home;
     struct sockaddr_un address;
     LIST_HEAD(, service) services;
 };
@@ -48,7 +48,7 @@ static void on_exit_of(uv_process_t *process, int64_t status, int signal)
     forget(process->data);
 }
 
-static bool has_room(const struct txn_listener *listener, uid_t user)
+static bool has_room(const struct service_listener *listener, uid_t user)
 {
     const struct service *service;
     uint32_t all = 0, own = 0;
@@ -60,9 +60,9 @@ static bool has_room(const struct txn_listener *listener, uid_t user)
     return all < SERVICES_MOST && own < OF_ONE_USER;
 }
 
-static void start_service(struct txn_listener *listener, int channel, uid_t user)
+static void start_service(struct service_listener *listener, int channel, uid_t user)
 {
-    char *words[] = {(char *)TXN_SERVICE_TITLE, (char *)(uintptr_t)listener->home, NULL};
+    char *words[] = {(char *)(uintptr_t)listener->title, (char *)(uintptr_t)listener->home, NULL};
     uv_stdio_container_t input = {.flags = UV_INHERIT_FD, .data.fd = channel};
     const uv_process_options_t options = {.exit_cb = on_exit_of,
                                           .file = "/proc/self/exe",
@@ -82,7 +82,7 @@ static void start_service(struct txn_listener *listener, int channel, uid_t user
 
 static void on_connection(uv_poll_t *poll, int status, int events)
 {
-    struct txn_listener *listener = poll->data;
+    struct service_listener *listener = poll->data;
     struct ucred peer;
     socklen_t size = sizeof peer;
     (void)status;
@@ -96,7 +96,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
     close(channel);
 }
 
-struct txn_listener *txn_listener_open(uv_loop_t *loop, const char *home)
+struct service_listener *service_listener_open(uv_loop_t *loop, const char *title, const char *home)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     socklen_t size = sizeof address;
@@ -109,8 +109,9 @@ struct txn_listener *txn_listener_open(uv_loop_t *loop, const char *home)
         close(fd);
         return NULL;
     }
-    struct txn_listener *listener = zalloc(sizeof *listener);
-    *listener = (struct txn_listener){.fd = fd, .home = home, .address = address};
+    struct service_listener *listener = zalloc(sizeof *listener);
+    *listener =
+        (struct service_listener){.fd = fd, .title = title, .home = home, .address = address};
     int failure = uv_poll_init(loop, &listener->poll, fd);
     listener->poll.data = listener;
     if (!failure)
@@ -119,19 +120,19 @@ struct txn_listener *txn_listener_open(uv_loop_t *loop, const char *home)
     return listener;
 }
 
-const char *txn_listener_name(const struct txn_listener *listener)
+const char *service_listener_name(const struct service_listener *listener)
 {
     return listener->address.sun_path + 1;
 }
 
 static void free_listener(uv_handle_t *handle)
 {
-    struct txn_listener *listener = handle->data;
+    struct service_listener *listener = handle->data;
     close(listener->fd);
     free(listener);
 }
 
-void txn_listener_close(struct txn_listener *listener)
+void service_listener_close(struct service_listener *listener)
 {
     if (!listener)
         return;

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * volume_root.c: see volume_root.h.
+ */
+#include "cli/volume_root.h"
+
+#include <grp.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "core/base/assert.h"
+#include "core/wire/features.h"
+#include "node/report_json.h"
+
+struct owner {
+    uint32_t uid, gid;
+};
+
+static bool parse_id(const char *word, uint32_t *id)
+{
+    char *end;
+    const unsigned long long number = strtoull(word, &end, 10);
+    *id = (uint32_t)number;
+    return word[0] >= '0' && word[0] <= '9' && !*end && number < UINT32_MAX;
+}
+
+/* The group is the user's login group; for a number without an account, the same number. */
+static int parse_user(const char *word, struct owner *out)
+{
+    const struct passwd *account = getpwnam(word);
+    if (account)
+        out->uid = account->pw_uid;
+    else if (parse_id(word, &out->uid))
+        account = getpwuid(out->uid);
+    else
+        return complain("--owner: this machine has no user '%s'. Write USER or USER:GROUP, by name "
+                        "or number",
+                        word);
+    out->gid = account ? account->pw_gid : out->uid;
+    return EXIT_DONE;
+}
+
+static int parse_group(const char *word, uint32_t *gid)
+{
+    const struct group *group = getgrnam(word);
+    if (group)
+        *gid = group->gr_gid;
+    else if (!parse_id(word, gid))
+        return complain("--owner: this machine has no group '%s'. Give its name or number", word);
+    return EXIT_DONE;
+}
+
+static int parse_owner(const char *text, struct owner *out)
+{
+    char *user = allocated(strdup(text)), *group = strchr(user, ':');
+    if (group)
+        *group++ = 0;
+    int code = parse_user(user, out);
+    if (code == EXIT_DONE && group && *group)
+        code = parse_group(group, &out->gid);
+    free(user);
+    return code;
+}
+
+/* A node that has just joined has no version yet, and passes. So does a cell that does not answer:
+ * the request itself will fail. */
+static enum err check_nodes(const char *path, struct store_error *why)
+{
+    LOCAL_ARENA(arena);
+    struct cell_home *home = cell_home_at(path);
+    json_t *answer = home ? cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS) : NULL;
+    const struct nodes_report *report = REPORT_OF(nodes_report, answer, &arena);
+    enum err err = OK;
+    EACH_ROW (node, report->nodes)
+        if (err == OK && node->wire_version.n)
+            err = wire_require((uint32_t)node->wire_version.n, WIRE_FEATURE_ROOT_OWNER, node->name,
+                               why);
+    json_decref(answer);
+    free(home);
+    return err;
+}
+
+int volume_add_root_owner(const char *home, const char *owner, json_t *request)
+{
+    struct owner ids = {geteuid(), getegid()};
+    struct store_error why;
+    if (owner && parse_owner(owner, &ids) != EXIT_DONE)
+        return EXIT_FAILED;
+    if (ids.uid == 0 && ids.gid == 0)
+        return EXIT_DONE;
+    if (check_nodes(home, &why) == OK) {
+        json_object_set_new(request, "root_uid", json_integer(ids.uid));
+        json_object_set_new(request, "root_gid", json_integer(ids.gid));
+    } else if (owner) {
+        return complain("%s", why.text);
+    } else {
+        complain("warning: %s", why.text);
+    }
+    return EXIT_DONE;
+}

@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Ordinary users: the volumes that they create, and their trash, versions and snapshots on root's mount."""
+import json
+import os
+import subprocess
+import time
+
+from harness import case, cell, supervisor, users
+from harness.processes import PACTFS, PATIENCE_S, run
+
+ANN, BOB, TEAM = 1001, 1002, 2000
+
+
+class Users(cell.Mounting):
+    def setUp(self):
+        super().setUp()
+        if not supervisor.isolated:
+            self.skipTest('needs namespaces')
+        self.programs = users.prepare(self.top)
+
+    def sh(self, uid, script, code=0, groups=()):
+        """Returns all that the script prints."""
+        home = users.home_of(uid, f'{self.top}/home{uid}')
+        with open(f'{self.top}/output', 'w+', encoding='utf-8', errors='replace') as output:
+            done = subprocess.run([*users.become(uid, groups), 'sh', '-ec', script], cwd=self.top, env=users.environment(self.programs, home),
+                                  stdin=subprocess.DEVNULL, stdout=output, stderr=output, timeout=PATIENCE_S, check=False)
+            output.seek(0)
+            text = output.read()
+        self.assertEqual(done.returncode, code, f'{script}\n{text}')
+        return text
+
+    def pactfs(self, *words, code=0):
+        done = subprocess.run([PACTFS, *words, '--home', self.nodes[0].home], capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def owner(self, path):
+        return os.stat(path).st_uid, os.stat(path).st_gid
+
+
+class RootDirectory(Users):
+    def test_each_engine_gives_it_to_the_owner(self):
+        self.cell_of(4)
+        for preset in 'strong', 'mirror', 'edge', 'calendar', 'bft':
+            self.pactfs('volume', 'create', preset, '--contract', preset, '--owner', f'{ANN}:{TEAM}')
+            self.assertEqual(self.owner(self.mount(self.nodes[0], preset, preset).where), (ANN, TEAM), preset)
+            self.sh(ANN, f'echo x > {preset}/file')
+
+        self.pactfs('volume', 'create', 'grown', '--on', 'a,b', '--owner', 'nobody')
+        self.pactfs('volume', 'set', 'grown', '--on', 'a,b,d', 'replicas=3')
+        self.move('grown', self.nodes[3].number)
+        self.assertEqual(self.owner(self.mount(self.nodes[3], 'grown').where), (65534, 65534))
+
+        self.pactfs('mount', '--create', '--owner', str(BOB), 'made', f'{self.top}/made')
+        self.assertEqual(self.owner(f'{self.top}/made')[0], BOB)
+        self.volume('plain')  # as the CSI driver and released programs ask
+        self.assertEqual(self.owner(self.mount(self.nodes[0], 'plain').where), (0, 0))
+
+        for owner in 'no-such-user', f'{ANN}:no-such-group', '4294967295', ':7':
+            self.assertIn('--owner', self.pactfs('volume', 'create', 'bad', '--owner', owner, code=1))
+        self.bad(self.nodes[0], 'volume-create', ['out of range'], name='bad', contract='preset = strong', root_uid=-1)
+        self.assertNotIn('bad', self.pactfs('volume', 'list'))
+
+
+class RootsMount(Users):
+    def homes(self, contract):
+        self.pactfs('volume', 'create', 'homes', 'replicas=2', *contract)
+        mount = self.mount(self.nodes[0], 'homes', 'm')
+        for uid, name in (ANN, 'ann'), (BOB, 'bob'):
+            users.home_of(uid, f'{mount.where}/{name}')
+        return mount
+
+    def trash(self, uid, place='m'):
+        return {row['path']: row['at'] for row in json.loads(self.sh(uid, f'pactfs trash list {place} --json'))['removed']}
+
+    def test_users_get_their_own_past(self):
+        self.cell_of(2)
+        self.homes(['versions=close'])
+        self.sh(ANN, 'cd m/ann; echo one > report; echo two > new; mv new report; head -c 3000000 /dev/urandom > big; cp big ~/big;'
+                     'mkdir -p tree/sub; echo deep > tree/sub/f; ln -s tree link; echo 1 > gone; sync big gone .')
+        self.pactfs('snapshot', 'create', 'homes', 'monday')
+        self.sh(ANN, 'cd m/ann; echo small > big; rm -r gone tree link; sync big .')
+        self.sh(BOB, 'cd m/bob; echo secret > his; sync his; rm his; sync .')
+
+        trash = self.trash(ANN)
+        self.assertEqual(sorted(trash), ['/ann/gone', '/ann/link', '/ann/tree', '/ann/tree/sub', '/ann/tree/sub/f'])
+        self.assertEqual(list(self.trash(BOB, 'homes')), ['/bob/his'])
+        self.assertIn('monday', self.sh(ANN, 'pactfs snapshot list m/ann'))
+        self.assertIn('only root and the owner', self.sh(ANN, 'pactfs snapshot delete m monday', code=1))
+
+        self.assertEqual(self.sh(ANN, 'pactfs version show m/ann/report 1'), 'one\n')
+        self.sh(ANN, 'pactfs version restore m/ann/big 1; cmp m/ann/big ~/big')
+        for name in 'tree', 'link':
+            self.sh(ANN, f'pactfs restore m/ann/{name} --at {trash["/ann/" + name]}')
+        self.assertEqual(self.sh(ANN, 'cat m/ann/link/sub/f'), 'deep\n')
+        self.sh(ANN, f'pactfs restore m/ann/gone --at {trash["/ann/gone"]}; test -O m/ann/gone; rm m/ann/gone; sync m/ann')
+        self.sh(ANN, 'pactfs version restore m/ann/gone 1; test -O m/ann/gone; rm m/ann/gone; pactfs restore m/ann/gone --at monday')
+        then = self.now(ANN)
+        self.sh(ANN, f'cd m/ann; mv tree moved; rm moved/sub/f; pactfs restore moved/sub/f --at @{then}; grep -q deep moved/sub/f')
+        self.assertIn('neither a snapshot', self.sh(ANN, 'pactfs restore m/ann/gone --at soon', code=2))
+        self.assertEqual(len(json.loads(self.pactfs('mount', 'list', '--json'))['mounts']), 1, 'an earlier state is still mounted')
+
+    def now(self, uid):
+        self.sh(uid, 'sync m/ann m/bob')
+        return time.time()
+
+    def test_users_get_nothing_of_others(self):
+        self.cell_of(2)
+        where = self.homes(['versions=close']).where
+        os.mkdir(f'{where}/open')
+        os.chmod(f'{where}/open', 0o777)
+        os.chown(f'{where}/bob', BOB, TEAM)
+        self.sh(BOB, f'for f in bob/closed-later bob/team open/removed; do echo secret > m/$f; sync m/$f; done; chgrp {TEAM} m/bob/team;'
+                     'chmod 640 m/bob/team; echo newer > m/bob/team; mkdir m/bob/dir; echo secret > m/bob/dir/f; sync m/bob/dir/f', groups=[TEAM])
+        then = self.now(BOB)
+        self.sh(BOB, 'chmod 600 m/bob/closed-later; chmod 700 m/bob/dir; rm m/open/removed; sync m/open m/bob/closed-later')
+
+        self.assertEqual(self.trash(ANN), {})
+        for path in 'bob/closed-later', 'bob/team', 'bob/dir/f', 'open/removed':
+            for command in f'version list m/{path}', f'version show m/{path} 1', f'version show m/{path} @{then}', f'restore m/{path} --at @{then}':
+                self.assertNotIn('secret', self.sh(ANN, f'pactfs {command}', code=1))
+        self.assertEqual(os.listdir(f'{where}/open'), [])
+
+        self.assertEqual(self.sh(ANN, 'pactfs version show m/bob/team 2', groups=[TEAM]), 'newer\n')
+        self.assertIn('not restored', self.sh(ANN, 'pactfs version restore m/bob/team 1', code=1, groups=[TEAM]))
+
+        os.mkdir(f'{self.top}/frozen')
+        run('mount', '--bind', '-o', 'ro', where, f'{self.top}/frozen')
+        self.assertIn('not restored', self.sh(BOB, 'pactfs version restore frozen/bob/team 1', code=1))
+        run('umount', f'{self.top}/frozen')
+        self.assertEqual(self.sh(BOB, 'cat m/bob/team'), 'newer\n')
+
+    def test_a_mount_of_one_directory_shows_no_more(self):
+        self.cell_of(2)
+        self.homes(['versions=close']).end()
+        self.pactfs('mount', 'homes/ann', f'{self.top}/part')
+        self.assertIn('whole volume', self.sh(ANN, 'pactfs trash list part', code=1))
+
+    def test_a_local_volume_lists_its_snapshots(self):
+        run(PACTFS, 'up', f'{self.top}/local', '--mount', f'{self.top}/m')
+        run(PACTFS, 'snapshot', 'create', f'{self.top}/m', 'monday')
+        self.assertEqual(self.sh(ANN, 'pactfs snapshot list m'), 'monday\n')
+        self.assertIn('no trash', self.sh(ANN, 'pactfs trash list m', code=1))
+
+
+if __name__ == '__main__':
+    case.main()
