@@ -400,6 +400,16 @@ See _docs/operate/contracts.md_.
 	*--dry-run*
 		show what would happen, and change nothing
 
+*pactfs volume clients* _VOLUME_
+	List the clients that use a volume. Each has its machine, version, mount point and idle time.
+
+	See docs/operate/monitoring.md.
+
+*pactfs volume locks* _VOLUME_
+	List a volume's file locks, with their holders and waiters. These are the locks of flock(2) and fcntl(2) on all machines.
+
+	See docs/operate/monitoring.md.
+
 *pactfs volume evict* _VOLUME_ _CLIENT_
 	Stop waiting for a silent client. This ends its grace period, so that others can use its files and locks. If it returns, its changes that conflict are not applied, but kept on that machine. pactfs volume show lists the silent clients.
 

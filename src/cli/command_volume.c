@@ -25,6 +25,7 @@
 #include "cli/volume_migrate.h"
 #include "cli/volume_replace.h"
 #include "cli/volume_root.h"
+#include "cli/volume_usage.h"
 #include "core/base/saved.h"
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
@@ -755,6 +756,8 @@ static const struct verb {
      {"--yes", "--force", "--dry-run"},
      volume_delete},
     {"purge", "volume purge NAME [--yes]", 2, 2, {"--yes", "--dry-run"}, volume_purge},
+    {"clients", "volume clients NAME", 2, 2, {NULL}, volume_clients},
+    {"locks", "volume locks NAME", 2, 2, {NULL}, volume_locks},
     {"evict", "volume evict NAME CLIENT", 3, 3, {"--dry-run"}, volume_evict},
     {"restore", "volume restore NAME", 2, 2, {NULL}, volume_restore},
     {"move",

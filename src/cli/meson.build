@@ -80,6 +80,7 @@ cli_sources += files(
   'volume_evict.c',
   'volume_rescue.c',
   'volume_root.c',
+  'volume_usage.c',
   'relay/earlier.c',
   'relay/operations.c',
   'relay/service.c',

@@ -62,7 +62,9 @@ static void print_clients(const struct volume_report *volume)
     if (!volume->sessions.known || !report_contract(volume, &c))
         return;
     if (c.server == SERVER_STATELESS && !sessions) {
-        printf("clients   not tracked (server = stateless)\n");
+        say_hint("clients   not tracked (server = stateless); the connected ones: pactfs volume "
+                 "clients %s\n",
+                 volume->name);
         return;
     }
     printf("clients   %llu client session%s%s", sessions, sessions == 1 ? "" : "s",
@@ -70,6 +72,10 @@ static void print_clients(const struct volume_report *volume)
     if (c.access != ACCESS_REMOTE)
         printf(", with leases on %llu files", volume->leases.n);
     printf(", %llu locks\n", locks);
+    if (locks)
+        say_hint("          to list them: pactfs volume locks %s\n", volume->name);
+    else if (sessions)
+        say_hint("          to list them: pactfs volume clients %s\n", volume->name);
 }
 
 /* Where each replica answers alone: what the node that answered has told nobody. */

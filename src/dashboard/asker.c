@@ -112,6 +112,18 @@ static json_t *take_inventory(const struct asker *asker)
     return inventory_of(list);
 }
 
+static json_t *take_usage(const struct asker *asker, const char *uuid)
+{
+    struct cell_home *home = cell_home_at(asker->home);
+    if (!home)
+        return refuse_homeless();
+    json_t *request = cell_request("volume-usage", "volume", uuid);
+    json_object_set_new(request, "locks", json_true());
+    json_t *answer = cell_ask(home, request, CELL_ASK_MS);
+    free(home);
+    return answer;
+}
+
 static json_t *explain_volume(struct asker *asker, const char *uuid)
 {
     json_t *volume = ask(asker, with_health(cell_request("volume-show", "volume", uuid)));
@@ -220,6 +232,8 @@ static struct answer find_answer(struct asker *asker, const struct waiter *waite
         answer.text = print(ask(asker, cell_request("history", NULL, NULL)));
     else if (waiter->about == ABOUT_VOLUME)
         answer.text = print(explain_volume(asker, waiter->name));
+    else if (waiter->about == ABOUT_USAGE)
+        answer.text = print(take_usage(asker, waiter->name));
     else if (waiter->about == ABOUT_TARGETS)
         answer.text = print(targets(asker, waiter->name));
     else
@@ -322,7 +336,7 @@ void asker_take(struct asker *asker, struct httpd_request *request, enum about a
                 const char *name)
 {
     struct waiter *waiter = zalloc(sizeof *waiter);
-    if (about == ABOUT_INVENTORY)
+    if (about == ABOUT_INVENTORY || about == ABOUT_USAGE)
         asker = asker->slow;
     waiter->request = request;
     waiter->about = about;

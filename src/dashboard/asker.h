@@ -9,7 +9,7 @@
  *   AS2  When the node of this machine is silent, or of an earlier version that does not know the
  *        question, another one is asked.
  *   AS3  Whoever was taken gets an answer.
- *   AS4  The inventory, which takes long in a large cell, has a thread of its own.
+ *   AS4  The inventory and a volume's usage, which can take long, have a thread of their own.
  */
 #ifndef PACTFS_CLI_WEB_ASKER_H
 #define PACTFS_CLI_WEB_ASKER_H
@@ -25,6 +25,7 @@ enum about {
     ABOUT_INVENTORY, /* inventory.h */
     ABOUT_HISTORY,   /* the request `history` */
     ABOUT_VOLUME,    /* the promise of the volume with this UUID, as pactfs explain --json has it */
+    ABOUT_USAGE,     /* the clients and locks of the volume with this UUID: a usage_report */
     ABOUT_FIGURES,   /* of a node, by name, for Prometheus; "": what pactfs metrics prints */
     ABOUT_TARGETS,   /* where Prometheus finds the figures of all nodes; name: "SCHEME HOST:PORT" */
     ABOUTS

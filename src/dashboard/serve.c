@@ -5,6 +5,7 @@
  *     /enter/LINK                    a session, for a link that nobody has used
  *     /  /dashboard.css  .js         the page
  *     /state  /history  /volume/UUID what it shows, as JSON
+ *     /usage/UUID                    a volume's clients and locks, likewise
  *     /metrics  /metrics/NODE        figures for Prometheus, which finds the nodes by /targets
  *
  * Law
@@ -172,6 +173,7 @@ static void take_targets(struct web *web, struct httpd_request *request)
 static void on_request(void *ctx, struct httpd_request *request)
 {
     static const char door[] = "/enter/", volume[] = "/volume/", figures[] = "/metrics/";
+    static const char usage[] = "/usage/";
     struct web *web = ctx;
     const char *path = httpd_path(request);
     if (strncmp(path, door, sizeof door - 1) == 0)
@@ -186,6 +188,8 @@ static void on_request(void *ctx, struct httpd_request *request)
         asker_take(web->asker, request, ABOUT_HISTORY, "");
     else if (strncmp(path, volume, sizeof volume - 1) == 0 && is_uuid(path + sizeof volume - 1))
         asker_take(web->asker, request, ABOUT_VOLUME, path + sizeof volume - 1);
+    else if (strncmp(path, usage, sizeof usage - 1) == 0 && is_uuid(path + sizeof usage - 1))
+        asker_take(web->asker, request, ABOUT_USAGE, path + sizeof usage - 1);
     else if (strcmp(path, "/metrics") == 0)
         asker_take(web->asker, request, ABOUT_FIGURES, "");
     else if (strncmp(path, figures, sizeof figures - 1) == 0 &&

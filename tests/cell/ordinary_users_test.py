@@ -42,10 +42,10 @@ class Users(cell.Mounting):
 class RootDirectory(Users):
     def test_each_engine_gives_it_to_the_owner(self):
         self.cell_of(4)
-        for preset in 'strong', 'mirror', 'edge', 'calendar', 'bft':
+        for preset in 'strong', 'mirror', 'offline', 'edge', 'calendar', 'bft':
             self.pactfs('volume', 'create', preset, '--contract', preset, '--owner', f'{ANN}:{TEAM}')
             self.assertEqual(self.owner(self.mount(self.nodes[0], preset, preset).where), (ANN, TEAM), preset)
-            self.sh(ANN, f'echo x > {preset}/file')
+            self.sh(ANN, f'echo x > {preset}/file; pactfs snapshot list {preset}')
 
         self.pactfs('volume', 'create', 'grown', '--on', 'a,b', '--owner', 'nobody')
         self.pactfs('volume', 'set', 'grown', '--on', 'a,b,d', 'replicas=3')

@@ -132,6 +132,7 @@ class Dashboard(cell.Case):
         self.assertEqual(page.run('document.activeElement.tagName'), 'SUMMARY')
         page.press('Enter', 13, '\r')
         page.wait('document.querySelector("details[open] .promise").textContent.includes("Every byte has a checksum")')
+        page.wait('[...document.querySelectorAll("details[open] .usage h3")].map(head => head.textContent).join() == "Clients,Locks"')
         page.press('Enter', 13, '\r')
 
     def inventory(self, page):

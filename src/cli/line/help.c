@@ -118,17 +118,34 @@ static void print_verb(const struct noun *noun, const struct verb *verb)
 
 /* --- A noun --- */
 
+/* Where the list would exceed a screen, the verbs that are also commands of their own share a row. */
+static void print_verbs(const struct noun *noun)
+{
+    const size_t rows_most = 17, indent = (size_t)first_name(noun->name) + 16;
+    char spelling[SPELLING_MAX], left[SPELLING_MAX + 8];
+    struct text shared = {0};
+    size_t count = 0;
+    while (noun->verbs[count].name)
+        count++;
+    for (const struct verb *verb = noun->verbs; verb->name; verb++) {
+        snprintf(left, sizeof left, "pactfs %s", spelling_of(noun, verb, spelling));
+        if (count > rows_most && verb->same)
+            text_add(&shared, "%s%s", shared.len ? ", " : "", left);
+        else
+            print_row(left, indent, verb_row(verb)->summary);
+    }
+    if (shared.len)
+        printf("  also: %s\n", shared.data);
+    text_free(&shared);
+}
+
 static void print_noun(const struct noun *noun)
 {
-    char spelling[SPELLING_MAX], left[SPELLING_MAX + 8];
     int len = first_name(noun->name);
     printf("Usage: pactfs %.*s VERB [ARGUMENT]... [--home HOME] [--json]\n\n", len, noun->name);
     print_description(noun->summary, noun->text);
     putchar('\n');
-    for (const struct verb *verb = noun->verbs; verb->name; verb++) {
-        snprintf(left, sizeof left, "pactfs %s", spelling_of(noun, verb, spelling));
-        print_row(left, (size_t)len + 16, verb_row(verb)->summary);
-    }
+    print_verbs(noun);
     printf("\nArguments, options and examples: pactfs %.*s VERB --help\n", len, noun->name);
     printf("Guide: %s/doc/pactfs/docs/%s\n", PACTFS_DATADIR, noun->guide);
 }

@@ -18,7 +18,6 @@
 
 #include "admin/mounts.h"
 #include "cli/relay/earlier.h"
-#include "core/contract/pages.h"
 #include "io/json.h"
 #include "node/client/relay.h"
 #include "node/report_json.h"
@@ -106,10 +105,8 @@ static enum err begin(struct service *s, struct store_error *why)
 
 static json_t *describe(const struct errand *errand)
 {
-    char contract[CONTRACT_PRINT_MAX];
-    contract_print_portable(errand_contract(errand), contract, sizeof contract);
     return json_pack("{s:b, s:s, s:s}", "ok", 1, "volume", errand_volume(errand), "contract",
-                     contract);
+                     errand_contract_text(errand));
 }
 
 static bool answer_call(const struct service *s, struct earlier *earlier, struct bytes text)

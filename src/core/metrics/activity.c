@@ -66,6 +66,7 @@ static bool is_failure(enum err err)
 
 void activity_note(struct activity *activity, const struct activity_event *event)
 {
+    activity->last_ns = event->now_ns;
     enum act act = event->sync ? ACT_SYNC : (enum act)acts[event->op->code];
     histogram_add(&activity->took[act], event->took_ns);
     if (event->err != OK)

@@ -56,6 +56,7 @@ struct activity {
     uint64_t failed; /* ended with an error of disks, of the network, or for want of room */
     uint64_t remote; /* have waited for a replica's answer */
     uint64_t bytes_read, bytes_written;
+    uint64_t last_ns; /* `now_ns` of the latest event; 0: there was none */
     uint64_t waited_us[WAIT_COUNT];
     struct busiest *busiest; /* NULL: nobody looks */
     /* What people call `who`, asked for while its request is under way, for busiest. */

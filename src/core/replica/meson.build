@@ -16,7 +16,7 @@ core_sources += files(
   'request.c',
   'starved.c',
   'succession.c',
-  'trim.c',
+  'trim.c', 'usage.c',
 )
 subdir('clients')
 subdir('feed')

@@ -171,9 +171,44 @@ function copyWords(copy) {
 
 function makeVolume(volume) {
   const details = make('details', {}, make('summary', {}, sign(), make('span', {class: 'name'}), make('span', {class: 'state'}),
-    make('span', {class: 'copies'})), make('p', {class: 'facts'}), make('div', {class: 'promise'}));
-  details.addEventListener('toggle', () => { if (details.open) showPromise(details.querySelector('.promise'), volume.uuid); });
+    make('span', {class: 'copies'})), make('p', {class: 'facts'}), make('div', {class: 'usage'}), make('div', {class: 'promise'}));
+  details.addEventListener('toggle', () => {
+    if (!details.open) return;
+    showPromise(details.querySelector('.promise'), volume.uuid);
+    showUsage(details.querySelector('.usage'), volume.uuid);
+  });
   return make('article', {class: 'volume'}, details, make('p', {class: 'brief'}));
+}
+
+function makeList(title, heads, rows, omitted) {
+  const line = (cell, texts) => make('tr', {}, ...texts.map(text => make(cell, {}, text ?? '–')));
+  const table = make('table', {'aria-label': title}, make('thead', {}, line('th', heads)), make('tbody', {}, ...rows.map(row => line('td', row))));
+  return make('section', {}, make('h3', {}, title), rows.length ? table : make('p', {}, 'None.'),
+    ...omitted ? [make('p', {}, `And at least ${count(omitted)} more.`)] : []);
+}
+
+function clientCells(client) {
+  return [client.machine, client.version, client.mounted === false ? '(a program)' : client.mount_point,
+    'idle_ms' in client ? lasting(client.idle_ms) : null, client.state === 'active' ? 'active' : `${client.state}, heard ${lasting(client.heard_ms)} ago`];
+}
+
+function lockCells(lock) {
+  const range = 'end' in lock ? `${lock.start}–${lock.end}` : lock.start ? `${lock.start}–end` : 'start' in lock ? 'all' : null;
+  return [lock.path ?? `(${lock.removed ? 'removed, ' : ''}inode ${lock.inode})`, lock.kind, 'exclusive' in lock ? (lock.exclusive ? 'exclusive' : 'shared') : null,
+    range, lock.waiting ? 'waiting' : 'held', lock.machine, lock.pid];
+}
+
+// Each list makes the nodes ask all clients, so it is fetched only on demand.
+async function showUsage(place, uuid) {
+  const usage = await ask(`usage/${uuid}`).catch(() => null), again = make('button', {type: 'button'}, 'Refresh');
+  again.addEventListener('click', () => showUsage(place, uuid));
+  const lists = !usage || !usage.ok ? [make('p', {}, `Clients and locks cannot be listed. ${usage ? usage.error : 'The request failed.'}`)] : [
+    makeList('Clients', ['Machine', 'Version', 'Mount point', 'Idle', 'State'], usage.clients.map(clientCells), usage.omitted_clients),
+    makeList('Locks', ['Path', 'Kind', 'Mode', 'Bytes', 'State', 'Machine', 'Process'], usage.locks.map(lockCells), usage.omitted_locks),
+    ...usage.stateless ? [make('p', {}, 'The servers are stateless, so a client without locks is listed only while it is connected.')] : [],
+    ...usage.clients.filter(client => client.unlisted_locks).map(client => make('p', {}, `${client.machine ?? client.session} may hold further locks.`)),
+    ...usage.unasked.map(why => make('p', {}, `Clients and locks may be missing: ${why}.`))];
+  place.replaceChildren(...lists, make('p', {class: 'quiet'}, `As of ${clock(Date.now(), true)} `, again));
 }
 
 async function showPromise(place, uuid) {

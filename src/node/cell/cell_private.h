@@ -26,6 +26,7 @@
 #include "node/cell/machines/state.h"
 #include "node/cell/partition.h"
 #include "node/cell/volumes/hosts.h"
+#include "node/cell/volumes/roster.h"
 #include "node/cell_file.h"
 #include "node/home.h"
 #include "node/journal.h"
@@ -68,13 +69,14 @@ struct cell {
     struct registry *registry;
     struct registry_manager *registry_manager;
     struct maintenance *maintenance;
-    struct overview *overview;        /* overview.h */
-    struct vitals *vitals;            /* health/vitals.h */
-    struct local_copy *local_copy;    /* registry/local_copy.h */
-    struct cell_groups *groups;       /* groups.h; NULL: never used */
-    struct cell_access *access;       /* access/access.h */
-    struct ldap_sync *ldap;           /* labels/ldap.h */
-    struct cell_ring *ring;           /* ring/ring.h */
+    struct overview *overview;     /* overview.h */
+    struct vitals *vitals;         /* health/vitals.h */
+    struct local_copy *local_copy; /* registry/local_copy.h */
+    struct cell_groups *groups;    /* groups.h; NULL: never used */
+    struct cell_access *access;    /* access/access.h */
+    struct ldap_sync *ldap;        /* labels/ldap.h */
+    struct cell_ring *ring;        /* ring/ring.h */
+    struct roster roster;
     struct cell_migration *migration; /* migration/migration.h */
     struct chunk_server *chunks;      /* volumes/chunks.h */
     struct cell_disks *disks;         /* chunks/disks.h */

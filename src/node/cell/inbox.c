@@ -134,6 +134,7 @@ void inbox_deliver(void *ctx, uint32_t from, struct bytes bytes)
     if (verdict == GATE_PASS && peer.role == GATE_GUEST && !is_open(cell, &message))
         verdict = GATE_USER;
     if (verdict == GATE_PASS) {
+        roster_note(cell, from, identity, &message);
         dispatch(cell, &(struct inbound){from, &peer, bytes}, &message);
         return;
     }
@@ -162,6 +163,7 @@ void inbox_lost(void *ctx, uint32_t peer)
     calls_lost(cell, peer);
     hosts_lost(cell, peer);
     migration_lost(cell, peer);
+    roster_lost(cell, peer);
 }
 
 bool inbox_revoked(void *ctx, uint64_t serial)

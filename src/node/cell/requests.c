@@ -42,6 +42,7 @@
 #include "node/cell/volumes/last_backup.h"
 #include "node/cell/volumes/log_repair.h"
 #include "node/cell/volumes/relocate.h"
+#include "node/cell/volumes/usage.h"
 #include "node/cell/waits.h"
 #include "node/logging.h"
 
@@ -251,6 +252,14 @@ static const struct row rows[] = {
      GATE_ADMINISTRATOR, COMMAND, request_volume_purge},
     {{"volume-restore", SINCE_0_1, REQUEST_ONCE, {NEEDS(TEXT, "volume"), MAY(TEXT, "name")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_restore},
+    {{"volume-usage", SINCE_0_6, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), MAY(FLAG, "locks")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_volume_usage},
+    {{"volume-usage-here", SINCE_0_6, REQUEST_REPEATABLE,
+      {NEEDS(TEXT, "volume"), MAY(FLAG, "locks")}},
+     GATE_NODE, AT_ONCE, request_volume_usage_here},
+    {{"client-description", SINCE_0_6, REQUEST_REPEATABLE,
+      {NEEDS(OBJECT, "client"), MAY(LIST, "locks")}},
+     GATE_GUEST, AT_ONCE, request_client_description},
     {{"volume-evict", SINCE_0_5, REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), NEEDS(TEXT, "client")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_evict},
     {{"volume-move", SINCE_0_1, REQUEST_REPEATABLE, {NEEDS(TEXT, "volume"), NEEDS(NODE, "to")}},

@@ -16,6 +16,7 @@
 #include "io/os/memory.h"
 #include "io/tls/signer.h"
 #include "node/cell/machines/discovery.h"
+#include "node/client/description.h"
 #include "node/client/home_keys.h"
 #include "node/client/proof.h"
 #include "node/client/seen_file.h"
@@ -59,6 +60,8 @@ static void called(struct connection *connection, uint32_t from, const struct me
         location_add_nodes(connection, json_object_get(call, "new_nodes"));
     else if (json_object_get(call, "renamed"))
         connection->found_ns = 0; /* the next tick asks for the volume's name */
+    else if (json_get_true(call, "describe"))
+        description_send(connection, from);
     else
         proof_asked(connection, from, message);
     json_decref(call);

@@ -37,6 +37,7 @@
 #define CONNECTION_FIND_MS 1800u /* the nodes are given to say where the volume is */
 #define CONNECTION_OPEN_MS 6000u /* and its replicas to take us in */
 
+struct activity;
 struct connection;
 
 /* The search for a cell whose nodes are not where this machine knows them
@@ -65,7 +66,9 @@ struct connection {
     const char *home; /* absolute; of a cell, with a client's or administrator's certificate */
     uv_loop_t *loop;
     struct env *env;
-    const char *mount_point; /* in: for pactfs volume clients; NULL: it serves no mount */
+    /* In, for pactfs volume clients; both are NULL unless it serves a mount. */
+    const char *mount_point;
+    const struct activity *mount_activity;
     bool quiet;              /* nothing is written to the journal */
     /* As in remote_options: keeps nothing (neither leases nor changes). */
     bool isolated;

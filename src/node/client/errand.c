@@ -102,6 +102,12 @@ const struct contract *errand_contract(const struct errand *errand)
     return &errand->connection.contract;
 }
 
+const char *errand_contract_text(const struct errand *errand)
+{
+    const char *exact = json_get_string(errand->connection.told, "exact_contract");
+    return exact ? exact : json_get_string(errand->connection.told, "contract");
+}
+
 enum err errand_offers(const struct errand *errand, enum feature feature, struct store_error *why)
 {
     return contract_offers(&errand->connection.contract, feature, errand->connection.volume, why);

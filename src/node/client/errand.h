@@ -31,6 +31,8 @@ int errand_channel(const struct errand *errand);
 /* The volume's present name. */
 const char *errand_volume(const struct errand *errand);
 const struct contract *errand_contract(const struct errand *errand);
+/* As the cell has it, without this client's adjustments. Not of a relayed errand. */
+const char *errand_contract_text(const struct errand *errand);
 /* This machine's home in the cell where the volume is now; empty for a relayed errand. */
 const char *errand_home(const struct errand *errand);
 /* As contract_offers, of the errand's volume. */

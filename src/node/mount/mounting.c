@@ -817,6 +817,7 @@ static void prepare_connection(struct mounting *mounting, const struct mounting_
 {
     mounting->connection.home = options->home;
     mounting->connection.mount_point = options->dir;
+    mounting->connection.mount_activity = &mounting->activity;
     mounting->connection.loop = &mounting->loop;
     mounting->connection.isolated = options->transaction || options->at_ns;
     mounting->connection.resumes = options->inherited != NULL;

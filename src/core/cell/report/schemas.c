@@ -4,6 +4,7 @@
  */
 #include "core/cell/report/define.h"
 #include "core/cell/report/node.h"
+#include "core/cell/report/usage.h"
 
 /* clang-format off */
 DEFINE_WORDS(replica_part, REPLICA_PARTS)
@@ -19,6 +20,8 @@ DEFINE_WORDS(registry_word, REGISTRY_KINDS)
 DEFINE_WORDS(clock_word, CLOCK_WORDS)
 DEFINE_WORDS(disk_word, DISK_WORDS)
 DEFINE_WORDS(entry_word, ENTRY_KINDS)
+DEFINE_WORDS(client_state, CLIENT_STATES)
+DEFINE_WORDS(lock_kind, LOCK_KINDS)
 
 DEFINE_REPORT(stamp_report, STAMP_REPORT)
 DEFINE_REPORT(view_report, VIEW_REPORT)
@@ -63,4 +66,7 @@ DEFINE_REPORT(wire_report, WIRE_REPORT)
 DEFINE_REPORT(traffic_report, TRAFFIC_REPORT)
 DEFINE_REPORT(store_report, STORE_REPORT)
 DEFINE_REPORT(status_report, STATUS_REPORT)
+DEFINE_REPORT(client_report, CLIENT_REPORT)
+DEFINE_REPORT(lock_report, LOCK_REPORT)
+DEFINE_REPORT(usage_report, USAGE_REPORT)
 /* clang-format on */

@@ -179,6 +179,20 @@ void delegations_tick(struct remote *remote, uint64_t now)
     }
 }
 
+void remote_each_delegated(const struct remote *remote,
+                           void (*each)(void *ctx, const struct lock *lock), void *ctx)
+{
+    const struct delegation *files = remote->locks.delegations.files;
+    for (const struct delegation *file = files; file < files + DELEGATIONS; file++) {
+        uint32_t count = 0;
+        struct lock *locks =
+            file->ino ? delegation_locks(remote->locks.table, 0, file->ino, &count) : NULL;
+        for (uint32_t i = 0; i < count; i++)
+            each(ctx, &locks[i]);
+        free(locks);
+    }
+}
+
 bool delegations_in_use(const struct remote *remote)
 {
     for (uint32_t i = 0; i < DELEGATIONS; i++)

@@ -224,7 +224,7 @@ struct remote_status {
     uint64_t longest_ns; /* the longest that a request took since the last look */
     uint64_t silent_ns;  /* remote_silent */
     uint64_t pause_ns;   /* between its renewals while it rests (rest.h); else 0 */
-    uint64_t idle_ns;    /* since a program last asked for something */
+    uint64_t idle_ns;    /* since it was last asked for something */
     uint32_t in_flight;
     uint64_t answered; /* of the requests: without asking */
     uint64_t recalled; /* inodes that others changed meanwhile */
@@ -234,7 +234,7 @@ struct remote_status {
     uint64_t direct_fallbacks;            /* requests that went through the primary after all */
 };
 void remote_status(struct remote *remote, struct remote_status *out);
-/* The locks that this client has granted by itself, which its primary does not know. */
+/* Its locks on the files that are delegated to it, or may be by the time that the primary hears. */
 void remote_each_delegated(const struct remote *remote,
                            void (*each)(void *ctx, const struct lock *lock), void *ctx);
 void remote_check(const struct remote *remote); /* asserts R2; slow; for tests */

@@ -9,6 +9,7 @@
 
 #include "core/contract/traits.h"
 #include "core/replica/clients/private.h"
+#include "core/replica/usage.h"
 
 /* --- making and ending --- */
 
@@ -284,6 +285,22 @@ bool clients_execute(const struct clients *c)
 bool clients_wait(const struct clients *c)
 {
     return c->waiting.first != NULL;
+}
+
+void clients_usage(struct clients *c, const struct rm_usage *usage)
+{
+    struct session *session;
+    if (!leads(c))
+        return;
+    RB_FOREACH(session, sessions, &c->sessions)
+    {
+        const struct usage_session listed = {.id = session->id,
+                                             .machine = session->footprint.machine,
+                                             .silent_ns = now_ns(c) - session->heard,
+                                             .unclaimed = locks_unclaimed(session)};
+        usage_list(usage, &listed, c->locks.table);
+    }
+    delegated_list(c, usage);
 }
 
 void clients_status(const struct clients *c, struct rm_status *out)

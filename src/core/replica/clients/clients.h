@@ -104,6 +104,7 @@ uint64_t clients_requests(const struct clients *c);                  /* since st
 bool clients_calls(const struct clients *c);                         /* one is under way */
 bool clients_execute(const struct clients *c);                       /* one is with the executor */
 bool clients_wait(const struct clients *c);                          /* one waits to be answered */
+void clients_usage(struct clients *c, const struct rm_usage *usage); /* as rm_ops.usage */
 void clients_status(const struct clients *c, struct rm_status *out); /* its part of it */
 void clients_check(const struct clients *c);                         /* invariants; slow */
 

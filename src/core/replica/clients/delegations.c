@@ -21,6 +21,7 @@
 #include "core/contract/delegation.h"
 #include "core/lock/delegation.h"
 #include "core/replica/clients/private.h"
+#include "core/replica/usage.h"
 
 #define DELEGATED_MAX 4096u /* files */
 
@@ -143,6 +144,13 @@ bool delegated_delays(struct call *call)
     if (!file->remind_ns)
         recall(call->clients, file);
     return true;
+}
+
+void delegated_list(const struct clients *c, const struct rm_usage *usage)
+{
+    for (uint32_t i = 0; i < c->locks.delegated.files.count; i++)
+        usage->lock(usage->ctx, file_at(c, i)->session, &(struct lock){.ino = file_at(c, i)->ino},
+                    LOCK_IS_DELEGATED);
 }
 
 void delegated_tick(struct clients *c)

@@ -35,6 +35,7 @@ void delegated_cover(const struct clients *c, uint64_t session, struct range_set
 void delegated_revoke(struct clients *c, uint64_t session, uint64_t ino);
 /* The end of the session is committed. */
 void delegated_drop(struct clients *c, uint64_t session);
+void delegated_list(const struct clients *c, const struct rm_usage *usage);
 void delegated_tick(struct clients *c);
 
 #endif

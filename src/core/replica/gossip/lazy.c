@@ -596,6 +596,11 @@ enum err lazy_digest(const struct replica_manager *rm, uint64_t run, struct tree
     return comparison_digest(((const struct lazy *)(const void *)rm)->comparison, run, out);
 }
 
+static void list_usage(struct replica_manager *rm, const struct rm_usage *usage)
+{
+    clients_usage(of(rm)->clients, usage);
+}
+
 static void status(const struct replica_manager *rm, struct rm_status *out)
 {
     const struct lazy *l = (const struct lazy *)(const void *)rm;
@@ -659,6 +664,7 @@ const struct rm_ops lazy_scheme = {
     .hand_over = hand_over,
     .scrub = scrub,
     .status = status,
+    .usage = list_usage,
     .check = check,
     .stop = stop,
     .free = end,

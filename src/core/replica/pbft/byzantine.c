@@ -352,6 +352,11 @@ static void add_liars(const struct byzantine *b, struct rm_status *out)
     }
 }
 
+static void list_usage(struct replica_manager *rm, const struct rm_usage *usage)
+{
+    locks_list(of(rm), usage);
+}
+
 static void status(const struct replica_manager *rm, struct rm_status *out)
 {
     const struct byzantine *b = (const struct byzantine *)(const void *)rm;
@@ -411,6 +416,7 @@ const struct rm_ops byzantine_scheme = {
     .hand_over = hand_over,
     .scrub = heal_scrub,
     .status = status,
+    .usage = list_usage,
     .check = check,
     .stop = stop,
     .free = end,

@@ -19,6 +19,7 @@
 #include "core/base/grow.h"
 #include "core/lock/table.h"
 #include "core/replica/pbft/private.h"
+#include "core/replica/usage.h"
 
 #define LOCKS_INO 5u /* sub: session and page */
 #define PAGE      7000u
@@ -433,6 +434,21 @@ void locks_test(struct byzantine *b, const struct message *asked, int64_t time,
         whose != asked->session)
         result->lock.pid = 0; /* of another machine: here it would be somebody else's */
     lock_table_free(live.table);
+}
+
+void locks_list(const struct byzantine *b, const struct rm_usage *usage)
+{
+    const struct holdings *h = b->holdings;
+    const int64_t now = (int64_t)b->env->ops->wall_ns(b->env);
+    for (uint32_t i = 0; h && i < h->count; i++) {
+        const struct holder *holder = &h->holders[i];
+        const struct usage_session session = {
+            .id = holder->session,
+            .machine = "",
+            .silent_ns = now > holder->heard ? (uint64_t)(now - holder->heard) : 0};
+        if (is_live(holder, now))
+            usage_list(usage, &session, h->table);
+    }
 }
 
 /* It may be lost: they ask from time to time in any case. */

@@ -10,6 +10,7 @@
 #include "core/wire/message.h"
 
 struct byzantine;
+struct rm_usage;
 
 /* Before the others: the table is there. As store_scan. */
 enum err locks_ready(struct byzantine *b);
@@ -19,6 +20,8 @@ enum err locks_change(struct byzantine *b, const struct message *asked, struct w
 /* What is in the way at `time`, in nanoseconds since 1970. */
 void locks_test(struct byzantine *b, const struct message *asked, int64_t time,
                 struct fs_result *result);
+/* As rm_ops.usage: the clients that hold locks or wait for one. */
+void locks_list(const struct byzantine *b, const struct rm_usage *usage);
 void locks_tell(struct byzantine *b);   /* it was committed: whoever has waited hears of it */
 void locks_forget(struct byzantine *b); /* the volume is another one than the table says */
 /* Is that what the volume has of locks, one image behind the other? CORRUPT: no. */

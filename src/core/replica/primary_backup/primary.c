@@ -541,6 +541,11 @@ static void found(struct replica_manager *rm, rm_done *done, void *ctx)
     store_sync(p->store, &p->found.sync);
 }
 
+static void list_usage(struct replica_manager *rm, const struct rm_usage *usage)
+{
+    clients_usage(primary_of(rm)->clients, usage);
+}
+
 static void assigned(struct replica_manager *rm, const struct rm_place *places, uint32_t count)
 {
     struct primary *p = primary_of(rm);
@@ -652,6 +657,7 @@ const struct rm_ops primary_scheme = {
     .hand_over = hand_over,
     .scrub = scrub,
     .status = primary_status,
+    .usage = list_usage,
     .check = primary_check,
     .stop = stop,
     .free = end,
