@@ -36,9 +36,12 @@ static uint64_t read_limit(const char *path)
 }
 
 /* Of the group and its ancestors. A container may see only its own group, as the root. */
-static uint64_t least_limit(const char *root, const char *hierarchy, char *group, const char *name)
+static uint64_t least_limit(const char *root, const char *hierarchy, const char *own,
+                            const char *name)
 {
+    char group[PATH_MAX / 2];
     uint64_t limit = UINT64_MAX;
+    snprintf(group, sizeof group, "%s", own);
     for (;;) {
         char path[PATH_MAX], *slash = strrchr(group, '/');
         snprintf(path, sizeof path, "%s/sys/fs/cgroup%s%s/%s", root, hierarchy, group, name);
@@ -61,10 +64,12 @@ static uint64_t cgroup_limit(const char *root)
         line[strcspn(line, "\n")] = 0;
         strsep(&group, ":");
         const char *controllers = strsep(&group, ":");
-        if (group && !controllers[0])
+        if (group && !controllers[0]) { /* above memory.high the kernel throttles the group */
             limit = smaller(limit, least_limit(root, "", group, "memory.max"));
-        else if (group && strcmp(controllers, "memory") == 0)
+            limit = smaller(limit, least_limit(root, "", group, "memory.high"));
+        } else if (group && strcmp(controllers, "memory") == 0) {
             limit = smaller(limit, least_limit(root, "/memory", group, "memory.limit_in_bytes"));
+        }
     }
     if (file)
         fclose(file);

@@ -52,6 +52,10 @@ static void the_default_follows_machine_and_cgroup(void **state)
     assert_int_equal(memory_default(64 * GIB, root), GIB);
     put(root, "sys/fs/cgroup/slice/memory.max", "1073741824\n");
     assert_int_equal(memory_default(64 * GIB, root), 128 * MIB);
+    put(root, "sys/fs/cgroup/slice/service/memory.high", "536870912\n");
+    assert_int_equal(memory_default(64 * GIB, root), 64 * MIB);
+    put(root, "sys/fs/cgroup/slice/memory.high", "268435456\n");
+    assert_int_equal(memory_default(64 * GIB, root), 32 * MIB);
     put(root, "proc/self/cgroup", "5:cpu:/other\nnonsense\n4:memory:/docker/unseen\n0::/\n");
     put(root, "sys/fs/cgroup/memory/memory.limit_in_bytes", "134217728\n");
     assert_int_equal(memory_default(64 * GIB, root), 16 * MIB);
