@@ -195,7 +195,15 @@ static bool is_off(const char *value)
                      strcasecmp(value, "off") == 0 || strcmp(value, "0") == 0);
 }
 
-static void add_share(json_t *exports, const json_t *share)
+/* A share's own settings have no say in this. */
+static bool grants_directory_leases(const json_t *global)
+{
+    return !is_off(value_of(global, NULL, "smb3directoryleases")) &&
+           !is_off(value_of(global, NULL, "smb2leases")) &&
+           !is_off(value_of(global, NULL, "oplocks"));
+}
+
+static void add_share(json_t *exports, const json_t *share, const json_t *global)
 {
     const char *path = value_of(share, NULL, "path"), *fake = value_of(share, NULL, "fakeoplocks");
     if (!path)
@@ -205,6 +213,8 @@ static void add_share(json_t *exports, const json_t *share)
     json_t *needs = add_export(exports, path, true);
     if (!is_off(value_of(share, NULL, "oplocks")))
         need(needs, "oplocks = no");
+    if (grants_directory_leases(global))
+        need(needs, SAMBA_NO_DIRECTORY_LEASES);
     if (fake && !is_off(fake))
         need(needs, "fake oplocks = no");
     if (is_off(value_of(share, NULL, "locking")))
@@ -234,7 +244,7 @@ json_t *exports_of_samba(char *text)
         if (section == global)
             continue;
         json_object_update_missing(section, global);
-        add_share(exports, section);
+        add_share(exports, section, global);
     }
     json_decref(sections);
     return exports;

@@ -8,6 +8,9 @@
 
 #include <jansson.h>
 
+/* The one need that belongs into [global]. Samba before 4.22 ignores it. */
+#define SAMBA_NO_DIRECTORY_LEASES "smb3 directory leases = no"
+
 /* `text` is plain (core/base/saved.h), contains the included files, and is overwritten. The result
  * is the caller's: [{path, submounts, needs}]. submounts: mounts below the path are exported too.
  * needs: the lines that the configuration lacks, as an array. */

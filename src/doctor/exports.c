@@ -165,6 +165,8 @@ static void add_fact(struct doctor *doctor, const struct server *server, const j
                      const char *setting, const char *file)
 {
     const char *path = answer_text(export, "path");
+    if (strcmp(setting, SAMBA_NO_DIRECTORY_LEASES) == 0)
+        file = report_text(&doctor->arena, "the section [global] of %s", file);
     EACH_ROW (other, doctor->facts.unsafe_exports)
         if (other->server == server->name && strcmp(other->path, path) == 0 &&
             strcmp(other->setting, setting) == 0 && strcmp(other->file, file) == 0)

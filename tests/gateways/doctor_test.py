@@ -12,6 +12,7 @@ from harness.processes import run
 LEASES = '/proc/sys/fs/leases-enable'
 GANESHA, SAMBA = 'ganesha/ganesha.conf', 'samba/smb.conf'
 DELEGATIONS, ATTRIBUTES, NAMES = 'fs.leases-enable = 0', 'Attr_Expiration_Time = 0;', 'MDCACHE { Dir_Chunk = 0; }'
+LISTINGS = 'smb3 directory leases = no'
 
 # Files in /etc, and the settings that they lack. The volume is mounted on "TOP/my work", and TOP/link leads there.
 CASES = [
@@ -26,9 +27,12 @@ CASES = [
       'ganesha/more.conf': 'EXPORT { Path = "TOP/my work"; }\nEXPORT { Path = TOP/link/a; Attr_Expiration_Time = 60; }'}, [ATTRIBUTES]),
     ({GANESHA: '%include ganesha.conf\nEXPORT { Path = TOP/other; }'}, []),
     ({SAMBA: recipes.recipe('Samba', 'TOP/my work')}, []),
-    ({SAMBA: '[a]\noplocks = no\n[b]\n Directory = TOP/my work\n; oplocks = no\nlevel2 oplocks = no'}, ['oplocks = no']),
+    ({SAMBA: '[a]\noplocks = no\n[b]\n Directory = TOP/my work\n; oplocks = no\nlevel2 oplocks = no'}, ['oplocks = no', LISTINGS]),
     ({SAMBA: '[Global]\nOp Locks = False\nInclude = /etc/samba/more', 'samba/more': '[a]\nPATH=TOP\nPosixLocking=0'}, ['posix locking = yes']),
-    ({SAMBA: '[a]\noplocks = off\n[b]\ncopy = A\npath = TOP/link'}, []),
+    ({SAMBA: '[a]\noplocks = off\n[b]\ncopy = A\npath = TOP/link'}, [LISTINGS]),
+    ({SAMBA: f'[a]\npath = TOP/link\noplocks = no\n{LISTINGS}'}, [LISTINGS]),
+    ({SAMBA: '[a]\npath = TOP/link\noplocks = no\n[global]\nSMB3 Directory Leases = auto'}, [LISTINGS]),
+    ({SAMBA: '[a]\npath = TOP/link\noplocks = no\n[global]\nsmb2 leases = no'}, []),
 ]
 
 
