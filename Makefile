@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test test-all test-rest test-slice coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image sim determinism bench failover fuzz soak clean install uninstall deb bundle test-bundle format lint sanitize tsan deps help
+.PHONY: all run stop demo test test-all test-rest test-slice coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image manifests sim determinism bench failover fuzz soak clean install uninstall deb bundle test-bundle format lint sanitize tsan deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -150,6 +150,9 @@ test-bundle: bundle ## the bundle on Debian 11, 12 and 13, under systemd, and on
 image: all ## an OCI image, in build/pactfs-image.tar
 	@scripts/deps image
 	@scripts/image $(PACTFS) $(BUILD)/pactfs-image.tar
+
+manifests: ## the Helm chart as an archive, and rendered for kubectl, in build/kubernetes; needs Helm
+	@scripts/manifests $(BUILD)/kubernetes
 
 deps: ## install every Debian package that any target needs
 	@scripts/deps build test all bench chaos fuzz lint

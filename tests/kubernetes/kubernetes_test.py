@@ -21,13 +21,13 @@ import time
 import unittest
 import urllib.error
 
+import chart
 import sandbox
 from client import MIB, Client, listens
 from cluster import HOST, HOST_ADDRESS, SHELL_IMAGE, Cluster
 from harness.processes import PACTFS, run, text_of
 
 HERE = pathlib.Path(__file__).resolve().parent
-MANIFESTS = HERE.parents[1] / 'packaging/kubernetes'
 OURS = '/api/v1/namespaces/pactfs'
 DISKS = '/var/lib/disks'
 OUTSIDE = '/var/lib/outside'  # the home of a cell that is not in the cluster
@@ -179,7 +179,8 @@ class Story(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        images = set(re.findall(r'image: (\S+)', run('kubectl', 'kustomize', str(MANIFESTS / 'cell'))))
+        cls.manifests = chart.render('/var/lib/manifests')
+        images = set(re.findall(r'image: (\S+)', cls.manifests['cell'].read_text()))
         cluster.start(IMAGE, [name for name in images if not name.startswith('localhost/pactfs:')])
 
     def setUp(self):
@@ -199,7 +200,7 @@ class Story(unittest.TestCase):
 
     def test_1_one_apply_forms_a_cell(self):
         cluster.create(*map(disk_for, NODES))
-        cluster.kubectl('apply', '-k', str(MANIFESTS / 'cell'))
+        cluster.kubectl('apply', '-f', str(self.manifests['cell']))
         wait_ready('cell', 3)
         cluster.wait('three members of the registry', lambda: sum(node['registry'] for node in pactfs('nodes')['nodes']) == 3)
         self.assertEqual(sorted(node['name'] for node in pactfs('nodes')['nodes']), list(NODES))
@@ -232,7 +233,7 @@ class Story(unittest.TestCase):
         self.assertEqual(json.loads(text_of('/var/lib/pactfs-csi/home/cell.json'))['role'], 'client')
         self.assertEqual(glob.glob('/var/lib/pactfs-csi/home/tls/*.key'), ['/var/lib/pactfs-csi/home/tls/client.key'])
         before = secret('pactfs-node')['authority']
-        cluster.kubectl('apply', '-k', str(MANIFESTS / 'cell'))
+        cluster.kubectl('apply', '-f', str(self.manifests['cell']))
         self.assertEqual(secret('pactfs-node')['authority'], before)
 
     def test_3_three_pods_share_a_volume_through_faults(self):
@@ -324,10 +325,10 @@ class Story(unittest.TestCase):
         cluster.wait('the advice', lambda: cluster.get(f'{OURS}/pods/pactfs-3') and "delete this pod's claim" in log_of('pactfs-3', 'join'))
 
     def test_8_the_driver_alone_serves_an_existing_cell(self):
-        cluster.kubectl('delete', '-k', str(MANIFESTS / 'cell'))
+        cluster.kubectl('delete', '-f', str(self.manifests['cell']))
         home = OUTSIDE
         run(PACTFS, 'init', home, '--listen', HOST_ADDRESS, '--cell', 'outside')
-        cluster.kubectl('apply', '-k', str(MANIFESTS / 'driver'))
+        cluster.kubectl('apply', '-f', str(self.manifests['driver']))
         code = run(PACTFS, 'invite', '--administrator', '--home', home)
         cluster.wait('the hosts to wait', lambda: pods('mounter') and 'no cell yet' in log_of(pods('mounter')[0]['metadata']['name'], 'join'))
         set_secret('pactfs-administrator', code=code)

@@ -1,13 +1,17 @@
+{{- if .Values.driver.enabled }}
 # What runs on every host. A host is a client of the cell, and can read no invitation but a client's.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: pactfs-host
+  namespace: {{ .Release.Namespace }}
+{{- include "pactfs.pullSecrets" . }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: pactfs-host
+  namespace: {{ .Release.Namespace }}
 rules:
   - {apiGroups: [""], resources: [secrets], resourceNames: [pactfs-client], verbs: [get]}
 ---
@@ -15,15 +19,17 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: pactfs-host
+  namespace: {{ .Release.Namespace }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pactfs-host}
 subjects:
-  - {kind: ServiceAccount, name: pactfs-host}
+  - {kind: ServiceAccount, name: pactfs-host, namespace: {{ quote .Release.Namespace }}}
 ---
 # The node plugin answers kubelet.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   name: pactfs-plugin
+  namespace: {{ .Release.Namespace }}
 spec:
   selector:
     matchLabels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: plugin}
@@ -41,26 +47,26 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       initContainers:
         - name: join
-          image: localhost/pactfs:0.5.0
+          {{- include "pactfs.image" . | nindent 10 }}
           args: [kubernetes, join, --secret, pactfs-client]
           securityContext: {privileged: true}
           volumeMounts:
             - &home {name: home, mountPath: /var/lib/pactfs}
       containers:
         - name: plugin
-          image: localhost/pactfs:0.5.0
+          {{- include "pactfs.image" . | nindent 10 }}
           args:
             - csi
             - node
-            - --endpoint=unix:///var/lib/kubelet/plugins/csi.pactfs.org/csi.sock
-            - --registration=/var/lib/kubelet/plugins_registry/csi.pactfs.org-reg.sock
-            - --mounter=/var/lib/kubelet/plugins/csi.pactfs.org/mounter.sock
+            - --endpoint=unix://{{ .Values.driver.kubeletDir }}/plugins/csi.pactfs.org/csi.sock
+            - --registration={{ .Values.driver.kubeletDir }}/plugins_registry/csi.pactfs.org-reg.sock
+            - --mounter={{ .Values.driver.kubeletDir }}/plugins/csi.pactfs.org/mounter.sock
             - --node-id=$(HOST)
           env:
             - {name: HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
           livenessProbe:
             exec:
-              command: [pactfs, csi, node, --probe, --endpoint=/var/lib/kubelet/plugins/csi.pactfs.org/csi.sock]
+              command: [pactfs, csi, node, --probe, --endpoint={{ .Values.driver.kubeletDir }}/plugins/csi.pactfs.org/csi.sock]
             periodSeconds: 30
             timeoutSeconds: 15
             failureThreshold: 5
@@ -69,16 +75,17 @@ spec:
           securityContext: {privileged: true}
           volumeMounts:
             - *home
-            - {name: kubelet, mountPath: /var/lib/kubelet, mountPropagation: Bidirectional}
+            - {name: kubelet, mountPath: {{ .Values.driver.kubeletDir }}, mountPropagation: Bidirectional}
       volumes:
         - {name: home, hostPath: {path: /var/lib/pactfs-csi, type: DirectoryOrCreate}}
-        - {name: kubelet, hostPath: {path: /var/lib/kubelet, type: Directory}}
+        - {name: kubelet, hostPath: {path: {{ .Values.driver.kubeletDir }}, type: Directory}}
 ---
 # The mount service starts the mounts' processes. They leave its cgroup, and its next pod takes them over.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   name: pactfs-mounter
+  namespace: {{ .Release.Namespace }}
 spec:
   selector:
     matchLabels: {app.kubernetes.io/name: pactfs, app.kubernetes.io/component: mounter}
@@ -96,22 +103,22 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       initContainers:
         - name: join
-          image: localhost/pactfs:0.5.0
+          {{- include "pactfs.image" . | nindent 10 }}
           args: [kubernetes, join, --secret, pactfs-client]
           securityContext: {privileged: true}
           volumeMounts:
             - &home {name: home, mountPath: /var/lib/pactfs}
       containers:
         - name: mounter
-          image: localhost/pactfs:0.5.0
+          {{- include "pactfs.image" . | nindent 10 }}
           args:
             - csi
             - mounter
-            - --endpoint=unix:///var/lib/kubelet/plugins/csi.pactfs.org/mounter.sock
+            - --endpoint=unix://{{ .Values.driver.kubeletDir }}/plugins/csi.pactfs.org/mounter.sock
             - --cgroups=/host/cgroup
           livenessProbe:
             exec:
-              command: [pactfs, csi, mounter, --probe, --endpoint=/var/lib/kubelet/plugins/csi.pactfs.org/mounter.sock]
+              command: [pactfs, csi, mounter, --probe, --endpoint={{ .Values.driver.kubeletDir }}/plugins/csi.pactfs.org/mounter.sock]
             periodSeconds: 30
             timeoutSeconds: 15
             failureThreshold: 5
@@ -120,9 +127,10 @@ spec:
           securityContext: {privileged: true}
           volumeMounts:
             - *home
-            - {name: kubelet, mountPath: /var/lib/kubelet, mountPropagation: Bidirectional}
+            - {name: kubelet, mountPath: {{ .Values.driver.kubeletDir }}, mountPropagation: Bidirectional}
             - {name: cgroups, mountPath: /host/cgroup}
       volumes:
         - {name: home, hostPath: {path: /var/lib/pactfs-csi, type: DirectoryOrCreate}}
-        - {name: kubelet, hostPath: {path: /var/lib/kubelet, type: Directory}}
+        - {name: kubelet, hostPath: {path: {{ .Values.driver.kubeletDir }}, type: Directory}}
         - {name: cgroups, hostPath: {path: /sys/fs/cgroup, type: Directory}}
+{{- end }}

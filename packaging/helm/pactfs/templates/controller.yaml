@@ -1,7 +1,9 @@
+{{- if .Values.driver.enabled }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: pactfs-controller
+  namespace: {{ .Release.Namespace }}
 spec:
   replicas: 1 # no more: each pod revokes the certificates of the others
   strategy: {type: Recreate}
@@ -21,7 +23,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: join
-          image: localhost/pactfs:0.5.0
+          {{- include "pactfs.image" . | nindent 10 }}
           args: [kubernetes, join, --secret, pactfs-administrator, --replace, --name=$(POD)]
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
@@ -33,7 +35,7 @@ spec:
             - &home {name: home, mountPath: /var/lib/pactfs}
       containers:
         - name: controller
-          image: localhost/pactfs:0.5.0
+          {{- include "pactfs.image" . | nindent 10 }}
           args: [csi, controller, --endpoint, "unix:///csi/csi.sock"]
           livenessProbe:
             exec:
@@ -49,25 +51,25 @@ spec:
             - &socket {name: socket, mountPath: /csi}
         # The home ends with the pod, so this keeps an invitation ready for the next pod, and one for new hosts.
         - name: invite
-          image: localhost/pactfs:0.5.0
+          {{- include "pactfs.image" . | nindent 10 }}
           args: [kubernetes, invite, --administrators, pactfs-administrator, --clients, pactfs-client]
           resources: *small
           securityContext: *confined
           volumeMounts: [*home]
         - name: provisioner
-          image: registry.k8s.io/sig-storage/csi-provisioner:v5.3.0
+          image: {{ .Values.driver.sidecars.provisioner }}
           args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=120s, --extra-create-metadata]
           resources: *small
           securityContext: *confined
           volumeMounts: [*socket]
         - name: resizer
-          image: registry.k8s.io/sig-storage/csi-resizer:v1.14.0
+          image: {{ .Values.driver.sidecars.resizer }}
           args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=120s, --handle-volume-inuse-error=false]
           resources: *small
           securityContext: *confined
           volumeMounts: [*socket]
         - name: snapshotter
-          image: registry.k8s.io/sig-storage/csi-snapshotter:v8.3.0
+          image: {{ .Values.driver.sidecars.snapshotter }}
           args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=120s]
           resources: *small
           securityContext: *confined
@@ -75,3 +77,4 @@ spec:
       volumes:
         - {name: home, emptyDir: {}}
         - {name: socket, emptyDir: {}}
+{{- end }}

@@ -1,18 +1,26 @@
+{{- if .Values.cell.enabled }}
+{{- if hasKey (.Values.storageClasses | default dict) .Values.cell.disk.storageClassName }}
+{{- fail "cell.disk.storageClassName is a class of PactFS, which cannot hold its own disks; name another class" }}
+{{- end }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: pactfs-cell
+  namespace: {{ .Release.Namespace }}
+{{- include "pactfs.pullSecrets" . }}
 ---
 # The pods note here that the cell exists, and keep an invitation for the next node.
 apiVersion: v1
 kind: Secret
 metadata:
   name: pactfs-node
+  namespace: {{ .Release.Namespace }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: pactfs-cell
+  namespace: {{ .Release.Namespace }}
 rules:
   - {apiGroups: [""], resources: [secrets], resourceNames: [pactfs-node, pactfs-administrator], verbs: [get, patch]}
 ---
@@ -20,15 +28,17 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: pactfs-cell
+  namespace: {{ .Release.Namespace }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pactfs-cell}
 subjects:
-  - {kind: ServiceAccount, name: pactfs-cell}
+  - {kind: ServiceAccount, name: pactfs-cell, namespace: {{ quote .Release.Namespace }}}
 ---
 # Gives each pod a name that outlives its address. Nodes must find each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: pactfs
+  namespace: {{ .Release.Namespace }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -40,6 +50,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: pactfs
+  namespace: {{ .Release.Namespace }}
 spec:
   maxUnavailable: 1
   selector:
@@ -49,9 +60,10 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: pactfs
+  namespace: {{ .Release.Namespace }}
 spec:
   serviceName: pactfs
-  replicas: 3 # change it in your kustomization.yaml: each apply undoes kubectl scale
+  replicas: {{ int .Values.cell.nodes }} # each upgrade undoes kubectl scale
   podManagementPolicy: Parallel # no node is ready without a majority
   minReadySeconds: 10
   selector:
@@ -62,7 +74,10 @@ spec:
     spec:
       serviceAccountName: pactfs-cell
       priorityClassName: system-cluster-critical
-      nodeSelector: {kubernetes.io/os: linux}
+      nodeSelector: {{ merge (dict "kubernetes.io/os" "linux") .Values.cell.nodeSelector | toJson }}
+      {{- with .Values.cell.tolerations }}
+      tolerations: {{ toJson . }}
+      {{- end }}
       terminationGracePeriodSeconds: 60
       affinity:
         podAntiAffinity:
@@ -81,15 +96,15 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: join
-          image: localhost/pactfs:0.5.0
+          {{- include "pactfs.image" . | nindent 10 }}
           args:
             - kubernetes
             - join
             - --secret=pactfs-node
             - --name=$(POD)
-            - --listen=$(POD).pactfs.$(NAMESPACE).svc.cluster.local
+            - --listen=$(POD).pactfs.$(NAMESPACE).svc.{{ .Values.clusterDomain }}
             - --cell=kubernetes
-            - --expect=3
+            - --expect={{ min 3 (int .Values.cell.nodes) }}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
@@ -101,7 +116,7 @@ spec:
             - &home {name: home, mountPath: /var/lib/pactfs}
       containers:
         - name: node
-          image: localhost/pactfs:0.5.0
+          {{- include "pactfs.image" . | nindent 10 }}
           args: [serve]
           ports:
             - {name: pactfs, containerPort: 4700}
@@ -122,12 +137,11 @@ spec:
               command: [pactfs, kubernetes, ready]
             periodSeconds: 5
             timeoutSeconds: 15
-          resources:
-            requests: {cpu: 100m, memory: 512Mi}
+          resources: {{ toJson .Values.cell.resources }}
           securityContext: *confined
           volumeMounts: [*home]
         - name: invite
-          image: localhost/pactfs:0.5.0
+          {{- include "pactfs.image" . | nindent 10 }}
           args: [kubernetes, invite, --nodes, pactfs-node, --administrators, pactfs-administrator]
           resources:
             requests: {cpu: 10m, memory: 32Mi}
@@ -138,5 +152,9 @@ spec:
         name: home
       spec:
         accessModes: [ReadWriteOnce]
+        {{- with .Values.cell.disk.storageClassName }}
+        storageClassName: {{ quote . }}
+        {{- end }}
         resources:
-          requests: {storage: 20Gi}
+          requests: {storage: {{ quote .Values.cell.disk.size }}}
+{{- end }}

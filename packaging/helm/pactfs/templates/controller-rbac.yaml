@@ -1,7 +1,10 @@
+{{- if .Values.driver.enabled }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: pactfs-controller
+  namespace: {{ .Release.Namespace }}
+{{- include "pactfs.pullSecrets" . }}
 ---
 # For the three sidecars. They may read no Secret outside this namespace.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -25,12 +28,13 @@ metadata:
   name: pactfs-controller
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pactfs-controller}
 subjects:
-  - {kind: ServiceAccount, name: pactfs-controller}
+  - {kind: ServiceAccount, name: pactfs-controller, namespace: {{ quote .Release.Namespace }}}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: pactfs-controller
+  namespace: {{ .Release.Namespace }}
 rules:
   - {apiGroups: [""], resources: [secrets], resourceNames: [pactfs-administrator, pactfs-client], verbs: [get, patch]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch, create, update, delete]}
@@ -39,6 +43,8 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: pactfs-controller
+  namespace: {{ .Release.Namespace }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pactfs-controller}
 subjects:
-  - {kind: ServiceAccount, name: pactfs-controller}
+  - {kind: ServiceAccount, name: pactfs-controller, namespace: {{ quote .Release.Namespace }}}
+{{- end }}

@@ -1,9 +1,11 @@
+{{- if .Values.backup.enabled }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: pactfs-backup
+  namespace: {{ .Release.Namespace }}
 spec:
-  schedule: "15 3 * * *"
+  schedule: {{ quote .Values.backup.schedule }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -20,7 +22,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           initContainers:
             - name: join
-              image: localhost/pactfs:0.5.0
+              {{- include "pactfs.image" . | nindent 14 }}
               args: [kubernetes, join, --secret, pactfs-client]
               securityContext: &confined
                 allowPrivilegeEscalation: false
@@ -30,7 +32,7 @@ spec:
                 - &home {name: home, mountPath: /var/lib/pactfs}
           containers:
             - name: backup
-              image: localhost/pactfs:0.5.0
+              {{- include "pactfs.image" . | nindent 14 }}
               args:
                 - backup
                 - create
@@ -40,7 +42,7 @@ spec:
                 - --region=$(REGION)
                 - --keys=/backup/credentials
                 - --key=/backup/backup.key
-                - --keep=30
+                - --keep={{ int .Values.backup.keep }}
               env:
                 - {name: TARGET, valueFrom: {secretKeyRef: {name: pactfs-backup, key: target}}}
                 - {name: ENDPOINT, valueFrom: {secretKeyRef: {name: pactfs-backup, key: endpoint}}}
@@ -54,3 +56,4 @@ spec:
           volumes:
             - {name: home, emptyDir: {}}
             - {name: secret, secret: {secretName: pactfs-backup}}
+{{- end }}
