@@ -13,6 +13,7 @@
 #include "core/replica/lineage.h"
 #include "doctor/doctor.h"
 #include "io/etcd/child.h"
+#include "io/etcd/program.h"
 #include "io/tls/transport.h"
 #include "io/whole_file.h"
 #include "node/cell/chunks/label.h"
@@ -224,6 +225,20 @@ static bool knows_only_own_member(const struct cell_file *file)
     return file->url_count == 1 && strcmp(file->urls[0], url) == 0;
 }
 
+static void add_etcd(struct doctor *doctor, struct home_facts *home)
+{
+    char advice[ETCD_ADVICE_MAX];
+    struct etcd_program program;
+    const struct etcd_stored stored =
+        etcd_stored_in(join(&(struct path){""}, home->path, "registry"));
+    if (!stored.version)
+        return;
+    etcd_program_choose("etcd", stored, &program);
+    if (program.version && !program.fits)
+        home->etcd_advice = copy_of(doctor, etcd_program_advice(&program, stored, advice));
+    home->false_learners = etcd_stores_false_learners(&program, stored);
+}
+
 static void describe_member(struct doctor *doctor, struct home_facts *home,
                             const struct cell_file *file)
 {
@@ -246,6 +261,7 @@ static void describe_member(struct doctor *doctor, struct home_facts *home,
     home->removed = has_file(path, "tls/revoked");
     home->clone = has_file(path, "clone");
     add_ports(home, file);
+    add_etcd(doctor, home);
     add_listed_disks(doctor, home);
 }
 

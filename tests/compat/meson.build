@@ -16,7 +16,7 @@ if is_variable('pactfs')
       priority: 1) # long ones first
   endforeach
   test('compat_reports', python, suite: 'compat', args: files('reports_test.py'), depends: pactfs, env: compat_env, timeout: 300)
-  foreach name, seconds : {'import': 300, 'salvage': 600, 'diverged': 360}
+  foreach name, seconds : {'etcd_upgrade': 600, 'import': 300, 'salvage': 600, 'diverged': 360}
     test('compat_' + name, python, suite: ['compat', 'heavy'], args: files(name + '_test.py'), depends: pactfs, env: compat_env,
       timeout: seconds, priority: 1)
   endforeach

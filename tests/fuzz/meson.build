@@ -16,7 +16,7 @@ fuzz_targets = {
   'import': [core_dep, '20000'], 'exports': [export_files_dep, '20000'],
   'oral': [core_dep, '50000'], 'pack': [tls_dep, '100000'],
   'chunk': [core_dep, '100000'], 'grpc': [csi_requests_dep, '100000'],
-  'etcd': [etcd_dep, '200000'], 's3': [s3_dep, '20000'],
+  'etcd': [etcd_dep, '200000'], 'etcd_stored': [etcd_dep, '20000'], 's3': [s3_dep, '20000'],
   'clock_file': [cell_dep, '50000'], 'incarnation': [core_dep, '20000'],
   'reports': [node_dep, '5000'], 'saved_registry': [node_dep, '50000'], 'etcd_proxy': [etcd_dep, '50000'],
   'quota': [core_dep, '200000'], 'range_set': [core_dep, '2000'], 'mountinfo': [os_dep, '200000'],

@@ -22,6 +22,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/text.h"
+#include "io/etcd/program.h"
 #include "io/os/process.h"
 
 #define LOG_MAX        (1u << 20) /* bytes, then the log becomes etcd.log.old */
@@ -39,7 +40,7 @@
 
 struct etcd_child {
     struct etcd_child_options options; /* texts are our own */
-    char program[PATH_MOST];
+    char program[PATH_MOST];           /* its name, or its path */
     char *client_url, *peer_url;
     char proxy[160], no_proxy[320]; /* for its environment; "": it has no proxy */
     char *arguments[ARGUMENTS_MAX];
@@ -265,30 +266,19 @@ static void on_log(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 static char any_source_34[] = "ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION=true";
 static char any_source_36[] = "ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION=true";
 
-/* By its "etcd Version: 3.6.4". The child asks before each start: the loop must not wait for it,
- * and etcd may be upgraded while a node runs. */
-static uint32_t version_of(const char *program, char *const *environment)
+/* The child chooses before each start: the loop must not wait for it, and etcd may be upgraded
+ * while a node runs. No etcd gets at data that it does not fit. */
+static void choose_program(const struct etcd_child *child, struct etcd_program *program)
 {
-    static char name[] = "etcd", option[] = "--version";
-    char *const arguments[] = {name, option, NULL};
-    char said[256] = "";
-    int ends[2];
-    if (pipe2(ends, O_CLOEXEC) < 0)
-        return 0;
-    pid_t pid = _Fork(); /* libuv's handler of fork would close these descriptors as its own */
-    if (pid == 0) {
-        dup2(ends[1], 1);
-        execve(program, arguments, environment);
-        _exit(127);
-    }
-    close(ends[1]);
-    size_t used = 0;
-    for (ssize_t got; (got = read(ends[0], said + used, sizeof said - 1 - used)) > 0;)
-        used += (size_t)got;
-    close(ends[0]);
-    if (pid > 0)
-        process_wait(pid);
-    return etcd_version_read(said);
+    char advice[ETCD_ADVICE_MAX];
+    const struct etcd_stored stored = etcd_stored_in(child->options.dir);
+    const struct etcd_stored joined = {.version = child->options.cluster_version};
+    etcd_program_choose(child->program, stored.version ? stored : joined, program);
+    if (program->fits || !program->version || !stored.version)
+        return;
+    const size_t len = strlen(etcd_program_advice(program, stored, advice));
+    advice[len] = '\n';
+    _exit(write(STDERR_FILENO, advice, len + 1) < 0 ? 127 : 126);
 }
 
 /* Between fork and exec: only what is safe there. */
@@ -298,8 +288,10 @@ static _Noreturn void become(struct etcd_child *child)
     char *environment[] = {
         path, memory, NULL, child->proxy[0] ? child->proxy : NULL, child->no_proxy, NULL};
     process_isolate((struct streams){PROCESS_NULL, child->pipe_end, child->pipe_end});
-    environment[2] = version_of(child->program, environment) >= 306 ? any_source_36 : any_source_34;
-    execve(child->program, child->arguments, environment);
+    struct etcd_program program;
+    choose_program(child, &program);
+    environment[2] = program.version >= 306 ? any_source_36 : any_source_34;
+    execve(program.path, child->arguments, environment);
     _exit(127);
 }
 
@@ -419,51 +411,24 @@ static void launch(struct etcd_child *child)
     tell(child, true, "etcd was started.");
 }
 
-/* "": unknown. */
-static void own_folder(char out[PATH_MOST])
-{
-    ssize_t length = readlink("/proc/self/exe", out, PATH_MOST - 1);
-    char *slash = length > 0 ? memrchr(out, '/', (size_t)length) : NULL;
-    *(slash ? slash : out) = 0;
-}
-
-/* The administrator's own etcd comes first, because etcd cannot go back to an older version. The
- * bundle's, beside this program, comes before the distribution's. */
-static bool find_program(const char *name, char out[PATH_MOST])
-{
-    char beside[PATH_MOST];
-    const char *const places[] = {"/usr/local/bin", beside, "/usr/bin", "/bin"};
-    own_folder(beside);
-    if (strchr(name, '/')) {
-        snprintf(out, PATH_MOST, "%s", name);
-        return access(out, X_OK) == 0;
-    }
-    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
-        if (places[i][0] && snprintf(out, PATH_MOST, "%s/%s", places[i], name) < (int)PATH_MOST &&
-            access(out, X_OK) == 0)
-            return true;
-    }
-    return false;
-}
-
 void etcd_installed_check(struct etcd_installed *installed)
 {
-    char program[PATH_MOST], *const environment[] = {NULL};
-    struct stat st;
-    if (!find_program("etcd", program) || stat(program, &st) != 0) {
-        *installed = (struct etcd_installed){0};
+    struct etcd_program program;
+    const uint64_t files = etcd_program_fingerprint("etcd");
+    const uint64_t checked = checksum64(&installed->cluster, sizeof installed->cluster, files);
+    if (installed->version && installed->checked == checked)
         return;
-    }
-    if (!installed->version || installed->inode != st.st_ino || installed->changed != st.st_ctime)
-        *installed =
-            (struct etcd_installed){version_of(program, environment), st.st_ino, st.st_ctime};
+    etcd_program_choose("etcd", (struct etcd_stored){.version = installed->cluster}, &program);
+    installed->version = program.version;
+    installed->checked = checked;
 }
 
 static enum err prepare(struct etcd_child *child, struct store_error *error)
 {
     const struct etcd_child_options *o = &child->options;
     const char *name = o->program ? o->program : "etcd";
-    if (!find_program(name, child->program))
+    snprintf(child->program, sizeof child->program, "%s", name);
+    if (!etcd_program_fingerprint(name))
         return err_say(error, ERR_UNREACHABLE,
                        "The program '%s' is missing; install it (Debian: etcd-server).", name);
     if (mkdir(o->dir, 0700) < 0 && errno != EEXIST) {

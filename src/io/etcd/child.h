@@ -28,7 +28,8 @@ struct etcd_child_options {
                             a cluster that no other takes for its own. Ignored if there is data */
     bool join;           /* the cluster runs already */
     bool alone;          /* it has data, and forgets all other members: they are lost for good */
-    const char *program; /* NULL: "etcd", from PATH */
+    const char *program; /* NULL: "etcd", as program.h chooses it */
+    uint32_t cluster_version; /* for that choice, until there is data; 0: not known */
     /* For a member that has moved; each may be NULL. */
     const char *proxy;            /* the URL of a proxy to its peers */
     const char *peer_certificate; /* a file in `tls` that peers see instead of node.crt */
@@ -60,11 +61,11 @@ void etcd_child_kill(struct etcd_child *child);
 
 /* Zero it at first. */
 struct etcd_installed {
+    uint32_t cluster; /* in: the version that it should fit; 0: any */
     uint32_t version; /* as etcd_version_read gives it; 0: there is no etcd that runs */
-    ino_t inode;
-    time_t changed;
+    uint64_t checked;
 };
-/* Blocks. It runs the program only if that has changed since the last call. */
+/* Blocks. It runs the programs only if they or `cluster` have changed since the last call. */
 void etcd_installed_check(struct etcd_installed *installed);
 
 /* Has a member left its data in `dir` (options->dir)? Where there is none, etcd would begin a new

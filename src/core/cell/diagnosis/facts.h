@@ -41,6 +41,8 @@ DECLARE_WORDS(home_word, HOME_WORDS);
     F(COUNT, revision) F(TEXT, history) \
     /* it has the files of a registry member; that knows no other; that is no etcd */ \
     F(MARK, member) F(MARK, sole_member) F(MARK, embedded) \
+    /* why no installed etcd fits that member; its database has voters as learners */ \
+    F(TEXT, etcd_advice) F(MARK, false_learners) \
     /* its certificate, or the `error` in reading that; the key that would revoke it */ \
     F(MARK, authority_key) F(COUNT, not_before) F(COUNT, not_after) F(TEXT, error) \
     F(NAME, revocation)

@@ -52,6 +52,8 @@ OF_MACHINE(registry_written_back, "registry-written-back", 0, "@ has repaired th
 KIND(registry_unsaved, "registry-unsaved", LAYER_CONTROLLER, TRAIT_OF_NODE,
      "@ cannot save its copy of the registry", NULL);
 OF_MACHINE(old_version, "old-version", 0, "@ runs an older release", NULL);
+OF_MACHINE(etcd_unfit, "etcd-unfit", 0, "The installed etcd cannot open @", NULL);
+OF_MACHINE(etcd_learners, "etcd-learners", 0, "@ is not ready for etcd 3.6", NULL);
 OF_MACHINE(quarantine_used, "quarantine", 0, "@ has data in quarantine",
            "@ have data in quarantine");
 OF_MACHINE(changes_lost, "changes-lost", 0, "@ knows of lost changes", NULL);
@@ -344,6 +346,13 @@ static void check_home(struct exam *exam, const struct home_facts *home)
     if (unknown)
         FIND(exam, &address_unknown, WARNING, home->path, "it does not know the address of %s",
              unknown->name);
+    if (home->etcd_advice)
+        FIND(exam, &etcd_unfit, WARNING, home->path, "its registry member cannot start, because %s",
+             home->etcd_advice);
+    else if (home->false_learners)
+        FIND(exam, &etcd_learners, NOTICE, home->path,
+             "etcd 3.5.1 to 3.5.19 stores voters as learners. Before you upgrade to etcd 3.6, run "
+             "each member on 3.5.26 or a later 3.5, which repairs that");
     if (home->unsent)
         FIND(exam, &unsent_changes, WARNING, home->path,
              "mounts have made changes that their volume lacks");

@@ -25,9 +25,9 @@ static struct step *plan_survey(const struct exam *exam)
 }
 
 /* Bring all surviving data into the cell. Outdated homes stop before any other starts. */
-static plan_rule *const harmless[] = {
-    plan_local_volume, plan_removed_home, plan_stop_old_homes, plan_start_nodes,
-    plan_addresses,    plan_await_nodes,  plan_adopt_disks,    NULL};
+static plan_rule *const harmless[] = {plan_local_volume, plan_removed_home, plan_stop_old_homes,
+                                      plan_start_nodes,  plan_addresses,    plan_etcd,
+                                      plan_await_nodes,  plan_adopt_disks,  NULL};
 
 /* Serve that data again. Volumes need the registry. */
 static plan_rule *const urgent[] = {plan_salvage, plan_registry, plan_survey, plan_rescue,

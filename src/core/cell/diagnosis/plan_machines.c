@@ -560,6 +560,14 @@ struct step *plan_exports(const struct exam *exam)
         export->server);
 }
 
+struct step *plan_etcd(const struct exam *exam)
+{
+    EACH_ROW (home, exam->facts->homes)
+        if (home->etcd_advice && home->running)
+            return step_new(exam, "install-etcd", "%s.", home->etcd_advice);
+    return NULL;
+}
+
 struct step *plan_upgrade(const struct exam *exam)
 {
     const struct node_facts *node = oldest_release(exam->facts);

@@ -46,7 +46,7 @@ typedef struct step *plan_rule(const struct exam *exam);
 plan_rule plan_local_volume, plan_clocks, plan_stop_old_homes, plan_start_nodes, plan_addresses,
     plan_await_nodes, plan_adopt_disks, plan_bring_back, plan_registry, plan_give_up_disks,
     plan_restore_key, plan_without_key, plan_space, plan_certificates, plan_upgrade, plan_links,
-    plan_members, plan_conflicts, plan_unsent, plan_exports, plan_waits;
+    plan_members, plan_conflicts, plan_unsent, plan_exports, plan_etcd, plan_waits;
 /* plan_volumes.c */
 plan_rule plan_salvage, plan_rescue, plan_scrub, plan_add_node, plan_lost_data, plan_release,
     plan_remove_nodes, plan_imports, plan_splits, plan_standbys, plan_await_volumes,

@@ -463,7 +463,7 @@ static enum err run_again(const struct setup_join *options, struct joining *join
 /* The node is admitted all the same: it can store replicas, and etcd can be upgraded later. */
 static void check_etcd(uint32_t cluster, struct setup_made *made)
 {
-    struct etcd_installed installed = {0};
+    struct etcd_installed installed = {.cluster = cluster};
     etcd_installed_check(&installed);
     if (!installed.version)
         snprintf(made->warning, sizeof made->warning,

@@ -69,6 +69,7 @@ enum err member_start(struct cell *cell, const char *cluster, struct store_error
                                          .peer_port = cell->file.peer_port,
                                          .cluster = cluster,
                                          .join = cluster != NULL,
+                                         .cluster_version = manager->cluster_version,
                                          .changed = child_changed,
                                          .ctx = cell};
     moved_prepare(manager->moved, &options);

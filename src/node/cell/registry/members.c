@@ -142,6 +142,7 @@ void members_check_version(struct registry_manager *manager)
     if (manager->checking_version)
         return;
     manager->checking_version = true;
+    manager->installed.cluster = manager->cluster_version;
     manager->version_job = (struct env_job){.run = check_installed, .done = installed_checked};
     manager->cell->env->ops->submit(manager->cell->env, &manager->version_job);
 }
