@@ -98,7 +98,8 @@ static int choose_contract(struct import *im)
          contract_offers(contract, FEATURE_SNAPSHOTS, im->target.name, &why) != OK) ||
         (json_array_size(json_object_get(im->settings, "quotas")) &&
          contract_offers(contract, FEATURE_QUOTAS, im->target.name, &why) != OK))
-        return complain("that contract cannot hold all that the local volume has. %s", why.text);
+        return complain("that contract cannot hold all that the local volume has, because %s",
+                        why.text);
     return EXIT_DONE;
 }
 
@@ -254,9 +255,9 @@ static int import_open_source(struct import *im)
 static int import_place(struct import *im)
 {
     if (im->place.of_cell)
-        return complain("'%s' is in a cell already. To move it to another one, see: pactfs volume "
-                        "move --help",
-                        im->place.volume);
+        return complain(
+            "that word also means the cell's volume '%s'; name the home by its full path",
+            im->place.volume);
     if (import_target_check(&im->target) != EXIT_DONE || check_read_only(&im->place) != EXIT_DONE)
         return EXIT_FAILED;
     int code;
@@ -279,6 +280,10 @@ int command_import(const struct arguments *arguments)
 {
     const char *second = arguments->words[1];
     const bool is_named = second && !strchr(second, '=');
+    if (!is_volume_home(arguments->words[0]))
+        return complain("%s is not the home of a local volume; name the directory that you gave to "
+                        "pactfs up. To copy any other tree, use rsync",
+                        shell_word(arguments->words[0]));
     struct cell_home *home = cell_home_find(arguments, NULL);
     if (!home)
         return EXIT_FAILED;

@@ -53,7 +53,7 @@ def change_randomly(top, rng):
             file.write(rng.randbytes(rng.randrange(1, 20_000)))
 
 
-class Import(unittest.TestCase):
+class Case(unittest.TestCase):
     maxDiff = None
 
     @classmethod
@@ -108,6 +108,8 @@ class Import(unittest.TestCase):
         os.mkdir(f'{self.mount}/.snapshots/first')
         trees.change(self.mount)
 
+
+class Releases(Case):
     def test_each_release(self):
         for release in releases.COMMITS:
             expected = json.loads(pathlib.Path(HERE, 'fixtures', release, 'expected.json').read_text(encoding='utf-8'))
@@ -125,6 +127,8 @@ class Import(unittest.TestCase):
                     self.down()
                     self.assertEqual(arrived, former)
 
+
+class Import(Case):
     def test_random_history_and_contract(self):
         os.mkdir(f'{self.machines.top}/random')
         home, rng = self.up('random/history'), random.Random(1)
@@ -176,6 +180,7 @@ class Import(unittest.TestCase):
         mm.run('mount', '-i', '-o', 'remount,ro', self.mount)
         self.fails(self.start(home, 'replicas=5'), 'ask for fewer replicas')
         self.fails(self.start(home, 'replicas=2', 'share=session'), 'share = unix')
+        self.fails(self.start(self.node.home), 'not the home of a local volume')
         self.fails(self.start(home, 'a/b'), 'not a valid name')
         self.fails(self.start(home, 'replica=2'), 'replicas')
         process, pid = self.stopped_import(home, 'replicas=2')

@@ -16,10 +16,16 @@ if is_variable('pactfs')
       priority: 1) # long ones first
   endforeach
   test('compat_reports', python, suite: 'compat', args: files('reports_test.py'), depends: pactfs, env: compat_env, timeout: 300)
-  foreach name, seconds : {'etcd_upgrade': 600, 'import': 300, 'salvage': 600, 'diverged': 360}
+  foreach name, seconds : {'salvage': 600, 'diverged': 360}
     test('compat_' + name, python, suite: ['compat', 'heavy'], args: files(name + '_test.py'), depends: pactfs, env: compat_env,
       timeout: seconds, priority: 1)
   endforeach
+  test('compat_import', python, suite: ['compat', 'heavy'], args: [files('import_test.py'), 'Releases'], depends: pactfs, env: compat_env,
+    timeout: 300)
+  # The suite compat is in every slice of the gate, and these are in one.
+  test('cell_import', python, suite: 'cell', args: [files('import_test.py'), 'Import'], depends: pactfs, env: compat_env, timeout: 300)
+  test('cell_etcd_upgrade', python, suite: ['cell', 'heavy'], args: files('etcd_upgrade_test.py'), depends: pactfs, env: compat_env,
+    timeout: 600)
 
   # Beside the programs of releases: make upgrade, and make soak.
   beside_releases = {

@@ -58,7 +58,8 @@ def commands(tool, program, top, build, files):
         return [[program, '--disallow-untyped-defs', '--disallow-incomplete-defs', '--follow-imports=silent', '--ignore-missing-imports',
                  '--no-error-summary', f'--cache-dir={build}/mypy-cache', *paths] for paths in groups.values()]
     chosen = of('shell' if tool == 'shellcheck' else 'python')
-    return [[program, *chosen]] if chosen else []
+    options = ['--external-sources'] if tool == 'shellcheck' else []  # a script may read one that has not changed
+    return [[program, *options, *chosen]] if chosen else []
 
 
 @functools.cache
