@@ -10,9 +10,9 @@ import subprocess
 import sys
 import tempfile
 
-from harness import case, supervisor
+from harness import case, supervisor, users
 from harness.manual import steps
-from tutorial_test import run
+from tutorial_test import USER, run
 
 SNAPSHOTS = ['z first', 'a second', '.third']
 BELOW = [''] + [f'/.snapshots/{name}' for name in SNAPSHOTS]
@@ -29,6 +29,10 @@ cd; cp -a files old
 pactfs init cell --listen 10.0.0.1
 pactfs join $(pactfs invite --home cell) second --listen 10.0.0.1:4710
 pactfs join $(pactfs invite --home cell) third --listen 10.0.0.1:4720'''
+OF_A_USER = '''pactfs up vol --mount files; mkdir files/d; echo one >files/d/f; chmod 400 files/d/f; chmod 500 files/d; sync -f files
+mkdir files/.snapshots/s; echo two >files/g; pactfs down vol
+pactfs init cell --listen 10.0.0.1:4730; pactfs join $(pactfs invite --home cell) second --listen 10.0.0.1:4740
+pactfs volume import vol replicas=2; pactfs mount vol files; test "$(cat files/.snapshots/s/d/f files/g | xargs)" = "one two"'''
 S3 = '''mkdir work/bucket; {serve} & trap "kill $!" EXIT
 export RCLONE_S3_PROVIDER=Other RCLONE_S3_ENDPOINT=http://127.0.0.1:8333 RCLONE_S3_ACCESS_KEY_ID=ACCESS RCLONE_S3_SECRET_ACCESS_KEY=SECRET
 rclone copyto old/one :s3:bucket/dir/up; cmp old/one work/bucket/dir/up
@@ -79,6 +83,9 @@ def follow(top, work):
             assert str(1 << 30) in quotas and str(2 << 30) in quotas, quotas
             good('pactfs umount files; pactfs mount work work')
     compare(describe(f'{home}/old'), f'{home}/work/imported')
+    users.prepare(work)
+    status, output = run(top, work, 'ordinary', OF_A_USER, USER)
+    assert status == 0, output
     if shutil.which('rclone') and ' s3 ' in subprocess.run(['rclone', 'serve', '--help'], capture_output=True, text=True, check=False).stdout:
         with open(os.path.join(top, 'docs/uses/nfs-samba.md'), encoding='utf-8') as file:
             good(S3.format(serve=re.search(r'rclone serve s3 .*', file.read())[0]))

@@ -22,13 +22,14 @@ PAGES = ('choose.md', 'install.md', 'tutorial.md', 'concepts.md')
 USER = 65534
 
 
-def run(top, work, machine, command):
-    home = users.home_of(USER, os.path.join(work, machine or 'user'))
-    env = users.environment(os.path.join(work, 'bin'), home)
+def run(top, work, machine, command, user=0):
+    """Any user but root needs users.prepare(work)."""
+    home = users.home_of(user, os.path.join(work, machine or 'user'))
+    env = users.environment(os.path.join(work, 'bin') if user else os.path.dirname(os.path.abspath(os.environ['PACTFS'])), home)
     making = re.match(r'(?:sudo )?make\b(.*)', command)
     # A file, not a pipe: the processes that a command starts outlive it.
     with tempfile.TemporaryFile('w+') as output:
-        words = ['bash', '-e', '-c', f'make --dry-run {making[1]}'] if making else [*users.become(USER), 'bash', '-e', '-c', command]
+        words = ['bash', '-e', '-c', f'make --dry-run {making[1]}'] if making else [*users.become(user), 'bash', '-e', '-c', command]
         done = subprocess.run(words, cwd=top if making else home, env=env, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, timeout=120, check=False)
         output.seek(0)
         return done.returncode, output.read()
@@ -41,7 +42,7 @@ def follow_readme(top, work):
     assert (commands[0], commands[-1]) == ('make demo', 'make test'), commands
     transcript = ''
     for command in ['ln -s ../bin build', 'build/pactfs demo', *commands[1:-1]]:
-        status, output = run(top, work, 'checkout', command)
+        status, output = run(top, work, 'checkout', command, USER)
         transcript += f'$ {command}\n{output}'
         assert status == 0, f'README.md: exit code {status} at the end of\n{transcript}'
     assert '\nstill here\n' in transcript, transcript
@@ -58,7 +59,7 @@ def follow(top, work):
             text = file.read()
         assert not re.search(r'^    +(pactfs|make) ', text, re.M), f'{page} has a command outside a console block'
         for machine, command, expected in steps(text):
-            status, output = run(top, work, machine, command.replace('CODE', code))
+            status, output = run(top, work, machine, command.replace('CODE', code), USER)
             report = f'{machine}$ {command}\n{output}'
             if '-v' in sys.argv:
                 print(report, end='', flush=True)
