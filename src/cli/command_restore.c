@@ -328,7 +328,7 @@ static int bring_back(const struct arguments *arguments, struct restoring *r)
 
 /* --- where --- */
 
-/* The path's own inode if it is a directory now (*itself), else the one above it; 0: neither exists. */
+/* The path's inode if it is a directory now (*itself), else the one above; 0: neither exists. */
 static uint64_t nearest_directory(const char *path, bool *itself)
 {
     char above[HOME_PATH_MAX];

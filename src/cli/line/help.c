@@ -118,7 +118,7 @@ static void print_verb(const struct noun *noun, const struct verb *verb)
 
 /* --- A noun --- */
 
-/* Where the list would exceed a screen, the verbs that are also commands of their own share a row. */
+/* If the list would exceed a screen, the verbs that are also plain commands share a row. */
 static void print_verbs(const struct noun *noun)
 {
     const size_t rows_most = 17, indent = (size_t)first_name(noun->name) + 16;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * service.h: root's half of a transaction that another user runs on one of root's mounts. The
- * mount's process starts it for each attempt (node/mount/service_listener.h). It mounts the views and
- * their covers, and hands the namespace to the user's half (proxy.h), which runs the command.
+ * mount's process starts it for each attempt (node/mount/service_listener.h). It mounts the views
+ * and their covers, and hands the namespace to the user's half (proxy.h), which runs the command.
  *
  * Invariants
  *   TU1  Root runs no program of the user's, and takes no path or identity from it. The views

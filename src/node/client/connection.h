@@ -69,7 +69,7 @@ struct connection {
     /* In, for pactfs volume clients; both are NULL unless it serves a mount. */
     const char *mount_point;
     const struct activity *mount_activity;
-    bool quiet;              /* nothing is written to the journal */
+    bool quiet; /* nothing is written to the journal */
     /* As in remote_options: keeps nothing (neither leases nor changes). */
     bool isolated;
     bool resumes; /* it continues the mount of an earlier process */

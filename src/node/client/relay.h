@@ -22,7 +22,7 @@
  * EPERM if the listener is not root. */
 int relay_connect(const char *address);
 
-/* Sends the message with its payload, and with `file` unless that is -1. False: the peer is gone. */
+/* Sends the message, its payload, and `file` unless that is -1. False: the peer is gone. */
 bool relay_send(int channel, const struct message *message, int file);
 /* Waits for a message, which then lies in the arena. *file is the caller's, or -1; with `file` NULL
  * it is closed. False: the peer is gone, or has sent something else. */

@@ -2,8 +2,8 @@
  *
  * roster.h: the clients that use this node's replicas. It is kept by connection, so it also knows
  * the clients of servers without sessions. Only a client knows its mount point, its idle time and
- * the locks that are delegated to it. So the node sends it the call {"describe": true}, once when it
- * stays, and again for each list. The client replies with the request "client-description".
+ * the locks that are delegated to it. So the node sends it the call {"describe": true}, once at
+ * first, and again for each list. The client replies with the request "client-description".
  *
  * Invariants
  *   RR1  A client's machine is the name in its certificate, whatever it says.

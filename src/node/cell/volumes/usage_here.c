@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * usage_here.c: one node's part of usage.h. It waits briefly for its clients' descriptions, adds the
- * sessions and locks of its replica, and then searches for the locked files' paths in steps.
+ * usage_here.c: one node's part of usage.h. It waits briefly for its clients' descriptions, adds
+ * the sessions and locks of its replica, and then searches for the locked files' paths in steps.
  */
 #include <inttypes.h>
 #include <stdlib.h>
