@@ -31,10 +31,19 @@ static bool frozen(const struct primary *p)
     return p->part == PART_CANDIDATE || now_ns(p) < p->frozen_until;
 }
 
-/* What the primary says is committed here: if the log is its own so far. */
-static void committed_up_to(struct primary *p, struct stamp stamp)
+/* Only a member's log is sure to be the primary's. Another one may end in records that no view has.
+ * `known` is a record of the primary's log. */
+static bool has_primarys_log(const struct primary *p, struct stamp known)
 {
-    bool ours = p->agreement->counts(p) || MUTANT(committed_by_diverged);
+    if (!p->agreement->counts(p))
+        return false;
+    return p->votes || p->part != PART_JOINING || stamp_equal(known, store_last_stamp(p->store));
+}
+
+/* What the primary says is committed here: if the log is its own so far. */
+static void committed_up_to(struct primary *p, struct stamp stamp, struct stamp known)
+{
+    bool ours = has_primarys_log(p, known) || MUTANT(committed_by_diverged);
     if (ours && stamp_less(p->group.committed, stamp))
         p->group.committed = stamp;
     generation_confirm(p, stamp);
@@ -94,7 +103,7 @@ void follow_heartbeat(struct primary *p, uint32_t from, const struct message *m)
 void follow_answer(struct primary *p, uint32_t from, const struct message *m)
 {
     p->heard = now_ns(p);
-    committed_up_to(p, m->heartbeat.committed);
+    committed_up_to(p, m->heartbeat.committed, m->heartbeat.last);
     clients_release(p->clients);
     durability_told(p, m);
     if (p->resigned || p->broken || (p->group.stopping && !p->votes)) /* shutdown.h, SD4 */
@@ -135,7 +144,7 @@ void follow_record(struct primary *p, uint32_t from, const struct message *m)
         return;
     if (from == p->group.view.primary) {
         p->heard = now_ns(p);
-        committed_up_to(p, m->record.committed);
+        committed_up_to(p, m->record.committed, m->record.before);
     }
     if (!stamp_equal(m->record.before, last) && !MUTANT(record_over_gap)) {
         uint64_t now = now_ns(p);
