@@ -31,7 +31,7 @@ def markdown_list(rows: list[list[str]]) -> list[str]:
 
 def markdown_keys(table: Table) -> list[str]:
     return markdown(['key', 'meaning', 'values', '`volume set`'],
-                    [[f"[`{k['name']}`](#{k['name']})", k['meaning'], k['values'].replace('*', '\\*'), 'yes' if k['changes'] else 'no']
+                    [[f"[`{k['name']}`](#{k['name']})", k['meaning'], k['values'].replace('*', '\\*'), k['effect'] if k['changes'] else 'fixed']
                      for k in table['keys']])
 
 

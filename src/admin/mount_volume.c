@@ -107,6 +107,8 @@ static void print_mounted(const struct mount_start *start)
         printf(": as of %s, read-only", time_print(start->at_ns, when));
     else if (start->committed)
         printf(": committed changes only, read-only");
+    else if (start->flags && strncmp(start->flags, "ro", 2) == 0) /* as mount_flags_given has it */
+        printf(", read-only");
     printf("\n");
 }
 
@@ -186,6 +188,8 @@ void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS
                                           "--notify"};
     struct line line = {.buf = flags, .size = MOUNT_FLAGS_MAX};
     flags[0] = 0;
+    if (option_given(arguments, "--read-only"))
+        line_add(&line, "ro");
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
         if (option_given(arguments, options[i]))
             line_add(&line, "%s%s", line.len ? "," : "", options[i] + 2);

@@ -236,8 +236,8 @@ int command_init(const struct arguments *arguments)
     say_hint("\n"
              "  add a machine:    pactfs invite          # then, there: pactfs join CODE --listen "
              "ADDR:PORT\n"
-             "  create a volume:  pactfs volume create NAME replicas=2   # the next node gets the "
-             "second replica\n"
+             "  create a volume:  pactfs volume create NAME replicas=1   # add replicas when there "
+             "are more nodes\n"
              "  check the cell:   pactfs status, pactfs nodes\n");
     return EXIT_DONE;
 }

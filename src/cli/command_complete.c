@@ -79,9 +79,9 @@ int print_contract_table(void)
                                contract_preset_meaning(preset), "contract", text));
     }
     for (unsigned place = 0; contract_next_key(PRESETS, &place, &key);)
-        json_array_append_new(keys,
-                              json_pack("{s:s, s:s, s:s, s:b}", "name", key.name, "meaning",
-                                        key.meaning, "values", key.values, "changes", key.changes));
+        json_array_append_new(keys, json_pack("{s:s, s:s, s:s, s:b, s:s}", "name", key.name,
+                                              "meaning", key.meaning, "values", key.values,
+                                              "changes", key.changes, "effect", key.effect));
     print_json(json_pack("{s:o, s:o}", "presets", presets, "keys", keys));
     return EXIT_DONE;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * command_volume.c: pactfs volume create, list, show, set, label, rename, and all verbs' table.
+ * command_volume.c: pactfs volume create, list, show, label, rename, and all verbs' table.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -16,21 +16,20 @@
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
-#include "cli/costs.h"
 #include "cli/labels.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
 #include "cli/volume_delete.h"
 #include "cli/volume_evict.h"
 #include "cli/volume_migrate.h"
-#include "cli/volume_replace.h"
 #include "cli/volume_root.h"
+#include "cli/volume_set.h"
 #include "cli/volume_usage.h"
 #include "core/base/saved.h"
+#include "core/cell/advice.h"
 #include "core/contract/keys.h"
 #include "core/contract/nearest.h"
 #include "core/contract/pages.h"
-#include "core/contract/returning.h"
 #include "core/contract/traits.h"
 #include "core/membership/view.h"
 #include "io/json.h"
@@ -115,7 +114,7 @@ static void warn_of_units(struct bytes saved, const char *const *words)
     text_free(&plain);
 }
 
-static int compose(const char *from, struct bytes text, const char *const *words, bool is_new,
+int volume_compose(const char *from, struct bytes text, const char *const *words, bool is_new,
                    struct contract *out)
 {
     struct contract_fault fault = {.line = 0};
@@ -135,7 +134,7 @@ int volume_wished(const char *from, const char *const *words, struct contract *o
     size_t len;
     int code = contract_text(from, &text, &len);
     if (code == EXIT_DONE)
-        code = compose(from, (struct bytes){(uint8_t *)text, len}, words, true, out);
+        code = volume_compose(from, (struct bytes){(uint8_t *)text, len}, words, true, out);
     free(text);
     return code;
 }
@@ -168,9 +167,11 @@ static int check_one_node(const struct volume_wish *wish)
     int code = volume_wished(wish->contract, wish->words, &contract);
     if (code != EXIT_DONE || !contract_traits(&contract)->replicated)
         return code;
-    return complain("--on names one node, '%s', and a volume of a cell needs at least two. Name "
-                    "another as well: pactfs volume create %s --on %s,NODE",
-                    wish->nodes[0], wish->name, wish->nodes[0]);
+    return complain("--on names one node, '%s'. Name another as well (--on %s,NODE)%s",
+                    wish->nodes[0], wish->nodes[0],
+                    advice_may_be_single(&contract)
+                        ? ", or add replicas=1 for a volume that survives no failure"
+                        : "");
 }
 
 static int wished_contract(const struct volume_wish *wish, char text[CONTRACT_PRINT_MAX])
@@ -194,8 +195,7 @@ static int wished_contract(const struct volume_wish *wish, char text[CONTRACT_PR
     return EXIT_DONE;
 }
 
-/* The nodes that are to have the copies; NULL after saying what is wrong. */
-static json_t *wished_nodes(const struct cell_home *home, const char *const *words)
+json_t *volume_node_numbers(const struct cell_home *home, const char *const *words)
 {
     json_t *nodes = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
     json_t *numbers = answer_ok(nodes) ? json_array() : NULL;
@@ -221,8 +221,7 @@ static void print_sentence(void *ctx, enum explain_topic topic, const char *sent
     print_wrapped("  ", sentence);
 }
 
-/* "2 of its 5 copies have no node yet: ..." */
-static void print_missing(const char *indent, uint64_t missing, const struct contract *contract,
+void volume_print_missing(const char *indent, uint64_t missing, const struct contract *contract,
                           bool named)
 {
     if (missing == 0)
@@ -240,7 +239,7 @@ static void print_missing(const char *indent, uint64_t missing, const struct con
 static void print_lone_registry(const char *node, const struct contract *contract)
 {
     char sentence[512];
-    if (!node[0])
+    if (!node[0] || contract->replicas == 1) /* whose own risk is the greater one */
         return;
     (void)snprintf(
         sentence, sizeof sentence,
@@ -262,13 +261,16 @@ static void print_created(const json_t *answer, const struct volume_wish *wish, 
     size_t there = json_array_size(json_object_get(json_object_get(answer, "view"), "members"));
     if (contract_parse(bytes_from(text), &contract, &fault) != OK)
         return;
-    printf("volume '%s' is created, with %zu of %u replicas\n", wish->name, there,
-           contract.replicas);
+    if (contract.replicas == 1)
+        printf("volume '%s' is created, with 1 replica\n", wish->name);
+    else
+        printf("volume '%s' is created, with %zu of %u replicas\n", wish->name, there,
+               contract.replicas);
     explain_brief(&contract, &state, print_sentence, NULL);
     uint64_t missing = answer_number(answer, "missing");
     if (missing)
         putchar('\n');
-    print_missing("  ", missing, &contract, wish->nodes || wish->selector);
+    volume_print_missing("  ", missing, &contract, wish->nodes || wish->selector);
     print_lone_registry(answer_text(answer, "registry_only_on"), &contract);
     if (there + missing < contract.replicas)
         say_hint("\n  watch the other replicas join: pactfs volume show %s --watch", wish->name);
@@ -292,8 +294,8 @@ static json_t *ask_create(const struct cell_home *home, const struct volume_wish
     json_t *request = json_pack("{s:s, s:s, s:s}", "request", "volume-create", "name", wish->name,
                                 "contract", text);
     if (wish->nodes || wish->selector) {
-        json_t *numbers =
-            wish->selector ? labels_on(home, wish->selector) : wished_nodes(home, wish->nodes);
+        json_t *numbers = wish->selector ? labels_on(home, wish->selector)
+                                         : volume_node_numbers(home, wish->nodes);
         if (!numbers) {
             json_decref(request);
             return NULL;
@@ -333,8 +335,7 @@ static int volume_create(const struct cell_home *home, const struct volume_wish 
     return EXIT_DONE;
 }
 
-/* What --on names, in `nodes`; the text that they are in, to be freed. */
-static char *split_on(const struct arguments *arguments, const char *nodes[GROUP_MAX + 1])
+char *volume_split_on(const struct arguments *arguments, const char *nodes[GROUP_MAX + 1])
 {
     unsigned count = 0;
     char *list = option_given(arguments, "--on") ? strdup(option_value(arguments, "--on")) : NULL;
@@ -360,7 +361,7 @@ static struct volume_wish wish_of(const struct arguments *arguments, const char 
 static int do_create(const struct arguments *arguments, const struct cell_home *home)
 {
     const char *nodes[GROUP_MAX + 1];
-    char *list = split_on(arguments, nodes);
+    char *list = volume_split_on(arguments, nodes);
     struct volume_wish wish = wish_of(arguments, nodes);
     wish.name = arguments->words[1];
     wish.words = arguments->words + 2;
@@ -373,7 +374,7 @@ int volume_wished_new(const struct arguments *arguments, const char *const *word
                       struct contract *out)
 {
     const char *nodes[GROUP_MAX + 1];
-    char text[CONTRACT_PRINT_MAX], *list = split_on(arguments, nodes);
+    char text[CONTRACT_PRINT_MAX], *list = volume_split_on(arguments, nodes);
     struct contract_fault fault;
     struct volume_wish wish = wish_of(arguments, nodes);
     wish.name = "NAME";
@@ -389,7 +390,7 @@ json_t *volume_create_quietly(const struct arguments *arguments, const struct ce
                               const char *name, const char *text)
 {
     const char *nodes[GROUP_MAX + 1];
-    char *list = split_on(arguments, nodes);
+    char *list = volume_split_on(arguments, nodes);
     struct volume_wish wish = wish_of(arguments, nodes);
     wish.name = name;
     wish.json = true;
@@ -514,185 +515,6 @@ static int do_show(const struct arguments *arguments, const struct cell_home *ho
     return EXIT_DONE;
 }
 
-/* --- set --- */
-
-/* --on NODE,NODE...: the copies move there; --on any: they may be anywhere. False: it was told why
- * not. */
-static bool add_on(const struct arguments *arguments, const struct cell_home *home, json_t *request)
-{
-    const char *nodes[GROUP_MAX + 1];
-    char *list = split_on(arguments, nodes);
-    if (!list)
-        return true;
-    bool any = nodes[0] && !nodes[1] && strcmp(nodes[0], "any") == 0;
-    const char *on = option_value(arguments, "--on");
-    json_t *numbers = any                      ? json_array()
-                      : labels_is_selector(on) ? labels_on(home, on)
-                                               : wished_nodes(home, nodes);
-    free(list);
-    if (numbers)
-        json_object_set_new(request, "on", numbers);
-    return numbers != NULL;
-}
-
-/* What the change deletes or gives up, each behind "; ". Nodes up to release 0.5 answer
- * without "before" and "after". */
-static void add_costs(struct text *costs, const json_t *answer, const struct contract *before,
-                      const struct contract *after)
-{
-    const json_t *was = json_object_get(answer, "before"), *is = json_object_get(answer, "after");
-    const unsigned long long survived = answer_number(was, "failures");
-    const unsigned long long survives = answer_number(is, "failures");
-    bool snapshots = false;
-    for (unsigned i = 0; i < KEPT_PERIODS; i++)
-        snapshots |= after->snapshots[i] < before->snapshots[i];
-    if (after->versions_ns < before->versions_ns || after->versions_last < before->versions_last)
-        text_add(costs, "; delete versions beyond the new retention");
-    if (snapshots)
-        text_add(costs, "; delete scheduled snapshots beyond the new number");
-    if (was ? answer_number(is, "replicas") < answer_number(was, "replicas")
-            : after->replicas < before->replicas)
-        text_add(costs, "; remove replicas");
-    if (survives < survived && survives)
-        text_add(costs, "; lower the volume's tolerance from %llu node failures to %llu", survived,
-                 survives);
-    else if (survives < survived)
-        text_add(costs,
-                 "; lower the volume's tolerance from %llu to 0, so that it survives no failure",
-                 survived);
-}
-
-/* Consumes `answer`. */
-static int report_change(const struct arguments *arguments, json_t *answer, const json_t *volume,
-                         const struct contract *after)
-{
-    const char *name = answer_text(volume, "name");
-    struct contract before;
-    struct text costs = {0};
-    int code = EXIT_DONE;
-    if (!volume_contract(volume, &before))
-        before = *after;
-    add_costs(&costs, answer, &before, after);
-    if (dry_run(arguments)) {
-        code = dry_run_report(
-            arguments, json_incref(answer), "change the contract of '%s'%s%s", name,
-            text_string(&costs),
-            option_given(arguments, "--on") ? "; move replicas to the chosen nodes" : "");
-        costs_print(answer);
-        json_decref(answer);
-    } else if (option_given(arguments, "--json") || !answer_ok(answer)) {
-        code = print_answer(answer);
-    } else {
-        say_hint("the contract of '%s' is changed; pactfs volume show %s shows the replicas' "
-                 "progress\n",
-                 name, name);
-        if (costs.len)
-            printf("warning: this will %s\n", costs.data + strlen("; "));
-        print_missing("", answer_number(answer, "missing"), after, json_get_true(answer, "named"));
-        json_decref(answer);
-    }
-    text_free(&costs);
-    return code;
-}
-
-/* Of a multi-site volume. False: it was told why not. */
-static bool confirm_change(const struct arguments *arguments, const struct cell_home *home,
-                           json_t *request)
-{
-    json_auto_t *foreseen = costs_foresee(home, request);
-    costs_limit(arguments, foreseen, request);
-    return costs_confirmed(arguments, foreseen, "changing", arguments->words[1]);
-}
-
-static int send_change(const struct arguments *arguments, const struct cell_home *home,
-                       const json_t *volume, const struct contract *after)
-{
-    char text[CONTRACT_PRINT_MAX];
-    const char *was = answer_text(volume, "contract");
-    contract_print_portable(after, text, sizeof text);
-    struct cell_work work = {.line = option_given(arguments, "--json") ? NULL : print_progress,
-                             .timeout_ms = CREATE_MS};
-    json_t *request = json_pack("{s:s, s:s, s:s, s:s}", "request", "volume-set", "volume",
-                                answer_text(volume, "uuid"), "contract", text, "was", was);
-    if (!add_on(arguments, home, request) || (contract_is_lazy(after) && !dry_run(arguments) &&
-                                              !confirm_change(arguments, home, request))) {
-        json_decref(request);
-        return EXIT_FAILED;
-    }
-    json_t *answer = cell_ask_work(home, dry_run_request(arguments, request), &work);
-    return report_change(arguments, answer, volume, after);
-}
-
-static bool names_scheme(const char *const *words)
-{
-    static const char key[] = "replicate";
-    for (; *words; words++) {
-        const char *word = *words + strspn(*words, " \t");
-        if (strncasecmp(word, key, strlen(key)) == 0 && strchr("= \t", word[strlen(key)]))
-            return true;
-    }
-    return false;
-}
-
-/* Another scheme would make most of the old text illegal; that it cannot be chosen now is what
- * matters. */
-static int keeps_scheme(const struct contract *before, const char *const *words)
-{
-    struct contract start = contract_of(before->preset), wished;
-    struct contract_fault fault;
-    if (contract_compose_for(before->preset, (struct bytes){NULL, 0}, words, &wished, &fault) !=
-            OK ||
-        (wished.replicate == start.replicate && !names_scheme(words)) ||
-        wished.replicate == before->replicate)
-        return EXIT_DONE;
-    contract_change_legal(before, &wished, &fault);
-    return complain("%s", fault.text);
-}
-
-static int replace(const struct arguments *arguments, const struct cell_home *home,
-                   const json_t *volume)
-{
-    if (labels_is_selector(option_value(arguments, "--on")))
-        return complain("the owner replaces this volume's replicas one at a time, so labels cannot "
-                        "move them; name the nodes: --on NODE,NODE...");
-    json_t *named = json_object();
-    int code = add_on(arguments, home, named)
-                   ? volume_replace(arguments, home, volume, json_object_get(named, "on"))
-                   : EXIT_FAILED;
-    json_decref(named);
-    return code;
-}
-
-static int do_set(const struct arguments *arguments, const struct cell_home *home)
-{
-    struct contract before = {0}, after;
-    struct contract_fault fault = {.line = 0};
-    json_t *volume =
-        cell_ask(home, cell_request("volume-show", "volume", arguments->words[1]), CELL_ASK_MS);
-    const char *text = answer_text(volume, "contract");
-    char returned[CONTRACT_PRINT_MAX];
-    int code = EXIT_DONE;
-    if (!answer_ok(volume))
-        code = complain_answer(volume);
-    else if (!volume_contract(volume, &before))
-        code = complain("the volume's contract was written by a newer version of PactFS; upgrade "
-                        "this machine to change it");
-    else if (json_object_get(volume, "return")) /* only data=chunks ends the return */
-        text = contract_print_returned(&before, returned);
-    if (code == EXIT_DONE)
-        code = keeps_scheme(&before, arguments->words + 2);
-    if (code == EXIT_DONE)
-        code = compose(NULL, bytes_from(text), arguments->words + 2, false, &after);
-    if (code == EXIT_DONE && contract_change_legal(&before, &after, &fault) != OK)
-        code = complain("%s", fault.text);
-    if (code == EXIT_DONE && contract_traits(&before)->byzantine && option_given(arguments, "--on"))
-        code = replace(arguments, home, volume);
-    else if (code == EXIT_DONE)
-        code = send_change(arguments, home, volume, &after);
-    json_decref(volume);
-    return code;
-}
-
 /* --- rename --- */
 
 static int do_rename(const struct arguments *arguments, const struct cell_home *home)
@@ -746,7 +568,7 @@ static const struct verb {
      2,
      2 + CONTRACT_WORDS_MAX,
      {"--on", "--yes", "--dry-run"},
-     do_set},
+     volume_set},
     {"label", "volume label NAME [KEY=VALUE|KEY-]...", 2, WORDS_MAX, {NULL}, do_label},
     {"rename", "volume rename NAME NEW-NAME", 3, 3, {"--dry-run"}, do_rename},
     {"delete",
@@ -825,7 +647,7 @@ int command_volume(const struct arguments *arguments)
     const struct verb *verb = find_verb(arguments->words[0]);
     if (!verb || !options_fit(arguments, verb))
         return EXIT_USAGE;
-    bool nothing = verb->run == do_set && arguments->word_count == 2;
+    bool nothing = verb->run == volume_set && arguments->word_count == 2;
     if (arguments->word_count < verb->least || (nothing && !option_given(arguments, "--on"))) {
         complain("something is missing: pactfs %s", verb->form);
         return EXIT_USAGE;

@@ -81,6 +81,7 @@ cli_sources += files(
   'volume_rescue.c',
   'volume_root.c',
   'volume_usage.c',
+  'volume_set.c',
   'relay/earlier.c',
   'relay/operations.c',
   'relay/service.c',

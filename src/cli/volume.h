@@ -35,6 +35,16 @@ int volume_wished_new(const struct arguments *arguments, const char *const *word
                       struct contract *out);
 json_t *volume_create_quietly(const struct arguments *arguments, const struct cell_home *home,
                               const char *name, const char *text);
+/* The same on top of `text`, which is from the file `from` (or NULL). */
+int volume_compose(const char *from, struct bytes text, const char *const *words, bool is_new,
+                   struct contract *out);
+/* Puts what --on names into `nodes`, ended by NULL. Free the result, which they point into. */
+char *volume_split_on(const struct arguments *arguments, const char *nodes[GROUP_MAX + 1]);
+/* Of the named nodes; NULL after saying what is wrong. */
+json_t *volume_node_numbers(const struct cell_home *home, const char *const *words);
+/* "2 of its 5 replicas have no node: ..."; nothing if none is missing. */
+void volume_print_missing(const char *indent, uint64_t missing, const struct contract *contract,
+                          bool named);
 
 /* True when the one who typed it means it: --yes, or "yes" on a terminal. `doing` is what needs it,
  * as "deleting", and `name` its object. Says why not. */

@@ -13,18 +13,41 @@
 #include "cli/volume.h"
 #include "cli/volume_evict.h"
 #include "core/contract/duration.h"
-#include "core/contract/size.h"
+#include "core/contract/keys.h"
+#include "core/contract/pages.h"
 #include "core/membership/view.h"
 #include "io/json.h"
 
 #define ASK_MOST      32u /* volumes, one after another */
 #define FAILURES_MOST 4u
 
-/* "strong: 3 replicas, min-replicas 2, read primary, failover 2s, replace 10m" */
+static void print_other_key(void *ctx, const char *key, const char *value)
+{
+    static const char *const printed[] = {"replicas", "min-replicas", "read",
+                                          "failover", "replace",      "witness"};
+    (void)ctx;
+    for (size_t i = 0; i < sizeof printed / sizeof *printed; i++)
+        if (strcmp(key, printed[i]) == 0)
+            return;
+    printf(", %s %s", key, value);
+}
+
+/* A new volume has the page cache wherever it can. */
+static struct contract preset_of(const struct contract *c)
+{
+    struct contract preset = contract_of(c->preset);
+    if (strcmp(contract_name(c), contract_preset_name(PRESET_LARGE)) == 0)
+        preset = contract_of(PRESET_LARGE);
+    preset.page_cache = !contract_pages_obstacle(c);
+    return preset;
+}
+
+/* "strong: 3 replicas, min-replicas 2, read primary, failover 2s, replace 10m", and then each key
+ * that differs from the preset. */
 static void print_contract(const struct volume_report *volume)
 {
     struct contract c;
-    char a[DURATION_TEXT_MAX], b[DURATION_TEXT_MAX], kept[KEPT_TEXT_MAX], read[24];
+    char a[DURATION_TEXT_MAX], b[DURATION_TEXT_MAX], read[24];
     if (!report_contract(volume, &c)) {
         printf("contract  written by a newer version\n");
         return;
@@ -35,23 +58,18 @@ static void print_contract(const struct volume_report *volume)
                                      : "primary");
     if (c.read == READ_QUORUM)
         snprintf(read, sizeof read, "quorum(%u)", c.read_votes);
-    printf("contract  %s: %u replicas, min-replicas %u, read %s, failover %s, replace %s",
-           contract_name(&c), c.replicas, c.least, read, duration_print(c.failover_ns, a),
+    printf("contract  %s: %u replica%s, min-replicas %u, read %s, failover %s, replace %s",
+           contract_name(&c), c.replicas, c.replicas == 1 ? "" : "s", c.least, read,
+           duration_print(c.failover_ns, a),
            c.replace_ns ? duration_print(c.replace_ns, b) : "never");
-    if (c.witnesses)
-        printf(", witness %s", c.witness[0] ? c.witness : "any");
-    if (c.versions != VERSIONS_NONE)
-        printf(", versions %s(%s)", c.versions == VERSIONS_CLOSE ? "close" : "write",
-               duration_print_days(c.versions_ns, a));
-    if (c.versions_last)
-        printf("*%u", c.versions_last);
-    if (kept_any(c.snapshots))
-        printf(", snapshots %s", kept_print(c.snapshots, kept));
-    if (c.share != SHARE_UNIX)
-        printf(", share %s", contract_share_name(c.share));
-    if (c.repair_rate)
-        printf(", repair-rate %s", size_print(c.repair_rate, (char[SIZE_TEXT_MAX]){0}));
+    if (c.witnesses || contract_of(c.preset).witnesses)
+        printf(", witness %s", c.witness[0] ? c.witness : c.witnesses ? "any" : "0");
+    const struct contract preset = preset_of(&c);
+    contract_each_change(&preset, &c, print_other_key, NULL);
     putchar('\n');
+    if (volume->min_replicas_due.n)
+        printf("          min-replicas becomes %llu when so many replicas are current\n",
+               volume->min_replicas_due.n);
 }
 
 /* What the primary remembers of those that use the volume. */

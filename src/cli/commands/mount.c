@@ -22,6 +22,7 @@ const struct verb mount_commands[] = {
      .flags = FLAGS(
          FLAG("--at", "SNAPSHOT|TIME", "mount an earlier state, read-only"),
          FLAG("--subdir", "PATH", "only this directory of it, as does NAME/PATH; needs root"),
+         FLAG("--read-only", NULL, "refuse all changes through this mount"),
          FLAG("--committed", NULL, "read-only, without tentative changes (replicate = bayou)"),
          FLAG("--cache", "SIZE", "keep what is read on the local disk; the size is remembered"),
          FLAG("--syncfs", NULL, "make sync(1) flush it; needs root, Linux 6.18 and a loop device"),

@@ -61,6 +61,12 @@ static enum err refuse_few(const struct plane *plane, const struct applicant *ap
                        "volumes.",
                        contract->replicas, full, running, full == 1 ? "has" : "have",
                        plane->replicas_max);
+    if (!applicant->needs_all_replicas && p->count == 1 && advice_may_be_single(contract))
+        return err_say(why, ERR_NO_VIEW,
+                       "The contract needs %u replicas, at least %u to write, and 1 node runs and "
+                       "has free space. Add nodes (pactfs invite), or begin with one replica, "
+                       "which survives no failure: pactfs volume create %s replicas=1",
+                       contract->replicas, contract->least, applicant->name);
     if (!applicant->needs_all_replicas)
         return err_say(why, ERR_NO_VIEW,
                        "The contract needs %u replicas, at least %u to write, and %u %s free "

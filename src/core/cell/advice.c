@@ -102,6 +102,12 @@ static bool may_set(const struct contract *before, const char *const *words, str
            contract_change_legal(before, after, &fault) == OK;
 }
 
+bool advice_may_be_single(const struct contract *contract)
+{
+    struct contract after;
+    return may_set(contract, (const char *const[]){"replicas=1", NULL}, &after);
+}
+
 /* A stored contract spells out min-replicas, so `volume set replicas=N` alone keeps the old one. */
 static uint32_t least_for(const struct contract *contract, uint32_t replicas)
 {
@@ -119,8 +125,8 @@ bool advice_add_fewer(struct line *line, const char *name, const struct contract
     (void)snprintf(count, sizeof count, "replicas=%u", replicas);
     (void)snprintf(least, sizeof least, "min-replicas=%u", least_for(contract, replicas));
     const char *const alone[] = {count, NULL}, *const both[] = {count, least, NULL};
-    const bool with_least =
-        least_for(contract, replicas) != contract->least && may_set(contract, both, &after);
+    const bool with_least = replicas > 1 && least_for(contract, replicas) != contract->least &&
+                            may_set(contract, both, &after);
     if (!with_least && !may_set(contract, alone, &after)) {
         line_add(line, ".");
         return false;

@@ -28,6 +28,9 @@ const char *advice_lone_registry(const struct catalog *catalog);
 bool advice_add_fewer(struct line *line, const char *name, const struct contract *contract,
                       uint32_t replicas);
 
+/* Could a volume of that scheme have one replica? */
+bool advice_may_be_single(const struct contract *contract);
+
 /* Would the cell's own registry cease to survive a failure if this node left? */
 bool advice_weakens_registry(const struct catalog *catalog, uint32_t node);
 

@@ -88,6 +88,7 @@ struct cell_volume {
 
 struct volume_change {
     bool renamed;
+    bool reworded;  /* its contract, in a way that mounts have to follow */
     bool vanished;  /* it has become `gone`; without a host its row is dropped next */
     bool redefined; /* its size or its charter, on which Byzantine replicas must agree */
 };

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "core/cell/catalog_private.h"
+#include "core/contract/effects.h"
 #include "core/replica/pbft/charter.h"
 
 struct by_uuid {
@@ -255,7 +256,8 @@ void catalog_read_volume(struct catalog *catalog, const struct registry_item *it
     if (!volume || !item->value.data)
         return;
     uint32_t epoch = trusted_epoch(volume->record.charter);
-    uint64_t size = volume->contract.size_bytes;
+    const struct contract before = volume->contract;
+    const bool was_sound = volume->sound;
     char name[RECORD_NAME_MAX];
     memcpy(name, volume->record.name, sizeof name);
     if (!take(catalog, volume, item->value)) {
@@ -266,8 +268,11 @@ void catalog_read_volume(struct catalog *catalog, const struct registry_item *it
     }
     const struct volume_change change = {
         .renamed = volume->revision && strcmp(name, volume->record.name) != 0,
-        .redefined =
-            epoch != trusted_epoch(volume->record.charter) || size != volume->contract.size_bytes};
+        .redefined = epoch != trusted_epoch(volume->record.charter) ||
+                     before.size_bytes != volume->contract.size_bytes,
+        .reworded = volume->revision && was_sound && volume->sound &&
+                    (contract_change_effects(&before, &volume->contract) &
+                     (EFFECT_AT_ONCE | EFFECT_MOUNTS))};
     INVARIANT(item->revision != 0); /* CT4 */
     volume->revision = item->revision;
     volume->gone = false;

@@ -41,6 +41,10 @@ struct controller_step shortfall_of_spares(const struct plane *plane,
                                            const struct placement *p, uint32_t leaver);
 uint32_t shortfall_staying(const struct placement *p); /* replicas */
 
+/* --- growth.c --- */
+
+void growth_tick(struct plane *plane);
+
 /* --- log_return.c --- */
 
 void log_return_tick(struct plane *plane);

@@ -6,7 +6,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
-#include "core/contract/grace.h"
+#include "core/contract/effects.h"
 
 #define REST_LEAST_NS (1000 * CELL_MS)
 #define REST_MOST_NS  (60000 * CELL_MS)
@@ -128,14 +128,10 @@ void hosting_restart(struct hosting *hosting)
     hosting->restart_ns = 0;
 }
 
-/* Keys that a replica manager reads only when it is made. */
-static bool contract_moved(const struct contract *a, const struct contract *b)
+static bool needs_reopening(const struct contract *running, const struct contract *current)
 {
-    return a->least != b->least || a->failover_ns != b->failover_ns || a->read != b->read ||
-           a->isolate != b->isolate || a->apart != b->apart ||
-           contract_grace_ns(a) != contract_grace_ns(b) ||
-           (a->data == DATA_CHUNKS && b->data == DATA_LOG) ||
-           memcmp(a->snapshots, b->snapshots, sizeof a->snapshots) != 0;
+    return (contract_change_effects(running, current) & EFFECT_REPLICAS) ||
+           (running->data == DATA_CHUNKS && current->data == DATA_LOG);
 }
 
 /* One replica restarts after another, the primary last, so that the volume serves all the time. */
@@ -144,7 +140,7 @@ void hosting_follow(struct hosting *hosting, const struct plane *plane,
 {
     const struct view *view = &volume->view;
     uint64_t turn = 0;
-    if (!volume->sound || hosting->restart || !contract_moved(running, &volume->contract))
+    if (!volume->sound || hosting->restart || !needs_reopening(running, &volume->contract))
         return;
     for (uint32_t i = 0; i < view->count; i++)
         if (view->members[i] != view->primary && view->members[i] < plane->catalog.self)

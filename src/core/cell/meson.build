@@ -31,6 +31,7 @@ core_sources += files(
   'edit.c',
   'enrolment.c',
   'expiry.c',
+  'growth.c',
   'guard.c',
   'guard_facts.c',
   'guard_home.c',

@@ -59,6 +59,7 @@ static void run_controllers(struct plane *plane)
 {
     assignment_tick(plane);
     log_return_tick(plane);
+    growth_tick(plane);
     if (!catalog_is_own(&plane->catalog)) /* PL1 */
         return;
     purge_relieve(plane);

@@ -7,6 +7,7 @@
 #include "core/cell/admit.h"
 #include "core/cell/advice.h"
 #include "core/cell/command_private.h"
+#include "core/cell/growth.h"
 #include "core/cell/presence.h"
 #include "core/cell/purge.h"
 #include "core/cell/selection.h"
@@ -272,6 +273,7 @@ enum err apply_set(struct cell_command *command, const struct cell_volume *volum
         err = check_unsent(&s);
     if (err != OK)
         return err;
+    growth_defer(volume, &command->record, &command->edit.arena);
     edit_put_volume(&command->edit, &command->record);
     if (s.replaces_on)
         selection_put(&command->edit, uuid, &s.on, s.selector);

@@ -92,6 +92,12 @@ void chunks_explain(struct speaker *s, const struct contract *c)
 {
     if (c->data != DATA_CHUNKS)
         return;
+    if (c->replicas == 1) {
+        say(s, "The data of files above 128 KiB migrates into chunks, each on one node of the cell "
+               "(data = chunks). So the loss of any node's disk destroys parts of large files.");
+        explain_cold(s, &c->cold);
+        return;
+    }
     say(s,
         "The data of files above 128 KiB migrates from the volume's logs into chunks, each with %u "
         "replicas on any nodes of the cell (data = chunks). A read fails when no replica of its "

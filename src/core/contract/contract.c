@@ -330,6 +330,9 @@ static bool has_value(const struct contract *c, enum rule_key key)
 {
     if (key == KEY_VOTES)
         return c->vote_count > 0;
+    if (key ==
+        KEY_LEAST) /* one replica leaves no choice, so a volume that grows gets the default */
+        return c->replicas > 1;
     if (key == KEY_SIZE) /* nodes of the first release do not know the key */
         return c->size_bytes > 0;
     if (key == KEY_REPAIR_RATE) /* likewise */

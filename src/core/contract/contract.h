@@ -139,7 +139,7 @@ struct contract {
     bool by_rack;    /* with REPLICATE_PRIMARY */
     bool apart; /* REPLICATE_PRIMARY: machines may take it along, and change it while cut off */
     uint64_t away_ns;       /* apart: for so long it is remembered what they have not seen; or 0 */
-    uint32_t replicas;      /* copies of the volume: 1 for REPLICATE_ONE, else 2 to GROUP_MAX */
+    uint32_t replicas;      /* 1 to GROUP_MAX; 1 only with REPLICATE_ONE and _PRIMARY */
     uint32_t least;         /* with fewer members in the view, writes wait: 1 to replicas */
     uint64_t expire_ns;     /* CACHE_EXPIRE: how old an answer may be; else 0 */
     uint64_t failover_ns;   /* see membership/view.h; 0 for one copy */

@@ -385,13 +385,17 @@ static void say_now(struct speaker *s, const struct contract *c, const struct ex
     explain_replicas(s, state);
     if (!state->registry)
         say(s, "The registry is unreachable: the view cannot change.");
-    if (c->replace_ns && state->spares == 0)
+    const bool replaces = c->replace_ns && c->replicas > 1;
+    if (replaces && state->spares == 0)
         say(s, "There is no spare node: a replica that is lost is replaced when another node has "
                "joined (pactfs invite).");
-    else if (c->replace_ns)
+    else if (replaces)
         say(s, "%u spare %s could take the place of a lost replica.", state->spares,
             plural(state->spares, "node", "nodes"));
-    if (state->problems)
+    if (state->problems && c->replicas == 1)
+        say(s, "%llu damaged places were found since the start; pactfs scrub names their files.",
+            (unsigned long long)state->problems);
+    else if (state->problems)
         say(s, "%llu damaged places were found since the start; pactfs scrub repairs them.",
             (unsigned long long)state->problems);
 }
@@ -400,13 +404,15 @@ void explain_primary(struct speaker *s, const struct contract *contract,
                      const struct explain_state *state)
 {
     struct times t = times_of(contract);
-    /* These sentences are true of this contract only. */
-    INVARIANT(contract->replicas >= 2);
     say_see(s, contract, &t);
-    say_durable(s, contract);
-    explain_crash(s, contract);
-    say_loss(s, contract, &t);
-    say_partition(s, contract, &t, state);
+    if (contract->replicas == 1) {
+        explain_single(s, contract, state);
+    } else {
+        say_durable(s, contract);
+        explain_crash(s, contract);
+        say_loss(s, contract, &t);
+        say_partition(s, contract, &t, state);
+    }
     explain_versions(s, contract);
     say_rest(s, contract);
     say_now(s, contract, state);
@@ -437,6 +443,10 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
     struct times t = times_of(contract);
     uint32_t losses = explain_within_code(contract, contract->replicas - 1);
     explain_clients_brief(s, contract);
+    if (contract->replicas == 1) {
+        explain_single_brief(s, contract);
+        return;
+    }
     s->topic = EXPLAIN_DURABLE;
     if (contract->cache == CACHE_WRITE_BACK || contract->durable == DURABLE_SYNCED)
         say(s, "A synced change is on the disks of all members of the view, at least %u of %u.",

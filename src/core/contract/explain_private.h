@@ -33,6 +33,9 @@ void explain_primary_brief(struct speaker *s, const struct contract *contract,
 void explain_clients(struct speaker *s, const struct contract *c);
 void explain_clients_brief(struct speaker *s, const struct contract *contract);
 void explain_write_back_loss(struct speaker *s, const struct contract *c);
+/* Primary-backup with one replica: from EXPLAIN_DURABLE to EXPLAIN_PARTITION. */
+void explain_single(struct speaker *s, const struct contract *c, const struct explain_state *state);
+void explain_single_brief(struct speaker *s, const struct contract *c);
 void explain_quorum_reads(struct speaker *s, const struct contract *c);
 
 void explain_quorum(struct speaker *s, const struct contract *contract,

@@ -70,7 +70,7 @@ static void durability(struct line *line, const struct contract *c)
              at_close   ? "close"
              : at_fsync ? "fsync"
                         : "the call");
-    if (!traits->replicated || traits->independent)
+    if (c->replicas == 1 || traits->independent)
         line_add(line, "one disk%s", traits->independent ? "; gossip spreads it" : "");
     else if (traits->quorum || traits->byzantine)
         line_add(line, "at least %u %s", disks, plural(disks, "disk", "disks"));
@@ -85,6 +85,9 @@ static void partition(struct line *line, const struct contract *c)
     const struct traits *traits = contract_traits(c);
     if (!traits->replicated)
         line_add(line, "CAP does not apply to one machine");
+    else if (c->replicas == 1)
+        line_add(line, "CP: only clients that reach the replica's node continue%s",
+                 c->apart ? "; AP for offline clients" : "");
     else if (contract_is_lazy(c))
         line_add(line, "AP: every side reads and writes; conflicts are %s afterwards",
                  traits->optimistic ? "resolved or undone" : "resolved");
@@ -107,6 +110,8 @@ static void faults(struct line *line, const struct contract *c)
     uint32_t spared = traits->quorum ? quorum_counts_of(c).spared : c->replicas - c->least;
     if (!traits->replicated)
         line_add(line, "survives a crash or power failure, but not the loss of its disk");
+    else if (c->replicas == 1)
+        line_add(line, "calls wait while its node is down; the loss of its disk loses all data");
     else if (traits->byzantine)
         line_add(line, "tolerates Byzantine faults of %u of %u replicas", spared, c->replicas);
     else if (spared)

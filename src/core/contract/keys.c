@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/line.h"
+#include "core/contract/effects.h"
 #include "core/contract/rules.h"
 
 /* Numbers and times that are tried besides that of a rule. */
@@ -85,7 +86,10 @@ bool contract_next_key(enum contract_preset preset, unsigned *place, struct cont
     while (*place < KEY_BUILT) {
         const struct rule *rule = &rules[(*place)++];
         bool choice = false;
-        *key = (struct contract_key){.name = rule->key, .meaning = rule->meaning};
+        *key =
+            (struct contract_key){.name = rule->key,
+                                  .meaning = rule->meaning,
+                                  .effect = contract_effects_text(contract_key_effects(rule->key))};
         for (size_t i = 0; rule != &rules[KEY_PRESET] && i < RULE_VALUES && rule->values[i]; i++)
             if (taken(key, preset, rule->values[i], &choice) &&
                 (i == 0 || strcmp(rule->values[i - 1], rule->values[i]) != 0))

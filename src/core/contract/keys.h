@@ -12,8 +12,9 @@
 
 struct contract_key {
     const char *name, *meaning;
-    char values[160]; /* "unix, session, transaction, immutable"; "a number, as 3" */
-    bool changes;     /* while the volume lives, too */
+    char values[160];   /* "unix, session, transaction, immutable"; "a number, as 3" */
+    bool changes;       /* while the volume lives, too */
+    const char *effect; /* of such a change: contract_effects_text */
 };
 
 /* The next key of a volume with that preset; with PRESETS, of any volume. *place is 0 at first.

@@ -1,2 +1,2 @@
 core_sources += files('chunks.c', 'cold.c', 'contract.c', 'duration.c', 'kept.c', 'keys.c', 'explain.c', 'explain_apart.c', 'explain_byzantine.c', 'explain_common.c', 'explain_lazy.c', 'explain_one.c', 'explain_optimist.c', 'explain_primary.c', 'explain_quorum.c', 'explain_share.c', 'explain_summary.c', 'explain_tokens.c', 'grace.c', 'lease.c', 'lock_gap.c', 'nearest.c', 'pages.c', 'parse.c', 'rules.c', 'scheme_active.c', 'scheme_byzantine.c', 'scheme_copies.c', 'scheme_lazy.c', 'scheme_one.c', 'scheme_optimist.c', 'scheme_primary.c', 'scheme_quorum.c', 'sessions.c', 'size.c', 'spelling.c', 'traits.c', 'votes.c')
-core_sources += files('returning.c')
+core_sources += files('effects.c', 'explain_single.c', 'returning.c', 'suggestion.c')

@@ -17,11 +17,11 @@
 #include "core/contract/grace.h"
 #include "core/contract/keys.h"
 #include "core/contract/lease.h"
-#include "core/contract/nearest.h"
 #include "core/contract/pages.h"
 #include "core/contract/rules.h"
 #include "core/contract/size.h"
 #include "core/contract/spelling.h"
+#include "core/contract/suggestion.h"
 #include "core/contract/votes.h"
 #include "core/membership/view.h"
 
@@ -74,6 +74,42 @@ static enum err not_legal(struct reading *r, const struct line *line, const char
                            line->key, line->value, why, line->key, nearest);
 }
 
+/* `legal` ends with NULL. */
+static enum err not_among(struct reading *r, const struct line *line, const char *why,
+                          const char *const *legal)
+{
+    char meant[SUGGESTION_MAX], all[CONTRACT_LIST_MAX];
+    size_t used = 0;
+    if (suggest_value(line->value, legal, meant))
+        return not_legal(r, line, why, meant);
+    for (size_t i = 0; legal[i] && used < sizeof all; i++)
+        used += (size_t)snprintf(all + used, sizeof all - used, "%s%s",
+                                 !i             ? ""
+                                 : legal[i + 1] ? ", "
+                                                : " or ",
+                                 legal[i]);
+    return contract_refuse(r, "'%s = %.48s' is not legal: %s; choose %s", line->key, line->value,
+                           why, all);
+}
+
+/* For a value that is no duration: the time that it seems to mean, or else the example. */
+static enum err not_duration(struct reading *r, const struct line *line, const char *why,
+                             const char *example)
+{
+    char meant[SUGGESTION_MAX];
+    return not_legal(r, line, why, suggest_duration(line->value, meant) ? meant : example);
+}
+
+/* The same for WORD(TIME). */
+static enum err not_call(struct reading *r, const struct line *line, const char *why,
+                         const char *example)
+{
+    char meant[SUGGESTION_MAX];
+    const char *time = line->value + strcspn(line->value, "0123456789");
+    const bool found = suggest_value(time, (const char *const[]){example, NULL}, meant);
+    return not_legal(r, line, why, found ? meant : example);
+}
+
 /* *place: which of the key's values it is, and so of the contract's enum. */
 static enum err check_word(struct reading *r, enum rule_key key, const struct line *line,
                            unsigned *place)
@@ -97,8 +133,7 @@ static enum err check_word(struct reading *r, enum rule_key key, const struct li
             snprintf(why, sizeof why, "'%s' is not implemented; %s", rule->known[i], reason);
             return not_legal(r, line, why, key == KEY_PRESET ? "strong" : first);
         }
-    const char *near = nearest_word(line->value, legal);
-    return not_legal(r, line, reason, near ? near : first);
+    return not_among(r, line, reason, legal);
 }
 
 bool reading_number(const char *text, uint32_t *number)
@@ -120,11 +155,12 @@ static enum err take_replicas(struct reading *r, const struct line *line)
                                 : not_legal(r, line, scheme_one.column[KEY_REPLICAS].reason, "1");
     if (!number)
         return not_legal(r, line, "it is not a whole number", "3");
-    if (n < 2)
-        return not_legal(
-            r, line,
-            "one replica does not survive the loss of a machine; for that, use preset = local",
-            "2");
+    if (n == 0)
+        return not_legal(r, line, "a volume needs a replica",
+                         r->scheme == &scheme_primary ? "1" : "2");
+    if (n == 1 && r->scheme != &scheme_primary)
+        return contract_refuse(r, "'replicas = 1' is not legal with this replication scheme; one "
+                                  "replica needs the preset strong, large, vm or offline");
     if (n > GROUP_MAX)
         return not_legal(r, line, "each write goes to every replica, and the maximum is 16", "16");
     r->contract.replicas = n;
@@ -148,7 +184,7 @@ static enum err take_failover(struct reading *r, const struct line *line)
 {
     uint64_t ns;
     if (!duration_parse(line->value, &ns))
-        return not_legal(r, line, "it is not a duration like 500ms, 2s or 1m", "2s");
+        return not_duration(r, line, "it is not a duration like 500ms, 2s or 1m", "2s");
     if (ns < FAILOVER_LEAST)
         return not_legal(r, line,
                          "a view change needs the registry, whose leader election takes some "
@@ -175,7 +211,7 @@ static enum err take_grace(struct reading *r, const struct line *line)
 {
     uint64_t ns = 0;
     if (strcmp(line->value, "0") != 0 && !duration_parse(line->value, &ns))
-        return not_legal(r, line, "it is not a duration like 0s, 20s or 2m", "1m");
+        return not_duration(r, line, "it is not a duration like 0s, 20s or 2m", "1m");
     if (ns > GRACE_MOST_NS)
         return not_legal(r, line, "calls that wait for a failed client would time out", "5m");
     r->contract.grace.is_set = ns != GRACE_DEFAULT_NS;
@@ -191,7 +227,7 @@ static enum err take_replace(struct reading *r, const struct line *line)
         return OK;
     }
     if (!duration_parse(line->value, &ns))
-        return not_legal(r, line, "it is neither a duration like 10m nor never", "10m");
+        return not_duration(r, line, "it is neither a duration like 10m nor never", "10m");
     if (ns == 0)
         return not_legal(r, line, "every replica that pauses briefly would be replaced", "10m");
     r->contract.replace_ns = ns;
@@ -217,7 +253,7 @@ static enum err take_expire(struct reading *r, const struct line *line)
     uint64_t ns = 0;
     char text[WORD_MAX];
     if (!duration_parse(inside(line->value, "expire", text), &ns))
-        return not_legal(r, line, "it is not a duration in parentheses", "expire(5s)");
+        return not_call(r, line, "it is not a duration in parentheses", "expire(5s)");
     if (ns < EXPIRE_LEAST || ns > EXPIRE_MOST)
         return not_legal(r, line, "the cache timeout must be 100ms to 1h", "expire(5s)");
     r->contract.cache = CACHE_EXPIRE;
@@ -270,7 +306,8 @@ static enum err take_cold_after(struct reading *r, const struct line *line)
 {
     return duration_parse(line->value, &r->contract.cold.after_ns)
                ? OK
-               : not_legal(r, line, "it is not a duration like 1h or 30d, of a year at most", "1h");
+               : not_duration(r, line, "it is not a duration like 1h or 30d, of a year at most",
+                              "1h");
 }
 
 static enum err take_snapshots(struct reading *r, const struct line *line)
@@ -302,13 +339,13 @@ static enum err take_versions(struct reading *r, const struct line *line)
     char text[WORD_MAX], value[WORD_MAX];
     if (!take_last(line, value, &last) || (last && !closed))
         return not_legal(r, line, "close*N keeps the last 1 to 100 versions of each file",
-                         "close*20");
+                         last > CONTRACT_LAST_MAX ? "close*100" : "close*20");
     if (strcmp(line->value, "write") == 0)
         return not_legal(r, line, "the retention time is missing", "write(7d)");
     if (strcmp(value, "close") != 0 &&
         !duration_parse(inside(value, closed ? "close" : "write", text), &ns))
-        return not_legal(r, line, "it is not a duration in parentheses, of a year at most",
-                         rules[KEY_VERSIONS].values[closed ? VERSIONS_CLOSE : VERSIONS_WRITE]);
+        return not_call(r, line, "it is not a duration in parentheses, of a year at most",
+                        rules[KEY_VERSIONS].values[closed ? VERSIONS_CLOSE : VERSIONS_WRITE]);
     if (ns < VERSIONS_LEAST)
         return not_legal(r, line, "the retention time is too short to read a version",
                          closed ? "close(1s)" : "write(1s)");
@@ -326,8 +363,8 @@ static enum err take_apart(struct reading *r, const struct line *line)
     uint64_t ns = CONTRACT_AWAY;
     char text[WORD_MAX];
     if (strcmp(line->value, "yes") != 0 && !duration_parse(inside(line->value, "yes", text), &ns))
-        return not_legal(r, line, "it is not a duration in parentheses, of a year at most",
-                         "yes(90d)");
+        return not_call(r, line, "it is not a duration in parentheses, of a year at most",
+                        "yes(90d)");
     if (ns < AWAY_LEAST)
         return not_legal(r, line, "the offline time must be at least an hour", "yes(1h)");
     r->contract.apart = true;
@@ -601,6 +638,9 @@ static enum err take_line(struct reading *r, const struct line *line)
     bool word = r->number == 0;
     if ((word ? r->worded : r->seen) & bit)
         return take_again(r, key, line);
+    if (key == KEY_PRESET && word && r->seen)
+        return contract_refuse(r, "'preset' cannot be given on top of a contract, which has one "
+                                  "already; name only one of them");
     if (key == KEY_PRESET && (r->seen || r->worded))
         return contract_refuse(r, "'preset' must be the first key; move it to the front");
     *(word ? &r->worded : &r->seen) |= bit;

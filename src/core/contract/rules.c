@@ -230,15 +230,17 @@ const char *scheme_first(const struct scheme *scheme, enum rule_key key)
 enum err scheme_check_least(struct reading *r)
 {
     struct contract *c = &r->contract;
-    if (!reading_named(r, KEY_LEAST))
+    if (c->replicas == 1 ? !reading_meant(r, KEY_LEAST, KEY_REPLICAS)
+                         : !reading_named(r, KEY_LEAST))
         c->least = contract_default_least(c->replicas);
     r->number = r->where[KEY_LEAST];
     if (c->least <= c->replicas)
         return OK;
     return contract_refuse(r,
-                           "'min-replicas = %u' is not legal: there are only %u replicas, so no "
+                           "'min-replicas = %u' is not legal: there %s only %u replica%s, so no "
                            "write could succeed; the nearest legal line is 'min-replicas = %u'",
-                           c->least, c->replicas, c->replicas);
+                           c->least, c->replicas == 1 ? "is" : "are", c->replicas,
+                           c->replicas == 1 ? "" : "s", c->replicas);
 }
 
 enum rule_key rule_find(const char *key)

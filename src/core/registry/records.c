@@ -286,13 +286,14 @@ struct bytes record_encode_volume(const struct record_volume *volume, struct are
     m.chunks_held = volume->chunks_held;
     m.root_uid = volume->root_uid;
     m.root_gid = volume->root_gid;
+    m.min_replicas_due = volume->min_replicas_due;
     return packed(&m.base, arena);
 }
 
 static bool volume_of(const Pactfs__VolumeRecord *m, struct record_volume *out)
 {
     if (!replicas_sound(m->replicas, m->n_replicas) || m->contract.len > CONTRACT_TEXT_MAX ||
-        m->deleted < 0 || m->charter.len > RECORD_CHARTER_MAX)
+        m->deleted < 0 || m->charter.len > RECORD_CHARTER_MAX || m->min_replicas_due > GROUP_MAX)
         return false;
     memcpy(out->replicas, m->replicas, m->n_replicas * sizeof *m->replicas);
     out->replica_count = (uint32_t)m->n_replicas;
@@ -308,6 +309,7 @@ static bool volume_of(const Pactfs__VolumeRecord *m, struct record_volume *out)
     out->chunks_held = m->chunks_held != 0;
     out->root_uid = m->root_uid;
     out->root_gid = m->root_gid;
+    out->min_replicas_due = m->min_replicas_due;
     return move_sound(&out->move) && take_name(&m->name, out->name) &&
            take_uuid(&m->uuid, out->identity.uuid);
 }

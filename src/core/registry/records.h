@@ -83,6 +83,7 @@ struct record_volume {
     bool chunks_held;            /* it was rescued, and deletes no copy of a chunk */
     bool returns_to_log;         /* its contract keeps data = chunks until no chunk remains */
     uint32_t root_uid, root_gid; /* the owner that the root directory is created with */
+    uint32_t min_replicas_due;   /* core/cell/growth.h; 0: none is */
 };
 
 struct record_invite {

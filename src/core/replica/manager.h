@@ -186,6 +186,9 @@ struct rm_ops {
     /* Which nodes shall have a replica: as the registry says, now and at each change. A member that
      * is not among them is taken out of the view, as soon as there are `least` others. */
     void (*assigned)(struct replica_manager *rm, const struct rm_place *places, uint32_t count);
+    /* The volume's contract has changed. It takes the keys that need no reopening
+     * (core/contract/effects.h), and ignores the others. May be NULL. */
+    void (*follow)(struct replica_manager *rm, const struct contract *contract);
     /* The guard's `standing` has changed, or `cause` fences the replica. May be NULL. */
     void (*stands)(struct replica_manager *rm, enum fence_cause cause);
     /* Its special part, where it has one, goes to member `to` (0: any) without an error to clients.
@@ -237,6 +240,12 @@ static inline void rm_assigned(struct replica_manager *rm, const struct rm_place
                                uint32_t count)
 {
     rm->ops->assigned(rm, places, count);
+}
+
+static inline void rm_follow(struct replica_manager *rm, const struct contract *contract)
+{
+    if (rm->ops->follow)
+        rm->ops->follow(rm, contract);
 }
 
 static inline void rm_stands(struct replica_manager *rm, enum fence_cause cause)

@@ -74,6 +74,8 @@ enum err wire_op_error(uint32_t version, const struct fs_op *op, enum err err)
 enum wire_feature wire_contract_feature(const struct contract *c)
 {
     const struct traits *traits = contract_traits(c);
+    if (traits->replicated && c->replicas == 1)
+        return WIRE_FEATURE_ONE_REPLICA;
     if (c->repair_rate)
         return WIRE_FEATURE_REPAIR_RATE;
     if (c->grace.is_set)

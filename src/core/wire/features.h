@@ -76,6 +76,7 @@ enum wire_scope {
     X(REPAIR_RATE, 6, REPLICAS, "cannot limit the bandwidth of repair")                 \
     X(ROOT_OWNER, 6, CELL, "gives the root directory of every new volume to root")      \
     X(USAGE, 6, PEER, "cannot list clients and locks")                                  \
+    X(ONE_REPLICA, 6, REPLICAS, "cannot read a contract with one replica")              \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

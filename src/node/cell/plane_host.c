@@ -121,7 +121,7 @@ static void volume_changed(void *ctx, struct cell_volume *volume, struct volume_
     struct cell *cell = ctx;
     if (change.renamed)
         transport_clients(cell->transport, tell_renamed, cell);
-    if (change.redefined && trusted_epoch(volume->record.charter))
+    if (change.reworded || (change.redefined && trusted_epoch(volume->record.charter)))
         transport_clients(cell->transport, tell_amended, cell);
     if (change.vanished && volume->record.deleted)
         cell_chunks_purge(cell, volume);

@@ -311,6 +311,8 @@ static void simplify(json_t *line, const struct cell_volume *volume)
     plain.cold = (struct cold_policy){0};
     plain.by_rack = false;
     plain.repair_rate = 0;
+    if (plain.replicas == 1) /* mounts before 0.6 refuse that, and none needs the number */
+        plain.replicas = 2;
     plain.grace = (struct contract_grace){0};
     plain.mount = MOUNT_EXPLICIT;
     plain.guests = GUESTS_NONE;

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/contract/effects.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/os/memory.h"
@@ -195,6 +196,8 @@ static void begin(struct connection *connection)
     memcpy(options->volume, connection->uuid, sizeof options->volume);
     if (all.volume.jury)
         all.signer = connection->signer = client_key(connection);
+    connection->opened_with = connection->contract;
+    connection->is_outdated = false;
     stack_open(&connection->stack, &all);
     location_tell_limits(connection);
     whence_free(&connection->whence); /* of a try before */
@@ -450,6 +453,18 @@ enum err connection_refusal(const struct connection *connection, struct store_er
         return err_say(why, ERR_ACCES, "the cell refuses this machine: %s",
                        certificate_remedy(connection));
     return OK;
+}
+
+bool connection_lags(const struct connection *connection, char out[CONNECTION_LAG_MAX])
+{
+    struct contract running = connection->opened_with;
+    out[0] = '\0';
+    if (!connection->stack.remote || connection->isolated)
+        return false;
+    if (running.cache == CACHE_WRITE_BACK && !remote_writes_back(connection->stack.remote))
+        running.cache = CACHE_INVALIDATE;
+    return contract_print_lag(&running, &connection->contract,
+                              &(struct line){.buf = out, .size = CONNECTION_LAG_MAX});
 }
 
 bool connection_stalled(const struct connection *connection)

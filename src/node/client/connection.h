@@ -113,8 +113,10 @@ struct connection {
     char volume[RECORD_NAME_MAX]; /* as asked for; then its present name, as the cell says */
     bool by_uuid;                 /* the caller has named it by its UUID, or by a mount */
     uint8_t uuid[16];
-    struct contract contract;
-    json_t *told; /* what the nodes said of the volume last; NULL: nothing yet */
+    struct contract contract;    /* as the cell said last */
+    struct contract opened_with; /* as it was when `stack` was opened */
+    bool is_outdated;            /* a stack that is opened now would differ */
+    json_t *told;                /* what the nodes said of the volume last; NULL: nothing yet */
     uint32_t replicas[GROUP_MAX], replica_count;
     struct env_space space;
     struct client_stack stack;
@@ -162,6 +164,10 @@ void connection_tick(struct connection *connection, uint64_t now);
 void connection_give_up(struct connection *connection);
 /* OK, or why no waiting will bring an answer, with a sentence in `why`, which may be NULL. */
 enum err connection_refusal(const struct connection *connection, struct store_error *why);
+#define CONNECTION_LAG_MAX 160u
+/* Prints the keys in which the session does not follow the contract, with the values that it goes
+ * by: "cache=write-back". False: there is none. */
+bool connection_lags(const struct connection *connection, char out[CONNECTION_LAG_MAX]);
 /* The volume has not been heard of for longer than a failover takes. */
 bool connection_stalled(const struct connection *connection);
 /* Ends the session. No request may be under way. `ready` is not called any more; closed(ctx) is,

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/contract/effects.h"
 #include "core/contract/traits.h"
 #include "io/control/refusal.h"
 #include "io/json.h"
@@ -174,6 +175,9 @@ static bool take_contract(struct connection *connection, const json_t *answer)
         contract_for_guest(&contract, GUEST_KEEPS_NS);
     contract.apart = json_object_get(answer, "apart") != NULL;
     connection->contract = contract;
+    connection->is_outdated =
+        connection->stack.remote && !connection->isolated &&
+        (contract_change_effects(&connection->opened_with, &contract) & EFFECT_MOUNTS);
     return true;
 }
 

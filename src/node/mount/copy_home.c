@@ -233,8 +233,8 @@ static enum err remember(struct copy_home *copy, const char *name, json_t *value
 
 enum err copy_home_learn(struct copy_home *copy, const json_t *known, struct store_error *error)
 {
-    static const char *const names[] = {"name",    "contract", "replicas", "apart",
-                                        "machine", "paths",    "looked"};
+    static const char *const names[] = {"name",  "contract", "exact_contract", "replicas",
+                                        "apart", "machine",  "paths",          "looked"};
     bool news = false;
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         json_t *value = json_object_get(known, names[i]);
@@ -244,6 +244,11 @@ enum err copy_home_learn(struct copy_home *copy, const json_t *known, struct sto
         news = true;
     }
     return news ? write_known(copy, error) : OK;
+}
+
+enum err copy_home_save(struct copy_home *copy, struct store_error *error)
+{
+    return write_known(copy, error);
 }
 
 /* --- has the cell all of it? --- */

@@ -55,6 +55,8 @@ enum err copy_home_open(const struct copy_home *copy, struct env *env, struct st
                         struct store_error *error);
 /* The cell says something else of the volume than before. */
 enum err copy_home_learn(struct copy_home *copy, const json_t *known, struct store_error *error);
+/* Writes it again, in case that has failed. */
+enum err copy_home_save(struct copy_home *copy, struct store_error *error);
 
 bool copy_home_settled(const struct copy_home *copy);
 /* CH2: from now on, and until now. `settled`: the cell has all of it; else copy->left counts. */

@@ -797,3 +797,12 @@ void copy_host_tick(struct mounting *mounting)
     if (connection->told && copy_home_learn(&host->home, connection->told, &error) != OK)
         journal_error("%s", error.text);
 }
+
+bool copy_host_remember(struct mounting *mounting)
+{
+    struct copy_host *host = &mounting->copy;
+    const json_t *told = mounting->connection.told;
+    struct store_error error = {""};
+    return !host->agent || (told && copy_home_learn(&host->home, told, &error) == OK &&
+                            copy_home_save(&host->home, &error) == OK);
+}

@@ -102,4 +102,7 @@ json_t *copy_host_tentative(const struct mounting *mounting);
 void copy_host_figures(const struct mounting *mounting, struct figures *figures,
                        const struct figure_label *labels);
 
+/* A hoard's next process starts from the contract that this one has saved. False: saving failed. */
+bool copy_host_remember(struct mounting *mounting);
+
 #endif

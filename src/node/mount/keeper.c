@@ -36,7 +36,6 @@
 #include "node/journal.h"
 
 #define VARIABLE      "PACTFS_KEEPER"
-#define SELF          "/proc/self/exe"
 #define WORDS_BYTES   32768u
 #define EXIT_MS       200 /* for the dead process's locks to be released */
 #define STRIKES_MOST  100u
@@ -164,7 +163,7 @@ static int spawn_with(const struct state *state, int link, pid_t *pid)
     for (int i = 0; i < FILES; i++)
         if (state->files[i] >= 0)
             posix_spawn_file_actions_adddup2(&actions, state->files[i], state->files[i]);
-    const int error = posix_spawn(pid, SELF, &actions, &attributes, words, variables);
+    const int error = posix_spawn(pid, KEEPER_SELF, &actions, &attributes, words, variables);
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attributes);
     free(variables);
@@ -232,7 +231,7 @@ static bool enter_namespace(const struct state *state)
 static void become_mount(const struct keeper *keeper)
 {
     struct state *state = keeper->state;
-    const char *program = state->notes.cause == KEEPER_PLANNED ? state->program : SELF;
+    const char *program = state->notes.cause == KEEPER_PLANNED ? state->program : KEEPER_SELF;
     char **words = zarray((size_t)state->words_size + 1, sizeof *words), **word = words;
     char **variables = environment(state, keeper->link);
     for (char *at = state->words; at < state->words + state->words_size; at += strlen(at) + 1)

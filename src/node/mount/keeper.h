@@ -17,6 +17,7 @@
 #include "node/client/volume_id.h"
 
 #define KEEPER_TITLE "pactfs-keeper"
+#define KEEPER_SELF  "/proc/self/exe" /* this program, also after its file was replaced */
 
 struct keeper;
 

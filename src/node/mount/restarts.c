@@ -22,12 +22,13 @@
 #define TRIM_NS    UINT64_C(1000000000)
 #define LOOK_NS    UINT64_C(2000000)
 #define INTERIM_NS UINT64_C(1000000000) /* a restart that takes longer waits for the volume */
+#define FOLLOW_NS  UINT64_C(2000000000)
 #define DRAIN_NS   UINT64_C(300000000)
 
 struct handover {
     struct env_timer timer;
     struct mounting *mounting;
-    struct control_peer *peer;
+    struct control_peer *peer; /* NULL: the mount restarts by itself */
     uint64_t until_ns;
     bool force;
     char program[PATH_MAX];
@@ -166,6 +167,8 @@ static void serve_interim(struct mount_keeping *keeping)
     interim_serve(keeping->interim);
 }
 
+static void follow_contract(struct mounting *mounting, uint64_t now);
+
 void restarts_tick(struct mounting *mounting, uint64_t now)
 {
     struct restarts *restarts = &mounting->restarts;
@@ -179,6 +182,7 @@ void restarts_tick(struct mounting *mounting, uint64_t now)
     if (!restarts->keeper || !mounting->mount)
         return;
     note_error(restarts, keeper_tend(restarts->keeper));
+    follow_contract(mounting, now);
     if (now - restarts->trimmed_ns < TRIM_NS)
         return;
     restarts->trimmed_ns = now;
@@ -251,7 +255,10 @@ static void call_off(struct mounting *mounting, json_t *refusal)
     struct handover *handover = mounting->restarts.handover;
     struct env *env = mounting->connection.env;
     env->ops->timer_stop(env, &handover->timer);
-    control_finish_json(handover->peer, refusal);
+    if (handover->peer)
+        control_finish_json(handover->peer, refusal);
+    else
+        json_decref(refusal);
     free(handover);
     mounting->restarts.handover = NULL;
     if (mounting->mount)
@@ -301,25 +308,47 @@ static json_t *check(struct mounting *mounting, const json_t *request)
     return objection(mounting, json_get_true(request, "force"));
 }
 
-void restarts_request(struct mounting *mounting, struct control_peer *peer, const json_t *request)
+static struct handover *begin_handover(struct mounting *mounting, const char *program)
 {
     struct env *env = mounting->connection.env;
+    struct handover *handover = mounting->restarts.handover = zalloc(sizeof *handover);
+    handover->timer.fire = look;
+    handover->mounting = mounting;
+    handover->until_ns = env->ops->mono_ns(env) + DRAIN_NS;
+    snprintf(handover->program, sizeof handover->program, "%s", program);
+    mount_hold_requests(mounting->mount, true);
+    env->ops->timer_start(env, &handover->timer, 0);
+    return handover;
+}
+
+void restarts_request(struct mounting *mounting, struct control_peer *peer, const json_t *request)
+{
     json_t *refusal = check(mounting, request);
     if (refusal || schema_is_dry_run(request)) {
         control_finish_json(peer, refusal ? refusal : json_pack("{s:b}", "ok", 1));
         return;
     }
-    struct handover *handover = mounting->restarts.handover = zalloc(sizeof *handover);
-    handover->timer.fire = look;
-    handover->mounting = mounting;
+    struct handover *handover = begin_handover(mounting, json_get_string(request, "program"));
     handover->peer = peer;
-    handover->until_ns = env->ops->mono_ns(env) + DRAIN_NS;
     handover->beside = (pid_t)json_get_integer(request, "namespace");
     handover->force = json_get_true(request, "force");
-    snprintf(handover->program, sizeof handover->program, "%s",
-             json_get_string(request, "program"));
-    mount_hold_requests(mounting->mount, true);
-    env->ops->timer_start(env, &handover->timer, 0);
+}
+
+/* A process builds its layers from the contract once, so the next one has to build them anew. */
+static void follow_contract(struct mounting *mounting, uint64_t now)
+{
+    struct restarts *restarts = &mounting->restarts;
+    const struct connection *connection = &mounting->connection;
+    char keys[CONNECTION_LAG_MAX];
+    if (restarts->handover || now < restarts->follow_ns || !connection->is_outdated)
+        return;
+    restarts->follow_ns = now + FOLLOW_NS;
+    json_auto_t *refusal = objection(mounting, false);
+    if (refusal || !copy_host_remember(mounting))
+        return;
+    (void)connection_lags(connection, keys);
+    journal("the contract has changed, and the mount's process restarts to leave %s", keys);
+    begin_handover(mounting, KEEPER_SELF);
 }
 
 /* --- ending --- */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * restarts.h: a mount's process and its keeper (keeper.h): taking over from a dead process, and
- * the planned restart into another program. A transaction's mount has no keeper.
+ * the planned restart into another program, or for a changed contract. A transaction's mount has no keeper.
  */
 #ifndef PACTFS_NODE_MOUNT_RESTARTS_H
 #define PACTFS_NODE_MOUNT_RESTARTS_H
@@ -21,6 +21,7 @@ struct restarts {
     int error;                 /* why there is no keeper: an errno, or 0 */
     struct handover *handover; /* a planned restart under way, or NULL */
     uint64_t trimmed_ns;
+    uint64_t follow_ns; /* not before: the next attempt to restart for a changed contract */
 };
 
 /* When the log is open and signals are handled. */

@@ -35,9 +35,9 @@ static uint32_t cell_count(const struct scenario *s)
 
 static const char *refuses(const struct scenario *s)
 {
-    static const char *const foreign[] = {"lockers", "turns-ms",       "places-ms",
-                                          "away-ms", "limits-ms",      "look-back-ms",
-                                          "sole",    "registry-inside"};
+    static const char *const foreign[] = {"lockers",      "turns-ms", "places-ms",
+                                          "resize-ms",    "away-ms",  "limits-ms",
+                                          "look-back-ms", "sole",     "registry-inside"};
     uint32_t count = cell_count(s);
     if (count < 2 || count > CELLS_MAX || s->nodes % count != 0)
         return "cells is 2 or 3, and nodes a multiple of it";

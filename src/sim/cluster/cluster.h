@@ -149,6 +149,7 @@ struct cluster {
     struct sim_homes homes;
     struct cluster_turns turns;
     struct cluster_places places;
+    struct cluster_resize resize;
     struct cluster_away away;
     struct cluster_mounts mounts;
     struct cluster_locks *locks;         /* see cluster_locks.c; NULL: none */

@@ -202,12 +202,23 @@ static void on_recalled(void *ctx, const uint64_t *inos, uint32_t count, uint64_
 
 /* --- its life --- */
 
+/* With `recache`, an administrator has changed `cache` since the last process of the mount. */
+static struct remote_options current_options(const struct cluster *cluster)
+{
+    struct run *run = cluster_run(cluster);
+    struct contract contract = cluster->contract;
+    if (!scenario_option_number(run->scenario, "recache", 0) || run_below(run, 3))
+        return cluster->options.client;
+    contract.cache = CACHE_INVALIDATE;
+    return volume_options(&contract, CLIENT_FILES, NULL).client;
+}
+
 /* Production's options, but for what the scenario says of `slots` and `patience-ms`. */
 static struct remote_options options_of(struct cluster_agent *agent)
 {
     const struct cluster *cluster = agent->cluster;
     struct run *run = cluster_run(cluster);
-    struct remote_options options = cluster->options.client;
+    struct remote_options options = current_options(cluster);
     uint32_t slots = (uint32_t)scenario_option_number(run->scenario, "slots", 0);
     /* Who waits for a transaction has a slot meanwhile: the default has enough. */
     if (slots && cluster->contract.isolate == ISOLATE_OPTIMISTIC)

@@ -40,7 +40,8 @@ void places_tell(struct cluster_node *node)
     struct rm_place places[GROUP_MAX];
     uint32_t count = 0;
     for (uint32_t i = 0; i < cluster->node_count; i++)
-        if (cluster->assigned[i] != cluster->places.without)
+        if (cluster->resize.only ? cluster->assigned[i] == cluster->resize.only
+                                 : cluster->assigned[i] != cluster->places.without)
             places[count++] = places_at(cluster, i);
     rm_assigned(node->base.manager, places, count);
 }

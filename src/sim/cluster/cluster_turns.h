@@ -25,6 +25,13 @@ struct cluster_places {
     bool unassigned;        /* the volume's record says so, too */
 };
 
+struct cluster_resize {
+    struct env_timer timer; /* of the clients' env */
+    uint64_t least_ns;      /* 0: the volume keeps its replicas */
+    uint32_t only;          /* the number of the node that shall have the only replica; or 0 */
+    uint32_t min_replicas;  /* of the volume with all its replicas */
+};
+
 struct cluster_away {
     struct env_timer timer; /* of the clients' env */
     uint64_t least_ns;      /* 0: nobody is in trouble */
@@ -51,5 +58,10 @@ void places_begin(struct cluster *cluster);
 void places_tell(struct cluster_node *node);    /* one that has started: who shall have a replica */
 void places_removed(struct cluster_node *node); /* its replica is to be deleted now */
 void places_end(struct cluster *cluster);       /* all shall */
+
+/* --- cluster_resize.c --- */
+
+void resize_begin(struct cluster *cluster);
+void resize_end(struct cluster *cluster); /* all nodes shall have a replica */
 
 #endif

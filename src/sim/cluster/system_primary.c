@@ -19,6 +19,8 @@
  *          mean-latency-ms on the average they do not; 0: no bound
  *          turns-ms        one node after another is away for so long or twice that; 0: none is
  *          places-ms       one node after another loses its replica, so seldom; 0: none
+ *          resize-ms       the volume shrinks to one replica and grows again, in such steps
+ *          recache         1: each process of a mount writes back or through, by chance
  *          guarded         1: it keeps that replica until its guard lets it go
  *          away-ms         one agent after another is in trouble for so long or twice that; 0: none
  *          hoards          0: no agent hoards, although the contract lets it; 1 by default
@@ -80,6 +82,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/chance.h"
+#include "core/cell/advice.h"
 #include "core/contract/traits.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_bulk.h"
@@ -125,7 +128,7 @@ static const char *const option_keys[] = {
     "distance-ms",     "restricted",     "grace-ms",      "no-journal",      "tolerance",
     "guarded",         "rescues",        "guests",        "savers-ms",       "size-bytes",
     "watchers-ms",     "feed-events",    "lock-files-ms", "unseen-view",     "obstacles",
-    "deleted",         "savers-open-ms", "bulk-files",
+    "deleted",         "savers-open-ms", "bulk-files",    "resize-ms",       "recache",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -158,6 +161,12 @@ static bool has_one_order(const struct scenario *s)
            !contract_traits(&contract)->optimistic;
 }
 
+static bool may_be_single(const struct scenario *s)
+{
+    const struct contract contract = cluster_contract(s, s->nodes);
+    return advice_may_be_single(&contract);
+}
+
 static const char *refuses(const struct scenario *s)
 {
     uint64_t segment = option(s, "segment-bytes", SEGMENT_MIN), least = option(s, "least", 1);
@@ -185,6 +194,8 @@ static const char *refuses(const struct scenario *s)
     if (option(s, "lock-files-ms", 0) && (!has_one_order(s) || s->workload == WORKLOAD_TREE))
         return "lock files need a volume that only one side of a partition changes, and another "
                "workload than tree";
+    if (option(s, "resize-ms", 0) && (!may_be_single(s) || option(s, "places-ms", 0)))
+        return "resize-ms needs primary-backup, and no places-ms";
     if (s->acts > 1 && s->workload == WORKLOAD_TREE)
         return "in a tree each operation stands alone: acts = 1";
     if (segment < SEGMENT_MIN || segment > SEGMENT_MAX)
@@ -344,6 +355,7 @@ static bool begin(struct cluster *cluster)
     good = good && bulk_run(cluster);
     turns_begin(cluster);
     places_begin(cluster);
+    resize_begin(cluster);
     away_begin(cluster);
     if (good)
         locks_begin_all(cluster);
@@ -375,6 +387,7 @@ static void cluster_free(struct system *system)
     timelines_end(cluster);
     turns_end(cluster);
     places_end(cluster);
+    resize_end(cluster);
     away_end(cluster);
     locks_end_all(cluster);
     guests_end(cluster);
@@ -595,6 +608,8 @@ static void stepped(struct system *system)
         turns_end(cluster);
     if (system->run->healed && cluster->places.least_ns)
         places_end(cluster);
+    if (system->run->healed)
+        resize_end(cluster);
     if (system->run->healed && cluster->away.least_ns)
         away_end(cluster);
     if (system->run->healed)

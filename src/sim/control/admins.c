@@ -115,6 +115,7 @@ static void draw_contract(struct admin *admin, const struct cell_volume *volume)
     bool votes = volume ? contract_traits(&volume->contract)->quorum : below(admin, 4) == 0;
     bool chunks = volume ? volume->contract.preset == PRESET_LARGE : below(admin, 4) == 0;
     bool by_rack = below(admin, 4) == 0;
+    const unsigned fewest = (unsigned)world_option(admin->world, "fewest-replicas", 2);
     unsigned replace_s = 8 + below(admin, 8);
     char witness[RECORD_NAME_MAX];
     if (volume && below(admin, 4))
@@ -127,7 +128,7 @@ static void draw_contract(struct admin *admin, const struct cell_volume *volume)
     else
         (void)snprintf(admin->contract, sizeof admin->contract,
                        "preset = %s\nreplicas = %u\nreplace = %us\n%s", chunks ? "large" : "strong",
-                       2 + below(admin, 3), replace_s, by_rack ? "domain = rack\n" : "");
+                       fewest + below(admin, 3), replace_s, by_rack ? "domain = rack\n" : "");
 }
 
 static void draw_pins(struct admin *admin, struct cell_command *command)
@@ -290,6 +291,8 @@ static void begin_request(struct env_timer *timer)
         return;
     }
     enum command_kind kind = (enum command_kind)kinds[below(admin, sizeof kinds)];
+    if (world_option(admin->world, "fewest-replicas", 2) == 1 && below(admin, 2))
+        kind = COMMAND_SET;
     if (world_option(admin->world, "departures", 0) && below(admin, 2))
         kind = COMMAND_LEAVE;
     prepare(admin, kind, below(admin, admin->world->names));

@@ -145,9 +145,14 @@ static void write_volume(struct commit *commit, struct volume_state *volume, str
     struct record_volume next;
     struct contract_fault fault;
     struct arena arena;
+    const uint32_t min_replicas = volume->contract.least;
     arena_init(&arena);
     INVARIANT(record_decode_volume(value, &arena, &next) == OK);
     INVARIANT(contract_parse(next.contract, &volume->contract, &fault) == OK);
+    /* The commands name no min-replicas, so only more replicas raise it. */
+    if (volume->exists && min_replicas == 1 && volume->contract.least > 1 &&
+        volume->record.replica_count == 1)
+        BROKEN(commit, "placement", "%s has one replica, and its changes wait for more", next.name);
     if (next.charter.len)
         owners_check(world, &volume->record, &next);
     arena_free(&arena);

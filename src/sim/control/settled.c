@@ -167,6 +167,8 @@ static bool volume_is_settled(const struct judgement *j)
     }
     for (uint32_t n = 1; !spare && n <= j->world->last_number; n++)
         spare = is_spare(j, n) ? n : 0;
+    if (volume->record.min_replicas_due && volume->view.count >= volume->record.min_replicas_due)
+        return fails(j, "has grown, but keeps its min-replicas", volume->view.primary);
     if (dead && !volume->contract.replace_ns)
         return true;
     if (fit < wanted)

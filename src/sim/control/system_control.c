@@ -9,6 +9,7 @@
  *   admins         who give commands at the same time (0)
  *   admin-ms       their mean pause (500)
  *   advice         1: one more administrator runs whatever the findings advise (0)
+ *   fewest-replicas  that they give a volume; with 1, half of their commands change one (2)
  *   departures     1: half of their commands remove a node (0)
  *   expendable     1: half of their deletions let a full disk purge the volume (0)
  *   rescues        of the registry, after the run: rescues.c (0)

@@ -11,6 +11,8 @@
 
 /* clang-format off */
 OF_VOLUME(volume_deleted, "volume-deleted", "@ is deleted", "@ are deleted");
+OF_VOLUME(volume_unreplicated, "volume-unreplicated", "@ has only one replica",
+          "@ have only one replica each");
 OF_VOLUME(replica_failed, "replica-failed", "A replica of @ is not running",
           "Replicas of @ are not running");
 OF_VOLUME(import_unfinished, "import-unfinished", "Another cell still imports @", NULL);
@@ -215,6 +217,18 @@ static void check_other_cell(struct exam *exam, const struct volume_report *volu
              SEVERITY_WARNING, volume->name, "standby: %s", volume->standby.text);
 }
 
+/* Its contract asks for no more, so the cell stays healthy. */
+static void check_redundancy(struct exam *exam, const struct volume_report *volume)
+{
+    struct contract contract;
+    if (!volume->deleted.n && !volume->elsewhere && report_contract(volume, &contract) &&
+        contract.replicas == 1)
+        FIND(exam, &volume_unreplicated, SEVERITY_NOTICE, volume->name,
+             "one replica: calls wait while its node is down, and the loss of its disk loses all "
+             "data. Keep backups, or replicate it on more nodes: pactfs volume set %s replicas=3",
+             volume->name);
+}
+
 void check_volumes(struct exam *exam)
 {
     EACH_ROW (volume, exam->facts->volumes) {
@@ -224,5 +238,6 @@ void check_volumes(struct exam *exam)
         if (needs_care(volume))
             check_health(exam, volume);
         check_other_cell(exam, volume);
+        check_redundancy(exam, volume);
     }
 }

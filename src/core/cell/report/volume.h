@@ -175,7 +175,7 @@ DECLARE_REPORT(rescue_report, RESCUE_REPORT);
     F(COUNT, deleted) F(COUNT, made_by) F(COUNT, missing) F(ROWS, on, place_report) \
     F(TEXT, on_labels) F(COUNT, misplaced) F(COUNT, spares) F(COUNT, last_backup) \
     F(COUNT, last_backup_age_s) F(MARK, chunks_held) F(MARK, elsewhere) \
-    F(TEXT, charter) F(COUNT, revision) F(PART, move, move_report) \
+    F(COUNT, min_replicas_due) F(TEXT, charter) F(COUNT, revision) F(PART, move, move_report) \
     F(PART, blocked, blocked_report) \
     F(PART, migration, migration_report) F(PART, standby, standby_report) \
     /* of the reporting node; `registry`: it reaches that */ \

@@ -426,9 +426,9 @@ bool write_back_answer(struct remote *remote, struct request *request)
     struct fs_op op = request->op;
     struct check check = {.remote = remote, .arena = &request->ws.arena, .good = true};
     uint64_t now = remote_now(remote);
-    if (!back->able || now >= leases->until || leases->unsure || leases->stray_count ||
-        !may_be_answered(back, &op) || !has_room(remote, &op) || !heir_is_ready(back, &op) ||
-        !grantor_may_change(remote, &op) || !promises_end_now(remote))
+    if (!back->able || !remote->options.behind || now >= leases->until || leases->unsure ||
+        leases->stray_count || !may_be_answered(back, &op) || !has_room(remote, &op) ||
+        !heir_is_ready(back, &op) || !grantor_may_change(remote, &op) || !promises_end_now(remote))
         return false;
     if (op.now == 0)
         op.now = write_back_time(remote);
@@ -624,6 +624,11 @@ enum err write_back_error(struct remote *remote, const struct request *sync)
 bool remote_owes(const struct remote *remote)
 {
     return remote->write_back.count > 0;
+}
+
+bool remote_writes_back(const struct remote *remote)
+{
+    return remote->options.behind && (remote->write_back.able || !remote->session);
 }
 
 bool remote_owes_inode(const struct remote *remote, uint64_t ino)

@@ -13,6 +13,8 @@
  *   JS3  The slot of a change that was written through is reserved until its call comes again, or
  *        is known not to. The cache answers nothing meanwhile (E2 of cache/leases.c).
  *   JS4  Each recorded result is given to one request, of the same call and kind.
+ *   JS5  If the contract has changed to write-through, the session answers no further change, and
+ *        asks for no exclusive lease. It still says where its sequence stands.
  */
 #include <stdlib.h>
 

@@ -171,6 +171,8 @@ uint32_t remote_unanswered(const struct remote *remote, struct remote_identity *
 struct bytes remote_sent(const struct remote *remote, uint64_t session, uint32_t slot,
                          uint64_t serial);
 uint64_t remote_session(const struct remote *remote); /* by which the replicas know it; or 0 */
+/* False: it writes through. A session that began so stays so. */
+bool remote_writes_back(const struct remote *remote);
 /* Has it answered changes that the primary has not made? */
 bool remote_owes(const struct remote *remote);
 bool remote_owes_inode(const struct remote *remote, uint64_t ino); /* of this one? */

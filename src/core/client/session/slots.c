@@ -73,15 +73,15 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
     message.visit.noted = slot->noted;
     message.visit.fence = slot->fence;
     if (remote->write_back.able)
-        message.request.behind =
-            (struct message_behind){.able = true,
-                                    .sequence = slot->asked.sequence,
-                                    .after = slot->asked.after,
-                                    .first = slots_first_unmade(remote),
-                                    .round_trip_ns = remote->leases.round_trip.ns,
-                                    .order = restart_floor(remote) + slot->asked.order,
-                                    .followed = slot->followed,
-                                    .lacks_blocks = slot->lacks_blocks};
+        message.request.behind = (struct message_behind){
+            .able = remote->options.behind || slot->asked.sequence, /* JS5 */
+            .sequence = slot->asked.sequence,
+            .after = slot->asked.after,
+            .first = slots_first_unmade(remote),
+            .round_trip_ns = remote->leases.round_trip.ns,
+            .order = restart_floor(remote) + slot->asked.order,
+            .followed = slot->followed,
+            .lacks_blocks = slot->lacks_blocks};
     message.request.op = *op;
     if (remote->limits.avoids_root && op->cred.uid == 0)
         message.request.op.cred.uid = SCOPE_NO_CALLER;

@@ -168,6 +168,16 @@ void clients_keep(struct clients *c)
         c->host->tick(c->hosting);
 }
 
+/* After a change to access = remote, mounts that lag still have leases, which a successor must
+ * respect. */
+void clients_follow(struct clients *c, const struct contract *contract)
+{
+    c->contract.least = contract->least;
+    c->contract.versions = contract->versions;
+    if (contract->access != ACCESS_REMOTE)
+        c->contract.access = contract->access;
+}
+
 void clients_let_go(struct clients *c)
 {
     if (c->host)

@@ -39,6 +39,8 @@ void clients_abandon(struct clients *c); /* as if the process had died */
 
 /* For the node that makes the volume, once. */
 enum err clients_found(struct clients *c);
+/* As rm_ops.follow. */
+void clients_follow(struct clients *c, const struct contract *contract);
 /* This replica leads from now on / leads no more: who waits is told to ask elsewhere. */
 void clients_reign(struct clients *c);
 void clients_dethrone(struct clients *c);

@@ -554,6 +554,14 @@ static void assigned(struct replica_manager *rm, const struct rm_place *places, 
     p->group.wanted = count;
 }
 
+static void follow(struct replica_manager *rm, const struct contract *contract)
+{
+    struct primary *p = primary_of(rm);
+    INVARIANT(contract->least > 0);
+    p->contract.least = contract->least;
+    clients_follow(p->clients, contract);
+}
+
 static void stands(struct replica_manager *rm, enum fence_cause cause)
 {
     fence_stands(primary_of(rm), cause);
@@ -653,6 +661,7 @@ const struct rm_ops primary_scheme = {
     .deliver = deliver,
     .lost = lost,
     .assigned = assigned,
+    .follow = follow,
     .stands = stands,
     .hand_over = hand_over,
     .scrub = scrub,

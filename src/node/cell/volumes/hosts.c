@@ -597,9 +597,10 @@ struct host *host_new(struct cell *cell, struct cell_volume *volume)
     return host;
 }
 
-/* versions, size and repair-rate hold at once, and need no new replica manager. */
-static void keep_versions(struct host *host)
+/* The keys of EFFECT_AT_ONCE. */
+static void follow_contract(struct host *host)
 {
+    rm_follow(host->manager, &host->volume->contract);
     store_set_most(host->store, host->volume->contract.size_bytes);
     host->repair_rate.bytes_per_s = host->volume->contract.repair_rate;
     struct version_policy policy = policy_of(&host->volume->contract);
@@ -622,7 +623,7 @@ void host_follow(struct cell *cell, struct cell_volume *volume)
         if (volume->revision)
             tell_places(host, volume);
         if (volume->sound)
-            keep_versions(host);
+            follow_contract(host);
         hosting_follow(&host->hosting, &cell->plane, volume, &host->contract);
         guard_follow(host->guard);
     }

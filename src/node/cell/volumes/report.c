@@ -112,6 +112,8 @@ static void add_row(struct reporter *r)
         .deleted = count_of((uint64_t)volume->record.deleted / 1000000000u),
         .made_by = count_of(volume->record.made_by),
         .missing = count_of(places_missing(r->cell->catalog, &volume->on, replicas))};
+    if (volume->record.min_replicas_due)
+        r->report.min_replicas_due = count_of(volume->record.min_replicas_due);
     for (uint32_t i = 0; i < volume->on.count; i++)
         *ADD_ROW(&r->arena, r->report.on) = place_of(r, volume->on.nodes[i]);
     for (uint32_t i = 0; i < r->view.status.full_count; i++)

@@ -1,0 +1,126 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""pactfs volume set: its advice, its questions, and how a changed contract reaches running mounts."""
+import errno
+import fcntl
+import os
+import pty
+import subprocess
+
+import harness
+from harness import site
+from harness.processes import PATIENCE_S, until
+
+
+class Changing(site.Case):
+    def setUp(self):
+        super().setUp()
+        self.node, = self.cell(1)
+
+    def refusal(self, *words):
+        return self.node.run('volume', 'set', 'v', *words, code=1).stderr
+
+    def on_terminal(self, answer, *words):
+        ours, theirs = pty.openpty()
+        os.write(ours, answer)
+        code = subprocess.run([self.program, 'volume', 'set', 'v', *words, '--home', self.node.home], stdin=theirs, stdout=theirs,
+                              stderr=theirs, timeout=PATIENCE_S, check=False).returncode
+        said = os.read(ours, 1 << 16).decode()
+        os.close(ours)
+        os.close(theirs)
+        return code, said
+
+    def contract_line(self):
+        return next(line for line in self.node.run('volume', 'show', 'v').stdout.splitlines() if line.startswith('contract'))
+
+    def change(self, mount, *words):
+        """Returns the output of a change for which the mount restarts."""
+        old = self.node.release_mount(mount)
+        said = self.node.run('volume', 'set', 'v', *words).stdout
+        self.node.await_successor(mount, old)
+        return said
+
+    def count_local_answers(self, path):
+        """The calls that the mount answers by itself during 50 writes."""
+        with open(path, 'ab', buffering=0) as file:
+            for _ in range(3):  # the first ones get the lease
+                file.write(b'.')
+                os.fsync(file.fileno())
+            before = self.node.mount_status(os.path.dirname(path))['answered_here']
+            for _ in range(50):
+                file.write(b'.')
+            return self.node.mount_status(os.path.dirname(path))['answered_here'] - before
+
+    def test_advice_keeps_the_intent(self):
+        self.node.create('v', 'replicas=1', 'versions=write(30d)')
+        for word, advice in (('versions=7d', "'versions = write(7d)'"), ('versions=yes', "'versions = write(7d)'"),
+                             ('versions=write(2y)', "'versions = write(366d)'"), ('versions=3 weeks', "'versions = write(21d)'"),
+                             ('versions=forever', 'choose none, write(7d) or close(30d)'), ('page-cache=no', "'page-cache = off'"),
+                             ('page-cache=yes', "'page-cache = on'"), ('cache=write-through', "'cache = write-through+invalidate'"),
+                             ('preset=large', 'pactfs volume set v data=chunks'), ('preset=edge', 'create a volume with preset = edge')):
+            self.assertIn(advice, self.refusal(word), word)
+
+    def test_deleting_asks_on_a_terminal_and_warns_elsewhere(self):
+        self.node.create('v', 'replicas=1', 'versions=write(30d)', 'snapshots=daily*7')
+        code, said = self.on_terminal(b'no\n', 'versions=none')
+        self.assertEqual(code, 1)
+        self.assertIn('empty the trash', said)
+        self.assertIn('versions write(30d)', self.contract_line())
+        self.assertEqual(self.on_terminal(b'', 'size=1G')[0], 0)
+        self.assertEqual(self.on_terminal(b'yes\n', 'versions=write(1d)')[0], 0)
+        self.assertIn('delete scheduled snapshots', self.node.run('volume', 'set', 'v', 'snapshots=none', '--json').stderr)
+        self.assertIn('warning: this will delete all versions', self.node.run('volume', 'set', 'v', 'versions=none').stdout)
+
+    def test_show_has_every_changed_key(self):
+        self.node.create('v', 'replicas=1')
+        self.assertEqual(self.contract_line().split(), 'contract strong: 1 replica, min-replicas 1, read primary, failover 2s, replace 10m'.split())
+        words = ['size=777G', 'cache=write-through+update', 'grace=17s', 'isolate=2pl', 'commit=3pc', 'page-cache=off', 'mount=auto', 'guests=read']
+        self.node.run('volume', 'set', 'v', *words)
+        for word in words:
+            self.assertIn(word.replace('=', ' '), self.contract_line())
+
+    def test_mounts_follow_with_their_files_and_locks(self):
+        self.node.create('v', 'replicas=1')
+        mount = self.node.mount('v')
+        with open(f'{mount}/held', 'wb', buffering=0) as held:
+            fcntl.flock(held, fcntl.LOCK_EX)
+            held.write(b'before ')
+            written_back = self.count_local_answers(f'{mount}/log')
+            self.change(mount, 'cache=write-through+invalidate')
+            self.assertGreaterEqual(written_back - self.count_local_answers(f'{mount}/log'), 50)
+            self.change(mount, 'access=remote')
+            self.change(mount, 'access=cache', 'cache=write-back')
+            self.assertGreaterEqual(self.count_local_answers(f'{mount}/log'), 50)
+            self.assertNotIn('contract_lag', self.node.mount_status(mount))
+            held.write(b'after')
+            with open(self.node.mount('v') + '/held', 'rb') as other:
+                self.assertRaises(BlockingIOError, fcntl.flock, other, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                self.assertEqual(other.read(), b'before after')
+
+    def test_a_hoarding_mount_restarts_once(self):
+        self.node.create('v', '--contract', 'offline', 'replicas=1')
+        mount = self.node.mount('v')
+        self.node.run('take', mount)
+        self.change(mount, 'cache=write-through+invalidate')
+        site.write(f'{mount}/file', b'through')
+        status = self.node.mount_status(mount)
+        self.assertEqual((status['restarts'], status.get('contract_lag')), (1, None))
+
+    def test_a_mount_that_lags_is_named(self):
+        self.node.create('v', 'replicas=1', 'cache=write-through+invalidate')
+        mount = self.node.mount('v')
+        self.change(mount, 'cache=write-back')
+        until('the mount knows that it lags', lambda: self.node.mount_status(mount).get('contract_lag') == 'cache=write-through+invalidate')
+
+    def test_read_only_mount(self):
+        self.node.create('v', 'replicas=1')
+        site.write(self.node.mount('v') + '/file', b'data')
+        mount = self.node.mount('v', '--read-only')
+        self.assertEqual(site.read(f'{mount}/file'), b'data')
+        with self.assertRaises(OSError) as caught:
+            os.unlink(f'{mount}/file')
+        self.assertEqual(caught.exception.errno, errno.EROFS)
+
+
+if __name__ == '__main__':
+    harness.main()
