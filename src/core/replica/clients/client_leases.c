@@ -25,6 +25,7 @@
  *   H5  Nobody gets a lease on an inode that a parked change writes.
  *   H6  What is supplied was the newest when the lease on it was given: both in one turn of the
  *       loop, that of the commit.
+ *   H7  An answer that waited while its session's epoch ended supplies nothing: its leases are gone.
  *   HF1 A full table is paid for by the sessions that hold more than an equal share of it, and by
  *       those whose promise has ended. The others keep their leases, and get new ones.
  *   HL1 With the contract's key `lease`, a promise outlasts the primary's own lease by a fixed time
@@ -569,7 +570,7 @@ void client_leases_promise(struct clients *c, struct session *session, struct me
 void client_leases_answer(struct clients *c, struct session *session, struct bytes scopes,
                           struct message_lease *lease)
 {
-    if (scopes.len && lease->epoch != session->epoch) /* its leases have been forgotten since */
+    if (lease->epoch != session->epoch) /* H7 */
         lease->known = false;
     if (confined_leases_allow(c, session, scopes)) {
         client_leases_promise(c, session, lease);
