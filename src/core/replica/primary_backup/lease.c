@@ -202,6 +202,8 @@ static void take_out(struct primary *p)
  * member that does not hear the primary would stop the volume. */
 static void take_in(struct primary *p, uint64_t now)
 {
+    if (now < p->serves_from) /* L9 */
+        return;
     for (uint32_t i = 0; i < p->peer_count; i++) {
         struct peer *peer = &p->peers[i];
         if (peer->member || !peer->joining || peer->stream->mode != STREAM_WINDOW ||

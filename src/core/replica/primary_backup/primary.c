@@ -36,6 +36,8 @@
  *       may have stood still with it. Where that recurs, timeouts grow (detector.c).
  *   L9  A primary from outside the last view answers nothing, not even reads, until that view's
  *       client leases have ended. Its log may have records that their holders have not seen.
+ *       Until then it takes in no member, which could succeed it and show them. It waits again if
+ *       it restarts in a view that can be of this kind.
  *
  * Transitions
  *   looking --registry--> backup | joining | candidate (it was the primary: L6)

@@ -130,6 +130,13 @@ static void outwait_leases(struct primary *p)
     p->serves_from = now_ns(p) + p->timing.suspect + p->contract.lease_ns / 4 * 5; /* H3, HL1 */
 }
 
+/* SU2 of replica/succession.h: it has one member, and either takes no changes or is a lapse. */
+static bool may_be_takeover(const struct primary *p, const struct view *view)
+{
+    return view->count == 1 && view->number > 1 &&
+           (p->contract.least > 1 || view->lapse == view->number);
+}
+
 void view_learn(struct primary *p, const struct view *view, uint64_t revision)
 {
     char text[256];
@@ -154,7 +161,8 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     }
     bool rescues = view->lapse == view->number && !own && p->lineage->view.number < view->number;
     p->rescued = view->primary == p->self && (p->rescued || rescues);
-    if (view->primary == p->self && !looking && !founds && !view_has(&p->group.view, p->self))
+    if (view->primary == p->self && !founds &&
+        (looking ? may_be_takeover(p, view) : !view_has(&p->group.view, p->self)))
         outwait_leases(p);
     p->group.view = *view;
     p->revision = revision;
