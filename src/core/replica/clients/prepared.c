@@ -27,6 +27,8 @@
  *       has ended: they would go on, and commit what is left.
  *   Q9  A commit in steps is answered after its last step, and the answer rests on that record. The
  *       states before it lack the changes, and backups and snapshots show those states.
+ *   Q10 A PREPARE that an earlier primary has left unfinished is never continued, although its
+ *       transaction may live on at its host. Its locks were lost, so its validation is void.
  */
 #include "core/replica/clients/prepared.h"
 
@@ -140,6 +142,10 @@ enum err prepared_lock(struct call *call)
     struct transaction *t = call->transaction;
     struct clients *c = t->clients;
     struct locking l = {.t = t, .one = need(c, t->id)};
+    if (l.one->inherited && l.one->staged.state <= PARTICIPANT_WORKING) { /* Q10 */
+        transaction_abort(t);
+        return ERR_ABORTED;
+    }
     l.one->preparer = call;
     if (l.one->owner.hold_count || l.one->staged.state)
         return OK; /* it has, before it was parked */
@@ -328,6 +334,7 @@ void prepared_load(struct clients *c, uint64_t txn, uint64_t sub,
                    const struct object_version *version)
 {
     struct prepared *one = need(c, txn);
+    one->inherited = true;
     if (sub == STAGED_HEAD && staged_decode(version->value, &one->staged) == OK) {
         MARK(prepared_found);
         numbering_keep_off(replica_numbering(c->replica), one->staged.last_ino + 1);

@@ -25,6 +25,7 @@ struct prepared {
     struct participants others;   /* as far as they have been heard of */
     uint64_t since, asked;        /* when it became so; when the others were asked last */
     const struct call *preparer;  /* its PREPARE, until that call ends */
+    bool inherited;               /* an earlier primary has begun it */
     bool deciding;                /* an operation of this node's own carries out a decision */
 };
 
