@@ -94,6 +94,14 @@ static void count(struct run_result *result, enum outcome outcome)
     result->unknown += outcome == OUTCOME_UNKNOWN;
 }
 
+/* After the faults, a client that pauses for all of `heal` would be taken for one that is stuck. */
+static uint64_t next_pause(const struct running *r, struct run_client *c)
+{
+    const struct scenario *s = r->run.scenario;
+    const uint64_t pause = chance_exponential(&c->chance, s->think_ns), most = s->heal_ns / 8;
+    return r->phase == RUN_PROGRESS && pause > most ? most : pause;
+}
+
 void run_ended(struct run *run, uint32_t txn, enum outcome outcome)
 {
     struct running *r = running_of(run);
@@ -112,7 +120,7 @@ void run_ended(struct run *run, uint32_t txn, enum outcome outcome)
     if (r->phase == RUN_FINAL || (r->phase == RUN_REST && !workload_rested(r->workload, c->number)))
         think(c, 0);
     else if (r->phase != RUN_REST)
-        think(c, chance_exponential(&c->chance, run->scenario->think_ns));
+        think(c, next_pause(r, c));
 }
 
 static void lose(struct history *history, struct history_txn *txn)
