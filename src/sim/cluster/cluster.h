@@ -54,11 +54,12 @@ struct cluster_node {
     uint32_t number;
     struct sim_disk *old; /* its disk as it was once; or NULL */
     struct sim_home home;
-    struct arena arena; /* of the message that is delivered */
-    bool in_accident;   /* an accident keeps it down, or paused */
-    bool lost;          /* it has lost what it stored, and has not been seen whole again */
-    bool retires;       /* an orderly end is the replica's; the process stays */
-    bool disposed;      /* its guard has let the replica go */
+    struct arena arena;  /* of the message that is delivered */
+    bool in_accident;    /* an accident keeps it down, or paused */
+    bool lost;           /* it has lost what it stored, and has not been seen whole again */
+    uint32_t hand_overs; /* that were asked for, and have not ended */
+    bool retires;        /* an orderly end is the replica's; the process stays */
+    bool disposed;       /* its guard has let the replica go */
     uint32_t registry_fault, registry_cut; /* bits: 1: the way there, 2: back */
     uint64_t last_orphan;                  /* that the final inspection has found here; or 0 */
     struct hoard_net hoard_net;
@@ -215,6 +216,7 @@ bool cluster_has_other(struct cluster *cluster, const struct cluster_node *node)
 /* The node that serves as the primary, or NULL. */
 struct cluster_node *cluster_primary(struct cluster *cluster);
 /* Asks the primary to hand over to that node; to any other, if that is the primary. */
+void node_hand_over(struct cluster_node *node, uint32_t to); /* 0: to any member */
 void cluster_hand_over(struct cluster *cluster, uint32_t to);
 /* All nodes are in the view, have the same last record, and nothing is under way. Else a sentence
  * says why not. */

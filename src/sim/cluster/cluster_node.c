@@ -137,6 +137,19 @@ void node_end(struct cluster_node *node)
     sim_node_end(&node->base);
 }
 
+static void on_handed(void *ctx, enum err err)
+{
+    struct cluster_node *node = ctx;
+    node->hand_overs -= node->hand_overs > 0;
+    run_say(run_of(node), "fault", "the primary's part was handed over: %s", err_name(err));
+}
+
+void node_hand_over(struct cluster_node *node, uint32_t to)
+{
+    node->hand_overs++;
+    rm_hand_over(node->base.manager, to, on_handed, node);
+}
+
 /* --- for its home --- */
 
 static struct cluster_node *node_of_home(struct sim_home *home)
@@ -267,6 +280,7 @@ void node_start(struct cluster_node *node)
         return;
     }
     node->base.up = true;
+    node->hand_overs = 0;
     node->restarted = sim_now(run_of(node)->sim);
     places_tell(node);
     sim_node_tend_later(&node->base);

@@ -9,12 +9,6 @@
 #include "core/base/assert.h"
 #include "sim/cluster/cluster.h"
 
-static void ignore(void *ctx, enum err err)
-{
-    (void)ctx;
-    (void)err;
-}
-
 /* The first node founds the volume, so it needs a vote and the data: those without come last. */
 struct rm_place places_at(const struct cluster *cluster, uint32_t index)
 {
@@ -82,7 +76,7 @@ static void leave(struct cluster *cluster, struct cluster_node *node)
 {
     struct view view;
     if (node == cluster_primary(cluster) && !node->base.ending)
-        rm_hand_over(node->base.manager, 0, ignore, NULL);
+        node_hand_over(node, 0);
     if (!cluster_view(cluster, &view) || view_has(&view, node->number) || !node->base.up ||
         node->base.ending)
         return;

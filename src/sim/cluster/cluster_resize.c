@@ -47,12 +47,6 @@ static void raise_minimum(struct cluster *cluster)
     tell_nodes(cluster);
 }
 
-static void ignore(void *ctx, enum err err)
-{
-    (void)ctx;
-    (void)err;
-}
-
 /* The replica that stays must be the primary before the others can leave the view. */
 static void step(struct cluster *cluster, const struct view *view)
 {
@@ -66,7 +60,7 @@ static void step(struct cluster *cluster, const struct view *view)
     } else if (view->count == 1 && view->primary == resize->only) {
         grow(cluster);
     } else if (primary && primary->number != resize->only && !primary->base.ending) {
-        rm_hand_over(primary->base.manager, resize->only, ignore, NULL);
+        node_hand_over(primary, resize->only);
     }
 }
 

@@ -157,6 +157,8 @@ static const char *node_unrest(struct cluster_node *node, const struct view *vie
     node->witness = status.role == RM_WITNESS;
     if (store.failed)
         return "a store has failed";
+    if (node->hand_overs)
+        return "a hand-over is under way";
     if (!view_equal(&status.view, view))
         return "a node knows another view";
     if (stamp_compare(status.last, last) || stamp_compare(status.committed, last))

@@ -496,17 +496,12 @@ static void power_cut(struct cluster_node *node, bool begins, uint32_t strength)
     }
 }
 
-static void on_handed(void *ctx, enum err err)
-{
-    run_say(cluster_run(ctx), "fault", "the primary's part was handed over: %s", err_name(err));
-}
-
 /* Who is not the primary, or hands over already, says so. */
 void cluster_hand_over(struct cluster *cluster, uint32_t to)
 {
     struct cluster_node *primary = cluster_primary(cluster);
     if (primary && !primary->base.ending)
-        rm_hand_over(primary->base.manager, to == primary->number ? 0 : to, on_handed, cluster);
+        node_hand_over(primary, to == primary->number ? 0 : to);
 }
 
 static void lose_disk(struct cluster_node *node)
