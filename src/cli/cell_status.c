@@ -12,6 +12,7 @@
 #include "admin/mounts.h"
 #include "cli/access/lost_grant.h"
 #include "cli/cell_status.h"
+#include "cli/lagging.h"
 #include "cli/status_facts.h"
 #include "cli/taken.h"
 #include "cli/unsent/unsent.h"
@@ -429,6 +430,20 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
 
 /* --- explain --- */
 
+/* First, because the other topics do not hold for these clients. */
+static void explain_lagging(const struct cell_home *home, const json_t *volume, json_t *explained)
+{
+    struct contract contract;
+    json_auto_t *lagging = volume_contract(volume, &contract)
+                               ? lagging_clients(home, answer_text(volume, "uuid"), &contract, 0)
+                               : NULL;
+    if (json_array_size(lagging))
+        json_array_insert_new(json_object_get(explained, "topics"), 0,
+                              json_pack("{s:s, s:s, s:O}", "topic", "lagging", "heading",
+                                        "Running mounts with other guarantees", "sentences",
+                                        lagging));
+}
+
 json_t *cell_explain(const struct cell_home *home, const char *name)
 {
     json_t *answer = volume_ask(home, name);
@@ -436,6 +451,8 @@ json_t *cell_explain(const struct cell_home *home, const char *name)
         return answer;
     bool deleted = answer_number(answer, "deleted") != 0;
     json_t *explained = volume_explained(answer);
+    if (explained && !deleted)
+        explain_lagging(home, answer, explained);
     json_decref(answer);
     if (deleted) {
         json_decref(explained);

@@ -57,6 +57,7 @@ cli_sources += files(
   'inventory_mounts.c',
   'inventory_node.c',
   'labels.c',
+  'lagging.c',
   'main.c',
   'paths_now.c',
   'quota_place.c',

@@ -15,15 +15,18 @@
 #include "cli/cli.h"
 #include "cli/costs.h"
 #include "cli/labels.h"
+#include "cli/lagging.h"
 #include "cli/volume.h"
 #include "cli/volume_replace.h"
 #include "core/cell/advice.h"
+#include "core/contract/effects.h"
 #include "core/contract/pages.h"
 #include "core/contract/returning.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 
-#define SET_MS 60000
+#define SET_MS    60000
+#define FOLLOW_MS 3000u /* in which a mount restarts */
 
 struct change {
     const struct arguments *arguments;
@@ -188,6 +191,19 @@ static void print_minimum(const struct change *c)
                  c->after.least, c->after.replicas, c->name, usual);
 }
 
+static void add_lagging(const struct change *c, json_t *answer)
+{
+    if (!(contract_change_effects(&c->before, &c->after) & EFFECT_MOUNTS))
+        return;
+    json_t *lagging =
+        lagging_clients(c->home, answer_text(c->volume, "uuid"), &c->after, FOLLOW_MS);
+    json_object_set_new(answer, "lagging",
+                        lagging
+                            ? lagging
+                            : json_pack("[s]", "The cell does not list the running mounts. Mount "
+                                               "those of PactFS 0.5 or earlier again."));
+}
+
 static void print_changed(const struct change *c, const json_t *answer, const struct text *costs)
 {
     say_hint("the contract of '%s' is changed; pactfs volume show %s shows the replicas' "
@@ -198,6 +214,9 @@ static void print_changed(const struct change *c, const json_t *answer, const st
     volume_print_missing("", answer_number(answer, "missing"), &c->after,
                          json_get_true(answer, "named"));
     print_minimum(c);
+    const json_t *lagging = json_object_get(answer, "lagging");
+    for (size_t i = 0; i < json_array_size(lagging); i++)
+        complain("warning: %s", json_string_value(json_array_get(lagging, i)));
 }
 
 /* Consumes `answer`. */
@@ -207,6 +226,8 @@ static int report(const struct change *c, json_t *answer)
     struct text costs = {0};
     int code = EXIT_DONE;
     add_costs(&costs, answer, c);
+    if (answer_ok(answer) && !dry_run(arguments))
+        add_lagging(c, answer);
     if (dry_run(arguments)) {
         code = dry_run_report(
             arguments, json_incref(answer), "change the contract of '%s'%s%s", c->name,

@@ -5,11 +5,12 @@ import errno
 import fcntl
 import os
 import pty
+import signal
 import subprocess
 
 import harness
 from harness import site
-from harness.processes import PATIENCE_S, until
+from harness.processes import PATIENCE_S, signal_all, until
 
 
 class Changing(site.Case):
@@ -34,9 +35,9 @@ class Changing(site.Case):
         return next(line for line in self.node.run('volume', 'show', 'v').stdout.splitlines() if line.startswith('contract'))
 
     def change(self, mount, *words):
-        """Returns the output of a change for which the mount restarts."""
+        """Returns the warnings of a change for which the mount restarts."""
         old = self.node.release_mount(mount)
-        said = self.node.run('volume', 'set', 'v', *words).stdout
+        said = self.node.run('volume', 'set', 'v', *words).stderr
         self.node.await_successor(mount, old)
         return said
 
@@ -86,12 +87,12 @@ class Changing(site.Case):
             fcntl.flock(held, fcntl.LOCK_EX)
             held.write(b'before ')
             written_back = self.count_local_answers(f'{mount}/log')
-            self.change(mount, 'cache=write-through+invalidate')
+            self.assertEqual(self.change(mount, 'cache=write-through+invalidate'), '')
             self.assertGreaterEqual(written_back - self.count_local_answers(f'{mount}/log'), 50)
             self.change(mount, 'access=remote')
             self.change(mount, 'access=cache', 'cache=write-back')
             self.assertGreaterEqual(self.count_local_answers(f'{mount}/log'), 50)
-            self.assertNotIn('contract_lag', self.node.mount_status(mount))
+            self.assertNotIn('still goes by', self.node.run('explain', 'v').stdout)
             held.write(b'after')
             with open(self.node.mount('v') + '/held', 'rb') as other:
                 self.assertRaises(BlockingIOError, fcntl.flock, other, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -103,14 +104,32 @@ class Changing(site.Case):
         self.node.run('take', mount)
         self.change(mount, 'cache=write-through+invalidate')
         site.write(f'{mount}/file', b'through')
-        status = self.node.mount_status(mount)
-        self.assertEqual((status['restarts'], status.get('contract_lag')), (1, None))
+        self.assertNotIn('still goes by', self.node.run('explain', 'v').stdout)
+        self.assertEqual(self.node.mount_status(mount)['restarts'], 1)
 
     def test_a_mount_that_lags_is_named(self):
         self.node.create('v', 'replicas=1', 'cache=write-through+invalidate')
         mount = self.node.mount('v')
+        lag = f'The mount {mount} on n1 still goes by cache=write-through+invalidate. Unmount it, and mount it again.'
+        self.assertIn(lag, ' '.join(self.change(mount, 'cache=write-back').split()))
+        self.assertIn(lag, ' '.join(self.node.run('explain', mount).stdout.split()))
+        laptop = self.machine('laptop').join(self.node, role='client')
+        self.change(mount, 'cache=write-through+invalidate')
+        own = laptop.mount('v')
+        laptop.release_mount(own)
         self.change(mount, 'cache=write-back')
-        until('the mount knows that it lags', lambda: self.node.mount_status(mount).get('contract_lag') == 'cache=write-through+invalidate')
+        self.assertIn(f'The mount {own} on this machine still goes by', ' '.join(laptop.run('explain', own).stdout.split()))
+
+    def test_a_stopped_mount_is_named_until_it_follows(self):
+        self.node.create('v', 'replicas=1')
+        mount = self.node.mount('v')
+        self.node.run('volume', 'clients', 'v')
+        old = self.node.release_mount(mount)
+        signal_all(old, signal.SIGSTOP)
+        self.assertIn('still goes by cache=write-back', self.node.json('volume', 'set', 'v', 'cache=write-through+invalidate')['lagging'][0])
+        signal_all(old, signal.SIGCONT)
+        self.node.await_successor(mount, old)
+        until('no mount lags', lambda: 'still goes by' not in self.node.run('explain', 'v').stdout)
 
     def test_read_only_mount(self):
         self.node.create('v', 'replicas=1')

@@ -4,6 +4,9 @@
  */
 #include "core/contract/effects.h"
 
+#include <string.h>
+
+#include "core/base/line.h"
 #include "core/contract/keys.h"
 #include "core/contract/rules.h"
 
@@ -77,24 +80,18 @@ unsigned contract_change_effects(const struct contract *before, const struct con
     return effects;
 }
 
-struct lag {
-    struct line *line;
-    bool found;
-};
-
-static void add_lag(void *ctx, const char *key, const char *value)
+const char *contract_client_settings(const struct contract *contract, char out[CLIENT_SETTINGS_MAX])
 {
-    struct lag *lag = ctx;
-    if (!(contract_key_effects(key) & EFFECT_MOUNTS))
-        return;
-    line_add(lag->line, "%s%s=%s", lag->found ? " " : "", key, value);
-    lag->found = true;
-}
-
-bool contract_print_lag(const struct contract *running, const struct contract *current,
-                        struct line *line)
-{
-    struct lag lag = {.line = line};
-    contract_each_change(current, running, add_lag, &lag);
-    return lag.found;
+    char text[CONTRACT_PRINT_MAX];
+    struct line line = {.buf = out, .size = CLIENT_SETTINGS_MAX};
+    out[0] = '\0';
+    contract_print_plain(contract, text, sizeof text);
+    for (char *key = text, *end; (end = strchr(key, '\n')); key = end + 1) {
+        char *equals = strstr(key, " = ");
+        INVARIANT(equals && equals < end);
+        *equals = *end = '\0';
+        if (contract_key_effects(key) & EFFECT_MOUNTS)
+            line_add(&line, "%s%s=%s", line.len ? " " : "", key, equals + strlen(" = "));
+    }
+    return out;
 }

@@ -6,7 +6,6 @@
 #ifndef PACTFS_CONTRACT_EFFECTS_H
 #define PACTFS_CONTRACT_EFFECTS_H
 
-#include "core/base/line.h"
 #include "core/contract/contract.h"
 
 /* Bits. */
@@ -24,9 +23,10 @@ unsigned contract_key_effects(const char *key);
 const char *contract_effects_text(unsigned effects);
 /* Of all keys in which the two differ. */
 unsigned contract_change_effects(const struct contract *before, const struct contract *after);
-/* Adds "cache=write-back read=one": what `running` has for the keys of EFFECT_MOUNTS in which it
- * differs from `current`. False: there is none. */
-bool contract_print_lag(const struct contract *running, const struct contract *current,
-                        struct line *line);
+
+#define CLIENT_SETTINGS_MAX 160u
+/* The keys of EFFECT_MOUNTS, as "read=primary access=cache cache=write-back". Returns `out`. */
+const char *contract_client_settings(const struct contract *contract,
+                                     char out[CLIENT_SETTINGS_MAX]);
 
 #endif

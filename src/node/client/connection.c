@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "core/contract/effects.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/os/memory.h"
@@ -455,16 +454,15 @@ enum err connection_refusal(const struct connection *connection, struct store_er
     return OK;
 }
 
-bool connection_lags(const struct connection *connection, char out[CONNECTION_LAG_MAX])
+const char *connection_settings(const struct connection *connection, char out[CLIENT_SETTINGS_MAX])
 {
     struct contract running = connection->opened_with;
-    out[0] = '\0';
-    if (!connection->stack.remote || connection->isolated)
-        return false;
-    if (running.cache == CACHE_WRITE_BACK && !remote_writes_back(connection->stack.remote))
+    if (!connection->stack.remote || connection->isolated || connection->guest)
+        return NULL;
+    if (running.cache == CACHE_WRITE_BACK && !contract_has_tokens(&running) &&
+        !remote_writes_back(connection->stack.remote))
         running.cache = CACHE_INVALIDATE;
-    return contract_print_lag(&running, &connection->contract,
-                              &(struct line){.buf = out, .size = CONNECTION_LAG_MAX});
+    return contract_client_settings(&running, out);
 }
 
 bool connection_stalled(const struct connection *connection)

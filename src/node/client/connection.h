@@ -24,7 +24,7 @@
 #include "core/client/session/remote.h"
 #include "core/client/stack.h"
 #include "core/client/transaction/joint.h"
-#include "core/contract/contract.h"
+#include "core/contract/effects.h"
 #include "core/store/store.h"
 #include "io/tls/transport.h"
 #include "node/cell_file.h"
@@ -164,10 +164,8 @@ void connection_tick(struct connection *connection, uint64_t now);
 void connection_give_up(struct connection *connection);
 /* OK, or why no waiting will bring an answer, with a sentence in `why`, which may be NULL. */
 enum err connection_refusal(const struct connection *connection, struct store_error *why);
-#define CONNECTION_LAG_MAX 160u
-/* Prints the keys in which the session does not follow the contract, with the values that it goes
- * by: "cache=write-back". False: there is none. */
-bool connection_lags(const struct connection *connection, char out[CONNECTION_LAG_MAX]);
+/* What the session goes by, as contract_client_settings. NULL: the contract does not decide that. */
+const char *connection_settings(const struct connection *connection, char out[CLIENT_SETTINGS_MAX]);
 /* The volume has not been heard of for longer than a failover takes. */
 bool connection_stalled(const struct connection *connection);
 /* Ends the session. No request may be under way. `ready` is not called any more; closed(ctx) is,

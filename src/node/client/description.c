@@ -49,6 +49,7 @@ void description_send(struct connection *connection, uint32_t node)
     const struct client_report client = {
         .session = status.session ? report_text(&arena, "%016" PRIx64, status.session) : NULL,
         .version = PACTFS_VERSION,
+        .settings = connection_settings(connection, arena_alloc(&arena, CLIENT_SETTINGS_MAX)),
         .mounted = flag_of(point != NULL),
         .mount_point = json_string_value(shown),
         .idle_ms = count_of(idle_ns(connection, &status) / 1000000)};

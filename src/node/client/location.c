@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "core/contract/effects.h"
 #include "core/contract/traits.h"
 #include "io/control/refusal.h"
 #include "io/json.h"

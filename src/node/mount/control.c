@@ -106,9 +106,9 @@ static void status(struct mounting *mounting, struct control_peer *peer, const j
     }
     if (mount.lost_histories)
         json_object_set_new(json, "lost_histories", json_number(mount.lost_histories));
-    char lag[CONNECTION_LAG_MAX];
-    if (connection_lags(&mounting->connection, lag))
-        json_object_set_new(json, "contract_lag", json_string(lag));
+    char settings[CLIENT_SETTINGS_MAX];
+    if (connection_settings(&mounting->connection, settings))
+        json_object_set_new(json, "settings", json_string(settings));
     restarts_report(mounting, json);
     json_t *copy = copy_host_json(mounting);
     if (copy)

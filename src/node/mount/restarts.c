@@ -339,15 +339,15 @@ static void follow_contract(struct mounting *mounting, uint64_t now)
 {
     struct restarts *restarts = &mounting->restarts;
     const struct connection *connection = &mounting->connection;
-    char keys[CONNECTION_LAG_MAX];
+    char settings[CLIENT_SETTINGS_MAX];
     if (restarts->handover || now < restarts->follow_ns || !connection->is_outdated)
         return;
     restarts->follow_ns = now + FOLLOW_NS;
     json_auto_t *refusal = objection(mounting, false);
     if (refusal || !copy_host_remember(mounting))
         return;
-    (void)connection_lags(connection, keys);
-    journal("the contract has changed, and the mount's process restarts to leave %s", keys);
+    journal("the contract has changed, so the mount's process restarts with %s",
+            contract_client_settings(&connection->contract, settings));
     begin_handover(mounting, KEEPER_SELF);
 }
 

@@ -17,13 +17,14 @@
 /* `state`: "active", it has just described itself; "connected", it is too old for that; "silent",
  * it does not answer; "disconnected", only its session is left. `mounted` is false for a command or
  * a program with libpactfs. `idle_ms` counts from its programs' last call, `heard_ms` from its last
- * message. `unlisted_locks`: it may hold locks that it has not reported since a failover. */
+ * message. `unlisted_locks`: it may hold locks that it has not reported since a failover.
+ * `settings`: what it goes by, as contract_client_settings prints that. */
 #define CLIENT_STATES(W) W(CLIENT_ACTIVE, "active") W(CLIENT_CONNECTED, "connected") \
     W(CLIENT_SILENT, "silent") W(CLIENT_DISCONNECTED, "disconnected")
 DECLARE_WORDS(client_state, CLIENT_STATES);
 #define CLIENT_REPORT(F) F(TEXT, machine) F(TEXT, session) F(TEXT, version) F(FLAG, mounted) \
     F(TEXT, mount_point) F(WORD, state, client_state) F(COUNT, idle_ms) F(COUNT, heard_ms) \
-    F(MARK, unlisted_locks)
+    F(MARK, unlisted_locks) F(TEXT, settings)
 DECLARE_REPORT(client_report, CLIENT_REPORT);
 
 /* A "delegation" stands for the unknown locks of a client that grants them itself, and is silent.

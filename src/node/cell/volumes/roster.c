@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "core/cell/report/usage.h"
+#include "core/contract/effects.h"
 #include "io/json.h"
 #include "node/cell/ask.h"
 #include "node/cell/cell_private.h"
@@ -143,6 +144,7 @@ void request_client_description(struct ask *ask)
         REPORT_OF(client_report, json_object_get(ask->json, "client"), &arena);
     const struct client_report kept = {.version = if_short(said->version, VERSION_MAX),
                                        .mounted = said->mounted,
+                                       .settings = if_short(said->settings, CLIENT_SETTINGS_MAX),
                                        .mount_point = if_short(said->mount_point, USAGE_POINT_MAX),
                                        .idle_ms = said->idle_ms};
     if (entry) {

@@ -65,6 +65,7 @@ static struct client_report describe(struct survey_here *s, const struct roster_
         .version =
             said->version ? copy(s, said->version) : report_text(&s->arena, "0.%u", entry->version),
         .mounted = said->mounted,
+        .settings = copy(s, said->settings),
         .mount_point = copy(s, said->mount_point),
         .state.is = is_fresh    ? CLIENT_ACTIVE
                     : was_asked ? CLIENT_SILENT
