@@ -45,7 +45,10 @@ class RootDirectory(Users):
         for preset in 'strong', 'mirror', 'offline', 'edge', 'calendar', 'bft':
             self.pactfs('volume', 'create', preset, '--contract', preset, '--owner', f'{ANN}:{TEAM}')
             self.assertEqual(self.owner(self.mount(self.nodes[0], preset, preset).where), (ANN, TEAM), preset)
-            self.sh(ANN, f'echo x > {preset}/file; pactfs snapshot list {preset}')
+            self.sh(ANN, f'echo x > {preset}/file')
+            code = 1 if preset == 'bft' else 0  # which can have none
+            self.assertIn('has no snapshots', self.pactfs('snapshot', 'list', preset, code=code))
+            self.assertIn('has no snapshots', self.sh(ANN, f'pactfs snapshot list {preset}', code=code))
 
         self.pactfs('volume', 'create', 'grown', '--on', 'a,b', '--owner', 'nobody')
         self.pactfs('volume', 'set', 'grown', '--on', 'a,b,d', 'replicas=3')
