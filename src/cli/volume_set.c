@@ -195,13 +195,9 @@ static void add_lagging(const struct change *c, json_t *answer)
 {
     if (!(contract_change_effects(&c->before, &c->after) & EFFECT_MOUNTS))
         return;
-    json_t *lagging =
-        lagging_clients(c->home, answer_text(c->volume, "uuid"), &c->after, FOLLOW_MS);
-    json_object_set_new(answer, "lagging",
-                        lagging
-                            ? lagging
-                            : json_pack("[s]", "The cell does not list the running mounts. Mount "
-                                               "those of PactFS 0.5 or earlier again."));
+    json_object_set_new(
+        answer, "lagging",
+        lagging_clients(c->home, answer_text(c->volume, "uuid"), &c->after, FOLLOW_MS));
 }
 
 static void print_changed(const struct change *c, const json_t *answer, const struct text *costs)
