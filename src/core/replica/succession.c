@@ -44,7 +44,8 @@ static bool may_take_over(const struct succession *s, const struct lineage *cand
            s->view.lapse <= candidate->view.number && !primary->changed &&
            is_later(candidate, primary) && !lineage_covers(primary, candidate, s->view.lapse) &&
            lineage_covers(candidate, primary, UINT64_MAX) &&
-           (!s->writable || lineage_lacks(primary, candidate, candidate->committed));
+           (lineage_lacks(primary, candidate, candidate->committed) ||
+            (!s->writable && !lineage_lacks(candidate, primary, primary->last)));
 }
 
 enum succession_verdict succession_superseded(const struct succession *s, struct view *next)

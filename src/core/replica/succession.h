@@ -4,9 +4,9 @@
  *
  * Invariants
  *   SU1  A replica is redundant only if a member of the view in force covers it.
- *   SU2  A replica replaces that view only if it covers the primary, and either the view accepts no
- *        change or the primary lacks a committed record. A crash alone causes neither a lost
- *        change nor that lack.
+ *   SU2  A replica replaces that view only if it covers the primary, and either the primary lacks a
+ *        committed record, or the view accepts no change and the replica has all its records, also
+ *        those of sessions. So crashes alone never lose a record that a client has seen.
  *   SU3  It never replaces a view with a later lapse: an administrator may have chosen that.
  *   SU4  Of two histories that both have changes of their own, the loser is preserved.
  */
