@@ -195,8 +195,8 @@ The preset chooses the scheme; the section on schemes says which keys each one h
 
 ## replicas
 
-2 to 16, and 3 by default. *byzantine* takes 3f + 1 replicas to tolerate f faulty ones: 4, 7, 10, 13 or 16. One replica is
-refused: *preset = local* is for that.
+1 to 16, and 3 by default. *byzantine* takes 3f + 1 replicas to tolerate f faulty ones: 4, 7, 10, 13 or 16. One replica needs
+*replicate = primary*; the loss of its disk loses all data.
 
 ## witness
 
@@ -472,13 +472,13 @@ The sections above describe *primary*. The other schemes differ as follows.
 *pactfs volume set NAME KEY=VALUE...* changes a volume that is in use.
 
 - *replicas* changes at once; the cell then adds or removes one replica after another. *min-replicas* stays unless you change it
-  too.
-- *replace*, *versions*, *size*, *mount* and *guests* take effect at once. With *versions = close*, numbering starts about a
-  minute later.
-- *min-replicas*, *read*, *isolate*, *snapshots* and *offline* take effect as each replica reopens the volume: one at a time, the
+  too, or the volume has or gets one replica. If more replicas come with a higher *min-replicas*, that applies when so many are current.
+- *min-replicas*, *replace*, *repair-rate*, *versions*, *size*, *page-cache*, *mount* and *guests* take effect at once.
+- *read*, *isolate*, *snapshots*, *grace*, *propagate* and *offline* take effect as each replica reopens the volume: one at a time, the
   primary last, with a pause of *failover* and a second between two.
 - *commit* applies to transactions that begin afterwards.
-- *access*, *cache* and *conflict* apply to mounts that are made afterwards.
+- For *read*, *access*, *cache* and *conflict*, each mount restarts its process; open files and locks stay. *pactfs volume set* and
+  *pactfs explain* name the mounts that lag.
 
 To change any other key, create a new volume and copy the files. *preset* and *replicate* determine how files are stored and
 replicated. Two values of *failover* at once could produce two primaries. A restarting replica has to know which *durable*

@@ -57,4 +57,6 @@ void explain_single_brief(struct speaker *s, const struct contract *c)
     INVARIANT(c->replicas == 1);
     say_durable(s, c);
     say_risk(s);
+    if (c->data == DATA_CHUNKS)
+        say(s, "Large files are spread over the nodes, so they depend on the disks of all.");
 }
