@@ -1333,6 +1333,8 @@ See _docs/uses/kubernetes.md_.
 		mount an earlier state, read-only
 	*--subdir* _PATH_
 		only this directory of it, as does NAME/PATH; needs root
+	*--read-only*
+		refuse all changes through this mount
 	*--committed*
 		read-only, without tentative changes (replicate = bayou)
 	*--cache* _SIZE_

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""tutorial_test.py FOLDER [-v]: runs the README's first example, and the commands in the `console` blocks of docs/start, as an ordinary user.
+"""tutorial_test.py FOLDER [-v]: runs the README's first example, and the commands in the `console` blocks of docs/start and of the guide to one server, as an ordinary user.
 
 Each command must exit with 0. The output of any program but pactfs must be what the page shows; that of pactfs has addresses and times.
 A prompt `NAME$` is a machine with a home directory of its own. All machines share one private network namespace, whose loopback
@@ -19,6 +19,7 @@ from harness import case, supervisor, users
 from harness.manual import steps
 
 PAGES = ('choose.md', 'install.md', 'tutorial.md', 'concepts.md')
+ONE_SERVER = '../operate/one-server.md'
 USER = 65534
 
 
@@ -54,12 +55,12 @@ def follow(top, work):
     for number in range(1, 5):
         subprocess.run(['ip', 'address', 'add', f'10.0.0.{number}/32', 'dev', 'lo'], check=True)
     code, count = '', 0
-    for page in PAGES:
+    for page in *PAGES, ONE_SERVER:
         with open(os.path.join(folder, page), encoding='utf-8') as file:
             text = file.read()
-        assert not re.search(r'^    +(pactfs|make) ', text, re.M), f'{page} has a command outside a console block'
+        assert page == ONE_SERVER or not re.search(r'^    +(pactfs|make) ', text, re.M), f'{page} has a command outside a console block'
         for machine, command, expected in steps(text):
-            status, output = run(top, work, machine, command.replace('CODE', code), USER)
+            status, output = run(top, work, f'{machine}-2' if page == ONE_SERVER else machine, command.replace('CODE', code), USER)
             report = f'{machine}$ {command}\n{output}'
             if '-v' in sys.argv:
                 print(report, end='', flush=True)

@@ -34,8 +34,7 @@ const struct verb mount_commands[] = {
          ALLOW_OTHER, MOUNT_FLAGS),
      .examples = "pactfs mount work ~/work\n"
                  "pactfs mount lab/work ~/then --at '2h ago'\n"
-                 "pactfs mount work /srv/work --fstab\n"
-                 "pactfs mount --all",
+                 "pactfs mount work /srv/work --fstab",
      .as = "mount $*"},
     {.name = "umount unmount",
      .words = "[MOUNT|HOME]",
