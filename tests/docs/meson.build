@@ -6,3 +6,5 @@ test('docs_growing', python, suite: 'cell', args: [files('growing_test.py'), mes
   depends: pactfs, env: {'PACTFS': pactfs.full_path()}, timeout: 300)
 test('docs_textbook', python, suite: 'cell', args: [files('textbook_test.py'), meson.project_source_root()],
   depends: pactfs, env: {'PACTFS': pactfs.full_path()}, timeout: 300)
+test('docs_operate', python, suite: 'cell', args: files('operate_test.py'),
+  depends: pactfs, env: {'PACTFS': pactfs.full_path()}, timeout: 600)

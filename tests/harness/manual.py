@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
-"""The commands in the `console` blocks of the manual."""
+"""The commands of the manual."""
 import re
+import textwrap
 
 PROMPT = re.compile(r'([a-z]*)\$ (.*)')
 
@@ -20,4 +21,16 @@ def steps(text):
                 found.append((prompt[1], prompt[2], []))
             else:
                 found[-1][2].append(line)
+    return found
+
+
+def commands(text):
+    """The command lines of prompts and of indented blocks, in order. An indented block is output unless it begins with a known program."""
+    found = []
+    for fenced, indented in re.findall(r'^```\w*\n(.*?)^```$|(?<=\n\n)((?: {4}[^\n]*\n)+)', text, re.M | re.S):
+        block = textwrap.dedent(fenced or indented)
+        if indented and re.match(r'(pactfs|test|mkdir|install|cd|until|systemctl) |\w+=', block):
+            found += re.findall(r'^.*<<END\n(?s:.*?)^END$|^.+', block, re.M)
+        else:
+            found += [prompt[2] for prompt in map(PROMPT.fullmatch, block.splitlines()) if prompt]
     return found
