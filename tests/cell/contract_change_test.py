@@ -98,6 +98,20 @@ class Changing(site.Case):
                 self.assertRaises(BlockingIOError, fcntl.flock, other, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 self.assertEqual(other.read(), b'before after')
 
+    def test_a_mount_that_stops_caching_returns_its_leases(self):
+        for number, setting in enumerate(('access=remote', 'cache=expire(2s)')):
+            if number:
+                self.node.run('volume', 'delete', 'v', '--yes')
+            self.node.create('v', 'replicas=1', 'grace=5m')
+            mount = self.node.mount('v')
+            with open(f'{mount}/log', 'ab', buffering=0) as log:
+                self.count_local_answers(log.name)
+                self.change(mount, setting)
+                other = self.node.mount('v')
+                self.assertEqual(site.read(f'{other}/log'), b'.' * 53)
+            for where in mount, other:
+                self.node.umount(where)
+
     def test_a_hoarding_mount_restarts_once(self):
         self.node.create('v', '--contract', 'offline', 'replicas=1')
         mount = self.node.mount('v')
@@ -139,6 +153,9 @@ class Changing(site.Case):
         with self.assertRaises(OSError) as caught:
             os.unlink(f'{mount}/file')
         self.assertEqual(caught.exception.errno, errno.EROFS)
+        self.node.release_mount(mount)
+        self.assertIn('pactfs mount --read-only v', self.node.run('umount', mount).stdout)
+        self.assertIn('is writable', self.node.run('mount', 'v', self.node.mount('v'), '--read-only', code=1).stderr)
 
 
 if __name__ == '__main__':

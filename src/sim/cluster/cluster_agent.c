@@ -202,7 +202,7 @@ static void on_recalled(void *ctx, const uint64_t *inos, uint32_t count, uint64_
 
 /* --- its life --- */
 
-/* With `recache`, an administrator has changed `cache` since the last process of the mount. */
+/* With `recache`, an administrator has changed `cache` or `access` since the last process. */
 static struct remote_options current_options(const struct cluster *cluster)
 {
     struct run *run = cluster_run(cluster);
@@ -210,6 +210,8 @@ static struct remote_options current_options(const struct cluster *cluster)
     if (!scenario_option_number(run->scenario, "recache", 0) || run_below(run, 3))
         return cluster->options.client;
     contract.cache = CACHE_INVALIDATE;
+    if (run_below(run, 2))
+        contract.access = ACCESS_REMOTE;
     return volume_options(&contract, CLIENT_FILES, NULL).client;
 }
 

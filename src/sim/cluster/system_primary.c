@@ -20,7 +20,7 @@
  *          turns-ms        one node after another is away for so long or twice that; 0: none is
  *          places-ms       one node after another loses its replica, so seldom; 0: none
  *          resize-ms       the volume shrinks to one replica and grows again, in such steps
- *          recache         1: each process of a mount writes back or through, by chance
+ *          recache         1: each process of a mount has another `cache` or `access`
  *          guarded         1: it keeps that replica until its guard lets it go
  *          away-ms         one agent after another is in trouble for so long or twice that; 0: none
  *          hoards          0: no agent hoards, although the contract lets it; 1 by default

@@ -40,6 +40,12 @@
 #define HOLES_OR_ZEROS 18u /* FALLOC_FL_PUNCH_HOLE, FALLOC_FL_ZERO_RANGE: others write no block */
 #define LATELY         5u  /* times `failover` without a use, and the promise is not renewed */
 
+/* JS6 of journal/restart.c */
+bool leases_are_held(const struct remote *remote)
+{
+    return remote->options.caches || remote->write_back.able;
+}
+
 /* --- answering --- */
 
 static bool may_be_cached(const struct fs_op *op)
@@ -274,7 +280,7 @@ static void take_epoch(struct remote *remote, uint64_t epoch)
 void leases_promised(struct remote *remote, const struct message_lease *lease, uint64_t sent_ns)
 {
     struct leases *leases = &remote->leases;
-    if (!remote->options.caches || lease->epoch < leases->epoch || !lease->epoch)
+    if (!leases_are_held(remote) || lease->epoch < leases->epoch || !lease->epoch)
         return;
     if (lease->epoch > leases->epoch)
         take_epoch(remote, lease->epoch);
@@ -527,7 +533,7 @@ void leases_recall(struct remote *remote, uint32_t from, const struct message *m
         grantor_dismiss(remote, from, message);
         return;
     }
-    if (!remote->options.caches || !remote->session || message->session != remote->session ||
+    if (!leases_are_held(remote) || !remote->session || message->session != remote->session ||
         message->recall.ino_count == 0 || message->recall.epoch < leases->epoch)
         return;
     if (message->recall.epoch > leases->epoch)

@@ -143,5 +143,7 @@ void write_back_take_numbers(struct remote *remote, const struct message_numbers
 void write_back_free(struct remote *remote);
 /* All that is under way is about to end without an answer: an heir takes what was answered. */
 void write_back_lose(struct remote *remote);
+/* May the primary count this session among the holders of leases? */
+bool leases_are_held(const struct remote *remote);
 
 #endif

@@ -15,6 +15,8 @@
  *   JS4  Each recorded result is given to one request, of the same call and kind.
  *   JS5  If the contract has changed to write-through, the session answers no further change, and
  *        asks for no exclusive lease. It still says where its sequence stands.
+ *   JS6  A session that began with write-back follows epochs and answers recalls to its end, also
+ *        if the client no longer caches. Otherwise others would wait out its grace period.
  */
 #include <stdlib.h>
 

@@ -64,7 +64,7 @@ void session_use(struct remote *remote, uint64_t now)
     struct message m = remote_message(remote, MESSAGE_RENEW);
     m.session = remote->session;
     m.renew.sent_ns = now;
-    m.renew.caches = remote->options.caches;
+    m.renew.caches = leases_are_held(remote);
     m.renew.epoch = remote->leases.epoch;
     m.renew.behind = (struct message_behind){.able = remote->write_back.able,
                                              .sequence = remote->write_back.last,
