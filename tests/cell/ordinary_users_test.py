@@ -125,8 +125,11 @@ class RootsMount(Users):
                 self.assertNotIn('secret', self.sh(ANN, f'pactfs {command}', code=1))
         self.assertEqual(os.listdir(f'{where}/open'), [])
 
-        self.assertEqual(self.sh(ANN, 'pactfs version show m/bob/team 2', groups=[TEAM]), 'newer\n')
-        self.assertIn('not restored', self.sh(ANN, 'pactfs version restore m/bob/team 1', code=1, groups=[TEAM]))
+        self.sh(BOB, 'cd m/bob; mkdir -m 700 private; echo secret > private/f; sync private/f; echo clean > private/f; mv private/f ../open/f; sync ../open')
+        self.assertNotIn('secret', self.sh(ANN, 'pactfs version show m/open/f 1', code=1))
+        self.sh(ANN, 'echo mine > m/open/new; mv -f m/open/new m/open/f; sync m/open')
+        self.assertNotIn('secret', self.sh(ANN, 'pactfs version show m/open/f 1', code=1))
+        self.sh(ANN, 'pactfs version restore m/bob/team 1', code=1, groups=[TEAM])
 
         os.mkdir(f'{self.top}/frozen')
         run('mount', '--bind', '-o', 'ro', where, f'{self.top}/frozen')

@@ -5,7 +5,6 @@
 #include "cli/relay/operations.h"
 
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "core/fs/closed.h"
 #include "core/fs/snapshots.h"
@@ -36,15 +35,19 @@ static void admit(struct relay_user *user, uint64_t ino)
     hash_add(&user->admitted, INODES, &ino, NULL);
 }
 
+/* In the state that the transaction sees; without one, now. */
+static bool owns(struct relay_user *user, uint64_t ino, uint64_t txn)
+{
+    return ino < FS_VERSIONS_INO &&
+           run(user, &(struct fs_op){.code = FS_GETATTR, .ino = ino, .txn = txn}, NULL) == OK &&
+           errand_result(user->errand)->attr.uid == user->cred.uid;
+}
+
 static bool is_admitted(struct relay_user *user, uint64_t ino)
 {
     if (hash_find(&user->admitted, INODES, &ino))
         return true;
-    if (ino >= FS_VERSIONS_INO ||
-        run(user, &(struct fs_op){.code = FS_GETATTR, .ino = ino}, NULL) != OK)
-        return false;
-    if (errand_result(user->errand)->attr.uid != user->cred.uid &&
-        run(user, &(struct fs_op){.code = FS_ACCESS, .ino = ino, .mask = R_OK}, NULL) != OK)
+    if (!owns(user, ino, 0))
         return false;
     admit(user, ino);
     return true;
@@ -90,7 +93,8 @@ static bool is_about_files(struct relay_user *user, const struct fs_op *op)
         return op->txn != 0;
     case FS_OPEN:
     case FS_READ:
-        return op->txn && op->length <= FS_IO_MAX && is_admitted(user, op->ino);
+        return op->txn && op->length <= FS_IO_MAX && is_admitted(user, op->ino) &&
+               owns(user, op->ino, op->txn);
     case FS_MKNOD:
         return op->txn && S_ISREG(op->mode);
     case FS_WRITE:

@@ -5,8 +5,9 @@
  * Invariants
  *   RO1  Each runs as on a client that is bound to the user. So the replica checks the permissions
  *        of its inodes, and of the directories above them (core/replica/clients/paths.c).
- *   RO2  The earlier states of a file are listed and read only if the user owns it or may read it
- *        now, or has it in the trash. So chmod also closes a file's past.
+ *   RO2  The earlier states of a file are listed only if the user owns it now, or has it in the
+ *        trash. A state is read only if the user owned the file then, too. The right to read is not
+ *        enough, because the file may have been in a private directory then.
  *   RO3  Any operation that the commands do not need is refused.
  */
 #ifndef PACTFS_CLI_RELAY_OPERATIONS_H
