@@ -83,6 +83,12 @@ static int mounted_already(const struct mount_start *start, const struct mount_e
             "the volume '%s' is mounted at %s already, without notify. Unmount it, then "
             "mount it again",
             entry->volume, start->dir);
+    struct mounted mounted;
+    if (mount_flags_read_only(start->flags) && mounted_look(start->dir, &mounted) &&
+        !mounted.read_only)
+        return complain("the volume '%s' is mounted at %s already, and is writable. Unmount it, "
+                        "then mount it again",
+                        entry->volume, start->dir);
     return is_wanted(start, entry)
                ? EXIT_DONE
                : complain("the volume '%s' is mounted at %s already", entry->volume, start->dir);
@@ -107,7 +113,7 @@ static void print_mounted(const struct mount_start *start)
         printf(": as of %s, read-only", time_print(start->at_ns, when));
     else if (start->committed)
         printf(": committed changes only, read-only");
-    else if (start->flags && strncmp(start->flags, "ro", 2) == 0) /* as mount_flags_given has it */
+    else if (mount_flags_read_only(start->flags))
         printf(", read-only");
     printf("\n");
 }
@@ -193,6 +199,16 @@ void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
         if (option_given(arguments, options[i]))
             line_add(&line, "%s%s", line.len ? "," : "", options[i] + 2);
+}
+
+bool mount_flags_read_only(const char *flags)
+{
+    for (size_t length; flags && *flags; flags += length + (flags[length] == ',')) {
+        length = strcspn(flags, ",");
+        if (length == 2 && strncmp(flags, "ro", length) == 0)
+            return true;
+    }
+    return false;
 }
 
 bool mount_flags_notify(const char *flags)

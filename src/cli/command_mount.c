@@ -227,7 +227,10 @@ int command_mount(const struct arguments *arguments)
     bool named = option_given(arguments, "--home");
     bool local = !named && (is_volume_home(second) || (!second && strchr(first, '/')));
     struct cell_home *home = local ? NULL : cell_home_look(arguments);
-    if (home)
+    if (!local && second && is_volume_home(first) && (!home || strchr(first, '/')))
+        code = complain("%s is the home of a local volume, which comes last: pactfs mount %s %s",
+                        first, shell_word(second), shell_word(first));
+    else if (home)
         code = mount_cell(arguments, home, first, NULL);
     else if (named && !(home = cell_home_find(arguments, NULL))) /* it says why */
         code = EXIT_FAILED;
@@ -272,6 +275,8 @@ static int umount_cell(const struct arguments *arguments, const char *home,
     hint_home(home, false);
     if (dry_run(arguments))
         return unmount_preview(arguments, entry->dir);
+    struct mounted mounted;
+    mounted_look(entry->dir, &mounted);
     json_t *answer = mounts_stop(home, entry, option_given(arguments, "--force"));
     int code = EXIT_DONE;
     if (!answer_ok(answer))
@@ -284,9 +289,10 @@ static int umount_cell(const struct arguments *arguments, const char *home,
         say_hint(
             "unmounted; the volume '%s' stays. Mount it again with: pactfs mount%s%s%s%s %s %s\n",
             entry->volume,
-            entry->at[0]       ? " --at "
-            : entry->committed ? " --committed"
-                               : "",
+            entry->at[0]        ? " --at "
+            : entry->committed  ? " --committed"
+            : mounted.read_only ? " --read-only"
+                                : "",
             entry->at[0] ? shell_word(entry->at) : "", entry->subdirectory[0] ? " --subdir " : "",
             entry->subdirectory[0] ? shell_word(entry->subdirectory) : "", entry->volume,
             shell_word(entry->dir));

@@ -93,7 +93,8 @@ static enum presence find_line(const struct fstab_line *line)
             entry->mnt_dir[length + strspn(entry->mnt_dir + length, "/")])
             continue;
         bool same = strcmp(entry->mnt_fsname, text_string(&line->source)) == 0 &&
-                    has_options(entry, text_string(&line->options));
+                    has_options(entry, text_string(&line->options)) &&
+                    has_options(entry, "ro") == mount_flags_read_only(text_string(&line->options));
         presence = same ? LINE_PRESENT : LINE_OTHER;
     }
     if (file)

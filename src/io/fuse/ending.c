@@ -419,6 +419,14 @@ void mount_ended_call(struct mount *mount)
 
 void mount_refusal(const char *dir, const struct mount_closed *how, char text[MOUNT_REFUSAL_MAX])
 {
+    if (!how->users[0] && geteuid() != 0 && access("/etc/mtab", F_OK) != 0) {
+        snprintf(text, MOUNT_REFUSAL_MAX,
+                 "%.900s cannot be unmounted, because fusermount3 needs /etc/mtab. As root: "
+                 "ln -s /proc/self/mounts /etc/mtab",
+                 dir);
+        users_make_legible(text);
+        return;
+    }
     snprintf(text, MOUNT_REFUSAL_MAX,
              "%.900s is in use%s%s. Stop those programs; or unmount it with --force, and they "
              "get errors. Their writes reach the volume, unless it publishes only at close.",

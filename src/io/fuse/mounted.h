@@ -15,6 +15,7 @@ struct mount;
 struct mounted {
     unsigned long id; /* as long as it is there, no other has it */
     uint32_t owner;   /* the user who mounted it; UINT32_MAX: it is not of FUSE */
+    bool read_only;
 };
 /* False: nothing is; that autofs awaits a mount there is not enough. */
 bool mounted_look(const char *dir, struct mounted *out);

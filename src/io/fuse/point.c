@@ -29,6 +29,7 @@ struct point {
     uint32_t major, minor;
     bool awaits;    /* autofs: what is to be mounted here is mounted on top */
     uint32_t owner; /* as in struct mounted */
+    bool read_only;
 };
 
 static struct point point_of(const struct mount_entry *entry)
@@ -40,6 +41,7 @@ static struct point point_of(const struct mount_entry *entry)
                           .major = entry->major,
                           .minor = entry->minor,
                           .awaits = strcmp(entry->type, "autofs") == 0,
+                          .read_only = mount_option(entry->options, "ro") != NULL,
                           .owner = owner ? (uint32_t)strtoul(owner, NULL, 10) : UINT32_MAX};
 }
 
@@ -131,7 +133,9 @@ bool mounted_look(const char *dir, struct mounted *out)
 {
     struct point point;
     bool is = look_up(dir, &point) && !point.awaits;
-    *out = (struct mounted){.id = is ? point.id : 0, .owner = is ? point.owner : UINT32_MAX};
+    *out = (struct mounted){.id = is ? point.id : 0,
+                            .owner = is ? point.owner : UINT32_MAX,
+                            .read_only = is && point.read_only};
     return is;
 }
 
