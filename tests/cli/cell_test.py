@@ -150,7 +150,7 @@ class Cell(volume.Case):
 
         def create(*words, says):
             self.refused('volume', 'create', *words, '--home', home, says=says)
-        create('work', 'replicas=1', says=['nearest legal line', 'replicas = 2'])
+        create('work', 'replicas=0', says=['nearest legal line', 'replicas = 1'])
         create('work', 'replicas=2', 'least=3', says=["'min-replicas = 2'"])
         create('work', '--on', 'alpha', says=["--on names one node, 'alpha'", '--on alpha,NODE'])
         create('work', 'replica=2', says=["did you mean 'replicas'"])

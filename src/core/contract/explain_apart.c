@@ -16,7 +16,7 @@ void explain_apart(struct speaker *s, const struct contract *c)
 {
     char text[DURATION_TEXT_MAX];
     say(s,
-        "A machine that has hoarded the volume (pactfs take) continues in disconnected operation "
+        "A machine that has hoarded the volume (pactfs hoard) continues in disconnected operation "
         "(offline = yes): after %s its programs read and write its hoard, which has everything "
         "that they had seen before.",
         patience(c, text));

@@ -34,9 +34,9 @@ static const char *parse_one(const char *text, uint32_t counts[KEPT_PERIODS])
         if (strncmp(text, words[i], len) != 0 || text[len] != '*')
             continue;
         const char *end = number_parse(text + len + 1, &count);
-        if (!end || counts[i] || !count || count > KEPT_MOST)
+        if (!end || counts[i] || !count)
             return NULL;
-        counts[i] = (uint32_t)count;
+        counts[i] = count > KEPT_MOST ? KEPT_MOST + 1 : (uint32_t)count;
         return end;
     }
     return NULL;
@@ -58,6 +58,20 @@ bool kept_parse(const char *text, uint32_t counts[KEPT_PERIODS])
     for (unsigned i = 0; i < KEPT_PERIODS; i++)
         all += counts[i];
     return text && all && all <= KEPT_MOST;
+}
+
+bool kept_trim(uint32_t counts[KEPT_PERIODS])
+{
+    for (bool trimmed = false;; trimmed = true) {
+        uint32_t all = 0, *largest = counts;
+        for (unsigned i = 0; i < KEPT_PERIODS; i++) {
+            all += counts[i];
+            largest = counts[i] > *largest ? &counts[i] : largest;
+        }
+        if (all <= KEPT_MOST)
+            return trimmed;
+        --*largest;
+    }
 }
 
 const char *kept_print(const uint32_t counts[KEPT_PERIODS], char buf[KEPT_TEXT_MAX])

@@ -18,9 +18,11 @@ enum kept_period { KEPT_HOURLY, KEPT_DAILY, KEPT_WEEKLY, KEPT_MONTHLY, KEPT_PERI
 #define KEPT_TEXT_MAX 64u
 #define KEPT_NAME_MAX 32u
 
-/* "none", or a list of PERIOD*COUNT, each period once. False: it is none, and counts are
- * undefined. */
+/* "none", or a list of PERIOD*COUNT, each period once. False: it is none, and counts has
+ * what was read before the fault. */
 bool kept_parse(const char *text, uint32_t counts[KEPT_PERIODS]);
+/* Lowers the largest counts until their sum is legal. False: it was legal. */
+bool kept_trim(uint32_t counts[KEPT_PERIODS]);
 const char *kept_print(const uint32_t counts[KEPT_PERIODS], char buf[KEPT_TEXT_MAX]);
 bool kept_any(const uint32_t counts[KEPT_PERIODS]);
 

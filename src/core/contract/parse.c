@@ -82,6 +82,8 @@ static enum err not_among(struct reading *r, const struct line *line, const char
     size_t used = 0;
     if (suggest_value(line->value, legal, meant))
         return not_legal(r, line, why, meant);
+    if (strcmp(why, PRESETS_BUILT) == 0) /* it lists them */
+        return contract_refuse(r, "'%s = %.48s' is not legal: %s", line->key, line->value, why);
     for (size_t i = 0; legal[i] && used < sizeof all; i++)
         used += (size_t)snprintf(all + used, sizeof all - used, "%s%s",
                                  !i             ? ""
@@ -312,12 +314,14 @@ static enum err take_cold_after(struct reading *r, const struct line *line)
 
 static enum err take_snapshots(struct reading *r, const struct line *line)
 {
-    return kept_parse(line->value, r->contract.snapshots)
-               ? OK
-               : not_legal(r, line,
-                           "give the numbers of hourly, daily, weekly and monthly snapshots to "
-                           "keep, at most 200 in all",
-                           "hourly*24 daily*7");
+    char text[KEPT_TEXT_MAX];
+    uint32_t *counts = r->contract.snapshots;
+    if (kept_parse(line->value, counts))
+        return OK;
+    return not_legal(r, line,
+                     "give the numbers of hourly, daily, weekly and monthly snapshots to "
+                     "keep, at most 200 in all",
+                     kept_trim(counts) ? kept_print(counts, text) : "hourly*24 daily*7");
 }
 
 #define VERSIONS_LEAST DURATION_S

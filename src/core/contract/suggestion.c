@@ -85,8 +85,8 @@ static const char *by_meaning(const char *typed, const char *const *legal)
     }
     if (is_among(typed, negations))
         return off;
-    if (is_among(typed, affirmations))
-        return off ? on[0] : NULL;
+    if (off && is_among(typed, affirmations))
+        return on[0];
     return by_spelling(typed, legal);
 }
 

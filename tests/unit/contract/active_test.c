@@ -106,7 +106,7 @@ static void refuses(void **state)
         uint32_t line;
         const char *says;
     } illegal[] = {
-        {"preset = config\norder = random", 2, "'order = total'"},
+        {"preset = config\norder = random", 2, "choose total, causal or fifo"},
         {"preset = config\norder = causal\nread = latest", 3, "leave one of them out"},
         {"preset = config\norder = causal\naccess = remote", 3, "leave one of them out"},
         {"preset = config\norder = fifo\nserver = stateless", 3, "leave one of them out"},
@@ -114,7 +114,7 @@ static void refuses(void **state)
         {"preset = config\norder = fifo\nsync = weak", 3, "'order = total'"},
         {"preset = bft\norder = causal", 2, "'order = total'"},
         {"preset = strong\nsync = release", 2, "replicate = active"},
-        {"preset = config\nread = primary", 2, "'read = one'"},
+        {"preset = config\nread = primary", 2, "choose one or latest"},
         {"preset = config\nleast = 4", 2, "'min-replicas = 3'"},
         {"preset = config\naccess = cache", 2, "'access = remote'"},
         {"preset = config\ncache = write-through+update", 2, "'cache = write-back'"},
@@ -123,7 +123,7 @@ static void refuses(void **state)
         {"preset = config\ndurable = synced", 2, "'durable = on-ack'"},
         {"preset = config\nisolate = 2pl", 2, "leave it out"},
         {"preset = strong\norder = total", 2, "replicate = active"},
-        {"preset = strong\nread = latest", 2, "'read = primary'"},
+        {"preset = strong\nread = latest", 2, "choose primary or one"},
     };
     struct contract c;
     struct contract_fault fault;

@@ -115,13 +115,13 @@ static void refuses(void **state)
         const char *says;
     } illegal[] = {
         {"preset = stron", 1, "'preset = strong'"},
-        {"preset = elephant", 1, "'preset = local'"},
+        {"preset = elephant", 1, "vm and large"},
         {"\n\npreset = elephant", 3, "the presets are local"},
         {"preset = stronk", 1, "'preset = strong'"},
         {"replicate = quorum", 1, "'replicate = primary'"},
         {"replicas = 3", 1, "preset strong keeps several"},
-        {"preset = strong\nreplicas = 1", 2, "preset = local"},
-        {"preset = strong\nreplicas = 0", 2, "'replicas = 2'"},
+        {"preset = mirror\nreplicas = 1", 2, "needs the preset strong"},
+        {"preset = strong\nreplicas = 0", 2, "'replicas = 1'"},
         {"preset = strong\nreplicas = 17", 2, "'replicas = 16'"},
         {"preset = strong\nreplicas = two", 2, "whole number"},
         {"preset = strong\nreplicas = -3", 2, "whole number"},
@@ -130,7 +130,7 @@ static void refuses(void **state)
         {"preset = strong\nleast = 3\n\nreplicas = 2", 2, "'min-replicas = 2'"},
         {"preset = strong\nleast = 0", 2, "'least = 1'"},
         {"preset = strong\nread = on", 2, "'read = one'"},
-        {"preset = strong\nread = quorum", 2, "'read = primary'"},
+        {"preset = strong\nread = quorum", 2, "choose primary or one"},
         {"preset = strong\nwrite = gossip", 2, "'write = primary'"},
         {"preset = strong\nread = one\naccess = cache", 3, "'access = remote'"},
         {"preset = strong\naccess = whole-file\nshare = unix", 2, "share = session"},
@@ -156,6 +156,7 @@ static void refuses(void **state)
         {"preset = strong\nversions = write(367d)", 2, "a year at most"},
         {"preset = strong\nversions = write(10ms)", 2, "'versions = write(1s)'"},
         {"preset = strong\nversions = close()", 2, "'versions = close(30d)'"},
+        {"preset = strong\nsnapshots = hourly*300 daily*7", 2, "'snapshots = hourly*193 daily*7'"},
         {"versions = write(7d)", 1, "'versions = none'"},
         {"preset = strong\nvotes = 3", 2, "leave it out"},
         {"least = 1", 1, "leave it out"},
@@ -210,7 +211,7 @@ static void refuses_sharing(void **state)
         {"preset = strong\nshare = sesion", 2, "'share = session'"},
         {"preset = strong\nconflict = ignore", 2, "leave it out"},
         {"preset = strong\nshare = transaction\nconflict = abort", 3, "leave it out"},
-        {"preset = strong\nshare = session\nconflict = merge", 3, "'conflict = abort'"},
+        {"preset = strong\nshare = session\nconflict = merge", 3, "choose abort, ignore,"},
         {"preset = strong\nshare = session\nread = one", 3, "'read = primary'"},
         {"preset = strong\nshare = session\naccess = remote", 3, "'access = cache'"},
         {"preset = strong\nshare = transaction\nisolate = 2pl", 3, "'isolate = optimistic'"},
@@ -531,7 +532,7 @@ static void refuses_words(void **state)
     static const struct {
         const char *text, *words[3], *says;
     } illegal[] = {
-        {"preset = strong", {"preset=strong"}, "first key"},
+        {"preset = strong", {"preset=strong"}, "has one already"},
         {"", {"replicas=2", "preset=strong"}, "first key"},
         {"preset = strong", {"replicas=2", "replicas=3"}, "twice"},
         {"preset = strong", {"replicas"}, "KEY=VALUE"},

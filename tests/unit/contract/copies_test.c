@@ -84,13 +84,13 @@ static void refuses(void **state)
         {"preset = strong\nreplicate = virtual-partition\nreplicas = 4\nleast = 2", 4,
          "'min-replicas = 3'"},
         {"preset = fast-read\nread = primary", 2, "'read = one'"},
-        {"preset = fast-read\ncache = write-back", 2, "'cache = write-through+invalidate'"},
-        {"preset = fast-read\ncache = expire(5s)", 2, "'cache = write-through+invalidate'"},
+        {"preset = fast-read\ncache = write-back", 2, "choose write-through+invalidate or"},
+        {"preset = fast-read\ncache = expire(5s)", 2, "choose write-through+invalidate or"},
         {"preset = fast-read\naccess = remote\ncache = write-through+update", 3,
          "nothing is cached"},
-        {"preset = fast-read\nshare = session", 2, "'share = unix'"},
+        {"preset = fast-read\nshare = session", 2, "choose unix or immutable"},
         {"preset = fast-read\nwitness = 1", 2, "replicate = quorum"},
-        {"preset = fast-read\nreplicate = primary", 2, "'replicate = write-all'"},
+        {"preset = fast-read\nreplicate = primary", 2, "choose write-all,"},
         {"preset = strong\nreplicate = write-al", 2, "'replicate = write-all'"},
     };
     struct contract c;

@@ -105,7 +105,8 @@ static enum err read_versions(const char *value, struct contract *out)
     int len = snprintf(text, sizeof text, "preset = strong\nversions = %s", value);
     enum err err = contract_parse((struct bytes){(uint8_t *)text, (size_t)len}, out, &fault);
     if (err != OK)
-        assert_non_null(strstr(fault.text, "'versions = close*20'"));
+        assert_non_null(strstr(fault.text, strstr(value, "101") ? "'versions = close*100'"
+                                                                : "'versions = close*20'"));
     return err;
 }
 

@@ -71,7 +71,7 @@ static void refuses(void **state)
         uint32_t line;
         const char *says;
     } illegal[] = {
-        {STRONG "replicas = 1", 3, "'replicas = 2'"},
+        {STRONG "replicas = 1", 3, "one replica needs the preset strong"},
         {STRONG "least = 2", 3, "a partitioned replica continues"},
         {STRONG "read = one", 3, "'read = primary'"},
         {STRONG "access = cache", 3, "'access = remote'"},
