@@ -219,7 +219,7 @@ static json_t *ask_far(const struct cell_home *home, json_t *request, const stru
     size_t used = strlen(error.text);
     if (err == ERR_UNREACHABLE)
         snprintf(error.text + used, sizeof error.text - used,
-                 " If the cell's machines were replaced, name one that runs: pactfs nodes "
+                 " If the cell has new machines, name one that runs: pactfs nodes "
                  "HOST:PORT");
     return json_refusal(err, error.text[0] ? error.text : err_text(err));
 }

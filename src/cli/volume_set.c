@@ -244,8 +244,8 @@ static int report(const struct change *c, json_t *answer)
 
 /* --- the request --- */
 
-/* --on NODE,NODE...: the replicas move there; --on any: they may be anywhere. False: it was told why
- * not. */
+/* --on NODE,NODE...: the replicas move there; --on any: they may be anywhere. False: it was told
+ * why not. */
 static bool add_on(const struct arguments *arguments, const struct cell_home *home, json_t *request)
 {
     const char *nodes[GROUP_MAX + 1];

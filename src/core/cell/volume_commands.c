@@ -223,10 +223,12 @@ static void note_cost(const struct setting *s)
 {
     struct cell_command *command = s->command;
     const struct cell_volume *volume = s->volume;
-    const struct contract *before = volume->sound ? &volume->contract : &s->contract;
+    struct contract before = volume->sound ? volume->contract : s->contract;
+    if (volume->record.min_replicas_due && volume->record.min_replicas_due <= before.replicas)
+        before.least = volume->record.min_replicas_due; /* it is on its way there: growth.c */
     command->before.replicas =
-        before->replicas - places_missing(catalog_of(command), &volume->on, before->replicas);
-    command->before.failures = advice_survived(before, command->before.replicas);
+        before.replicas - places_missing(catalog_of(command), &volume->on, before.replicas);
+    command->before.failures = advice_survived(&before, command->before.replicas);
     command->after.replicas = s->contract.replicas - command->missing;
     command->after.failures = advice_survived(&s->contract, command->after.replicas);
 }

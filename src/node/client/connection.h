@@ -164,7 +164,7 @@ void connection_tick(struct connection *connection, uint64_t now);
 void connection_give_up(struct connection *connection);
 /* OK, or why no waiting will bring an answer, with a sentence in `why`, which may be NULL. */
 enum err connection_refusal(const struct connection *connection, struct store_error *why);
-/* What the session goes by, as contract_client_settings. NULL: the contract does not decide that. */
+/* What the session goes by, as contract_client_settings. NULL: the contract has no say. */
 const char *connection_settings(const struct connection *connection, char out[CLIENT_SETTINGS_MAX]);
 /* The volume has not been heard of for longer than a failover takes. */
 bool connection_stalled(const struct connection *connection);

@@ -155,7 +155,7 @@ void location_explain(struct connection *connection)
         used += (size_t)print_trouble(connection, i, text + used, size - used);
     if (used < size)
         snprintf(text + used, size - used,
-                 "%s. If its machines were replaced, name one that runs: pactfs nodes HOST:PORT",
+                 "%s. If it has new machines, name one that runs: pactfs nodes HOST:PORT",
                  count > TROUBLES_MAX ? "; nor do the others" : "");
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * restarts.h: a mount's process and its keeper (keeper.h): taking over from a dead process, and
- * the planned restart into another program, or for a changed contract. A transaction's mount has no keeper.
+ * the planned restart into another program, or for a changed contract. A transaction's mount has
+ * no keeper.
  */
 #ifndef PACTFS_NODE_MOUNT_RESTARTS_H
 #define PACTFS_NODE_MOUNT_RESTARTS_H

@@ -76,7 +76,8 @@ struct step *plan_salvage(const struct exam *exam)
     step = step ? step : plan_certificates(exam);
     return step ? step
                 : step_new(exam, "find-disks",
-                           "Name the homes and data disks of all nodes to "
+                           "If the cell has new machines, name one with pactfs nodes HOST:PORT. "
+                           "Otherwise name the homes and data disks of all nodes to "
                            "doctor. If none is left, restore a backup into a new cell.");
 }
 

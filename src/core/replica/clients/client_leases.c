@@ -25,7 +25,8 @@
  *   H5  Nobody gets a lease on an inode that a parked change writes.
  *   H6  What is supplied was the newest when the lease on it was given: both in one turn of the
  *       loop, that of the commit.
- *   H7  An answer that waited while its session's epoch ended supplies nothing: its leases are gone.
+ *   HE1 An answer that waited while its session's epoch ended supplies nothing. The leases that
+ *       would cover it are gone.
  *   HF1 A full table is paid for by the sessions that hold more than an equal share of it, and by
  *       those whose promise has ended. The others keep their leases, and get new ones.
  *   HL1 With the contract's key `lease`, a promise outlasts the primary's own lease by a fixed time
@@ -570,7 +571,7 @@ void client_leases_promise(struct clients *c, struct session *session, struct me
 void client_leases_answer(struct clients *c, struct session *session, struct bytes scopes,
                           struct message_lease *lease)
 {
-    if (lease->epoch != session->epoch) /* H7 */
+    if (lease->epoch != session->epoch) /* HE1 */
         lease->known = false;
     if (confined_leases_allow(c, session, scopes)) {
         client_leases_promise(c, session, lease);

@@ -104,7 +104,7 @@ static void complain(struct lost *lost, const struct seeking *seeking)
 {
     bool before = lost->trouble[0] != '\0';
     snprintf(lost->trouble, sizeof lost->trouble,
-             "no known node of the cell answers: %.300s If its machines were replaced, name one "
+             "no known node of the cell answers: %.300s If it has new machines, name one "
              "that runs: pactfs nodes HOST:PORT",
              seeking->error.text);
     if (!before)
