@@ -277,8 +277,8 @@ class Demo(Shown):
 class Contracts(Shown):
     def presets(self):
         """All that there are, as the refusal of one that does not exist names them."""
-        text = self.bad('demo', '--contract', 'preset=elephant', '--dir', self.dir, says=['nearest legal line'])
-        names = re.findall(r'[\w-]+', re.search('legal: the presets are (.*?);', text)[1].replace(' and ', ' '))
+        text = self.bad('demo', '--contract', 'preset=elephant', '--dir', self.dir, says=['is not legal'])
+        names = re.findall(r'[\w-]+', re.search('legal: the presets are (.*)', text)[1].replace(' and ', ' '))
         self.assertIn('strong', names)
         return names
 
