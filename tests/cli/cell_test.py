@@ -163,7 +163,7 @@ class Cell(volume.Case):
         path = os.path.join(self.top, 'mine')
         with open(path, 'w', encoding='utf-8') as file:
             file.write('preset = strong\n\nread = quorum\n')
-        create('work', '--contract', path, says=['line 3', "'read = primary'"])
+        create('work', '--contract', path, says=['line 3', 'choose primary or one'])
         create('work', 'replicate=quorum', 'write=quorum(1)', says=["'write = quorum(2)'"])
         create('work', '--contract', 'mirror', 'server=stateless', 'access=cache', says=["'access = remote'"])
         create('work', '--contract', 'miror', says=["did you mean 'mirror'"])

@@ -12,7 +12,7 @@ HARMLESS = """status top metrics log explain scrub mount sync clean checkpoint s
 run group token watch check sim record help doctor salvage demo""".split() + [
     'volume restore', 'node set', 'quota set', 'quota delete', 'snapshot set', 'records put', 'job move', 'demo kill', 'demo stop', 'demo cont',
     'demo cut', 'demo slow', 'demo corrupt', 'demo heal', 'csi', 'machine set', 'grant set', 'kubernetes ready',
-    'kubernetes alive', 'standby rejoin']
+    'kubernetes alive', 'standby rejoin', 'volume import', 'volume clients', 'volume locks']
 HARMLESS_VERBS = 'list show status get scan log wait key verify create add invite join label mount serve'.split()
 
 
@@ -48,7 +48,7 @@ class DryRun(site.Case):
         for says, *words in (("'kept'", 'snapshot', 'delete', 'v', 'kept'), ('overwrite', 'versions', file, '--restore', '1'),
                              ("'laptop'", 'certificates', '--revoke', serial), ('leave the ring', 'ring', 'leave'),
                              ('5 bytes', 'records', 'delete', records, 'key'), ('1 records', 'records', 'load', records, '--no-header'),
-                             ('delete versions', 'volume', 'set', 'v', 'versions=none'), ('primary', 'volume', 'move', 'v', 'n1'),
+                             ('delete all versions', 'volume', 'set', 'v', 'versions=none'), ('primary', 'volume', 'move', 'v', 'n1'),
                              ('cached', 'cache', '--clear')):
             self.assertIn(says, node.run(*words, '--dry-run', input='key,other\n').stdout)
             self.assertIn(says, node.json(*words, '--dry-run', input='key,other\n')['would'])

@@ -225,8 +225,7 @@ static void check_redundancy(struct exam *exam, const struct volume_report *volu
         contract.replicas == 1)
         FIND(exam, &volume_unreplicated, SEVERITY_NOTICE, volume->name,
              "one replica: calls wait while its node is down, and the loss of its disk loses all "
-             "data. Keep backups, or replicate it on more nodes: pactfs volume set %s replicas=3",
-             volume->name);
+             "data. Keep backups, or add nodes and set replicas=3 in its contract");
 }
 
 void check_volumes(struct exam *exam)
