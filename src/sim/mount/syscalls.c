@@ -241,17 +241,22 @@ static void move_names(struct vfs_thread *thread)
     vfs_put(mount, target.inode);
 }
 
+/* Linux repeats a call with fresh names if the mount refuses it as stale. */
+static bool is_repeated(struct vfs_thread *thread)
+{
+    if (!thread->refused || thread->request.err != ERR_STALE)
+        return false;
+    unlock(thread);
+    thread->distrusts = true;
+    dispatch(thread);
+    return true;
+}
+
 static void names_changed(struct vfs_thread *thread)
 {
     struct sim_mount *mount = thread->mount;
     const enum fs_code code = op_of(thread)->code;
-    if (thread->refused && thread->request.err == ERR_STALE) {
-        unlock(thread);
-        thread->distrusts = true;
-        dispatch(thread);
-        return;
-    }
-    if (has_failed(thread))
+    if (is_repeated(thread) || has_failed(thread))
         return;
     if (code == FS_RENAME)
         move_names(thread);
@@ -419,12 +424,18 @@ static bool uses_caches(const struct vfs_thread *thread)
     return code == FS_GETATTR || (S_ISDIR(first) && S_ISDIR(last));
 }
 
+static void passed_through(struct vfs_thread *thread)
+{
+    if (op_of(thread)->code != FS_RENAME || !is_repeated(thread))
+        finish_as_replied(thread);
+}
+
 static void dispatch(struct vfs_thread *thread)
 {
     const enum fs_code code = op_of(thread)->code;
     thread->side = first_side(thread);
     if (!uses_caches(thread))
-        vfs_ask(thread, VFS_OPERATION, op_of(thread), finish_as_replied);
+        vfs_ask(thread, VFS_OPERATION, op_of(thread), passed_through);
     else if (code == FS_WRITE || code == FS_SETXATTR)
         vfs_ask(thread, VFS_OPERATION, op_of(thread), written);
     else if (code == FS_GETATTR)
