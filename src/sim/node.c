@@ -163,7 +163,8 @@ void sim_node_end(struct sim_node *node)
 
 void sim_node_bury(struct sim_node *node)
 {
-    node->up = node->restart = node->upkeep_busy = node->ending = node->closed = false;
+    node->up = node->restart = node->failed = node->upkeep_busy = node->ending = node->closed =
+        false;
     if (!node->env)
         return;
     sim_stop(node->env);

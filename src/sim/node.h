@@ -7,7 +7,7 @@
  * Invariants
  *   SND1  Only a node with an env has a store or a manager.
  *   SND2  A process is buried between two events, never from one of its own callbacks. Those set
- *         `restart` or `closed`.
+ *         `restart`, `failed` or `closed`.
  */
 #ifndef PACTFS_SIM_NODE_H
 #define PACTFS_SIM_NODE_H
@@ -16,6 +16,7 @@
 #include "sim/run/system.h"
 
 #define SIM_NODE_RETRY_NS UINT64_C(100000000) /* from a process's end to the next start */
+#define SIM_ERROR_WITHIN  40u /* a disk error strikes one of so many next operations */
 
 struct sim_node;
 
@@ -42,6 +43,7 @@ struct sim_node {
     bool held;                       /* a fault keeps it down; its end starts it again */
     bool formatted;                  /* the disk has a store */
     bool restart;                    /* the process is to die: its store has failed */
+    bool failed;                     /* its manager has called rm_options.failed */
     bool ending, closed;             /* an orderly end is under way; has closed the store */
     bool disk_erred;                 /* since the last power cut */
     bool upkeep_busy;

@@ -40,8 +40,8 @@ struct rm_options {
     /* Something worth a line in the log of the node happened; never called from inside a call. May
      * be NULL. */
     void (*say)(void *ctx, const char *line);
-    /* The replica manager can do nothing more (its store failed): free it and make a new one. May
-     * be NULL. */
+    /* The replica manager can do nothing more (its store failed): stop it, free it and make a new
+     * one. Reads and syncs may still be under way, so it cannot be freed at once. May be NULL. */
     void (*failed)(void *ctx, enum err err);
     /* A client's request has been answered: for figures (core/metrics/activity.h). May be NULL. */
     void (*served)(void *ctx, const struct activity_event *event);

@@ -45,7 +45,7 @@ static void on_failed(void *ctx, enum err err)
     char line[64];
     snprintf(line, sizeof line, "has failed: %s", err_name(err));
     sim_node_say(node, line);
-    node->base.restart = true;
+    node->base.failed = true;
 }
 
 /* --- messages --- */
@@ -118,8 +118,11 @@ void node_stepped(struct cluster_node *node)
             sim_node_start_later(&node->base, SIM_NODE_RETRY_NS);
         return;
     }
-    if (!sim_node_is_doomed(&node->base))
+    if (!sim_node_is_doomed(&node->base)) {
+        if (node->base.failed)
+            node_end(node);
         return;
+    }
     bool cut = sim_crashed(node->base.env) || run_below(run, 2); /* C3 */
     node_die(node, cut, node->base.restart ? "it is ended, and starts anew" : "no power");
     if (!node->base.held)

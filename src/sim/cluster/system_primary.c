@@ -103,7 +103,6 @@
 #define SEGMENT_HOARDS (2u << 20) /* a reintegrated change must fit into one record */
 #define CUT_LATER      3u /* of four power cuts so many come within the next disk operations */
 #define CUT_WITHIN     40u
-#define ERROR_WITHIN   40u
 #define KEPT_NS        (3600000 * MS) /* versions, where somebody reads them */
 
 static uint64_t option(const struct scenario *s, const char *key, uint64_t otherwise)
@@ -560,7 +559,7 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
         break;
     case FAULT_DISK_ERROR:
         node->base.disk_erred = cluster->ever_erred = true;
-        sim_io_error_at(node->base.env, 1 + strength % ERROR_WITHIN);
+        sim_io_error_at(node->base.env, 1 + strength % SIM_ERROR_WITHIN);
         break;
     case FAULT_DISK_LOST:
         lose_disk(node);

@@ -18,7 +18,7 @@ static void on_failed(void *ctx, enum err err)
 {
     struct bft_node *node = ctx;
     sim_node_say(ctx, err_text(err));
-    node->base.restart = true;
+    node->base.failed = true;
 }
 
 static void trace(const struct bft_node *node, uint32_t from, const struct message *message)
@@ -80,6 +80,8 @@ void bft_node_end(struct bft_node *node)
 
 void bft_node_stepped(struct bft_node *node)
 {
+    if (node->base.failed && !sim_node_is_doomed(&node->base))
+        bft_node_end(node);
     if (node->base.closed)
         sim_node_bury(&node->base);
     else if (sim_node_is_doomed(&node->base))
@@ -190,9 +192,10 @@ void bft_node_start(struct bft_node *node)
         sim_node_say(node, "is up");
         return;
     }
-    bool crashed = sim_crashed(node->base.env);
+    const bool explained = sim_crashed(node->base.env) || node->base.disk_erred;
+    node->base.disk_erred = false;
     sim_node_bury(&node->base);
-    if (crashed || err == ERR_NOSPC || err == ERR_AGAIN)
+    if (explained || err == ERR_NOSPC || err == ERR_AGAIN)
         sim_node_start_later(&node->base, SIM_NODE_RETRY_NS);
     else
         run_broken(run_of(node), "start", "%s: %s", err_name(err), error.text);

@@ -209,9 +209,13 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
                   uint32_t strength)
 {
     struct bft_node *node = &of(system)->nodes[number];
-    (void)strength;
     if (kind == FAULT_DISK_LOST) {
         lose_disk(node);
+        return;
+    }
+    if (kind == FAULT_DISK_ERROR) {
+        node->base.disk_erred = true;
+        sim_io_error_at(node->base.env, 1 + strength % SIM_ERROR_WITHIN);
         return;
     }
     node->base.held = begins;
@@ -389,9 +393,9 @@ const struct system_ops system_byzantine = {
     .new_inode = new_inode,
     .stepped = stepped,
     .faults = BIT(POWER_CUT) | BIT(KILL) | BIT(PAUSE) | BIT(SLOW) | BIT(DISK_STALL) |
-              BIT(DISK_FULL) | BIT(DISK_LOST) | BIT(CLOCK_JUMP) | BIT(CLOCK_DRIFT) |
-              BIT(PARTITION) | BIT(CUT) | BIT(CLOG) | BIT(SILENT) | BIT(LOSSY) | BIT(SLOW_LINKS) |
-              BIT(RESTART) | BIT(SLOW_CPU) | BIT(LOW_BANDWIDTH),
+              BIT(DISK_FULL) | BIT(DISK_ERROR) | BIT(DISK_LOST) | BIT(CLOCK_JUMP) |
+              BIT(CLOCK_DRIFT) | BIT(PARTITION) | BIT(CUT) | BIT(CLOG) | BIT(SILENT) | BIT(LOSSY) |
+              BIT(SLOW_LINKS) | BIT(RESTART) | BIT(SLOW_CPU) | BIT(LOW_BANDWIDTH),
     .net_first = BFT_FIRST,
     .fault = fault,
     .node_env = node_env,

@@ -17,13 +17,12 @@
 #include "sim/scenario/contract.h"
 #include "sim/volume/volume.h"
 
-#define MS           UINT64_C(1000000)
-#define SEGMENT_MIN  65536u
-#define SEGMENT_MAX  (64u << 20)
-#define CUT_LATER    3u /* of four power cuts so many come within the next operations of the disk */
-#define CUT_WITHIN   40u
-#define ERROR_WITHIN 40u
-#define INO_UNUSED   (UINT64_C(1) << 40)
+#define MS          UINT64_C(1000000)
+#define SEGMENT_MIN 65536u
+#define SEGMENT_MAX (64u << 20)
+#define CUT_LATER   3u /* of four power cuts so many come within the next operations of the disk */
+#define CUT_WITHIN  40u
+#define INO_UNUSED  (UINT64_C(1) << 40)
 
 static uint64_t option(const struct scenario *s, const char *key, uint64_t otherwise)
 {
@@ -164,7 +163,7 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t node, bo
         break;
     case FAULT_DISK_ERROR:
         v->base.disk_erred = v->ever_erred = true;
-        sim_io_error_at(v->base.env, 1 + strength % ERROR_WITHIN);
+        sim_io_error_at(v->base.env, 1 + strength % SIM_ERROR_WITHIN);
         break;
     case FAULT_ROT:
         if (v->base.up)

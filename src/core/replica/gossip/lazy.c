@@ -292,7 +292,7 @@ static void tick(struct env_timer *timer)
     if (l->broken && !l->broken_told && l->failed && !work_busy(l) && !rebuild_busy(l) &&
         !comparison_busy(l->comparison)) {
         l->broken_told = true;
-        l->failed(l->group.ctx, l->broken); /* may free it */
+        l->failed(l->group.ctx, l->broken);
         return;
     }
     if (l->stopped && may_stop(l)) {

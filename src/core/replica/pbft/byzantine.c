@@ -283,11 +283,16 @@ static void ended(struct env_timer *timer)
     b->stopped(b->stopped_ctx);
 }
 
+/* The store will still call back. */
+static bool is_busy(const struct byzantine *b)
+{
+    return b->keeping.busy || b->reading_count || (b->carrying.sheet && !b->broken) ||
+           give_busy(b) || copy_busy(b);
+}
+
 void look_for_end(struct byzantine *b)
 {
-    bool busy = b->keeping.busy || b->reading_count || (b->carrying.sheet && !b->broken) ||
-                give_busy(b) || copy_busy(b);
-    if (!b->stopped || busy || b->ending)
+    if (!b->stopped || is_busy(b) || b->ending)
         return;
     b->ending = true;
     b->end.fire = ended;
@@ -326,6 +331,7 @@ static void free_all(struct byzantine *b, bool died)
 
 static void end(struct replica_manager *rm)
 {
+    INVARIANT(!is_busy(of(rm)));
     store_on_record(of(rm)->store, NULL, NULL);
     free_all(of(rm), false);
 }

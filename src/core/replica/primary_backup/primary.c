@@ -299,7 +299,7 @@ static void tick(struct env_timer *timer)
     sync_kick(p);
     if (p->broken && !p->broken_told && p->failed && !agreement_busy(p) && !chunks_busy(p)) {
         p->broken_told = true;
-        p->failed(p->group.ctx, p->broken); /* may free it */
+        p->failed(p->group.ctx, p->broken);
         return;
     }
     stop_tick(p);

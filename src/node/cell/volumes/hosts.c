@@ -127,12 +127,9 @@ static void failed_now(struct env_timer *timer)
     if (host->state != HOST_OPEN)
         return; /* it is being stopped anyway */
     host_recall(host);
-    if (store_index_is_damaged(host->store)) {
-        stop(host);
-        return;
-    }
-    rest(host, hosting_rest(&host->hosting));
-    close_store(host);
+    if (!store_index_is_damaged(host->store))
+        rest(host, hosting_rest(&host->hosting));
+    stop(host);
 }
 
 /* --- from the manager, perhaps on another thread: VL3 --- */
