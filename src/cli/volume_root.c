@@ -64,8 +64,13 @@ static int parse_owner(const char *text, struct owner *out)
     return code;
 }
 
-/* A node that has just joined has no version yet, and passes. So does a cell that does not answer:
- * the request itself will fail. */
+static bool is_unregistered(const struct node_report *node)
+{
+    return node->version && strcmp(node->version, "unknown") == 0;
+}
+
+/* A node that has not registered yet passes, because its wire version is only a placeholder. So
+ * does a cell that does not answer: the request itself will fail. */
 static enum err check_nodes(const char *path, struct store_error *why)
 {
     LOCAL_ARENA(arena);
@@ -74,7 +79,7 @@ static enum err check_nodes(const char *path, struct store_error *why)
     const struct nodes_report *report = REPORT_OF(nodes_report, answer, &arena);
     enum err err = OK;
     EACH_ROW (node, report->nodes)
-        if (err == OK && node->wire_version.n)
+        if (err == OK && node->wire_version.n && !is_unregistered(node))
             err = wire_require((uint32_t)node->wire_version.n, WIRE_FEATURE_ROOT_OWNER, node->name,
                                why);
     json_decref(answer);

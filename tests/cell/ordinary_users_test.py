@@ -7,7 +7,7 @@ import subprocess
 import time
 
 from harness import case, cell, supervisor, users
-from harness.processes import PACTFS, PATIENCE_S, run
+from harness.processes import PACTFS, PATIENCE_S, free_port, run
 
 ANN, BOB, TEAM = 1001, 1002, 2000
 
@@ -64,6 +64,13 @@ class RootDirectory(Users):
             self.assertIn('--owner', self.pactfs('volume', 'create', 'bad', '--owner', owner, code=1))
         self.bad(self.nodes[0], 'volume-create', ['out of range'], name='bad', contract='preset = strong', root_uid=-1)
         self.assertNotIn('bad', self.pactfs('volume', 'list'))
+
+    def test_a_node_that_has_not_registered_is_no_old_one(self):
+        self.cell_of(1)
+        run(PACTFS, 'join', self.invite(), f'{self.top}/late', '--listen', f'127.0.0.1:{free_port()}', '--name', 'late', '--no-start')
+        self.wait_for('the node is listed', lambda: 'late' in self.pactfs('node', 'list'))
+        self.pactfs('volume', 'create', 'v', 'replicas=1', '--on', 'a', '--owner', f'{ANN}:{TEAM}')
+        self.assertEqual(self.owner(self.mount(self.nodes[0]).where), (ANN, TEAM))
 
 
 class RootsMount(Users):
