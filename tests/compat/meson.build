@@ -35,6 +35,7 @@ if is_variable('pactfs')
     'stores': ['0.3', files('../s3/stores_test.py'), 'Stores.test_release_0_3_cannot_use_an_encrypted_store'],
     'quorum': ['0.4', files('../cell/quorum_test.py'), 'Sessions'],
     'absence': ['0.5', files('absence_test.py')],
+    'downgrade': ['0.5', files('downgrade_test.py')],
     'upgrade_0.3': ['0.3', files('upgrade_test.py')],
     'upgrade_0.4': ['0.4', files('upgrade_test.py')],
     'upgrade_standby': ['0.5', files('upgrade_standby_test.py')],
