@@ -1046,7 +1046,7 @@ See _docs/uses/databases.md_.
 	*--limit* _N_
 		at most N records
 	*--timeout* _SECONDS_
-		how long to wait for a lock (default: 60)
+		how long to wait for a lock (default: 90)
 
 *pactfs records get* _FILE_ _KEY_
 	Print the value of a key.
@@ -1056,7 +1056,7 @@ See _docs/uses/databases.md_.
 	*--raw*
 		without a line end
 	*--timeout* _SECONDS_
-		how long to wait for a lock (default: 60)
+		how long to wait for a lock (default: 90)
 
 *pactfs records put* _FILE_ _KEY_ [_VALUE_]
 	Store a value under a key. It creates FILE if necessary.
@@ -1068,7 +1068,7 @@ See _docs/uses/databases.md_.
 	*--stdin*
 		read the value from standard input
 	*--timeout* _SECONDS_
-		how long to wait for a lock (default: 60)
+		how long to wait for a lock (default: 90)
 
 *pactfs records load* _FILE_ [_TABLE_]
 	Load records from CSV or TSV. It reads TABLE or standard input, detects the separator and the encoding, and creates FILE if necessary. After an error nothing has changed.
@@ -1088,7 +1088,7 @@ See _docs/uses/databases.md_.
 	*--skip* _N_
 		skip the first N lines
 	*--timeout* _SECONDS_
-		how long to wait for a lock (default: 60)
+		how long to wait for a lock (default: 90)
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -1096,7 +1096,7 @@ See _docs/uses/databases.md_.
 	Delete a record. Exit code 75: the file stayed locked. 74: it is not known whether the change has committed.
 
 	*--timeout* _SECONDS_
-		how long to wait for a lock (default: 60)
+		how long to wait for a lock (default: 90)
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -1269,7 +1269,7 @@ See _docs/uses/kubernetes.md_.
 		log operations that take this long, such as 500ms; or off
 
 *pactfs down* [_HOME_]
-	Stop this machine's node, or unmount and stop a local volume. If programs use the mount, it lists them and stops nothing. It succeeds if nothing runs. It warns if a volume or the registry needs this node.
+	Stop this machine's node, or unmount and stop a local volume. If programs use a local volume, it lists them and stops nothing. It succeeds if nothing runs. It warns if a volume or the registry needs this node.
 
 	It writes a checkpoint, and ends within a minute. A signal acts like *--force*. If the home's systemd unit is enabled, root stops that too; it starts again at the next boot.
 

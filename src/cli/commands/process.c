@@ -37,8 +37,9 @@ const struct verb process_commands[] = {
     {.name = "down",
      .words = "[HOME]",
      .summary = "stop this machine's node, or unmount and stop a local volume",
-     .text = "If programs use the mount, it lists them and stops nothing. It succeeds if nothing "
-             "runs. It warns if a volume or the registry needs this node.",
+     .text =
+         "If programs use a local volume, it lists them and stops nothing. It succeeds if nothing "
+         "runs. It warns if a volume or the registry needs this node.",
      .details = "It writes a checkpoint, and ends within a minute. A signal acts like --force. "
                 "If the home's systemd unit is enabled, root stops that too; it starts again at "
                 "the next boot.",

@@ -4,7 +4,7 @@
  */
 #include "cli/commands/table.h"
 
-#define TIMEOUT FLAG("--timeout", "SECONDS", "how long to wait for a lock (default: 60)")
+#define TIMEOUT FLAG("--timeout", "SECONDS", "how long to wait for a lock (default: 90)")
 #define EXIT_TEXT \
     "Exit code 75: the file stayed locked. 74: it is not known whether the change has committed."
 

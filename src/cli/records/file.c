@@ -25,7 +25,7 @@
 #include "core/lock/attribute.h"
 #include "io/os/mountinfo.h"
 
-#define TIMEOUT_S 60u
+#define TIMEOUT_S 90u /* a dead machine keeps its locks for the default grace period, and more */
 #define LOCK_MS   500 /* for RF3. A writer that holds the lock dooms the transaction anyway */
 #define PAUSE_MS  10
 #define SCHEMA    "CREATE TABLE records (key TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID"
