@@ -488,7 +488,7 @@ class Cell(Bucket):
         self.assertIn('no volume matches', client.run('backup', 'create', '--where', 'tier=tin', 'folder', code=1).stderr)
         client.run('backup', 'create', 'scratch', 'folder', *self.key)
         until('it is recorded', lambda: node.json('volume', 'show', 'scratch')['last_backup'])
-        selector = re.search('--where=.*', (PACKAGING / 'kubernetes/backup/cronjob.yaml').read_text())[0]
+        selector = re.search('--where=.*', (PACKAGING / 'helm/pactfs/templates/backup.yaml').read_text())[0]
         made = client.json('backup', 'create', selector, 'folder', code=1)
         self.assertEqual([(one['volume'], one['ok']) for one in made['volumes']], [('scratch', False), ('work', True)])
 
