@@ -644,7 +644,7 @@ static void abandon(struct replica_manager *rm)
     if (p->agreement->end)
         p->agreement->end(p);
     for (uint32_t i = 0; i < p->peer_count; i++)
-        free(p->peers[i].stream);
+        stream_abandon(&p->peers[i]);
     chunks_end(p);
     repair_abandon(p->repair);
     clients_abandon(p->clients);

@@ -90,13 +90,18 @@ void stream_stop(struct peer *peer)
 }
 
 /* As if the process had died: a read under way is never heard of again. */
+void stream_abandon(struct peer *peer)
+{
+    free(peer->stream->sent.items);
+    free(peer->stream);
+    peer->stream = NULL;
+}
+
 void stream_free(struct peer *peer)
 {
     if (peer->stream->tail && !peer->stream->reading)
         store_tail_close(peer->stream->tail);
-    free(peer->stream->sent.items);
-    free(peer->stream);
-    peer->stream = NULL;
+    stream_abandon(peer);
 }
 
 bool stream_omits_contents(struct primary *p, uint32_t node, struct message *m,

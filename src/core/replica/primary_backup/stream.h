@@ -105,6 +105,8 @@ struct peer {
 
 void stream_init(struct primary *p, struct peer *peer);
 void stream_free(struct peer *peer);
+/* As stream_free, but leaves the store alone, which the caller abandons too. */
+void stream_abandon(struct peer *peer);
 void stream_stop(struct peer *peer);
 /* Sends what is behind `last`. False: the log does not reach back. */
 bool stream_start(struct primary *p, struct peer *peer, struct stamp last);
