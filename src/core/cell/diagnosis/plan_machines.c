@@ -249,12 +249,11 @@ struct step *plan_bring_back(const struct exam *exam)
     EACH_ROW (one, facts->nodes)
         if (node_condition(facts, one) == NODE_ABSENT && !one->leaving.yes)
             text_add(&absent, "%s%s", absent.len ? ", " : "", one->name);
-    if (!absent.len)
-        return bring_back_disk(exam);
-    struct step *step = step_new(exam, "start-machine",
-                                 "Switch on %s, which may have newer data, and run "
-                                 "pactfs doctor there.",
-                                 text_string(&absent));
+    struct step *step = absent.len ? step_new(exam, "start-machine",
+                                              "Switch on %s, which may have newer data, and run "
+                                              "pactfs doctor there.",
+                                              text_string(&absent))
+                                   : bring_back_disk(exam);
     text_free(&absent);
     return step;
 }
