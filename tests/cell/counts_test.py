@@ -10,6 +10,7 @@ Heartbeats, renewals and short-lived names depend on the clock, and so does what
 grow with the time that passed, at the highest rate that the timers allow. A slow machine is judged more mildly, and never fails for its speed.
 """
 import contextlib
+import math
 import os
 import random
 import re
@@ -166,8 +167,8 @@ WORKLOADS = (('unpack', nothing, nothing, unpack),
              ('fill-preallocated', large_file, nothing, fill_preallocated),
              ('save', nothing, nothing, save),
              ('remove', small_files, nothing, remove))
-# These come last: a primary reclaims each removed file with a record, after two seconds at the earliest.
-REMOVING, REMOVED, RECLAIMED_AFTER_S = ('save', 'remove'), FILES + FILES // 2, 2
+# From this workload on, files are removed. A primary reclaims each with a record, after two seconds at the earliest.
+REMOVING, REMOVED, RECLAIMED_AFTER_S = 'save', FILES + FILES // 2, 2
 
 
 def read_pins():
@@ -249,7 +250,8 @@ class Counts(site.Case):
         return {count: after[count] - before[count] for count in SLACK}, time.monotonic() - began, worked
 
     def run_workloads(self):
-        found = {}
+        """For each: what measure() returns, and how many files the primary may have reclaimed meanwhile."""
+        found, removing = {}, math.inf
         with self.new_mount() as where:
             for name, prepare, _, _ in WORKLOADS:
                 os.makedirs(f'{where}/{name}')
@@ -262,25 +264,26 @@ class Counts(site.Case):
             for name, _, warm_up, work in WORKLOADS:
                 with opened(f'{where}/{name}', os.O_RDONLY, None) as directory:
                     warm_up(directory)
-                    found[name] = self.measure(work, directory)
+                    if name == REMOVING:
+                        removing = time.monotonic()
+                    counted = self.measure(work, directory)
+                    found[name] = *counted, REMOVED if time.monotonic() - removing > RECLAIMED_AFTER_S else 0
         return found
 
     def check(self, preset):
         self.begin(preset)
         found, pins = self.run_workloads(), read_pins()
         if os.environ.get('RECORD'):
-            for name, (counts, _, _) in found.items():
+            for name, (counts, *_) in found.items():
                 least = pins[preset, name] if os.environ['RECORD'] == 'higher' else counts
                 pins[preset, name] = {count: max(value, least[count]) for count, value in counts.items()}
             write_pins(pins)
-        risen, removing_s = [], 0
-        for name, (counts, seconds, worked) in found.items():
-            removing_s += seconds if name in REMOVING else 0
-            reclaimed = REMOVED if removing_s > RECLAIMED_AFTER_S else 0
+        risen = []
+        for name, (counts, seconds, worked, reclaimed) in found.items():
             print(preset, name, *counts.values(), f'{seconds:.2f} {worked:.3f}')
             for count, value in counts.items():
                 if value > allowed(preset, count, pins[preset, name][count], seconds, worked, reclaimed):
-                    risen.append(f'{name}: {count} rose from {pins[preset, name][count]} to {value}')
+                    risen.append(f'{name}: {count} rose from {pins[preset, name][count]} to {value}, in {worked:.3f} of {seconds:.2f} s')
         self.assertFalse(risen, '\n' + '\n'.join(risen))
 
 
