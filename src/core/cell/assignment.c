@@ -108,7 +108,7 @@ uint64_t assignment_move_age_ns(const struct plane *plane, const struct cell_vol
 struct assignment {
     struct edit edit;
     uint8_t uuid[16];
-    uint64_t revision; /* of the record that the step was taken from */
+    uint64_t revision, view_revision; /* of the record and the view that the step was taken from */
     uint32_t count, replicas[GROUP_MAX];
     struct replica_move move;
     bool made;
@@ -119,6 +119,7 @@ static enum err assignment_make(struct edit *edit)
 {
     struct assignment *assignment = (struct assignment *)edit;
     const struct cell_volume *volume = catalog_volume(&edit->plane->catalog, assignment->uuid);
+    char key[REGISTRY_KEY_MAX + 1];
     if (assignment->made)
         return ERR_CONFLICT;
     assignment->made = true;
@@ -127,6 +128,7 @@ static enum err assignment_make(struct edit *edit)
     record.replica_count = assignment->count;
     memcpy(record.replicas, assignment->replicas, sizeof *record.replicas * assignment->count);
     record.move = assignment->move;
+    edit_expect(edit, record_key_uuid(key, "view", assignment->uuid), assignment->view_revision);
     edit_put_volume(edit, &record);
     return OK;
 }
@@ -191,6 +193,7 @@ void assignment_change(struct plane *plane, struct cell_volume *volume, const st
     struct assignment *assignment = edit_new(sizeof *assignment, plane, assignment_make, assigned);
     memcpy(assignment->uuid, volume->record.identity.uuid, sizeof assignment->uuid);
     assignment->revision = volume->revision;
+    assignment->view_revision = volume->view_revision;
     assignment->count = p->count;
     assignment->move = *move;
     memcpy(assignment->replicas, p->replicas, sizeof *p->replicas * p->count);

@@ -6,8 +6,9 @@
  * Invariants
  *   AS1  A replica is lost when it has been away for `replace`, and its repair has made no progress
  *        for as long. Only the primary sees progress, so a new primary begins that count anew.
- *   AS2  A step is written only over the record that it was taken from, and adds a node only with
- *        the load that it was chosen for (edit.h, ED5).
+ *   AS2  A step is written only over the record and the view that it was taken from, so a deposed
+ *        primary cannot remove its successor. It adds a node only with the load that it was chosen
+ *        for (edit.h, ED5).
  *   AS3  A move that clients hold up is given up only when it has itself lasted for its deadline.
  *        The primary counts the wait across all attempts, which include those of earlier moves.
  *   AS4  A voter that is being repaired counts as away: it gets no role, and replaces no replica.
