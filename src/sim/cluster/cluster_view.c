@@ -64,7 +64,8 @@ static bool has_whole(const struct cluster *cluster, const struct view *view,
 }
 
 /* With two copies and a witness, one copy may be all there is of the last changes: another has to
- * have all that this one has. */
+ * have all that this one has. A later stamp shows that only on a leader; a deposed one may have
+ * diverged. */
 static bool has_latest(struct cluster *cluster, const struct cluster_node *but)
 {
     struct rm_status here, status;
@@ -78,7 +79,8 @@ static bool has_latest(struct cluster *cluster, const struct cluster_node *but)
         if (node == but || node->witness || !node->base.up || !node->base.manager)
             continue;
         rm_status(node->base.manager, &status);
-        if (status.view.number >= here.view.number && stamp_compare(status.durable, here.last) >= 0)
+        const int order = stamp_compare(status.durable, here.last);
+        if (status.view.number >= here.view.number && (order == 0 || (order > 0 && status.leads)))
             return true;
     }
     return false;
