@@ -31,13 +31,13 @@ static bool frozen(const struct primary *p)
     return p->part == PART_CANDIDATE || now_ns(p) < p->frozen_until;
 }
 
-/* Only a member's log is sure to be the primary's. Another one may end in records that no view has.
- * `known` is a record of the primary's log. */
+/* A log may end in records that no view has. So may a member's, which can take one from the old
+ * primary while the view changes. `known` is a record of the primary's log. */
 static bool has_primarys_log(const struct primary *p, struct stamp known)
 {
     if (!p->agreement->counts(p))
         return false;
-    return p->votes || p->part != PART_JOINING || stamp_equal(known, store_last_stamp(p->store));
+    return p->votes || stamp_equal(known, store_last_stamp(p->store));
 }
 
 /* What the primary says is committed here: if the log is its own so far. */
