@@ -109,6 +109,11 @@ class Contracts(unittest.TestCase):
         said = sim(*contract('offline'), 'contract-lists', '--seed', '76', '--no-shrink')
         self.assertEqual(said.returncode, 0, said.stdout[:2000])
 
+    def test_a_list_that_several_offline_clients_have_extended_fits_into_one_read(self):
+        said = sim(*contract('offline isolate=2pl cache=write-through+update share=unix offline=yes'), 'contract-lists',
+                   '--seed', '30065652568433', '--no-shrink')
+        self.assertEqual(said.returncode, 0, said.stdout[:2000])
+
     def test_a_create_whose_session_has_ended_succeeds(self):
         said = sim(*contract('offline'), 'contract-sets', '--seed', '179', '--no-shrink')
         self.assertEqual(said.returncode, 0, said.stdout[:2000])

@@ -24,6 +24,7 @@
 /* A key that is a file or a directory of its own (all but trees). */
 struct acts_file {
     uint64_t ino, size;       /* size: as last seen */
+    uint64_t appended;        /* bytes that all clients have tried to append */
     struct parsed_list *list; /* the last read of a list; or NULL */
 };
 

@@ -162,10 +162,13 @@ static void op_write_text(struct deed *deed, uint64_t ino, uint64_t offset, uint
     op_write(deed, ino, offset, payload);
 }
 
-static void op_append(struct deed *deed, const struct acts_file *file, uint32_t value)
+/* A list has to fit into one read. No size that a client has seen bounds it, because reintegration
+ * joins the lines of several replicas. */
+static void op_append(struct deed *deed, struct acts_file *file, uint32_t value)
 {
-    uint64_t pad = file->size < LIST_LONG ? deed->acts->pad : 0;
+    uint64_t pad = file->appended < LIST_LONG ? deed->acts->pad : 0;
     uint32_t units = 1 + (uint32_t)(pad * (value % 4) / 3 / TEXT_UNIT);
+    file->appended += (uint64_t)units * TEXT_UNIT;
     struct payload *payload = payload_new((size_t)units * TEXT_UNIT);
     line_fill(history_text(deed_history(deed), value), payload->data, units);
     op_write(deed, file->ino, 0, payload);
@@ -284,7 +287,7 @@ static void op_lock(struct deed *deed, uint64_t ino, enum act_code code)
 
 static void op_of_key(struct deed *deed, const struct history_act *act)
 {
-    const struct acts_file *file = deed_file(deed);
+    struct acts_file *file = deed_file(deed);
     deed->number = file->ino;
     switch ((enum act_code)act->code) {
     case ACT_READ:
