@@ -114,6 +114,10 @@ class Contracts(unittest.TestCase):
                    '--seed', '30065652568433', '--no-shrink')
         self.assertEqual(said.returncode, 0, said.stdout[:2000])
 
+    def test_a_record_of_the_primary_during_the_last_comparison_is_no_difference(self):
+        said = sim(*contract('offline share=unix replicas=1'), 'contract-lists', '--seed', '91887370769161', '--no-shrink')
+        self.assertEqual(said.returncode, 0, said.stdout[:2000])
+
     def test_a_create_whose_session_has_ended_succeeds(self):
         said = sim(*contract('offline'), 'contract-sets', '--seed', '179', '--no-shrink')
         self.assertEqual(said.returncode, 0, said.stdout[:2000])

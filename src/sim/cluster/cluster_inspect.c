@@ -306,8 +306,29 @@ static bool compare_snapshots(struct cluster *cluster)
     }
 }
 
-/* Object for object the same on all, by what they hold and by the digest that replicas compare. */
-static bool compare(struct cluster *cluster, uint64_t *digest)
+/* The end of the primary's log when a comparison began. A lazy volume has no primary. */
+struct moment {
+    struct store *store;
+    struct stamp last;
+};
+
+static struct moment moment_of(struct cluster *cluster)
+{
+    if (cluster_is_lazy(cluster))
+        return (struct moment){0};
+    const struct cluster_node *primary = cluster_primary(cluster);
+    INVARIANT(primary != NULL);
+    return (struct moment){primary->base.store, store_last_stamp(primary->base.store)};
+}
+
+static bool has_passed(struct moment moment)
+{
+    return moment.store && stamp_compare(moment.last, store_last_stamp(moment.store)) != 0;
+}
+
+/* Object for object the same on all, by what they hold and by the digest that replicas compare.
+ * True says nothing if the moment has passed. */
+static bool compare(struct cluster *cluster, struct moment moment, uint64_t *digest)
 {
     struct store_digest first = {.walk = {.at = STAMP_MAX}};
     bool seen = false;
@@ -325,6 +346,8 @@ static bool compare(struct cluster *cluster, uint64_t *digest)
         enum err err = store_digest(node->base.store, &one);
         if (err || !look(node, &out))
             return false;
+        if (has_passed(moment))
+            return true;
         if (cluster_is_lazy(cluster))
             continue;
         if (!seen) {
@@ -339,6 +362,25 @@ static bool compare(struct cluster *cluster, uint64_t *digest)
         }
     }
     return cluster_is_lazy(cluster) ? cluster_lazy_compare(cluster) : compare_snapshots(cluster);
+}
+
+/* Reading the replicas takes time, in which the primary may write a record of its own, such as a
+ * smaller footprint. Only a comparison without such a record has seen one state. */
+static bool compare_at_rest(struct cluster *cluster, uint64_t *digest)
+{
+    struct run *run = cluster_run(cluster);
+    const uint64_t end = sim_now(run->sim) + run->scenario->heal_ns;
+    do {
+        if (!rest(cluster))
+            return false;
+        const struct moment moment = moment_of(cluster);
+        if (!compare(cluster, moment, digest))
+            return false;
+        if (!has_passed(moment))
+            return true;
+    } while (sim_now(run->sim) <= end);
+    run_broken(run, "progress", "the primary keeps writing records without a client");
+    return false;
 }
 
 /* --- closing and opening --- */
@@ -378,8 +420,7 @@ static bool scrub_all(struct cluster *cluster, uint64_t *digest)
         return false;
     for (uint32_t i = 0; i < cluster->node_count; i++)
         scrub(&cluster->nodes[i]);
-    return !cluster_run(cluster)->result->broken &&
-           (lazy || (rest(cluster) && compare(cluster, digest)));
+    return !cluster_run(cluster)->result->broken && (lazy || compare_at_rest(cluster, digest));
 }
 
 void cluster_inspect(struct system *system)
@@ -400,7 +441,7 @@ void cluster_inspect(struct system *system)
     observers_stop(cluster->observers);
     if (!last_change(cluster) || ((inspect & INSPECT_STRUCTURE) && !let_go(cluster)) ||
         (cluster->ever_rotted && !cluster_heal(cluster)) || !cluster_chunks_inspect(cluster) ||
-        !rest(cluster) || !compare(cluster, &digest))
+        !compare_at_rest(cluster, &digest))
         return;
     timelines_inspect(cluster);
     if ((inspect & INSPECT_SCRUB) && !scrub_all(cluster, &digest))
