@@ -212,13 +212,11 @@ enum err node_open_store(struct cluster_node *node, struct store_error *error)
     return sim_crashed(node->base.env) ? ERR_CRASHED : err;
 }
 
-/* Replicas that gossip take updates in batches, and each has to fit a segment. Those are far
+/* A transaction's record and a batch of gossiped updates have to fit a segment. Those are far
  * smaller here than in production. */
 static uint32_t record_bytes(const struct cluster_node *node)
 {
-    uint32_t usual = contract_is_lazy(&node->cluster->contract)
-                         ? node->base.options.limits.segment_bytes / 4
-                         : 0;
+    const uint32_t usual = node->base.options.limits.segment_bytes / 4;
     return (uint32_t)scenario_option_number(run_of(node)->scenario, "record-bytes", usual);
 }
 

@@ -41,7 +41,7 @@
  *          synced          1: replicas answer for what they have in memory. What is not durable may
  *                          be lost when all of them start anew: there the run ends
  *          record-bytes    a transaction that changes more is prepared, and takes effect in steps;
- *                          0: 3 MiB. Where replicas gossip, a quarter of a segment by default
+ *                          0: 3 MiB. By default a quarter of a segment
  *          volumes, three-phase, mixed, lost-clients   of the system volumes
  *          cells, moves-ms, step-faults, standby-ms, forced, rescued, obstacles, deleted
  *                          of the system cells
