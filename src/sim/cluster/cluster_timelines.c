@@ -58,11 +58,13 @@ void timelines_note(struct cluster_node *dying)
     cluster->timelines->states[cluster->timelines->count++] = state;
 }
 
-/* The workload `set` removes no file, but programs beside it may. */
+/* The workload `set` removes no file, but programs beside it may. So does the end of a transaction
+ * that has written its new files ahead, and then fails (U2 of core/replica/clients/spill.c). */
 static bool removes(const struct run *run)
 {
     const struct scenario *s = run->scenario;
-    return s->workload != WORKLOAD_SET || scenario_option_number(s, "watchers-ms", 0) ||
+    return s->workload != WORKLOAD_SET || s->acts > 1 ||
+           scenario_option_number(s, "watchers-ms", 0) ||
            scenario_option_number(s, "savers-ms", 0) ||
            scenario_option_number(s, "lock-files-ms", 0);
 }
