@@ -213,6 +213,15 @@ static const char *refuses(const struct scenario *s)
     return why ? why : cluster_chunks_refuses(s);
 }
 
+/* Changes that wait for a transaction with precedence keep their slots, and it needs one too (T5 of
+ * core/replica/clients/transaction.c). So programs that share an agent get one each. */
+static uint64_t draw_slots(const struct scenario *s, struct chance *chance)
+{
+    const uint64_t slots = chance_below(chance, 5);
+    const bool shared = s->acts > 1 && option(s, "agents", 0);
+    return shared && slots && slots < s->clients ? s->clients : slots;
+}
+
 static void knobs(struct scenario *s, struct chance *chance)
 {
     static const uint64_t pads[] = {0, 0, 100, 1000, 5000, 12000};
@@ -231,7 +240,7 @@ static void knobs(struct scenario *s, struct chance *chance)
         scenario_set_option(s, "failover-ms", 500 + 250 * chance_below(chance, 9));
     }
     scenario_set_option(s, "agents", chance_below(chance, 3));
-    scenario_set_option(s, "slots", chance_below(chance, 5));
+    scenario_set_option(s, "slots", draw_slots(s, chance));
     scenario_set_option(s, "registry-inside", chance_below(chance, 2));
     scenario_set_option(s, "registry-loss", chance_coin(chance) ? 0 : chance_below(chance, 200000));
 }
