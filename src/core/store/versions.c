@@ -43,6 +43,15 @@ enum err store_pages_written(struct store *store, const struct object_key *key, 
     return err;
 }
 
+/* Without it, the version before it would last longer, perhaps into a snapshot that is not listed
+ * yet. No digest shows that, because it counts only the listed ones. */
+static bool ends_older(struct store *store, const struct object_key *key,
+                       const struct version *version)
+{
+    struct version older;
+    return !version_present(version) && lookup_older(store, key, version->stamp, &older) == OK;
+}
+
 static enum err forget_if_deleted(struct store *store, const struct object_key *key)
 {
     struct version version;
@@ -51,7 +60,8 @@ static enum err forget_if_deleted(struct store *store, const struct object_key *
         return err == ERR_NOENT ? OK : err;
     for (struct stamp next = version.stamp;
          (err = lookup_older(store, key, next, &version)) == OK;) {
-        if (snapshots_need(store, key->kind, version.stamp, next)) {
+        if (snapshots_need(store, key->kind, version.stamp, next) ||
+            ends_older(store, key, &version)) {
             next = version.stamp;
             continue;
         }

@@ -16,8 +16,8 @@ bool store_may_number(const struct store *store, uint8_t kind);
 /* A version that another replaced at `next` is given up: earlier times cannot be read. */
 void store_lose(struct store *store, uint8_t kind, struct stamp next);
 /* For a state transfer: of the deleted objects in this range of keys, forgets each old version that
- * no listed snapshot has, even if a pin or the policy keeps it. store_snapshots_copied then waits
- * for a checkpoint. */
+ * no listed snapshot has, even if a pin or the policy keeps it. A deletion between two versions
+ * stays. store_snapshots_copied then waits for a checkpoint. */
 enum err store_forget_deleted(struct store *store, struct object_key from, struct object_key to);
 /* The stamp of the newest page that a block has now; ZERO if it has none. It is earlier than the
  * block's own stamp after a truncation. NOENT: there is no such block. */

@@ -12,7 +12,7 @@
  *       is here in an older version, only the changed pages are sent (store/delta.h).
  *   P4  A replica ends with every snapshot that its donor has. A donor of 0.4 leaves out a part of
  *       a long history; unless that was missing here before, the copy waits for another donor.
- *   P5  A deleted object that is not compared keeps no old version. Its deletion may belong to a
+ *   P5  A deleted object that is not compared keeps no old contents. Its deletion may belong to a
  *       history that the volume has given up, and be later than a snapshot that is not listed here
  *       yet. That snapshot would then have the object on this replica alone.
  *   P6  On a full disk the comparison goes on to the end, because its deletions may make the room
