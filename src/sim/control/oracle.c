@@ -97,7 +97,10 @@ static void check_removal(const struct commit *commit, const struct volume_state
     if (!keeps_current)
         BROKEN(commit, "repair", "%s loses its last current replica, on node %u", next->name,
                copy->node);
-    bool advances = copy->advanced_ns && world_now(world) - copy->advanced_ns < 2 * SECOND &&
+    const struct machine *machine = world->nodes[copy->node].machine;
+    bool runs = machine && machine->number == copy->node && machine->plane;
+    bool advances = runs && copy->advanced_ns &&
+                    world_now(world) - copy->advanced_ns < 2 * SECOND &&
                     copy->done_ns >= 4 * SECOND && copy->done_ns < volume->copy_ns;
     if (advances && next->replica_count == volume->record.replica_count)
         BROKEN(commit, "repair", "the copy of %s on node %u is given up, although it advances",
