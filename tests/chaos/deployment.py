@@ -53,13 +53,16 @@ class Deployment:
     def ask(self, machine, *words):
         return json.loads(self.command(machine, *words, '--json'))
 
-    def cause(self, victim):
-        """Why the volume does not serve, according to a node that was not struck."""
+    def outage(self, victim):
+        """Why the volume does not serve, according to a node that was not struck, and whether the victim is its last primary."""
         for node in self.nodes:
             if node is not victim:
                 with contextlib.suppress(shell.Failed):
-                    return self.ask(node, 'volume', 'show', self.volume).get('cause') or 'The volume names no cause.'
-        return 'No other node answers.'
+                    shown = self.ask(node, 'volume', 'show', self.volume)
+                    primary = shown.get('view', {}).get('primary')
+                    leads = any(row['node'] == primary and row['name'] == victim.name for row in shown.get('replicas', []))
+                    return shown.get('cause') or 'The volume names no cause.', leads
+        return 'No other node answers.', False
 
     def new_path(self, stem):
         return os.path.join(self.scratch, f'{stem}-{next(self.numbers)}')

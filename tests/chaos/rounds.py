@@ -154,6 +154,16 @@ class Round:
         """The appenders share a file, of which a silent client may have unsent changes."""
         return self.fault.target == 'client' and appender.user not in self.struck and self.deployment.awaits(self.fault.victim)
 
+    def judge_outage(self, stuck, began):
+        """The programs move the primary, so the backup that was chosen may have become the primary before the fault struck."""
+        fault = self.fault
+        cause, leads = self.deployment.outage(fault.victim)
+        if self.deployment.failovers.may_wait('primary' if leads else fault.target, cause):
+            self.remark = f', but waited for the primary. {cause}'
+        else:
+            self.report('unavailable', f'{" and ".join(stuck)} could not write for {fault.options.patience} s, until the fault was ended after '
+                                       f'{time.monotonic() - began:.0f} s, although only {fault.victim.name} was struck. {cause}')
+
     def hold(self):
         """The fault lasts until those who were promised progress have made some."""
         fault, promise, began = self.fault, self.deployment.promise, time.monotonic()
@@ -169,12 +179,8 @@ class Round:
         if shell.within(fault.options.patience, lambda: all(one.steps >= steps or self.may_wait(one) for one, steps in wanted.items())):
             if wanted:
                 self.deployment.failovers.succeeded(fault.target)
-        elif self.deployment.failovers.may_wait(fault.target, cause := self.deployment.cause(fault.victim)):
-            self.remark = f', but waited for the primary. {cause}'
         else:
-            stuck = ' and '.join(one.user.name for one, steps in wanted.items() if one.steps < steps)
-            self.report('unavailable', f'{stuck} could not write for {fault.options.patience} s, until the fault was ended after '
-                                       f'{time.monotonic() - began:.0f} s, although only {fault.victim.name} was struck. {cause}')
+            self.judge_outage([one.user.name for one, steps in wanted.items() if one.steps < steps], began)
         if not shell.within(shell.DEADLINE_S, lambda: all(map(self.done, finite))):
             raise Unsettled('commands did not end during the partition')
 
