@@ -54,7 +54,13 @@ class Chores(Activity):
     def put(self, folder, size=100_000):
         source, version = self.new_version(size)
         shell.sh(folder, f'dd if={source} of=file bs=1M conv=fsync status=none; sync .')
+        self.await_spread(f'the file in {self.own}', lambda: os.getxattr(f'{folder}/file', 'system.pactfs.state') != b'tentative')
         return version
+
+    def await_spread(self, what, has_arrived):
+        """On a multi-site volume, a command and a mount each change to another replica when theirs is slow."""
+        if self.deployment.promise.multi_writer and self.round.fault.harmless:
+            self.deployment.expect(f'{what} has spread', has_arrived)
 
 
 def expect(what, path, version):
@@ -70,6 +76,7 @@ def snapshot(chores, folder):
         shell.sh(chores.user.mount, f'mkdir .snapshots/{chores.own}')
     else:
         chores.pactfs('snapshot', volume, chores.own)
+        chores.await_spread(chores.own, lambda: os.path.isdir(f'{folder}/.snapshots/{chores.own}'))
     chores.put(folder)
     expect('snapshot', f'{folder}/.snapshots/{chores.own}/file', old)
     chores.pactfs('restore', f'{folder}/file', '--at', chores.own, '--over')
