@@ -6,7 +6,7 @@ executable('contention', 'contention.c', dependencies: [libpactfs_dep, dependenc
 crowd_tool = executable('crowd', 'crowd.c', dependencies: cell_dep)
 # The next version: the same program but for what speaks to others (docs/internals/wire.md).
 pactfs_next = executable('pactfs_next', wire_sources, objects: pactfs.extract_all_objects(recursive: false),
-  c_args: '-DWIRE_VERSION=7u', dependencies: cli_deps, build_by_default: false)
+  c_args: '-DWIRE_VERSION=8u', dependencies: cli_deps, build_by_default: false)
 cell_env = environment({'PACTFS_NEXT': pactfs_next.full_path(),
   'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path(), 'CROWD_TOOL': crowd_tool.full_path(), 'LIBRARY_TOOL': library_tool.full_path(),
   'FSX': fsx_exe.full_path(), 'POSIX': posix_exe.full_path()})

@@ -17,7 +17,7 @@
 
 /* Release 0.N speaks version N. */
 #define WIRE_OLDEST  1u
-#define WIRE_CURRENT 6u
+#define WIRE_CURRENT 7u
 
 /* The peers that must have a feature before it is used. */
 enum wire_scope {

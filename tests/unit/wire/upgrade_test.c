@@ -121,8 +121,8 @@ static void the_registry_counts_until_a_node_speaks(void **state)
 static void newer_than_this_one(void **state)
 {
     (void)state;
-    hear(2, 7);
-    hear(3, 9);
+    hear(2, NEXT);
+    hear(3, NEXT + 2);
     assert_int_equal(versions_common(&versions), NEXT);
     assert_false(versions_may(&versions, 2, NEXT + 1));
 }

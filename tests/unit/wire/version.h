@@ -27,6 +27,6 @@ struct codec {
     struct bytes (*greet)(struct arena *arena);
 };
 
-extern const struct codec codec_1, codec_2, codec_3, codec_4, codec_5, codec_6, codec_7;
+extern const struct codec codec_1, codec_2, codec_3, codec_4, codec_5, codec_6, codec_7, codec_8;
 
 #endif

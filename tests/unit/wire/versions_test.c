@@ -15,7 +15,7 @@
 #define NEXT (WIRE_CURRENT + 1)
 
 static const struct codec *const codecs[NEXT] = {&codec_1, &codec_2, &codec_3, &codec_4,
-                                                 &codec_5, &codec_6, &codec_7};
+                                                 &codec_5, &codec_6, &codec_7, &codec_8};
 
 /* What the older does not know, it says so of. */
 static void all_samples_pass(const struct codec *from, const struct codec *to)
@@ -63,7 +63,7 @@ static void the_older_counts_what_it_does_not_know(void **state)
     (void)state;
     struct arena arena;
     arena_init(&arena);
-    struct bytes greeting = codec_7.greet(&arena);
+    struct bytes greeting = codec_8.greet(&arena);
     for (uint32_t to = 0; to < NEXT; to++) {
         struct codec_view view = codecs[to]->decode(0, greeting, &arena);
         assert_int_equal(view.err, to < NEXT - 1 ? ERR_NOTSUP : OK);
