@@ -63,7 +63,7 @@ def measure(pactfs: str, top: str, words: argparse.Namespace) -> None:
     fill(mount, words.files, words.large)
     subprocess.run(['sync', '-f', mount], check=True)
     subprocess.run(['restic', 'init'], check=True, stdout=subprocess.DEVNULL, env=env)
-    ways = {'pactfs': [pactfs, 'backup', home, target], 'restic': ['restic', 'backup', mount]}
+    ways = {'pactfs': [pactfs, 'backup', 'create', home, target], 'restic': ['restic', 'backup', mount]}
     for name, command in ways.items():
         print(f'{name}: first backup {timed(command, env):.1f} s, {size(f"{top}/{name}")} MB')
     times: Dict[str, List[float]] = {name: [] for name in ways}

@@ -55,10 +55,10 @@ def bench(machines: mm.Machines, megabytes: int, mbit: int) -> None:
     for space, device in ((client.space, 'eth0'), (machines.switch, client.port)):
         mm.run('tc', '-n', space, 'qdisc', 'replace', 'dev', device, 'root', 'tbf', 'rate', f'{mbit}mbit', 'burst', '128kb', 'latency', '10ms')
     here = client.mount('work', 'client-work')
-    workers = [node.popen(mm.BINARY, 'run', '--serve', node.mount('work', f'{node.name}-work') + '/queue', stderr=subprocess.DEVNULL)
+    workers = [node.popen(mm.BINARY, 'job', 'serve', node.mount('work', f'{node.name}-work') + '/queue', stderr=subprocess.DEVNULL)
                for node in nodes]
     try:
-        mm.until('the workers serve', lambda: client.run('jobs', f'{here}/queue', code=None).count('ready') == len(nodes))
+        mm.until('the workers serve', lambda: client.run('job', 'list', f'{here}/queue', code=None).count('ready') == len(nodes))
         measure(here, megabytes)
     finally:
         for worker in workers:

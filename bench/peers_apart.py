@@ -86,11 +86,11 @@ class Pactfs(Program):
         self.laptop.join(self.other, '--client')
         self.other.run('volume', 'create', 'work', '--contract', 'offline', 'replicas=2', *self.words, '--home', self.other.home)
         self.here, self.there = self.laptop.mount('work', f'here{number}'), self.other.mount('work', f'there{number}')
-        self.laptop.run('take', 'work', '--home', self.laptop.home)
+        self.laptop.run('hoard', 'create', 'work', '--home', self.laptop.home)
 
     def alone(self) -> None:
         mm.until('the laptop works alone', lambda: os.listdir(self.here) is not None and
-                 self.laptop.json('take', '--list')['taken'][0]['state'] == 'alone')
+                 self.laptop.json('hoard', 'list')['taken'][0]['state'] == 'alone')
 
     def pids(self) -> List[int]:
         return self.laptop.agents(self.here)

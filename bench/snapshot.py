@@ -85,7 +85,7 @@ def measure(pactfs: str, top: str, files: int) -> None:
     idle: List[float] = []
     for i in range(ROUNDS):
         program.take()
-        took.append(run('snapshot', 'demo', f's{i}'))
+        took.append(run('snapshot', 'create', 'demo', f's{i}'))
         waited.append(program.take())
         time.sleep(took[-1])
         idle.append(program.take())

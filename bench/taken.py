@@ -113,13 +113,13 @@ class Journey:
         subprocess.run(['sync', '-f', self.there], check=True)
 
     def taken(self):
-        return next(one for one in self.laptop.json('take', '--list')['taken'] if one['volume'] == self.name)
+        return next(one for one in self.laptop.json('hoard', 'list')['taken'] if one['volume'] == self.name)
 
     def until_safe(self):
         machines.until('the copy has everything', lambda: self.taken().get('safe'), LONGEST_S)
 
     def take(self):
-        self.laptop.run('take', self.name, '--home', self.laptop.home, timeout=LONGEST_S)
+        self.laptop.run('hoard', 'create', self.name, '--home', self.laptop.home, timeout=LONGEST_S)
         self.until_safe()
 
     def cut(self):

@@ -56,8 +56,8 @@ class Bench:
         self.measure('whole-file: read of the written file', 'cat', f'{here}/copy')
         here = self.volume('hoard', '--contract', 'offline')
         self.measure('offline: read without a hoard', 'cat', f'{here}/file')
-        self.client.run('take', 'hoard', '--home', self.client.home)
-        self.measure('offline: read after pactfs take', 'cat', f'{here}/file')
+        self.client.run('hoard', 'create', 'hoard', '--home', self.client.home)
+        self.measure('offline: read after pactfs hoard create', 'cat', f'{here}/file')
 
 
 def main() -> None:

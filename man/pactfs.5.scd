@@ -264,7 +264,7 @@ half of all votes, by default the smallest such number. With 3 votes, writes and
 - *write-back*: a write returns when the client has journaled it. The client sends it at once and holds at most 16 MiB.
   *fsync* returns when all members of the view have it. Other machines never read stale data, because the primary recalls the
   lease first. Writes without *fsync* can be lost if the machine crashes. After a partition they are applied, or kept
-  for *pactfs unsent*.
+  for *pactfs unsent recover*.
 - *write-through+invalidate*: a write returns when all members of the view have it, after the leases of other clients were
   recalled. This is several times slower for many small files.
 - *write-through+update*: the same, and other clients fetch the new state at once.
@@ -312,7 +312,7 @@ A duration of at least *failover*, or *never*. The default is 10m.
 - *write(7d)*: overwritten and deleted data is kept for that time, 1s to 366d, and takes its disk space. *pactfs mount --at*
   shows past states. They reach back as far as the answering replica has kept versions: not before this was chosen, and not
   before a repair that copied files.
-- *close(30d)*: the same, and each close after a write makes a numbered version for *pactfs versions*. *close* alone means 30
+- *close(30d)*: the same, and each close after a write makes a numbered version for *pactfs version list*. *close* alone means 30
   days. Not with *offline = yes* or *replicate = active*.
 - *close\*20*, *close(1d)\*20*: the last 20 numbered versions (1 to 100) of each existing file stay, however old they are.
 
@@ -340,7 +340,7 @@ What old chunks become. It needs *data = chunks*, and a change converts the exis
 - *none*: they keep their *replicas* copies.
 - *rs(K+M)*: they are erasure coded as K data and M parity fragments, in K+M failure domains. K is 2 or more, M is 1 to 4,
   and K+M at most 16.
-- *s3(NAME)*: they move to the S3 store that *pactfs s3 add* has defined.
+- *s3(NAME)*: they move to the S3 store that *pactfs s3 create* has defined.
 
 ## cold-after
 
@@ -402,7 +402,7 @@ mounts are always *nosuid* and *nodev*. With *none* they do not see that the vol
 
 ## offline
 
-With *yes*, a machine can hoard the volume (*pactfs take*), work on its copy while the cell is unreachable, and reintegrate
+With *yes*, a machine can hoard the volume (*pactfs hoard create*), work on its copy while the cell is unreachable, and reintegrate
 its changes afterwards. It should be back within 90 days, or the time in parentheses; later, its changes go into a directory
 of their own. It needs *replicate = primary*, with *read*, *share*, *access*, *server* and *durable* as in *strong*, and a
 *cache* other than *expire*. It cannot be changed back to *no*, because clients may be offline.

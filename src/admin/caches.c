@@ -119,7 +119,7 @@ void caches_print(const json_t *caches)
                print_bytes(answer_number(cache, "used_bytes"), used, sizeof used),
                print_bytes(answer_number(cache, "limit_bytes"), limit, sizeof limit));
         if (unpublished(cache))
-            say_hint("          UNPUBLISHED changes to %zu %s; see: pactfs cache\n",
+            say_hint("          UNPUBLISHED changes to %zu %s; see: pactfs cache list\n",
                      unpublished(cache), unpublished(cache) == 1 ? "file" : "files");
     }
 }
@@ -131,7 +131,7 @@ void caches_warn(const char *home, const char *volume)
         const json_t *cache = json_array_get(caches, i);
         if (unpublished(cache) && strcmp(answer_text(cache, "volume"), volume) == 0)
             complain("an earlier mount of '%s' left unpublished changes to %zu %s; see: pactfs "
-                     "cache",
+                     "cache list",
                      volume, unpublished(cache), unpublished(cache) == 1 ? "file" : "files");
     }
     json_decref(caches);

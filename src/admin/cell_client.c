@@ -219,7 +219,7 @@ static json_t *ask_far(const struct cell_home *home, json_t *request, const stru
     size_t used = strlen(error.text);
     if (err == ERR_UNREACHABLE)
         snprintf(error.text + used, sizeof error.text - used,
-                 " If the cell has new machines, name one that runs: pactfs nodes "
+                 " If the cell has new machines, name one that runs: pactfs node list "
                  "HOST:PORT");
     return json_refusal(err, error.text[0] ? error.text : err_text(err));
 }
@@ -273,7 +273,7 @@ static json_t *too_old(const json_t *request, const struct request_spec *spec)
     json_t *refusal =
         refusal_new(ERR_NOTSUP,
                     "a node runs an older version of PactFS, and %s'%s' needs 0.%d or later. "
-                    "Nothing was changed. Upgrade the nodes; see: pactfs nodes",
+                    "Nothing was changed. Upgrade the nodes; see: pactfs node list",
                     dry ? "a dry run of " : "", spec->name,
                     (int)(dry && spec->since < SINCE_0_4 ? SINCE_0_4 : spec->since));
     json_object_set_new(refusal, "unknown", json_string("request"));
@@ -412,7 +412,7 @@ uint32_t cell_node_number(const json_t *nodes, const char *word)
             names[count++] = name;
     }
     names[count] = NULL;
-    complain_unknown("node '", word, names, "pactfs nodes lists the cell's nodes");
+    complain_unknown("node '", word, names, "pactfs node list shows the cell's nodes");
     return 0;
 }
 

@@ -125,7 +125,7 @@ enum err chain_open_pipe(int fd, struct seal_secret *secret, struct chain *out,
     if (err == ERR_ACCES)
         return err_say(error, err, "the backup is encrypted%s.",
                        secret ? " with another key or passphrase"
-                              : "; name the key file with --key, or give --seal to be asked for "
+                              : "; name the key file with --key, or give --encrypt to be asked for "
                                 "the passphrase");
     if (err == ERR_PERM)
         return err_say(error, err,

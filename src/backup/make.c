@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * make.c: `pactfs backup VOLUME TARGET`; see backup.h.
+ * make.c: `pactfs backup create VOLUME TARGET`; see backup.h.
  */
 #include <errno.h>
 #include <fcntl.h>

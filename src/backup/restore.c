@@ -554,7 +554,7 @@ enum err restore_run(struct restore *r, struct store_error *error)
                        "%.300s could not be written: %s. The restore is incomplete; make space "
                        "there and run the command again%s.",
                        r->dir, target_err_text(err),
-                       r->marked || r->replace ? "" : " with --replace");
+                       r->marked || r->replace ? "" : " with --overwrite");
     return restore_finish_pipe(r, error);
 }
 

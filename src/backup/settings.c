@@ -113,7 +113,7 @@ static json_t *collect_quotas(struct source *source, struct text *omitted, bool 
     text_add(omitted, " It lacks the quotas: %s.",
              err == ERR_PERM ? "only root and the owner of the volume's root may read them"
              : err == ERR_SNAPSHOT_GONE ? "an older release serves the volume; restart it"
-             : err == ERR_LIMIT         ? "there are too many; save the output of pactfs quota"
+             : err == ERR_LIMIT         ? "there are too many; save the output of pactfs quota show"
                                         : err_text(err));
     json_decref(quotas);
     return NULL;
@@ -301,7 +301,7 @@ int settings_apply_quotas(const json_t *settings, const struct tree *tree, const
     const json_t *quotas = json_object_get(settings, "quotas");
     size_t count = json_array_size(quotas), failed = 0;
     if (!quotas)
-        return lacks("the quotas; set them again with pactfs quota");
+        return lacks("the quotas; set them again with pactfs quota set");
     int top = open(mount, O_RDONLY | O_DIRECTORY | O_CLOEXEC), error = 0;
     if (top < 0)
         return complain("%s cannot be opened: %s", mount, strerror(errno));

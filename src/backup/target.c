@@ -30,8 +30,8 @@
 static const char about[] =
     "Backups of PactFS volumes, one folder for each volume. With PactFS:\n"
     "\n"
-    "    pactfs backup --list THIS-FOLDER\n"
-    "    pactfs backup --restore THIS-FOLDER NEW-FOLDER\n"
+    "    pactfs backup list THIS-FOLDER\n"
+    "    pactfs backup restore THIS-FOLDER NEW-FOLDER\n"
     "\n"
     "Without PactFS, with Python 3 and zstd:\n"
     "\n"

@@ -136,7 +136,7 @@ static void print_alone(const struct status_report *status)
             printf("safe to unplug\n");
         unsigned long long undone = one->undone.n;
         if (undone)
-            say_hint("undone    %s: %llu %s, after a network partition: pactfs conflicts %s\n",
+            say_hint("undone    %s: %llu %s, after a network partition: pactfs conflict list %s\n",
                      one->name, undone, undone == 1 ? "transaction" : "transactions", one->name);
     }
 }

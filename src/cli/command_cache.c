@@ -49,8 +49,9 @@ static int select_volume(struct command_state *state, const char *volume)
     }
     return json_array_size(state->caches)
                ? EXIT_DONE
-               : complain("this home has no cache of '%s'; pactfs cache lists those that it has",
-                          volume);
+               : complain(
+                     "this home has no cache of '%s'; pactfs cache list shows those that it has",
+                     volume);
 }
 
 /* --- listing --- */
@@ -230,8 +231,8 @@ static int settle(const struct command_state *state, const char *id)
         if (err != ERR_NOENT)
             return complain("cannot use the changes %s: %s", id, err_text(err));
     }
-    return complain("there are no unpublished changes with the ID '%s'; pactfs cache lists them",
-                    id);
+    return complain(
+        "there are no unpublished changes with the ID '%s'; pactfs cache list shows them", id);
 }
 
 int command_cache(const struct arguments *arguments)

@@ -238,7 +238,7 @@ int command_init(const struct arguments *arguments)
              "ADDR:PORT\n"
              "  create a volume:  pactfs volume create NAME replicas=1   # add replicas when there "
              "are more nodes\n"
-             "  check the cell:   pactfs status, pactfs nodes\n");
+             "  check the cell:   pactfs status, pactfs node list\n");
     return EXIT_DONE;
 }
 
@@ -348,7 +348,7 @@ static int wait_until_joined(const struct cell_home *home)
     unsigned best = 0;
     struct wait wait = {.interval_ms = KNOWN_STEP_MS, .silence_ms = PROGRESS_MS};
     struct store_error reason = {
-        "Check registry/etcd.log in the nodes' homes, and see: pactfs nodes"};
+        "Check registry/etcd.log in the nodes' homes, and see: pactfs node list"};
     while (wait_next(&wait)) {
         state = joining_state(home);
         uint64_t now = uv_hrtime();
@@ -368,7 +368,7 @@ static int wait_until_joined(const struct cell_home *home)
             all_ran = now;
         if ((now - all_ran) / 1000000 > ABSENT_MS) {
             complain("only %u of the nodes run, and the registry needs three to tolerate a "
-                     "failure; see: pactfs nodes",
+                     "failure; see: pactfs node list",
                      state.running);
             return EXIT_DONE;
         }
@@ -439,7 +439,7 @@ static int joined(const struct arguments *arguments, const char *home,
         say_hint("\n  see its grants: pactfs grant list");
     say_hint("\n  mount a volume: pactfs mount VOLUME DIR\n");
     if (made->role == ROLE_NODE || made->role == ROLE_ADMINISTRATOR)
-        say_hint("  check the cell: pactfs nodes, pactfs volume list\n");
+        say_hint("  check the cell: pactfs node list, pactfs volume list\n");
     return EXIT_DONE;
 }
 
@@ -540,7 +540,7 @@ static void print_guests_code(const json_t *answer)
              "\n"
              "To revoke the access of all of them:\n"
              "\n"
-             "  pactfs certificates --revoke %s\n",
+             "  pactfs certificate revoke %s\n",
              answer_text(answer, "serial"));
 }
 
@@ -799,7 +799,7 @@ static int label_node(const struct arguments *arguments)
     if (arguments->word_count < 2 || option_given(arguments, "--where") ||
         option_given(arguments, "--zone")) {
         complain(
-            "name a node, without --where and --zone: pactfs nodes label NODE [KEY=VALUE|KEY-]...");
+            "name a node, without --where and --zone: pactfs node set NODE [KEY=VALUE|KEY-]...");
         return EXIT_USAGE;
     }
     struct cell_home *home = cell_home_find(arguments, NULL);
@@ -814,7 +814,8 @@ int command_nodes(const struct arguments *arguments)
     if (arguments->word_count && strcmp(arguments->words[0], "label") == 0)
         return label_node(arguments);
     if (arguments->word_count > 1) {
-        complain("'%s' is one argument too many: pactfs nodes [HOST[:PORT]]", arguments->words[1]);
+        complain("'%s' is one argument too many: pactfs node list [HOST[:PORT]]",
+                 arguments->words[1]);
         return EXIT_USAGE;
     }
     if (!labels_where(arguments, &selector))
@@ -855,7 +856,7 @@ static json_t *ask_until_left(const struct cell_home *home, json_t *request, boo
                                       .done_member = "left",
                                       .quiet = quiet,
                                       .timeout_ms = CELL_WORK_MS,
-                                      .hint = "pactfs nodes"};
+                                      .hint = "pactfs node list"};
     json_t *answer = cell_await(home, &leaving);
     if (refusal_code(answer) != ERR_NOENT)
         return answer;

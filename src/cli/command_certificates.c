@@ -52,7 +52,7 @@ static void print_guests(const json_t *answer)
     if (json_array_size(guests))
         table_print(&table, heads);
     else
-        say_hint("No guest is connected. To list the guest codes: pactfs certificates\n");
+        say_hint("No guest is connected. To list the guest codes: pactfs certificate list\n");
     if (json_array_size(json_object_get(answer, "silent")))
         complain("some nodes did not answer; their guests may be missing");
 }

@@ -127,9 +127,9 @@ static int remove_limit(const struct arguments *arguments, const struct quota_pl
     if (code != EXIT_DONE)
         return code;
     if (quota_place_remove(place, name) != 0)
-        return errno == ENODATA
-                   ? complain("there is no such quota; see: pactfs quota %s", arguments->words[1])
-                   : explain_errno(place, errno, NEED_NO_SQUASH);
+        return errno == ENODATA ? complain("there is no such quota; see: pactfs quota show %s",
+                                           arguments->words[1])
+                                : explain_errno(place, errno, NEED_NO_SQUASH);
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b}", "ok", 1));
     return EXIT_DONE;

@@ -4,7 +4,7 @@
  *
  * A cell's volume is mounted as it was then, for as long as it takes; a local one shows its
  * snapshots itself. A copy gets its name when it is complete, so an interruption loses nothing.
- * --over changes what is there in place (backup/rollback.h).
+ * --overwrite changes what is there in place (backup/rollback.h).
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -77,7 +77,7 @@ static int refused(struct errand *errand, const char *volume, const char *name, 
     case ERR_NOTSUP:
         return complain(
             "'%s' takes no snapshots: a replica is on a node with an earlier version of "
-            "PactFS, which would lose them. Upgrade it first; see: pactfs nodes",
+            "PactFS, which would lose them. Upgrade it first; see: pactfs node list",
             volume);
     case ERR_BUSY:
         return complain("'%s' is busy: a large transaction is committing, or a replica has not "
@@ -289,7 +289,7 @@ static int change_setting(const struct arguments *arguments, const char *value)
     struct volume_ref ref;
     if (arguments->word_count != 1 ||
         (strcmp(value, "root") != 0 && strcmp(value, "anywhere") != 0)) {
-        complain("write it like this: pactfs snapshot VOLUME --mkdir root|anywhere");
+        complain("write it like this: pactfs snapshot set VOLUME --mkdir root|anywhere");
         return EXIT_USAGE;
     }
     int code = volume_resolve(arguments, volume, RESOLVE_LOCAL, &ref);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * command_take.c: pactfs take: this machine keeps a copy of a volume, and works on where the cell
+ * command_take.c: pactfs hoard: this machine keeps a copy of a volume, and works on where the cell
  * is out of reach. The process of the volume's mount does it: node/mount/copy_host.h.
  */
 #include <stdio.h>

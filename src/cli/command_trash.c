@@ -254,7 +254,7 @@ static int list_trash(const struct arguments *arguments, const struct volume_ref
     else if (err != OK)
         code = err == ERR_NOTSUP
                    ? complain("the primary of '%s' is on a node with an earlier version of PactFS, "
-                              "which has no trash. Upgrade it; see: pactfs nodes",
+                              "which has no trash. Upgrade it; see: pactfs node list",
                               volume)
                    : complain("cannot list the trash of '%s': %s", volume, err_text(err));
     if (code == EXIT_DONE)

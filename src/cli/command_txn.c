@@ -149,7 +149,7 @@ static int report(const struct mounting_end *end, uint32_t tries)
         if (end->parted)
             complain("not all replicas have this transaction: one is unreachable or lags. If that "
                      "replica accepts conflicting writes, reintegration may undo the transaction; "
-                     "pactfs conflicts lists it then");
+                     "pactfs conflict list shows it then");
         return EXIT_DONE;
     case TRANSACTION_INTERRUPTED:
         return complain("transaction rolled back: %s",

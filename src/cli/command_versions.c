@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * command_versions.c: pactfs versions: what a file held before, and how that comes back.
+ * command_versions.c: pactfs version: what a file held before, and how that comes back.
  *
  * The primary knows the versions (replica/clients/closed_list.c). One that is brought back becomes
  * the newest one, in one transaction: nothing is lost, and nobody sees a part of it.
@@ -199,7 +199,7 @@ static int refused(const struct past_file *file, enum err err)
         return EXIT_FAILED;
     if (err == ERR_NOTSUP)
         return complain("'%s' does not list versions: its primary is on a node with an earlier "
-                        "version of PactFS. Upgrade it; see: pactfs nodes",
+                        "version of PactFS. Upgrade it; see: pactfs node list",
                         file->volume.id.name);
     if (err == ERR_STALE || err == ERR_NOENT)
         return complain(
@@ -543,7 +543,7 @@ static int not_brought(const struct past_file *file, const char *text, enum err 
     case ERR_NOTSUP:
     case ERR_LIMIT:
         return complain("%s cannot be restored atomically (%s). Copy the version instead: pactfs "
-                        "versions %s --show %s > FILE",
+                        "version show %s %s > FILE",
                         file->path, err_text(err), path, text);
     case ERR_IO:
     case ERR_UNSURE:

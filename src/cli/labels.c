@@ -319,7 +319,7 @@ int labels_check_rack(const struct arguments *arguments, bool is_node)
     if (!is_node)
         complain("only a node has a rack: leave --rack out");
     else if (option_given(arguments, "--no-start"))
-        complain("--rack needs a running node: leave it out, and later run: pactfs nodes label "
+        complain("--rack needs a running node: leave it out, and later run: pactfs node set "
                  "NODE rack=NAME");
     else if (!rack[0] || labels_change(&labels, text_string(&word), &error) != OK)
         complain("--rack takes a name. %s", error.text);
@@ -343,9 +343,8 @@ int labels_set_rack(const struct arguments *arguments, const char *path)
     int code =
         answer_ok(answer)
             ? EXIT_DONE
-            : complain(
-                  "the node runs, but its rack is not set: %s Run: pactfs nodes label %s rack=%s",
-                  answer_text(answer, "error"), home->file.self, shell_word(rack));
+            : complain("the node runs, but its rack is not set: %s Run: pactfs node set %s rack=%s",
+                       answer_text(answer, "error"), home->file.self, shell_word(rack));
     json_decref(answer);
     free(home);
     return code;

@@ -8,7 +8,7 @@
 #include "admin/cell_client.h"
 #include "core/base/text.h"
 
-/* pactfs volume label NAME [CHANGE]..., pactfs nodes label NODE [CHANGE]...; `kind` is "volume" or
+/* pactfs volume label NAME [CHANGE]..., pactfs node set NODE [CHANGE]...; `kind` is "volume" or
  * "node". */
 int labels_command(const struct arguments *arguments, const struct cell_home *home,
                    const char *kind);

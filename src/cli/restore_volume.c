@@ -189,7 +189,7 @@ static int check_store(const struct cell_home *home, const char *text)
     json_t *answer = cell_ask(home, cell_request("s3-list", NULL, NULL), CELL_ASK_MS);
     int code = answer_ok(answer) ? EXIT_DONE : complain("%s", answer_text(answer, "error"));
     if (code == EXIT_DONE && !has_named(json_object_get(answer, "stores"), contract.cold.store))
-        code = complain("the contract needs the S3 store '%s'; define it with: pactfs s3 add",
+        code = complain("the contract needs the S3 store '%s'; define it with: pactfs s3 create",
                         contract.cold.store);
     json_decref(answer);
     return code;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * restore_volume.h: what `pactfs backup --restore` does to a volume, beside writing files.
+ * restore_volume.h: what `pactfs backup restore` does to a volume, beside writing files.
  *
  * Invariants
  *   RV1  Settings change only when a whole backup is restored into an empty volume. An older

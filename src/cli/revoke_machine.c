@@ -56,7 +56,7 @@ static int refuse_unknown(const json_t *answer, const char *word)
     const char **names = zalloc((json_array_size(all) + 1) * sizeof *names);
     for (size_t i = 0; i < json_array_size(all); i++)
         names[i] = answer_text(json_array_get(all, i), "name");
-    (void)complain_unknown("machine or serial '", word, names, "see: pactfs certificates");
+    (void)complain_unknown("machine or serial '", word, names, "see: pactfs certificate list");
     free((void *)names);
     return EXIT_FAILED;
 }
@@ -137,7 +137,7 @@ static int refuse_unlisted(const char *serial)
 {
     return complain(
         "no listed certificate and no connected guest has the serial %s, so nothing was "
-        "revoked; see: pactfs certificates. For a guest that is away, or a certificate "
+        "revoked; see: pactfs certificate list. For a guest that is away, or a certificate "
         "that a rescued registry lacks, add --force",
         serial);
 }

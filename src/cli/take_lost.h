@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * take_lost.h: pactfs take --off --dry-run: what would be lost with this machine's copy.
+ * take_lost.h: pactfs hoard delete --dry-run: what would be lost with this machine's copy.
  */
 #ifndef PACTFS_CLI_TAKE_LOST_H
 #define PACTFS_CLI_TAKE_LOST_H

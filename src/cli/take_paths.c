@@ -90,7 +90,7 @@ json_t *take_paths_find(const struct mount_entry *mount, const char *const *word
     return paths;
 }
 
-/* As `pactfs take --list` names it, but for slashes at the end; NULL: none is called so. */
+/* As `pactfs hoard list` names it, but for slashes at the end; NULL: none is called so. */
 static json_t *find_named(const json_t *taken, const char *word)
 {
     size_t i, len = strlen(word);

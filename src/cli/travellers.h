@@ -9,9 +9,9 @@
 #include "admin/resolve.h"
 #include "cli/cli.h"
 
-/* pactfs take --machines VOLUME */
+/* pactfs hoard show VOLUME */
 int travellers_list(const struct arguments *arguments);
-/* pactfs take --gone MACHINE VOLUME */
+/* pactfs hoard forget VOLUME MACHINE */
 int travellers_dismiss(const struct arguments *arguments);
 /* The copy of this home with that number was removed. Says nothing: where the cell is out of reach,
  * the volume remembers for longer. */

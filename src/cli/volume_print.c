@@ -113,7 +113,7 @@ static void print_alone(const struct volume_report *volume)
         printf("          %llu %s tentative: other changes may still be ordered before them\n",
                tentative, tentative == 1 ? "is" : "are");
     if (undone)
-        say_hint("undone    %llu %s, after a network partition: pactfs conflicts %s\n", undone,
+        say_hint("undone    %llu %s, after a network partition: pactfs conflict list %s\n", undone,
                  undone == 1 ? "transaction" : "transactions", volume->name);
 }
 
@@ -351,7 +351,8 @@ void volume_print(const json_t *answer)
     chunks_print(volume, json_object_get(answer, "return"));
     print_backup(volume);
     if (volume->limits.yes)
-        say_hint("quotas    for users, groups or directories: pactfs quota %s\n", volume->name);
+        say_hint("quotas    for users, groups or directories: pactfs quota show %s\n",
+                 volume->name);
     print_places(volume);
     print_clients(volume);
     volume_print_silent(volume);

@@ -116,7 +116,7 @@ static bool admit_expand(struct rpc *call)
         return false;
     if (call->handle.directory[0])
         return rpc_fail(call, GRPC_INVALID_ARGUMENT,
-                        "'%s' is a directory; change its quota with: pactfs quota",
+                        "'%s' is a directory; change its quota with: pactfs quota set",
                         call->handle.text);
     return lock_volume(call);
 }

@@ -158,7 +158,7 @@ static json_t *unmount_locked(const struct staging *staging)
     json_decref(answer);
     return refusal_new(ERR_UNREACHABLE,
                        "the volume has not taken the last changes. They stay in %s/" UNSENT_FOLDER
-                       ", and the next attempt sends them; see: pactfs unsent",
+                       ", and the next attempt sends them; see: pactfs unsent list",
                        staging->home);
 }
 

@@ -119,7 +119,7 @@ void job_retire(struct job *job);
 void job_prune(const struct job *job, uint32_t below);
 
 /* explain.c */
-/* As in `jobs --json`; a job that waits gets "why" if `workers` is not NULL. */
+/* As in `job list --json`; a job that waits gets "why" if `workers` is not NULL. */
 json_t *job_json(const struct job *job, const struct queue_workers *workers);
 json_t *worker_json(const struct fields *worker);
 /* The best fit among the workers that suit a move's wish, which may be NULL. */

@@ -147,7 +147,7 @@ class Systemd(machines.Case):
         for machine in others:
             code = alpha.good(f'pactfs invite --home {HOME}').strip()
             machine.good(f'pactfs join {code} {HOME} --listen {machine.address} --no-start; systemctl enable --now {UNIT}')
-        alpha.until(f'test "$(pactfs nodes --home {HOME} | grep -c "running *member")" = 3')
+        alpha.until(f'test "$(pactfs node list --home {HOME} | grep -c "running *member")" = 3')
         alpha.good(f'pactfs volume create work --home {HOME}')
         for machine in self.all:
             machine.good('mkdir /srv/work; echo "lab/work /srv/work pactfs _netdev,nofail 0 0" >>/etc/fstab; systemctl daemon-reload')

@@ -120,7 +120,7 @@ class TwoNodes(Case):
                               ('quota', 'show', name), ('where', name)):
                     self.assertNotIn('replica', self.refused(web, *words))
             self.assertEqual([volume['name'] for volume in web.json('volume', 'list')['volumes']], ['work'])
-            for words in (('status',), ('nodes',), ('metrics',), ('top',), ('grant', 'list')):
+            for words in (('status',), ('node', 'list'), ('metrics',), ('top',), ('grant', 'list')):
                 self.assertNotRegex(web.run(*words, '--json', code=None).stdout, f'"other"|{uuid}', words)
             for command in ('doctor', 'web'):
                 self.refused(web, command)
@@ -308,9 +308,9 @@ class TwoNodes(Case):
         self.assertEqual(site.read(self.path('late/files/projects/a/file')), b'OF a')
 
     def revoke(self, name):
-        for row in self.admin.json('certificates')['certificates']:
+        for row in self.admin.json('certificate', 'list')['certificates']:
             if row['name'] == name:
-                self.admin.run('certificates', '--revoke', row['serial'])
+                self.admin.run('certificate', 'revoke', row['serial'])
 
     def test_unmounting_after_a_revocation(self):
         plain = self.machine('plain').join(self.admin, role='client')

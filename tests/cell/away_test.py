@@ -44,12 +44,12 @@ class Away(cell.Case):
         self.wait_for('it has ended', lambda: old.process.poll() is not None)
 
         # Nobody is where the client looks: it says so, and what to do; who is told once, knows from then on.
-        code, said = self.run_pactfs('nodes', '--home', told)
+        code, said = self.run_pactfs('node', 'list', '--home', told)
         self.assertEqual(code, 1)
-        self.assertRegex(said, 'pactfs nodes --home .* HOST:PORT')
-        code, said = self.run_pactfs('nodes', new.address, '--home', told)
+        self.assertRegex(said, 'pactfs node --home .* list HOST:PORT')
+        code, said = self.run_pactfs('node', 'list', new.address, '--home', told)
         self.assertEqual((code, self.numbers(told)), (0, [2, 3, 4]), said)
-        self.assertEqual(self.run_pactfs('nodes', '--home', told)[0], 0)
+        self.assertEqual(self.run_pactfs('node', 'list', '--home', told)[0], 0)
 
         # The node that was away is called by the cell, and takes part again.
         away.start()

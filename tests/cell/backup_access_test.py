@@ -40,8 +40,8 @@ class Access(Mounting):
         os.link(f'{here}/open/inner/file', f'{here}/link')
         write(f'{here}/open/large', b'x' * (8 << 20))
         os.sync()
-        self.assertIn('2 files or directories', self.pactfs('backup', 'v', self.target, '--home', bound, code=1))
-        self.pactfs('backup', '--restore', self.target, f'{self.top}/restored', code=1)
+        self.assertIn('2 files or directories', self.pactfs('backup', 'create', 'v', self.target, '--home', bound, code=1))
+        self.pactfs('backup', 'restore', self.target, f'{self.top}/restored', code=1)
         found = [os.path.relpath(f'{where}/{name}', f'{self.top}/restored') for where, _, names in os.walk(f'{self.top}/restored') for name in names]
         self.assertEqual(sorted(found), ['link', 'open/inner/file', 'open/large'])
 
@@ -58,8 +58,8 @@ class Access(Mounting):
         for folder in ('closed', 'listable', 'open'):
             os.chmod(f'{here}/{folder}', 0o755)
         os.sync()
-        self.pactfs('backup', 'v', self.target, '--home', bound)
-        self.pactfs('backup', '--restore', self.target, f'{self.top}/all')
+        self.pactfs('backup', 'create', 'v', self.target, '--home', bound)
+        self.pactfs('backup', 'restore', self.target, f'{self.top}/all')
         self.assertEqual(read(f'{self.top}/all/closed/inner/file'), b'contents of closed')
 
     def test_bound_user_has_transactions_and_sees_all_volumes(self):
@@ -102,17 +102,17 @@ class Access(Mounting):
         os.mkdir(f'{here}/d')
         write(f'{here}/d/file', b'then')
         os.sync()
-        self.pactfs('snapshot', 'v', 'then', '--home', self.home)
+        self.pactfs('snapshot', 'create', 'v', 'then', '--home', self.home)
         write(f'{here}/d/file', b'now')
         self.pactfs('mount', '--at', 'then', 'v', f'{self.top}/then', '--home', self.home)
         try:
-            self.assertIn('--at then', self.pactfs('backup', f'{self.top}/then', self.target, code=1))
+            self.assertIn('--at then', self.pactfs('backup', 'create', f'{self.top}/then', self.target, code=1))
         finally:
             self.pactfs('umount', f'{self.top}/then', '--home', self.home)
-        self.assertEqual(stat.S_IMODE(self.mount_of_restore(f'{here}/d', '--at', 'then', '--over').st_mode), 0o700)
+        self.assertEqual(stat.S_IMODE(self.mount_of_restore(f'{here}/d', '--at', 'then', '--overwrite').st_mode), 0o700)
         self.assertEqual(read(f'{here}/d/file'), b'then')
         self.assertRaises(PermissionError, os.rmdir, f'{here}/d/.snapshots/then')
-        self.pactfs('snapshot', 'v', '--mkdir', 'anywhere', '--home', self.home)
+        self.pactfs('snapshot', 'set', 'v', '--mkdir', 'anywhere', '--home', self.home)
         os.rmdir(f'{here}/d/.snapshots/then')
 
     def test_replicas_that_answer_alone(self):
@@ -121,14 +121,14 @@ class Access(Mounting):
         here = self.mount(self.nodes[0]).where
         for contents, kind in ((b'first', 'everything'), (b'second', 'what has changed')):
             write(f'{here}/file', contents)
-            self.assertIn(kind, self.pactfs('backup', 'v', self.target, '--home', self.home))
+            self.assertIn(kind, self.pactfs('backup', 'create', 'v', self.target, '--home', self.home))
         # While the first replica runs, it answers for one that is still opening.
         self.wait_for('the others have the file', lambda: 'safe to unplug: ' in self.pactfs('volume', 'show', 'v', '--home', self.home))
         self.nodes[0].end(signal.SIGKILL)
         there = self.mount(self.nodes[1]).where  # perhaps only the third node had the change
         self.wait_for('the second node has it', lambda: os.path.exists(f'{there}/file') and read(f'{there}/file') == b'second')
-        self.assertIn('everything', self.pactfs('backup', 'v', self.target, '--home', self.nodes[1].home))
-        self.pactfs('backup', '--restore', self.target, f'{self.top}/restored')
+        self.assertIn('everything', self.pactfs('backup', 'create', 'v', self.target, '--home', self.nodes[1].home))
+        self.pactfs('backup', 'restore', self.target, f'{self.top}/restored')
         self.assertEqual(read(f'{self.top}/restored/file'), b'second')
 
 

@@ -42,11 +42,11 @@ class Backup(Backups, Mounting):
         try:
             self.wait_for('files', lambda: len(writer.acknowledged) > 5)
             known = list(writer.acknowledged)
-            self.assertIn('everything', self.pactfs('v', target, '--home', home))
+            self.assertIn('everything', self.pactfs('create', 'v', target, '--home', home))
         finally:
             writer.ended.set()
             writer.join(cell.PATIENCE_S)
-        self.pactfs('--restore', target, f'{self.top}/first')
+        self.pactfs('restore', target, f'{self.top}/first')
         restored = tree(f'{self.top}/first')
         self.assertLessEqual(set(known), set(restored))
         self.assertEqual({path: restored[path] for path in expected if path != '.'}, {path: expected[path] for path in expected if path != '.'})
@@ -56,13 +56,13 @@ class Backup(Backups, Mounting):
         os.rename(f'{where}/d', f'{where}/f')
         expected = tree(where)
         self.nodes[1].end(signal.SIGKILL)
-        made = json.loads(self.pactfs('v', target, '--home', home, '--json'))
+        made = json.loads(self.pactfs('create', 'v', target, '--home', home, '--json'))
         self.assertEqual((made['number'], made['whole']), (2, False))
         self.assertLess(made['bytes'], 160 << 10)  # one block of the large file, and what the writer wrote last
-        self.pactfs('--restore', target, f'{self.top}/second')
+        self.pactfs('restore', target, f'{self.top}/second')
         self.assertEqual(tree(f'{self.top}/second'), expected)
-        self.assertIn('itself', self.pactfs('v', f'{where}/backups', '--home', home, code=1))
-        self.assertIn("'none'", self.pactfs('none', target, '--home', home, code=1))
+        self.assertIn('itself', self.pactfs('create', 'v', f'{where}/backups', '--home', home, code=1))
+        self.assertIn("'none'", self.pactfs('create', 'none', target, '--home', home, code=1))
 
     def test_snapshot(self):
         """A backup of a snapshot goes on when another copy takes over, whatever programs have changed; one of the volume as it is does not."""
@@ -73,12 +73,12 @@ class Backup(Backups, Mounting):
             file.write(random.Random(5).randbytes(30 << 20))
         os.sync()
         expected = tree(where)
-        subprocess.run([PACTFS, 'snapshot', 'v', 'then', '--home', self.nodes[0].home], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([PACTFS, 'snapshot', 'create', 'v', 'then', '--home', self.nodes[0].home], check=True, stdout=subprocess.DEVNULL)
 
         def lose_primary(*words):
             """To standard output, which nobody reads until the volume is another, and served by another copy."""
             node = self.nodes[self.good(self.nodes[0], 'volume-show', volume='v')['view']['primary'] - 1]
-            with subprocess.Popen([PACTFS, 'backup', 'v', '-', '--home', self.nodes[0].home, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as child:
+            with subprocess.Popen([PACTFS, 'backup', 'create', 'v', '-', '--home', self.nodes[0].home, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as child:
                 begun = os.read(child.stdout.fileno(), 1 << 20)
                 with open(f'{where}/large', 'r+b') as file:
                     file.write(os.urandom(30 << 20))
@@ -92,9 +92,9 @@ class Backup(Backups, Mounting):
         self.assertEqual((code, b'--at' in err), (1, True), err)
         code, out, err = lose_primary('--at', 'then')
         self.assertEqual(code, 0, err)
-        subprocess.run([PACTFS, 'backup', '--restore', '-', f'{self.top}/restored'], input=out, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([PACTFS, 'backup', 'restore', '-', f'{self.top}/restored'], input=out, check=True, stdout=subprocess.DEVNULL)
         self.assertEqual(tree(f'{self.top}/restored'), expected)
-        self.assertIn('neither a snapshot', self.pactfs('v', f'{self.top}/backups', '--at', 'never', '--home', self.nodes[0].home, code=2))
+        self.assertIn('neither a snapshot', self.pactfs('create', 'v', f'{self.top}/backups', '--at', 'never', '--home', self.nodes[0].home, code=2))
 
     def test_older_state(self):
         """It does not take the place of a newer one."""
@@ -104,16 +104,16 @@ class Backup(Backups, Mounting):
         for name in ('old', 'new'):
             with open(f'{where}/{name}', 'wb') as file:
                 os.fsync(file.fileno())
-            subprocess.run([PACTFS, 'snapshot', 'v', name, '--home', node.home], check=True, stdout=subprocess.DEVNULL)
-            self.pactfs('v', target, '--home', node.home, '--at', name)
-        self.assertIn('nothing has changed', self.pactfs('v', target, '--home', node.home, '--at', 'new'))
+            subprocess.run([PACTFS, 'snapshot', 'create', 'v', name, '--home', node.home], check=True, stdout=subprocess.DEVNULL)
+            self.pactfs('create', 'v', target, '--home', node.home, '--at', name)
+        self.assertIn('nothing has changed', self.pactfs('create', 'v', target, '--home', node.home, '--at', 'new'))
         for words in (('--keep', '1'), ('--full',), ()):
-            self.assertIn('another target', self.pactfs('v', target, '--home', node.home, '--at', 'old', *words, code=1))
-        self.pactfs('--restore', target, f'{self.top}/restored')
+            self.assertIn('another target', self.pactfs('create', 'v', target, '--home', node.home, '--at', 'old', *words, code=1))
+        self.pactfs('restore', target, f'{self.top}/restored')
         self.assertEqual(sorted(os.listdir(f'{self.top}/restored')), ['new', 'old'])
-        self.pactfs('v', f'{self.top}/other', '--home', node.home, '--at', 'old')
-        subprocess.run([PACTFS, 'backup', 'v', '-', '--home', node.home, '--state', state], check=True, capture_output=True)
-        self.assertIn('another --state file', self.pactfs('v', '-', '--home', node.home, '--state', state, '--at', 'old', code=1))
+        self.pactfs('create', 'v', f'{self.top}/other', '--home', node.home, '--at', 'old')
+        subprocess.run([PACTFS, 'backup', 'create', 'v', '-', '--home', node.home, '--state', state], check=True, capture_output=True)
+        self.assertIn('another --state file', self.pactfs('create', 'v', '-', '--home', node.home, '--state', state, '--at', 'old', code=1))
 
     def test_other_cell(self):
         """The target is a volume of another cell, whose only node dies and comes back meanwhile."""
@@ -124,7 +124,7 @@ class Backup(Backups, Mounting):
         where, target = self.mount(near).where, os.path.join(self.mount(far, 'kept').where, 'backups')
         with open(f'{where}/large', 'wb') as file:
             file.write(random.Random(3).randbytes(24 << 20))
-        with subprocess.Popen([PACTFS, 'backup', 'v', target, '--home', near.home], stdout=subprocess.DEVNULL) as child:
+        with subprocess.Popen([PACTFS, 'backup', 'create', 'v', target, '--home', near.home], stdout=subprocess.DEVNULL) as child:
             self.wait_for('half a backup', lambda: glob.glob(f'{target}/*/*.part') or child.poll() is not None)
             self.assertIsNone(child.poll())
             far.end(signal.SIGKILL)
@@ -132,9 +132,9 @@ class Backup(Backups, Mounting):
             self.assertEqual(child.wait(cell.PATIENCE_S), 0)
         with open(f'{where}/small', 'wb') as file:
             file.write(b'small')
-        self.assertIn('what has changed', self.pactfs('v', target, '--home', near.home))
-        self.assertIn('sound: 2 backups', self.pactfs('--check', target))
-        self.pactfs('--restore', target, f'{self.top}/restored')
+        self.assertIn('what has changed', self.pactfs('create', 'v', target, '--home', near.home))
+        self.assertIn('sound: 2 backups', self.pactfs('verify', target))
+        self.pactfs('restore', target, f'{self.top}/restored')
         self.assertEqual(tree(f'{self.top}/restored'), tree(where))
 
 
@@ -148,7 +148,7 @@ class Rescued(Backups, rescue_test.Rescue):
             return
         with open(f'{mount.where}/first', 'w', encoding='utf-8') as file:
             file.write('to be lost')
-        self.assertIn('everything', self.pactfs('v', f'{self.top}/backups', '--home', mount.home))
+        self.assertIn('everything', self.pactfs('create', 'v', f'{self.top}/backups', '--home', mount.home))
 
     def test_older_copy_goes_on(self):
         _, _, killed = self.left_alone()
@@ -156,11 +156,11 @@ class Rescued(Backups, rescue_test.Rescue):
         self.wait_for('it serves', lambda: self.serves(killed))
         where = self.mount(killed).where
         self.write(self.mounts[-1], 'third')
-        self.assertIn('everything', self.pactfs('v', f'{self.top}/backups', '--home', killed.home))
-        self.pactfs('--restore', f'{self.top}/backups', f'{self.top}/restored')
+        self.assertIn('everything', self.pactfs('create', 'v', f'{self.top}/backups', '--home', killed.home))
+        self.pactfs('restore', f'{self.top}/backups', f'{self.top}/restored')
         self.assertEqual(tree(f'{self.top}/restored'), tree(where))
         self.write(self.mounts[-1], 'fourth')
-        self.assertIn('what has changed', self.pactfs('v', f'{self.top}/backups', '--home', killed.home))
+        self.assertIn('what has changed', self.pactfs('create', 'v', f'{self.top}/backups', '--home', killed.home))
 
 
 if __name__ == '__main__':

@@ -47,7 +47,7 @@ class Bft(cell.Mounting):
         bound = f'{self.top}/bound'
         self.tool('join', bound, self.invite('client', uid=4321), '-', 'bound')
         shutil.copy(f'{self.nodes[0].home}/tls/owner.key', f'{bound}/tls')
-        done = subprocess.run([cell.PACTFS, 'backup', 'v', '-', '--home', bound], capture_output=True, timeout=cell.PATIENCE_S, check=False)
+        done = subprocess.run([cell.PACTFS, 'backup', 'create', 'v', '-', '--home', bound], capture_output=True, timeout=cell.PATIENCE_S, check=False)
         self.assertEqual((done.returncode, done.stdout), (1, b''))
         done = subprocess.run([cell.PACTFS, 'mount', 'v', f'{self.top}/theirs', '--home', bound], capture_output=True, text=True,
                               timeout=cell.PATIENCE_S, check=False)

@@ -114,7 +114,7 @@ class Import(Cells):
             self.write(name)
         self.wait_cold('coded_bytes', 4 * MIB)
         self.old[0].run('volume', 'set', 'v', 'cold-after=1h')
-        self.old[0].run('snapshot', 'v', 'before')
+        self.old[0].run('snapshot', 'create', 'v', 'before')
         os.unlink(f'{self.where}/removed')
         run('cp', f'{self.where}/kept', f'{self.where}/clone')
         self.files |= {'.snapshots/before/removed': self.files.pop('removed'), 'clone': self.files['kept']}
@@ -137,7 +137,7 @@ class Import(Cells):
             self.assertIn('still needs', self.old[0].run(*words, code=1).stderr)
         self.assertIn('too late', self.old[0].run('volume', 'move', 'v', '--cancel', code=1).stderr)
         self.assertIn('moving between cells', self.old[0].run('leave', 'old2', code=1).stderr)
-        self.old[0].run('s3', 'remove', 'far', code=1)
+        self.old[0].run('s3', 'delete', 'far', code=1)
 
     def test_the_import_of_objects_outlasts_crashes_in_both_cells(self):
         old_store, new_store = self.s3(), self.s3()
@@ -206,9 +206,9 @@ class Stalled(Cells):
         moving, _ = self.stall_on_damaged_objects()
         os.unlink(f'{new.mount("v")}/cold')
         self.assertEqual(moving.result().returncode, 0)
-        until('the volume is retired', lambda: 'volume purge' in old.run('s3', 'remove', 'far', code=1).stderr)
+        until('the volume is retired', lambda: 'volume purge' in old.run('s3', 'delete', 'far', code=1).stderr)
         old.run('volume', 'purge', 'v', '--yes')
-        until('the store is unused', lambda: old.succeeds('s3', 'remove', 'far'))
+        until('the store is unused', lambda: old.succeeds('s3', 'delete', 'far'))
         self.assertIn("moved to the cell 'new'", self.shown(old))
 
     def test_a_stall_is_explained_and_a_rescue_needs_force(self):

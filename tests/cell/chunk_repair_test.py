@@ -86,13 +86,13 @@ class Small(Repairing):
 
         self.pactfs(first, 'disk', 'add', f'{first.home}/tls', code=1, says=['same file system'])
         self.pactfs(first, 'disk', 'add', f'{self.top}/none', code=1, says=['No such file'])
-        self.pactfs(first, 'disk', 'remove', disk, code=1, says=['not a disk of this node'])
+        self.pactfs(first, 'disk', 'delete', disk, code=1, says=['not a disk of this node'])
         self.pactfs(first, 'disk', 'add', disk)
         self.pactfs(self.nodes[1], 'disk', 'add', disk, code=1, says=["not this node's"])
         self.pactfs(self.nodes[1], 'disk', 'list', says=[disk, '(home)'])
         self.wait_for('rebalancing uses the empty disk', lambda: glob.glob(f'{glob.escape(disk)}/chunks/*/*/*'))
         self.wait_until_whole(self.nodes, 2, [disk])
-        self.pactfs(first, 'disk', 'remove', disk, says=['can be unmounted'])
+        self.pactfs(first, 'disk', 'delete', disk, says=['can be unmounted'])
         self.assertEqual(os.listdir(disk), [])
         self.wait_until_whole(self.nodes, 2)
 
@@ -124,13 +124,13 @@ class Small(Repairing):
         first, second, third = self.nodes
         self.pactfs(first, 'volume', 'create', 'v', 'domain=rack', 'replicas=2', code=1, says=['as many racks', 'are in 1'])
         for node, rack in (first, 'x'), (second, 'x'), (third, 'y'):
-            self.pactfs(first, 'nodes', 'label', node.name, f'rack={rack}')
+            self.pactfs(first, 'node', 'set', node.name, f'rack={rack}')
         fourth = cell.Node(self.top, 'd')
         self.pactfs(fourth, 'join', self.invite(), '--listen', fourth.address, '--rack', 'y', '--no-start', code=2, says=['running node'])
         self.disk('d', 400)
         self.addCleanup(subprocess.run, [PACTFS, 'down', fourth.home], capture_output=True, check=False)
         self.pactfs(fourth, 'join', self.invite(), '--listen', fourth.address, '--name', 'd', '--rack', 'z')
-        self.assertRegex(self.pactfs(first, 'nodes', '--where', 'rack=z'), r' d .* rack=z\n')
+        self.assertRegex(self.pactfs(first, 'node', 'list', '--where', 'rack=z'), r' d .* rack=z\n')
         self.pactfs(first, 'volume', 'create', 'v', 'data=chunks', 'replicas=2', 'least=1', '--on', 'rack=x')
         self.wait_for('two members', lambda: len(self.members('v')) == 2)
         write(os.path.join(self.mount(first).where, 'file'), 0, 34)
@@ -202,7 +202,7 @@ class Small(Repairing):
 @SOAK
 class Large(Repairing):
     def fullness(self):
-        return [100 - 100 * row['available'] / row['total'] for row in json.loads(self.pactfs(self.nodes[0], 'disk', '--json'))['disks']]
+        return [100 - 100 * row['available'] / row['total'] for row in json.loads(self.pactfs(self.nodes[0], 'disk', 'list', '--json'))['disks']]
 
     def test_a_node_is_lost_and_another_joins(self):
         self.cell_on_disks(6, 1800)

@@ -58,11 +58,11 @@ class Sharing(Repairing):
         with open(path, 'rb') as source, open(f'{top}/copy', 'wb') as target:
             self.assertEqual(os.copy_file_range(source.fileno(), target.fileno(), 1 << 30), SIZE * MIB)
         self.assert_holds(f'{other}/copy', SIZE)
-        self.pactfs(node, 'snapshot', 'v', 'then')
+        self.pactfs(node, 'snapshot', 'create', 'v', 'then')
         os.unlink(path)
         os.truncate(f'{top}/copy', MIB)
         self.pactfs(node, 'restore', path, '--at', 'then', says=['restored /'])
-        self.pactfs(node, 'restore', f'{top}/copy', '--at', 'then', '--over', says=['restored /'])
+        self.pactfs(node, 'restore', f'{top}/copy', '--at', 'then', '--overwrite', says=['restored /'])
         cp(f'{top}/.snapshots/then/file', f'{top}/third')
         self.pactfs(node, 'snapshot', 'delete', 'v', 'then')
         self.assert_no_data_since(before)
@@ -95,7 +95,7 @@ class Sharing(Repairing):
     def test_beside_the_release(self):
         path = self.filled()
         top, old = os.path.dirname(path), self.nodes[2]
-        self.pactfs(self.nodes[0], 'snapshot', 'v', 'then')
+        self.pactfs(self.nodes[0], 'snapshot', 'create', 'v', 'then')
         old.end(signal.SIGTERM)
         old.start(RELEASED)
         for primary in self.nodes[0], old:

@@ -95,8 +95,8 @@ class Chunks(OnDisks):
         write(path, 4, 36, 32768)  # too small for direct I/O; migration begins at a sixteenth of a disk
         self.wait_for('a chunk', lambda: sum(map(os.path.getsize, self.copies())) > 3 * 16 * MIB)
         self.refusals(other)
-        self.backup('v', f'{self.top}/backup', '--home', other.home)
-        self.backup('--restore', f'{self.top}/backup', f'{self.top}/restored')
+        self.backup('create', 'v', f'{self.top}/backup', '--home', other.home)
+        self.backup('restore', f'{self.top}/backup', f'{self.top}/restored')
         self.assert_holds(f'{self.top}/restored/file', 40)
 
         primary.end(signal.SIGKILL)

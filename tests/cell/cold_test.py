@@ -38,7 +38,7 @@ class Cold(OnDisks):
         self.assertNotIn(s3_server.KEY_ID, text)
         self.assertNotIn(s3_server.SECRET, text)
 
-    def define(self, endpoint, verb='add', *more, keys=KEYS, **expected):
+    def define(self, endpoint, verb='create', *more, keys=KEYS, **expected):
         return self.pactfs('s3', verb, 'Archive', '--endpoint', endpoint, '--bucket', s3_server.BUCKET, '--region', s3_server.REGION,
                            '--keys', '-', *more, keys=keys, **expected)
 
@@ -118,16 +118,16 @@ class InS3(Cold):
 
     def defining(self):
         url = self.server.endpoint
-        self.pactfs('s3', 'add', 'archive', '--bucket', 'b', '--keys', '-', code=2, says='needs --endpoint')
+        self.pactfs('s3', 'create', 'archive', '--bucket', 'b', '--keys', '-', code=2, says='needs --endpoint')
         self.define(url, keys='', code=1, says='aws_access_key_id')
         self.define(url, keys=s3_server.SECRET.replace('=', ''), code=1, says='Line 1')
         self.define(url, keys=KEYS + KEYS, code=1, says='one profile')
         self.define(url + '/bucket', code=1, says='without a bucket')
-        self.define(url, 'add', '--prefix', 'a/../b', code=1, says='The prefix')
+        self.define(url, 'create', '--prefix', 'a/../b', code=1, says='The prefix')
         self.assertEqual(self.server.requests, [])
         self.define(url, keys=KEYS.replace('secret+', 'secret-'), code=1, says='secret key is wrong')
         self.bad(self.nodes[0], 'volume-create', ["no S3 store 'archive'"], name='v', contract=CONTRACT + 'data = chunks\ncold = s3(archive)')
-        self.define(url, 'add', '--prefix', '/lab/cold/', says='/bucket/lab/cold/')
+        self.define(url, 'create', '--prefix', '/lab/cold/', says='/bucket/lab/cold/')
         self.define(url, code=1, says='exists')
         self.pactfs('s3', 'set', 'archive', '--prefix', 'elsewhere', code=1, says='marker is not there')
 
@@ -158,7 +158,7 @@ class InS3(Cold):
         self.defining()
         self.pactfs('s3', 'list', says='bucket/lab/cold')
         self.pactfs('s3', 'list', '--json')
-        self.pactfs('s3', 'remove', 'archive')
+        self.pactfs('s3', 'delete', 'archive')
         self.assertEqual(self.server.objects, {})
         self.assert_no_key(node.log())
 
@@ -218,7 +218,7 @@ class InS3(Cold):
         self.pactfs('scrub', 'v', says='in S3 were not read')
         self.strays_go_only_after_a_whole_listing()
         self.assert_holds(self.uncached(), 40)
-        self.pactfs('s3', 'remove', 'archive', '--force', code=1, says="volume 'v'")
+        self.pactfs('s3', 'delete', 'archive', '--force', code=1, says="volume 'v'")
         self.pactfs('s3', 'list', says='bucket/lab/cold v')
         self.assertNotIn('rotated', self.pactfs('s3', 'list', '--json') + self.pactfs('status', '--json'))
 
@@ -227,7 +227,7 @@ class InS3(Cold):
         self.assertTrue(self.chunks())
         self.let_a_day_pass()
         self.wait_for("the deleted volume's objects go", lambda: not self.chunks())
-        self.pactfs('s3', 'remove', 'archive')
+        self.pactfs('s3', 'delete', 'archive')
         self.assertEqual(self.server.objects, {})
         for node in self.nodes:
             self.assert_no_key(node.log())

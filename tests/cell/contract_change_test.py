@@ -115,7 +115,7 @@ class Changing(site.Case):
     def test_a_hoarding_mount_restarts_once(self):
         self.node.create('v', '--contract', 'offline', 'replicas=1')
         mount = self.node.mount('v')
-        self.node.run('take', mount)
+        self.node.run('hoard', 'create', mount)
         self.change(mount, 'cache=write-through+invalidate')
         site.write(f'{mount}/file', b'through')
         self.assertNotIn('still goes by', self.node.run('explain', 'v').stdout)

@@ -205,13 +205,13 @@ class Out(Guests):
         self.assertIn('Guests may read', pactfs('explain', 'open', '--home', home).replace('\n', ' '))
         self.assertIn('is a guest', pactfs('status', home))
         self.assertIn('this machine is a guest', pactfs('web', '--home', home, code=1))
-        self.assertIn('guests make no backups', pactfs('backup', 'open', os.path.join(self.top, 'backups'), '--home', home, code=1))
+        self.assertIn('guests make no backups', pactfs('backup', 'create', 'open', os.path.join(self.top, 'backups'), '--home', home, code=1))
         self.addCleanup(subprocess.run, [cell.PACTFS, 'umount', os.path.join(self.top, 'open')], check=False, capture_output=True)
         pactfs('mount', 'cell/open')  # the home that joined last
         self.assertTrue(os.path.ismount(os.path.join(self.top, 'open')))
-        self.assertIn(os.uname().nodename.split('.')[0], pactfs('certificates', '--guests', *at))
+        self.assertIn(os.uname().nodename.split('.')[0], pactfs('certificate', 'list', '--guests', *at))
         pactfs('umount', os.path.join(self.top, 'open'))
-        self.assertRegex(pactfs('certificates', *at), "talk +guests' code")
+        self.assertRegex(pactfs('certificate', 'list', *at), "talk +guests' code")
         self.assertIn('no cell', pactfs('mount', 'elsewhere/open', code=1))
         self.assertIn('leave one of', pactfs('invite', '--guest', '--client', *at, code=2))
 

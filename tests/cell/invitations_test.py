@@ -65,8 +65,8 @@ class Invitations(site.Case):
 
     def test_an_unknown_serial_is_revoked_only_by_force(self):
         laptop = self.joined('laptop', self.node.invite('--client'))
-        serial, = (row['serial'] for row in self.node.json('certificates')['certificates'] if row['name'] == 'laptop')
-        for words in ('certificates', '--revoke', serial[:-1]), ('certificate', 'revoke', f'{serial[1:]}0', '--dry-run'):
+        serial, = (row['serial'] for row in self.node.json('certificate', 'list')['certificates'] if row['name'] == 'laptop')
+        for words in ('certificate', 'revoke', serial[:-1]), ('certificate', 'revoke', f'{serial[1:]}0', '--dry-run'):
             self.assertIn('nothing was revoked', self.node.run(*words, code=1).stderr)
         self.node.run('certificate', 'revoke', serial[:-1], '--force')
         laptop.run('volume', 'list')

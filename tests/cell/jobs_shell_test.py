@@ -44,7 +44,7 @@ class Shell(jobs_test.Case):
         return self.mount(self.nodes[0], name, name).where
 
     def serve(self, *words, scratch=None, user=0, wrapper=()):
-        return self.start([*wrapper, self.program, 'run', '--serve', self.queue, *words], env={**os.environ, 'TMPDIR': scratch or self.top},
+        return self.start([*wrapper, self.program, 'job', 'serve', self.queue, *words], env={**os.environ, 'TMPDIR': scratch or self.top},
                           **jobs_test.as_user(user))
 
     def without(self, *mounts):
@@ -66,7 +66,7 @@ class Shell(jobs_test.Case):
         return pathlib.Path(job['result']), '\n'.join(job.get('warnings', []))
 
     def why(self, job, says):
-        self.wait_for(f'--why says {says}', lambda: says in self.jobs('--why', job).stdout)
+        self.wait_for(f'--why says {says}', lambda: says in self.jobs('show', job, '--why').stdout)
 
     def until(self, name):
         return f'until [ -e {self.queue}.{name} ]; do sleep 0.02; done'
@@ -162,7 +162,7 @@ class Shell(jobs_test.Case):
         self.assertEqual((run.stdout.read(), self.found(run.stderr.read(), 'last'), run.wait()), ('child\n', ['child\n'], 130))
         job = self.submit('trap "" TERM; echo runs; sleep 1000', '--grace', '1h')
         self.printed(job, 'runs')
-        self.assertIn('had not ended within the grace period', self.jobs('--cancel', job, '--grace', '100ms').stderr)
+        self.assertIn('had not ended within the grace period', self.jobs('cancel', job, '--grace', '100ms').stderr)
 
     def check_limits(self):
         self.serve('--allow', f'root,{ANNA}')
@@ -193,7 +193,7 @@ class Shell(jobs_test.Case):
             mounts[1].process.send_signal(signal.SIGCONT)
         self.wait_for('it has its lock again', lambda: self.job(job)['state'] == 'running')
         self.release('go')
-        self.assertEqual((self.jobs('--wait', job).stdout, self.job(job)['lost_attempts'], self.job(job)['worker']), ('runs\n', 0, first.name))
+        self.assertEqual((self.jobs('wait', job).stdout, self.job(job)['lost_attempts'], self.job(job)['worker']), ('runs\n', 0, first.name))
 
     def check_stopped_worker(self):
         """Its mount lives, and keeps its locks."""
@@ -207,12 +207,12 @@ class Shell(jobs_test.Case):
         try:
             self.release('again')
             self.wait_for('the other has run it', lambda: self.job(job)['state'] == 'done')
-            self.assertRegex(self.jobs().stdout, f'{stopped.name} .* silent\n')
+            self.assertRegex(self.jobs('list').stdout, f'{stopped.name} .* silent\n')
         finally:
             signal_all(family, signal.SIGCONT)
         self.wait_for('it has ended its attempt', lambda: f'{job}: ended' in read(stopped.log))
-        self.wait_for('both are ready', lambda: self.jobs().stdout.count(' ready\n') == 2)
-        done = self.jobs('--wait', job)
+        self.wait_for('both are ready', lambda: self.jobs('list').stdout.count(' ready\n') == 2)
+        done = self.jobs('wait', job)
         self.assertEqual((done.stdout, self.found(done.stderr, 'f')), ('second\n', ['kept\n']))
         self.assertEqual((self.job(job)['lost_attempts'], self.job(job)['worker']), (1, other.name))
 
@@ -271,7 +271,7 @@ class Shell(jobs_test.Case):
         self.release('go')
         self.why(job, 'could not be made durable')
         self.mount(self.nodes[0], 'brittle', 'brittle-again')
-        self.assertEqual((self.jobs('--wait', job).stdout, self.job(job)['lost_attempts']), ('wrote\n', 0))
+        self.assertEqual((self.jobs('wait', job).stdout, self.job(job)['lost_attempts']), ('wrote\n', 0))
         self.assertEqual(read(f'{self.top}/brittle-again/file'), 'whole\n')
 
     def check_conflict_at_the_last_close(self):
@@ -284,8 +284,8 @@ class Shell(jobs_test.Case):
         self.printed(job, 'wrote')
         write(f'{other}/file', 'other')
         self.release('go')
-        self.jobs('--wait', job)
-        self.assertIn('discarded at the last close', self.jobs('--log', job).stderr)
+        self.jobs('wait', job)
+        self.assertIn('discarded at the last close', self.jobs('log', job).stderr)
         self.assertEqual(read(f'{other}/file'), 'otherjob\n')
 
     # --- results ---
@@ -354,10 +354,10 @@ class Shell(jobs_test.Case):
         signal_all(family, signal.SIGSTOP)
         signal_all(family, signal.SIGKILL)
         self.serve('--lost-after', '100ms')
-        place = re.search(r'are still on alpha in (\S+)\.', self.jobs('--wait', job, '--buffer').stderr)[1]
+        place = re.search(r'are still on alpha in (\S+)\.', self.jobs('wait', job, '--buffer').stderr)[1]
         self.assertEqual(read(f'{place}/shm/f'), 'precious')
         self.serve(scratch=f'{self.top}/crashes')
-        self.assertEqual((self.found(self.jobs('--log', job).stderr, 'f'), os.path.exists(place)), (['precious'], False))
+        self.assertEqual((self.found(self.jobs('log', job).stderr, 'f'), os.path.exists(place)), (['precious'], False))
 
     def check_temporary_files_beyond_the_bound(self):
         self.serve('--allow', str(ANNA))
@@ -365,11 +365,11 @@ class Shell(jobs_test.Case):
                                     user=ANNA).stdout)
         self.assertIn('stay on the worker: /tmp/big, /tmp/many.', '\n'.join(job['warnings']))
         self.assertEqual(os.listdir(f'{job["result"]}/tmp'), ['small'])
-        self.assertIn(job['kept'], self.jobs('--log', job['job']).stderr)
+        self.assertIn(job['kept'], self.jobs('log', job['job']).stderr)
         self.assertEqual(subprocess.check_output(['cat', f'{job["kept"]}/tmp/many/aab'], **jobs_test.as_user(ANNA)), b'2\n')
         self.serve()  # it sweeps when it starts
         self.assertEqual(os.path.getsize(f'{job["kept"]}/tmp/big'), 257 << 20)
-        self.jobs('--remove', job['job'])
+        self.jobs('delete', job['job'])
         self.serve()
         self.assertFalse(os.path.exists(job['kept']))
 
@@ -377,8 +377,8 @@ class Shell(jobs_test.Case):
         self.serve()
         job = self.submit(f'cd $PACTFS_OUT; touch $(seq 30); echo part >p; touch {self.queue}.runs; sleep 1000')
         self.wait_for('it runs', lambda: os.path.exists(f'{self.queue}.runs'))
-        self.jobs('--cancel', job)
-        said = self.jobs('--log', job).stderr
+        self.jobs('cancel', job)
+        said = self.jobs('log', job).stderr
         self.assertIn('files are in ', said)
         self.assertEqual(read(said.split('files are in ')[1].strip() + '/p'), 'part\n')
 
@@ -397,14 +397,14 @@ class Shell(jobs_test.Case):
         self.release('again')
         worker = self.serve()
         self.printed(job, 'second\nruns')
-        self.jobs('--cancel', job)
+        self.jobs('cancel', job)
         self.wait_for('the worker has ended it', lambda: f'{job}: ended' in read(worker.log))
-        log = self.jobs('--log', job)
+        log = self.jobs('log', job)
         self.assertEqual(log.stdout, 'first\nruns\nsecond\nruns\n')
         self.assertEqual(self.found(log.stderr, 'part'), ['part\n'] * 2)
-        log = self.listed('--log', job)
+        log = self.listed('log', job)
         self.assertEqual((log['stdout'], [one['stdout'] for one in log['earlier_attempts']]), ('second\nruns\n', ['first\nruns\n']))
-        self.assertIn('pactfs job log', self.jobs('--wait', job, code=125).stderr)
+        self.assertIn('pactfs job log', self.jobs('wait', job, code=125).stderr)
 
     def check_standard_input(self):
         self.serve()
@@ -417,20 +417,20 @@ class Shell(jobs_test.Case):
     def check_queues_that_could_give_two_results(self):
         self.good(self.nodes[0], 'volume-create', name='weak', contract='preset = config\nreplicas = 2\nsync = weak\n')
         weak = self.mount(self.nodes[0], 'weak', 'weak').where
-        self.assertIn('two results', self.pactfs('run', '--serve', f'{weak}/queue', code=1).stderr)
+        self.assertIn('two results', self.pactfs('job', 'serve', f'{weak}/queue', code=1).stderr)
         self.good(self.nodes[0], 'volume-create', name='offline', contract='preset = offline\nreplicas = 2\n')
         office, laptop = (self.mount(node, 'offline', f'offline-{node.name}').where for node in self.nodes)
         self.queue = f'{laptop}/queue'
         self.serve()
-        self.pactfs('take', 'offline', '--home', self.nodes[1].home)
-        self.assertIn('offline copy', self.pactfs('run', '--serve', self.queue, code=1).stderr)
+        self.pactfs('hoard', 'create', 'offline', '--home', self.nodes[1].home)
+        self.assertIn('offline copy', self.pactfs('job', 'serve', self.queue, code=1).stderr)
         job = self.submit('true', '--on', 'nowhere')
         self.why(self.submit('true'), 'takes no jobs: this machine has an offline copy')
-        self.assertTrue(self.listed('--cancel', job)['pending'])
+        self.assertTrue(self.listed('cancel', job)['pending'])
         self.assertEqual(self.job(job)['state'], 'waiting')
         self.queue = f'{office}/queue'
         self.serve()
-        self.assertIn('was cancelled', self.jobs('--wait', job, code=125).stderr)
+        self.assertIn('was cancelled', self.jobs('wait', job, code=125).stderr)
 
     # --- the sandbox ---
 
@@ -513,7 +513,7 @@ class Shell(jobs_test.Case):
         self.assertEqual(self.shell('echo small').stdout, 'small\n')
         self.release('go')
         for job in copies, fills:
-            self.assertEqual((self.jobs('--wait', job).stdout, self.job(job)['worker'], self.job(job)['lost_attempts']), ('2097152\n', healthy.name, 0))
+            self.assertEqual((self.jobs('wait', job).stdout, self.job(job)['worker'], self.job(job)['lost_attempts']), ('2097152\n', healthy.name, 0))
 
     def check_worker_pauses_and_recovers(self):
         scratch = self.tmpfs(self.directory(f'{self.top}/scratch'), '1m')
@@ -523,7 +523,7 @@ class Shell(jobs_test.Case):
         self.why(job, "takes no jobs: the worker's disk is full")
         shutil.rmtree(f'{scratch}/pactfs-jobs-0')
         os.unlink(f'{scratch}/filler')
-        self.jobs('--wait', job)
+        self.jobs('wait', job)
         self.assertEqual(self.job(job)['lost_attempts'], 0)
 
     def check_broken_sandbox(self):
@@ -533,7 +533,7 @@ class Shell(jobs_test.Case):
         job = self.submit('true')
         self.why(job, 'takes no jobs: the sandbox cannot be created')
         self.serve()
-        self.jobs('--wait', job)
+        self.jobs('wait', job)
         self.assertEqual(self.job(job)['lost_attempts'], 0)
 
     def check_quota(self):
@@ -544,10 +544,10 @@ class Shell(jobs_test.Case):
         self.wait_for('the quota counts', lambda: b'counted=100' in os.getxattr(self.work, f'system.pactfs.limit.user.{BEN}'))
         self.serve('--allow', f'root,{BEN}')
         self.shell('true')
-        self.assertIn(f'the quota of user {BEN} is used up', self.jobs('--why', jobs[-1]).stdout)
+        self.assertIn(f'the quota of user {BEN} is used up', self.jobs('show', jobs[-1], '--why').stdout)
         self.pactfs('quota', 'set', 'v', '--user', str(BEN), '--files', '1000', '--home', self.nodes[0].home)
         for job in jobs:
-            self.jobs('--wait', job)
+            self.jobs('wait', job)
             self.assertEqual(self.job(job)['lost_attempts'], 0)
 
     # --- users and machines ---

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""pactfs run and pactfs jobs, with real workers in bubblewrap: the guide, the sandbox, moves, and workers and primaries that are killed."""
+"""pactfs run and pactfs job, with real workers in bubblewrap: the guide, the sandbox, moves, and workers and primaries that are killed."""
 import concurrent.futures
 import contextlib
 import json
@@ -92,7 +92,7 @@ class Case(Mounting):
         return worker
 
     def worker(self, side, *words, user=0, env=None):
-        return self.start([self.program, 'run', '--serve', f'{self.sides[side].where}/queue', *words],
+        return self.start([self.program, 'job', 'serve', f'{self.sides[side].where}/queue', *words],
                           env={**os.environ, 'TMPDIR': self.top, **(env or {})}, **as_user(user))
 
     def pactfs(self, *words, code=0, user=0, cwd='/'):
@@ -108,17 +108,17 @@ class Case(Mounting):
     def submit(self, script, *words, **options):
         return self.shell(script, '--detach', *words, **options).stdout.strip()
 
-    def jobs(self, *words, **options):
-        return self.pactfs('jobs', self.queue, *words, **options)
+    def jobs(self, verb, *words, **options):
+        return self.pactfs('job', verb, self.queue, *words, **options)
 
-    def listed(self, *words, **options):
-        return json.loads(self.jobs('--json', *words, **options).stdout)
+    def listed(self, verb='list', *words, **options):
+        return json.loads(self.jobs(verb, '--json', *words, **options).stdout)
 
     def job(self, job):
-        return self.listed(job)['jobs'][0]
+        return self.listed('show', job)['jobs'][0]
 
     def printed(self, job, text):
-        self.wait_for(f'{job} prints {text}', lambda: text in self.jobs('--log', job, code=None).stdout)
+        self.wait_for(f'{job} prints {text}', lambda: text in self.jobs('log', job, code=None).stdout)
 
 
 class Use(Case):
@@ -148,8 +148,8 @@ class Use(Case):
 
     def test_commands(self):
         self.assertIn('no queue', self.shell('true', code=1).stderr)
-        self.assertIn('not in a mounted volume', self.pactfs('run', '--serve', self.top, code=1).stderr)
-        self.assertIn('bubblewrap', subprocess.run([self.program, 'run', '--serve', self.queue], env={'PATH': '/nowhere', 'TMPDIR': self.top},
+        self.assertIn('not in a mounted volume', self.pactfs('job', 'serve', self.top, code=1).stderr)
+        self.assertIn('bubblewrap', subprocess.run([self.program, 'job', 'serve', self.queue], env={'PATH': '/nowhere', 'TMPDIR': self.top},
                                                    capture_output=True, text=True, check=False, timeout=cell.PATIENCE_S).stderr)
         workers = [self.worker(0), self.worker(1)]
         for check in self.check_bindings, self.check_places, self.check_refusals, self.check_cancel, self.check_damage, self.check_volumes:
@@ -188,31 +188,31 @@ class Use(Case):
     def near(self):
         job = self.submit('true', '--near', self.work, '--needs', 'never')
         why = self.job(job)['why']
-        self.jobs('--cancel', job)
+        self.jobs('cancel', job)
         return [one['worker'].split('.')[0] for one in why if '--near' not in one['reason']]
 
     def check_refusals(self):
         before = len(self.listed()['jobs'])
         for words, code, says in ((['--with', '/no/such'], 1, '/no/such'), (['--with', self.work], 1, 'into itself'),
                                   (['--near', '/usr'], 1, 'in none'), (['--needs', '=='], 2, 'refused'), (['--checkpoint', 'KILL'], 2, 'USR1'),
-                                  (['--env', 'NOT_SET_HERE'], 1, 'not set'), (['--slots', '2'], 2, '--serve')):
+                                  (['--env', 'NOT_SET_HERE'], 1, 'not set'), (['--slots', '2'], 2, '--slots')):
             self.assertIn(says, self.shell('true', *words, code=code).stderr)
         self.assertIn('two dashes', self.pactfs('run', self.queue, 'echo', code=2).stderr)
-        self.assertIn('no job', self.jobs('--log', '../workers', code=1).stderr)
-        self.assertIn('needs a job', self.jobs('--cancel', code=2).stderr)
+        self.assertIn('no job', self.jobs('log', '../workers', code=1).stderr)
+        self.assertIn('QUEUE JOB', self.jobs('cancel', code=2).stderr)
         self.assertEqual((len(self.listed()['jobs']), os.listdir(f'{self.queue}/new')), (before, []))
 
     def check_cancel(self):
         job = self.submit(f'exec 9>{self.work}/held; flock 9; echo runs; sleep 1000')
         self.printed(job, 'runs')
-        self.assertIn('without --checkpoint', self.jobs('--move', job, code=1).stderr)
-        self.assertIn('has not ended', self.jobs('--remove', job, code=1).stderr)
-        self.assertIn('would cancel', self.jobs('--cancel', job, '--dry-run').stdout)
-        self.jobs('--cancel', job)
-        self.assertIn('cancelled', self.jobs('--wait', job, code=125).stderr)
+        self.assertIn('without --checkpoint', self.jobs('move', job, code=1).stderr)
+        self.assertIn('has not ended', self.jobs('delete', job, code=1).stderr)
+        self.assertIn('would cancel', self.jobs('cancel', job, '--dry-run').stdout)
+        self.jobs('cancel', job)
+        self.assertIn('cancelled', self.jobs('wait', job, code=125).stderr)
         subprocess.run(['flock', f'{self.work}/held', 'true'], timeout=cell.PATIENCE_S, check=True)  # its processes are gone
-        self.assertIn('would remove 1 job', self.jobs('--remove', job, '--dry-run').stdout)
-        self.assertIn('has ended', self.jobs('--cancel', job, code=1).stderr)
+        self.assertIn('would remove 1 job', self.jobs('delete', job, '--dry-run').stdout)
+        self.assertIn('has ended', self.jobs('cancel', job, code=1).stderr)
         with subprocess.Popen([self.program, 'run', self.queue, '--on', 'nowhere', '--', 'true'], stderr=subprocess.PIPE, text=True) as run:
             job = JOB_ID.search(run.stderr.readline())[0]  # it says why it waits
             run.terminate()
@@ -225,7 +225,7 @@ class Use(Case):
             path = f'{self.queue}/waiting/{job}/job'
             write(path + '.new', change(read(path)), mode=0o600)
             os.rename(path + '.new', path)
-            self.assertIn(says, self.jobs('--wait', job, code=125).stderr)
+            self.assertIn(says, self.jobs('wait', job, code=125).stderr)
 
     def check_volumes(self):
         self.volume('data', 'least = 1\n', replicas=2)
@@ -249,10 +249,10 @@ class Use(Case):
             self.assertEqual(self.shell(f'cat {shown}/public; echo x >{shown}/new || ls {self.nodes[0].home}', user=user).stdout, 'public')
         self.assertEqual(self.shell(f'cat {self.work}/annas', user=ANNA).stdout, 'annas')
         self.assertEqual(self.shell('ls /etc/shadow', code=2).stdout, '')
-        self.assertIn('--allow', self.jobs('--why', bens_job).stdout)
+        self.assertIn('--allow', self.jobs('show', bens_job, '--why').stdout)
         self.assertEqual([(job['state'], job['command']) for job in self.listed(user=ANNA)['jobs'] if job['uid'] == BEN], [('private', [])])
-        self.assertIn('another user', self.jobs('--cancel', bens_job, user=ANNA, code=1).stderr)
-        self.assertIn('needs root', self.pactfs('run', '--serve', self.queue, '--allow', str(ANNA), user=BEN, code=2).stderr)
+        self.assertIn('another user', self.jobs('cancel', bens_job, user=ANNA, code=1).stderr)
+        self.assertIn('needs root', self.pactfs('job', 'serve', self.queue, '--allow', str(ANNA), user=BEN, code=2).stderr)
         root_worker.terminate()
         if subprocess.run(['unshare', '--user', 'true'], check=False, **as_user(BEN)).returncode:
             return  # only root can make a sandbox here
@@ -261,7 +261,7 @@ class Use(Case):
         os.chown(bens_home, BEN, BEN)
         write(f'{bens_home}/secret', 'secret', BEN)
         self.worker(1, user=BEN, env={'HOME': bens_home, 'TMPDIR': bens_home, 'SECRET': 'x'})
-        self.assertEqual(self.jobs('--wait', bens_job, user=BEN).stdout, 'private\n')
+        self.assertEqual(self.jobs('wait', bens_job, user=BEN).stdout, 'private\n')
         self.check_confined(BEN, [f'{bens_home}/secret', f'{self.work}/annas'])
 
     def check_confined(self, user, paths):
@@ -275,7 +275,7 @@ class Use(Case):
         return self.pactfs('run', self.queue, '--checkpoint', 'sigusr1', '--detach', '--', 'sh', '-c', CHAIN, 'chain', str(pause), release).stdout.strip()
 
     def outcome(self, job):
-        done = self.jobs('--wait', job, code=7)
+        done = self.jobs('wait', job, code=7)
         result = self.job(job)['result']
         return done.stdout, read(f'{result}/stderr'), os.listdir(f'{result}/out'), read(f'{result}/out/links')
 
@@ -286,7 +286,7 @@ class Use(Case):
         self.assertEqual(len(unmoved[0].splitlines()), 12)
         job = self.chain(3, f'{self.work}/release')
         self.printed(job, '\n3 ')
-        self.assertIn('no other worker', self.jobs('--move', job, code=1).stderr)
+        self.assertIn('no other worker', self.jobs('move', job, code=1).stderr)
         write(f'{self.work}/release', '')
         self.assertEqual(self.outcome(job), unmoved)
 
@@ -304,7 +304,7 @@ class Use(Case):
             job = self.chain(2 + number % 10)
             self.printed(job, f'\n{2 + number % 10} ')
             before = self.job(job)['node']
-            self.jobs('--move', job)
+            self.jobs('move', job)
             self.assertEqual(self.outcome(job), unmoved)
             self.assertEqual((self.job(job)['moves'], self.job(job)['node'] == before), (1, False))
 
@@ -330,12 +330,12 @@ class Faults(Case):
             self.mount(self.nodes[2], name='another')  # the worker looks at the machine's mounts again, and not at the silent one
             self.wait_for('the other takes it', lambda: self.job(job).get('worker') == worker.name)
             write(f'{self.work}/go', '')
-            output = self.jobs('--wait', job).stdout
+            output = self.jobs('wait', job).stdout
         finally:
             self.sides[1].process.send_signal(signal.SIGCONT)
         self.wait_for('the first gives up', lambda: re.search(f'{job}: (ended|lost|exit)', read(silent.log)))
         self.assertNotIn('exit code', read(silent.log))
-        self.assertEqual((self.jobs('--wait', job).stdout, self.job(job)['lost_attempts']), (output, 1))
+        self.assertEqual((self.jobs('wait', job).stdout, self.job(job)['lost_attempts']), (output, 1))
         silent.kill()
 
         job = self.submit('echo runs; sleep 1000')
@@ -343,13 +343,13 @@ class Faults(Case):
             self.wait_for('it runs', lambda: self.job(job).get('worker') == worker.name)
             worker.kill()
             worker = self.worker(0)
-        self.assertIn('3 attempts were lost', self.jobs('--wait', job, code=125).stderr)
+        self.assertIn('3 attempts were lost', self.jobs('wait', job, code=125).stderr)
 
     def test_output_that_does_not_fit(self):
         self.good(self.nodes[0], 'volume-create', name='small', contract='preset = strong\nsize = 64M\n')
         small = self.mount(self.nodes[0], volume='small', name='small').where
         self.queue = f'{small}/queue'
-        self.start([self.program, 'run', '--serve', self.queue], env={**os.environ, 'TMPDIR': self.top})
+        self.start([self.program, 'job', 'serve', self.queue], env={**os.environ, 'TMPDIR': self.top})
         self.assertIn('its output cannot be stored: No space left', self.shell('head -c 70M /dev/zero', code=125).stderr)
         self.assertEqual(len(self.shell('head -c 1M /dev/zero').stdout), 1 << 20)
 

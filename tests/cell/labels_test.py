@@ -85,15 +85,15 @@ class Labels(Case):
         self.assertEqual(self.pactfs('volume', 'label', 'work', 'Project=apollo', 'tier=hot', 'note=' + TEXT),
                          f'note={TEXT}\nproject=apollo\ntier=hot\n')
         self.pactfs('volume', 'label', 'open', 'project=apollo', 'tier=cold')
-        self.pactfs('nodes', 'label', 'a', 'rack=b')
+        self.pactfs('node', 'set', 'a', 'rack=b')
         for selectors, names in ((['project=apollo'], ['open', 'work']), (['project=apollo,tier!=cold'], ['work']), (['project=*'], []),
                                  (['!note', 'tier'], ['open']), (['note=' + TEXT.replace(',', '\\,')], ['work'])):
             self.assertEqual(self.listed('volume', 'list', *[f'--where={one}' for one in selectors]), names)
         self.assertRegex(self.pactfs('volume', 'list'), r'LABELS\nopen .* project=apollo,tier=cold\n')
         self.assertIn('labels    project=apollo,tier=cold\n', self.pactfs('volume', 'show', 'open'))
-        self.assertRegex(self.pactfs('nodes', '--where', 'rack'), r'VERSION +LABELS\n1 .* 0\.\d+(\.\d+)? +rack=b\n')
+        self.assertRegex(self.pactfs('node', 'list', '--where', 'rack'), r'VERSION +LABELS\n1 .* 0\.\d+(\.\d+)? +rack=b\n')
         for words, code, says in ((('volume', 'label', 'work', 'a=1', 'tier='), 2, 'tier-'), (('volume', 'label', 'wrok', 'a=1'), 1, "'work'"),
-                                  (('volume', 'list', '--where', 'a b'), 2, "'a b'"), (('nodes', 'label'), 2, 'NODE'),
+                                  (('volume', 'list', '--where', 'a b'), 2, "'a b'"), (('node', 'set'), 2, 'NODE'),
                                   (('volume', 'label', 'work', *[f'k{i}=v' for i in range(30)]), 1, 'at most 32'),
                                   (('volume', 'list', '--ldif', '--map', 'cn=x,o=y'), 1, 'ou=')):
             self.assertIn(says, self.pactfs(*words, code=code))
@@ -102,10 +102,10 @@ class Labels(Case):
         guest = os.path.join(self.top, 'guest')
         self.tool('join', guest, self.invite('guest'), '-', 'guest')
         self.assertEqual(self.listed('volume', 'list', '--where', 'project', home=guest), ['open'])
-        self.assertEqual(self.listed('nodes', '--where', 'rack', home=guest), [])
+        self.assertEqual(self.listed('node', 'list', '--where', 'rack', home=guest), [])
         self.assertIn('no volume', self.pactfs('volume', 'label', 'work', home=guest, code=1))
         self.assertIn('role', self.pactfs('volume', 'label', 'open', 'a=b', home=guest, code=1))
-        self.assertNotIn('rack', self.pactfs('nodes', 'label', 'a', home=guest, code=1))
+        self.assertNotIn('rack', self.pactfs('node', 'set', 'a', home=guest, code=1))
 
         node.end(signal.SIGKILL)
         node.start()
@@ -113,24 +113,24 @@ class Labels(Case):
 
     def test_placement(self):
         self.first()
-        self.pactfs('nodes', 'label', 'a', 'rack=x')  # it moves into etcd with the registry
+        self.pactfs('node', 'set', 'a', 'rack=x')  # it moves into etcd with the registry
         self.join('b')
         self.join('c')
         self.wait_for('three members', lambda: len(self.good(self.nodes[0], 'status')['registry']['members']) == 3)
-        self.pactfs('nodes', 'label', 'c', 'rack=x')
+        self.pactfs('node', 'set', 'c', 'rack=x')
         self.assertIn('0 of the nodes', self.pactfs('volume', 'create', 'v', '--on', 'rack=y', 'replicas=2', code=1))
         self.pactfs('volume', 'create', 'v', '--on', 'rack=x', 'replicas=2')
         self.assertEqual(self.members('v'), {1, 3})
-        self.assertEqual(self.pactfs('nodes', 'label', 'c', 'gpu=yes'), 'gpu=yes\nrack=x\n')
-        self.assertRegex(self.pactfs('nodes', 'label', 'c', 'rack-'), "warning: the volume 'v' is placed on rack=x, which c no .* stays")
+        self.assertEqual(self.pactfs('node', 'set', 'c', 'gpu=yes'), 'gpu=yes\nrack=x\n')
+        self.assertRegex(self.pactfs('node', 'set', 'c', 'rack-'), "warning: the volume 'v' is placed on rack=x, which c no .* stays")
         self.assertIn('rack=x; 1 of its replicas still on others', self.pactfs('volume', 'show', 'v'))
-        self.pactfs('nodes', 'label', 'b', 'rack=x')
+        self.pactfs('node', 'set', 'b', 'rack=x')
         self.wait_for('the replica follows the label', lambda: self.members('v') == {1, 2})
         self.pactfs('volume', 'set', 'v', '--on', 'a,b')
         self.wait_for('names replace the selector', lambda: 'a, b and nowhere else' in self.pactfs('volume', 'show', 'v'))
         self.pactfs('volume', 'set', 'v', '--on', 'rack!=y')
         self.wait_for('the selector is back', lambda: 'labels rack!=y\n' in self.pactfs('volume', 'show', 'v'))
-        self.assertEqual(json.loads(self.pactfs('nodes', 'label', 'b', 'rack=y', '--json'))['displaced'],
+        self.assertEqual(json.loads(self.pactfs('node', 'set', 'b', 'rack=y', '--json'))['displaced'],
                          [{'volume': 'v', 'on_labels': 'rack!=y', 'moves': True}])
 
 

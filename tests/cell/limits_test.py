@@ -47,7 +47,7 @@ class Program(threading.Thread):
 
 class Limits(Mounting):
     def usage(self, where):
-        done = subprocess.run([PACTFS, 'quota', where, '--json'], stdout=subprocess.PIPE, check=True, timeout=cell.PATIENCE_S)
+        done = subprocess.run([PACTFS, 'quota', 'show', where, '--json'], stdout=subprocess.PIPE, check=True, timeout=cell.PATIENCE_S)
         return next(row for row in json.loads(done.stdout)['accounts'] if row['type'] == 'directory')
 
     def du(self, where):
@@ -64,12 +64,12 @@ class Limits(Mounting):
     def test_of_a_volume_that_is_not_mounted(self):
         self.cell_of(2)
         self.volume('v', replicas=2)
-        self.assertIn('no quotas', self.quota('v'))
+        self.assertIn('no quotas', self.quota('show', 'v'))
         self.quota('set', 'v', '1G', '--user', '4242')
-        self.assertIn('4242', self.quota('v'))
-        self.quota('remove', 'v', '--user', '4242')
-        self.assertIn('no such quota', self.quota('remove', 'v', '--user', '4242', code=1))
-        self.assertIn("no volume 'w'", self.quota('w', code=1))
+        self.assertIn('4242', self.quota('show', 'v'))
+        self.quota('delete', 'v', '--user', '4242')
+        self.assertIn('no such quota', self.quota('delete', 'v', '--user', '4242', code=1))
+        self.assertIn("no volume 'w'", self.quota('show', 'w', code=1))
 
     def test_against_one_limit(self):
         self.cell_of(3)

@@ -28,7 +28,7 @@ class Loss(Mounting):
                               check=True).stdout
 
     def kept(self):
-        return {file['path']: one['id'] for one in json.loads(self.command('unsent', '--json'))['unsent'] for file in one['files']}
+        return {file['path']: one['id'] for one in json.loads(self.command('unsent', 'list', '--json'))['unsent'] for file in one['files']}
 
     def open(self, mount, name):
         file = self.enterContext(open(os.open(f'{mount.where}/{name}', os.O_WRONLY | os.O_CREAT), 'wb', buffering=0))
@@ -66,8 +66,8 @@ class Loss(Mounting):
         self.wait_for('the files are named', lambda: set(self.kept()) == {'changed', 'truncated'})
         number, = set(self.kept().values())
         self.assertIn(f' recover {number}', self.command('status'))
-        self.command('unsent', '--discard', number, '--dry-run')
-        self.command('unsent', '--recover', number, f'{self.top}/out')
+        self.command('unsent', 'delete', number, '--dry-run')
+        self.command('unsent', 'recover', number, f'{self.top}/out')
         self.assertEqual(Path(self.top, 'out/files/changed').read_bytes(), b'new text')
         self.assertEqual([json.loads(line)['change'] for line in Path(self.top, 'out/changes').read_bytes().splitlines()], ['write', 'setattr'])
         self.assertEqual(self.kept(), {})
@@ -94,7 +94,7 @@ class Loss(Mounting):
         node = self.first()
         self.volume('v', 'apart = yes\n', replicas=2)
         first = self.mount(node)
-        self.command('take', 'v')
+        self.command('hoard', 'create', 'v')
         node.end(signal.SIGKILL)
         Path(first.where, 'file').write_bytes(b'not synced')
         first.end(signal.SIGKILL)

@@ -100,11 +100,11 @@ class Ways(Naming):
     def commands(self):
         """The words, and what the output says of the right volume."""
         return [(['top', VOLUME, '--json'], '"work"'), (['status', VOLUME], str(self.path('mnt'))), (['explain', VOLUME], 'offline'),
-                (['metrics', VOLUME], 'volume="work"'), (['log', VOLUME], ''), (['quota', VOLUME], ''), (['where', VOLUME], self.uuid),
-                (['backup', VOLUME, str(self.path('saved'))], "volume 'work'"), (['scrub', VOLUME], ''), (['clean', VOLUME], 'node 1'),
-                (['scrub', VOLUME, '--files'], 'in 1 files'), (['agree', VOLUME], ''), (['trash', VOLUME], '/docs/removed'),
-                (['snapshot', 'list', VOLUME], 'marker'), (['conflicts', VOLUME, '--json'], '"work"'),
-                (['take', '--machines', VOLUME, '--json'], '"work"'), (['handover', VOLUME, '--dry-run'], str(self.path('mnt'))),
+                (['metrics', VOLUME], 'volume="work"'), (['log', VOLUME], ''), (['quota', 'show', VOLUME], ''), (['where', VOLUME], self.uuid),
+                (['backup', 'create', VOLUME, str(self.path('saved'))], "volume 'work'"), (['scrub', VOLUME], ''), (['clean', VOLUME], 'node 1'),
+                (['scrub', VOLUME, '--files'], 'in 1 files'), (['agree', VOLUME], ''), (['trash', 'list', VOLUME], '/docs/removed'),
+                (['snapshot', 'list', VOLUME], 'marker'), (['conflict', 'list', VOLUME, '--json'], '"work"'),
+                (['hoard', 'show', VOLUME, '--json'], '"work"'), (['handover', VOLUME, '--dry-run'], str(self.path('mnt'))),
                 (['txn', VOLUME, '--', 'echo', 'ran'], 'ran'),
                 (['volume', 'show', VOLUME, '--json'], self.uuid), (['volume', 'label', VOLUME], 'mark=here'),
                 (['volume', 'set', VOLUME, 'versions=write(2h)', '--dry-run'], "'work'"), (['volume', 'delete', VOLUME, '--dry-run'], "'work'"),
@@ -134,8 +134,8 @@ class Ways(Naming):
     def files(self):
         for name in ('mnt/docs/file', 'link/file', 'whole/docs/file', 'part/file'):
             self.write('mnt/docs/file', 'changed')
-            self.assertEqual(self.answer('versions', name)['volume'], 'work')
-            self.do('restore', name, '--at', 'marker', '--over')
+            self.assertEqual(self.answer('version', 'list', name)['volume'], 'work')
+            self.do('restore', name, '--at', 'marker', '--overwrite')
             self.assertEqual(self.read('mnt/docs/file'), 'first', name)
         self.do('restore', 'part/file', '--at', 'markr', code=2, says="'marker'")
         self.do('snapshot', 'delete', 'work', 'markr', code=1, says="'marker'")
@@ -151,7 +151,7 @@ class Ways(Naming):
         self.write('mnt/docs/file', 'of another directory')
         self.do('snapshot', 'create', 'sub', 'renamed')
         self.write('sub/file', 'changed')
-        self.do('restore', 'sub/file', '--at', 'renamed', '--over')
+        self.do('restore', 'sub/file', '--at', 'renamed', '--overwrite')
         self.assertEqual(self.read('sub/file'), 'first')
         self.do('umount', 'work', code=1, says='2 mounts')
         self.do('umount', 'sub')
@@ -170,7 +170,7 @@ class Ways(Naming):
     def ambiguous(self):
         self.mount_at('work', 'decoy')
         self.assertIn('./decoy', self.do('volume', 'show', 'decoy', '--json', says='"decoy"').stderr)
-        self.assertIn('directory', self.do('backup', 'decoy', 'saved', says="volume 'work'").stderr)
+        self.assertIn('directory', self.do('backup', 'create', 'decoy', 'saved', says="volume 'work'").stderr)
         self.assertEqual(self.answer('volume', 'show', 'mnt')['uuid'], self.uuid)
         self.do('volume', 'delete', 'docs', '--yes', code=1, says="no volume 'docs'", cwd=self.path('mnt'))
 
@@ -192,9 +192,9 @@ class Ways(Naming):
         for word in (home, 'far/local', 'here', 'here/dir/file', './local-part'):
             for words in (['status', word], ['where', word]):
                 self.do(*words, says=home)
-            for command in ('explain', 'metrics', 'quota', 'scrub', 'clean', 'sync'):
-                self.do(command, word)
-            self.do('backup', word, 'saved-local', says="volume 'local'")
+            for command in ('explain', 'metrics', 'quota show', 'scrub', 'clean', 'sync'):
+                self.do(*command.split(), word)
+            self.do('backup', 'create', word, 'saved-local', says="volume 'local'")
             self.do('agree', word, code=1, says='local volume')
         self.do('snapshot', 'create', home, 'monday')
         self.assertEqual([one['name'] for one in self.answer('snapshot', 'list', 'here/dir')['snapshots']], ['monday'])
@@ -213,7 +213,7 @@ class Namesakes(Naming):
                                 ('deleted', lambda: self.do('volume', 'delete', 'deleted', '--yes'))):
             with self.subTest(name):
                 uuid = self.filled(name, f'{name}.old')
-                self.do('backup', name, f'{name}.saved')
+                self.do('backup', 'create', name, f'{name}.saved')
                 lose_name()
                 self.wait_for('the name is free', lambda name=name: self.has_no(self.lab[0], name))
                 other = self.filled(name, f'{name}.new')
@@ -237,14 +237,14 @@ class Namesakes(Naming):
             self.wait_for('the mount has the new name', lambda: 'volume="new-name"' in self.do('metrics', point).stdout)
         self.assertEqual(self.answer('where', point)['cell']['name'], 'cloud' if name == 'moved' else 'lab')
         self.write(f'{point}/docs/file', 'changed')
-        self.assertFalse(self.answer('backup', point, f'{name}.saved')['whole'])
-        self.do('restore', f'{point}/docs', '--at', 'nightly', '--over')
+        self.assertFalse(self.answer('backup', 'create', point, f'{name}.saved')['whole'])
+        self.do('restore', f'{point}/docs', '--at', 'nightly', '--overwrite')
         self.assertEqual(self.read(f'{point}/docs/file'), f'{name}.old')
         self.do('txn', point, '--', 'sh', '-c', f'echo order > {point}/order')
         self.assertEqual(self.read(f'{point}/order'), 'order\n')
         self.do('snapshot', 'create', point, 'later')
         self.assertTrue(self.path(point, '.snapshots/later').is_dir())
-        self.do('versions', f'{point}/order')
+        self.do('version', 'list', f'{point}/order')
         self.do('quota', 'set', point, '1G')
         self.restart(f'{name}.old')
         self.assertEqual(self.read(f'{point}/docs/file'), f'{name}.old')
@@ -253,15 +253,15 @@ class Namesakes(Naming):
         if name == 'renamed':
             self.do('volume', 'label', 'new-name', says='of=renamed.old')
             for called in ('renamed', 'new-name'):
-                self.do('backup', '--restore', 'renamed.saved', f'back-{called}', '--volume', called)
+                self.do('backup', 'restore', 'renamed.saved', f'back-{called}', '--volume', called)
                 self.assertEqual(self.read(f'back-{called}/docs/file'), 'changed')
         self.do('volume', 'delete', point, '--yes')
         self.assertTrue(self.answer('volume', 'show', point)['deleted'])
 
     def refuses(self, name, uuid):
         point = f'./{name}.old'
-        for words in (['backup', point, 'refused'], ['txn', point, '--', 'true'], ['snapshot', 'create', point, 'later'], ['trash', point],
-                      ['restore', f'{point}/docs', '--at', 'nightly', '--over'], ['volume', 'delete', point, '--yes']):
+        for words in (['backup', 'create', point, 'refused'], ['txn', point, '--', 'true'], ['snapshot', 'create', point, 'later'], ['trash', 'list', point],
+                      ['restore', f'{point}/docs', '--at', 'nightly', '--overwrite'], ['volume', 'delete', point, '--yes']):
             self.do(*words, code=1, says='deleted')
         self.do('volume', 'restore', point)
         self.assertEqual(self.answer('volume', 'show', f'{name}-restored')['uuid'], uuid)
@@ -290,14 +290,14 @@ class Namesakes(Naming):
 
     def hoard_follows(self):
         uuid = self.filled('laptop', 'hoarded', 'offline=yes')
-        self.do('take', 'laptop')
+        self.do('hoard', 'create', 'laptop')
         self.do('umount', 'lab/laptop')
         self.do('volume', 'rename', 'laptop', 'archive')
         self.create('laptop')
         self.mount_at('laptop', 'empty')
         self.assertEqual(os.listdir(self.path('empty')), [])
         self.mount_at('archive', 'hoarded')
-        self.assertEqual([(one['uuid'], one['dir']) for one in self.answer('take', '--list')['taken']], [(uuid, str(self.path('hoarded')))])
+        self.assertEqual([(one['uuid'], one['dir']) for one in self.answer('hoard', 'list')['taken']], [(uuid, str(self.path('hoarded')))])
 
 
 if __name__ == '__main__':

@@ -47,7 +47,7 @@ class Optimist(Mounting):
             file.write(text)
 
     def undone(self):
-        done = subprocess.run([PACTFS, 'conflicts', 'v', '--json', '--home', self.nodes[0].home], stdout=subprocess.PIPE, timeout=60, check=True)
+        done = subprocess.run([PACTFS, 'conflict', 'list', 'v', '--json', '--home', self.nodes[0].home], stdout=subprocess.PIPE, timeout=60, check=True)
         return sorted(one['path'] for one in json.loads(done.stdout)['conflicts'] if 'is undone' in one['became'])
 
     def meet(self, undone):

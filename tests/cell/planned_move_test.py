@@ -223,7 +223,7 @@ class BetweenCells(Moves):
 
     def test_admission_and_access(self):
         for node in self.lab:
-            self.pactfs(self.home, 'nodes', 'label', node.name, 'rack=' + node.name)
+            self.pactfs(self.home, 'node', 'set', node.name, 'rack=' + node.name)
         self.create('racked', 'domain=rack')
         self.refused('racked', "In the cell 'cloud': With domain = rack")
 

@@ -75,7 +75,7 @@ class SeaweedFS(Cold):
         self.assert_holds(self.uncached(), 120)
 
         self.pactfs('volume', 'set', 'v', 'cold=none')
-        self.pactfs('s3', 'remove', 'archive', code=1, says='still has chunks')
+        self.pactfs('s3', 'delete', 'archive', code=1, says='still has chunks')
         self.wait_for('the store is empty', lambda: self.copies() and self.nodes[0].ask('s3-remove', name='archive')['ok'])
         self.stop_server()
         self.assert_holds(self.uncached(), 120)

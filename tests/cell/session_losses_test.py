@@ -37,7 +37,7 @@ class Losses(site.Case):
         names = os.listdir(f'{b}/d')
         self.assertEqual(len({line for name in names for line in site.read(f'{b}/d/{name}').split()}), 80)
         self.assertEqual({one['path'] for one in self.node.json('conflict', 'list', a)['conflicts']}, {f'/d/{name}' for name in names if name != 'log'})
-        self.assertIn('remove or rename the copy', self.node.run('conflicts', '--forget', a, code=1).stderr)
+        self.assertIn('remove or rename the copy', self.node.run('conflict', 'forget', a, code=1).stderr)
 
     def test_one_client_does_not_take_all_transactions(self):
         a, b = self.twins('abort')

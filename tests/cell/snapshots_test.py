@@ -68,9 +68,9 @@ class Snapshots(Mounting):
         self.fill(now)
         os.sync()
         state = tree(os.path.join(now, 'd'))
-        self.pactfs('snapshot', 'v', 'vor dem Umbau', says=['is taken'])
-        self.pactfs('snapshot', 'v', 'vor dem Umbau', code=1, says=['already'])
-        self.pactfs('snapshot', 'v', 'a\nb', code=1, says=['cannot be the name'])
+        self.pactfs('snapshot', 'create', 'v', 'vor dem Umbau', says=['is taken'])
+        self.pactfs('snapshot', 'create', 'v', 'vor dem Umbau', code=1, says=['already'])
+        self.pactfs('snapshot', 'create', 'v', 'a\nb', code=1, says=['cannot be the name'])
         with open(os.path.join(now, 'd/large'), 'r+b') as file:
             file.write(b'in the middle')
         os.unlink(os.path.join(now, 'd/a'))
@@ -103,7 +103,7 @@ class Snapshots(Mounting):
             for _ in range(LARGE >> 20):
                 file.write(os.urandom(1 << 20))
             os.fsync(file.fileno())
-        self.pactfs('snapshot', 'v', 'a')
+        self.pactfs('snapshot', 'create', 'v', 'a')
         os.unlink(large)
         self.pactfs('snapshot', 'delete', 'v', 'a')
 
@@ -114,7 +114,7 @@ class Snapshots(Mounting):
         here, there = (self.mount(node).where for node in self.nodes[:2])
         os.mkdir(f'{here}/d')
         write(f'{here}/d/image', b'old')
-        self.pactfs('snapshot', 'v', 'then')
+        self.pactfs('snapshot', 'create', 'v', 'then')
         with open(f'{there}/d/image', 'r+b', buffering=0) as image:
             image.write(b'newer')
             for lock in (lambda how: fcntl.lockf(image, how, 1, 100), lambda how: fcntl.flock(image, how)):  # the first as QEMU
@@ -131,12 +131,12 @@ class Snapshots(Mounting):
         top, other = os.path.join(now, 'd'), os.path.join(now, 'd.vor_dem_Umbau')
         words = ['restore', '--at', 'vor dem Umbau', top]
         changed = tree(top)
-        self.pactfs(*words, says=['restored as', '--over'])
+        self.pactfs(*words, says=['restored as', '--overwrite'])
         self.assertEqual((tree(other), tree(top)), (state, changed))
         self.assertEqual(os.getxattr(os.path.join(other, 'a'), 'user.note'), b'kept')
-        self.pactfs(*words, code=1, says=['--over'])
+        self.pactfs(*words, code=1, says=['--overwrite'])
         shutil.rmtree(other)
-        self.pactfs(*words, '--over', says=['restored /'])
+        self.pactfs(*words, '--overwrite', says=['restored /'])
         self.assertEqual(tree(top), state)
         shutil.rmtree(top)
         self.pactfs(*words, says=['restored /'])
@@ -147,7 +147,7 @@ class Snapshots(Mounting):
     def test_what_is_removed(self):
         self.volume('v', 'versions = write(1h)\nsnapshots = hourly*2')
         now = self.mount(self.nodes[0]).where
-        self.pactfs('trash', 'v', says=["the trash of 'v' is empty"])
+        self.pactfs('trash', 'list', 'v', says=["the trash of 'v' is empty"])
         self.fill(now)
         os.rename(os.path.join(now, 'd/large'), os.path.join(now, 'd/moved'))
         os.mkdir(os.path.join(os.fsencode(now), b'd/caf\xe9'))
@@ -155,7 +155,7 @@ class Snapshots(Mounting):
         names = set(os.listdir(os.path.join(now, 'd')))
         shutil.rmtree(os.path.join(now, 'd'))
         os.sync()
-        removed = json.loads(self.pactfs('trash', 'v', '--json'))['removed']
+        removed = json.loads(self.pactfs('trash', 'list', 'v', '--json'))['removed']
         self.assertEqual({one['path'] for one in removed}, {'/d', '/d/e', '/d/a', '/d/e/link', '/d/to-a', '/d/moved', '/d/caf\\xe9'})
         one = next(one for one in removed if one['path'] == '/d')
         self.pactfs('restore', '--at', one['at'], os.path.join(now, 'd'), says=['restored /'])
@@ -177,7 +177,7 @@ class Snapshots(Mounting):
         write(theirs, b'theirs')
         os.chown(theirs, 1234, 1234)
         os.sync()
-        self.pactfs('snapshot', 'v', 'theirs')
+        self.pactfs('snapshot', 'create', 'v', 'theirs')
         os.unlink(theirs)
         subprocess.run([program, 'restore', theirs, '--at', 'theirs'], user=1234, group=1234, extra_groups=[], timeout=60, check=True,
                        stdout=subprocess.DEVNULL)
@@ -189,18 +189,18 @@ class Snapshots(Mounting):
         os.mkdir(was)
         write(os.path.join(was, long), b'long')
         os.sync()
-        self.pactfs('snapshot', 'v', 'long')
+        self.pactfs('snapshot', 'create', 'v', 'long')
         os.unlink(os.path.join(was, long))
         os.rename(was, is_now)
         os.sync()
-        removed = json.loads(self.pactfs('trash', 'v', '--json'))['removed'][0]
+        removed = json.loads(self.pactfs('trash', 'list', 'v', '--json'))['removed'][0]
         self.assertEqual(removed['path'], f'/d/is/{long}')
         self.pactfs('restore', '--at', removed['at'], os.path.join(is_now, long), says=['restored /'])
-        self.pactfs('restore', '--at', 'long', os.path.join(is_now, long), says=['restored as', '--over'])
+        self.pactfs('restore', '--at', 'long', os.path.join(is_now, long), says=['restored as', '--overwrite'])
         self.assertEqual([read(os.path.join(is_now, name)) for name in os.listdir(is_now)], [b'long'] * 2)
         self.pactfs('quota', 'set', is_now, '1G')
-        self.pactfs('restore', '--at', removed['at'], is_now, '--over', says=['restored /'])
-        self.assertIn('1.0 GiB', self.pactfs('quota', is_now))
+        self.pactfs('restore', '--at', removed['at'], is_now, '--overwrite', says=['restored /'])
+        self.assertIn('1.0 GiB', self.pactfs('quota', 'show', is_now))
 
 
 if __name__ == '__main__':

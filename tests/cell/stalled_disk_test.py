@@ -36,7 +36,7 @@ class StalledDisk(Repairing):
         node, disk = self.nodes[0], self.disk('second', 4000)
 
         def state():
-            return next(row['state'] for row in json.loads(self.pactfs(node, 'disk', '--json'))['disks'] if row['path'] == disk)
+            return next(row['state'] for row in json.loads(self.pactfs(node, 'disk', 'list', '--json'))['disks'] if row['path'] == disk)
 
         path = self.create('replace=never', replicas=2)
         self.pactfs(node, 'disk', 'add', disk)

@@ -81,10 +81,10 @@ class Subdirectory(site.Case):
 
     def test_commands_mean_the_file_in_the_directory(self):
         where = self.node.mount('work/projects/a')
-        self.node.run('snapshot', 'work', 'before')
+        self.node.run('snapshot', 'create', 'work', 'before')
         self.node.run('txn', where, '--', 'sh', '-c', f'echo changed > {where}/file')
         self.assertEqual([site.read(f'{self.whole}/{name}') for name in ('file', 'projects/a/file')], [b'outside', b'changed\n'])
-        self.node.run('restore', f'{where}/file', '--at', 'before', '--over')
+        self.node.run('restore', f'{where}/file', '--at', 'before', '--overwrite')
         self.assertEqual(site.read(f'{where}/file'), b'inside')
         self.assertEqual(site.read(self.node.mount('work/projects/a', '--at', 'before') + '/file'), b'inside')
 

@@ -187,7 +187,7 @@ class Everything(Threads):
             self.assertIsNone(stream.poll(), 'a large file was not read as it was written')
             stream.kill()
             stream.wait()
-        self.pactfs(first, 'snapshot', 'v', 's')
+        self.pactfs(first, 'snapshot', 'create', 'v', 's')
         self.pactfs(first, 'scrub', 'v')
         self.pactfs(first, 'clean', 'w')
         self.pactfs(first, 'volume', 'set', 'v', 'least=1')  # restarts its replica managers

@@ -152,19 +152,19 @@ class Versions(Mounting):
 class Closes(Mounting):
     """`versions = close`: each close makes one."""
 
-    def pactfs(self, path, *options, code=0):
-        done = subprocess.run([PACTFS, 'versions', '--home', self.nodes[0].home, path, *options], timeout=60, stdout=subprocess.PIPE,
+    def pactfs(self, verb, path, *options, code=0):
+        done = subprocess.run([PACTFS, 'version', verb, '--home', self.nodes[0].home, path, *options], timeout=60, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, check=False)
         self.assertEqual(done.returncode, code, done.stderr.decode())
         return done.stdout if code == 0 else done.stderr.decode()
 
     def versions(self, path):
         """Number, from which it began, and contents of each; the latest first."""
-        said = json.loads(self.pactfs(path, '--json'))
+        said = json.loads(self.pactfs('list', path, '--json'))
         self.assertFalse(said['more'])
         for one in said['versions']:
             self.assertEqual(one['machine'], os.uname().nodename)
-        return [(one['number'], one['began'], self.pactfs(path, '--show', one['version'])) for one in said['versions']]
+        return [(one['number'], one['began'], self.pactfs('show', path, one['version'])) for one in said['versions']]
 
     def put(self, path, data):
         with open(path, 'wb', buffering=0) as file:
@@ -190,15 +190,15 @@ class Closes(Mounting):
         self.put(os.path.join(b, 'file'), b'two')
         self.meet(a, b)
         self.assertEqual(self.versions(path), [(4, 2, b'bb'), (3, 2, b'awo'), (2, 1, b'two'), (1, 0, b'one')])
-        self.pactfs(path, '--restore', '3')
+        self.pactfs('restore', path, '3')
         os.rename(path, path + '.odt')
         self.put(path + '.new', b'saved')
         os.rename(path + '.new', path + '.odt')
         self.assertEqual(self.versions(os.path.join(b, 'file.odt'))[:3], [(6, 5, b'saved'), (5, 3, b'awo'), (4, 2, b'bb')])
         # What was removed is found by its name, and goes on where it was.
         os.unlink(path + '.odt')
-        self.assertIn('no version 9', self.pactfs(path + '.odt', '--show', '9', code=1))
-        self.pactfs(path + '.odt', '--restore', '4')
+        self.assertIn('no version 9', self.pactfs('show', path + '.odt', '9', code=1))
+        self.pactfs('restore', path + '.odt', '4')
         self.assertEqual(self.versions(path + '.odt')[:2], [(7, 4, b'bb'), (6, 5, b'saved')])
         self.assertEqual(content(os.path.join(b, 'file.odt'), os.stat(path + '.odt')), b'bb')
 
@@ -232,7 +232,7 @@ class Closes(Mounting):
         subprocess.run(['bash', '-c', 'echo one > file; { echo two; ls > /dev/null; echo 2; } > file; cat file > /dev/null; : > file'], cwd=a, check=True)
         with open(os.path.join(b, 'file'), 'ab', buffering=0) as file:
             file.write(b'open')
-            self.assertNotIn('number', json.loads(self.pactfs(path, '--json'))['versions'][0])
+            self.assertNotIn('number', json.loads(self.pactfs('list', path, '--json'))['versions'][0])
         self.assertEqual(self.versions(path), [(4, 3, b'open'), (3, 2, b''), (2, 1, b'two\n2\n'), (1, 0, b'one\n')])
 
     def test_all(self):

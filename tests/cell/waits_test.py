@@ -60,7 +60,7 @@ class Waits(Moves):
         lab = self.new_cell('lab', 2)
         self.pactfs(lab[1].home, 'leave', 'lab1', says='has left the cell')
         lab[0].expect_exit()
-        self.pactfs(lab[1].home, 'nodes', 'label', 'lab2', 'rack=r1')  # the registry takes changes
+        self.pactfs(lab[1].home, 'node', 'set', 'lab2', 'rack=r1')  # the registry takes changes
 
     def test_a_move_names_its_silent_target(self):
         lab = self.new_cell('lab', 3)

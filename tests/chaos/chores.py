@@ -75,11 +75,11 @@ def snapshot(chores, folder):
     if local:
         shell.sh(chores.user.mount, f'mkdir .snapshots/{chores.own}')
     else:
-        chores.pactfs('snapshot', volume, chores.own)
+        chores.pactfs('snapshot', 'create', volume, chores.own)
         chores.await_spread(chores.own, lambda: os.path.isdir(f'{folder}/.snapshots/{chores.own}'))
     chores.put(folder)
     expect('snapshot', f'{folder}/.snapshots/{chores.own}/file', old)
-    chores.pactfs('restore', f'{folder}/file', '--at', chores.own, '--over')
+    chores.pactfs('restore', f'{folder}/file', '--at', chores.own, '--overwrite')
     expect('restore', f'{folder}/file', old)
     if local:
         shell.sh(chores.user.mount, f'rmdir .snapshots/{chores.own}')
@@ -91,10 +91,10 @@ def backup(chores, folder):
     """All backups of a volume go to one target, so all but the first are incremental."""
     version = chores.put(folder)
     target, restored = os.path.join(chores.deployment.scratch, 'backups'), chores.deployment.new_path('restored')
-    chores.pactfs('backup', chores.deployment.volume, target)
+    chores.pactfs('backup', 'create', chores.deployment.volume, target)
     inner = os.path.relpath(folder, chores.user.mount)
     try:
-        chores.pactfs('backup', '--restore', target, restored)
+        chores.pactfs('backup', 'restore', target, restored)
     except Refused as refusal:
         raise Wrong('wrong backup', f'the backup exited with 0, but {refusal}') from None
     found = content.tree(os.path.join(restored, inner)) if os.path.isdir(os.path.join(restored, inner)) else {}
@@ -114,7 +114,7 @@ def quota(chores, folder):
             raise
     else:
         raise Wrong('wrong quota', f'{folder} took 3 MiB with a quota of 1 MiB')
-    chores.pactfs('quota', 'remove', folder)
+    chores.pactfs('quota', 'delete', folder)
     expect('quota', f'{folder}/file', chores.put(folder, 3 << 20))
 
 
@@ -224,8 +224,8 @@ def transaction(chores, folder):
 
 def take(chores, _folder):
     """What the replica is worth is for the rounds with `partition:client` to show."""
-    chores.pactfs('take', chores.deployment.volume)
-    if not any(taken['whole'] for taken in chores.deployment.ask(chores.user.machine, 'take', '--list')['taken']):
+    chores.pactfs('hoard', 'create', chores.deployment.volume)
+    if not any(taken['whole'] for taken in chores.deployment.ask(chores.user.machine, 'hoard', 'list')['taken']):
         raise Wrong('wrong take', 'the machine has no whole replica')
 
 

@@ -140,7 +140,7 @@ class Cell(Deployment):
         for machine in self.replicas()[:2] if self.promise.multi_writer else clients:
             self.users.append(User(machine.name, machine, machine.mount(self.volume, f'mount-{machine.name}')))
         if self.promise.offline:
-            self.command(self.users[0].machine, 'take', self.volume)
+            self.command(self.users[0].machine, 'hoard', 'create', self.volume)
 
     def read_promise(self):
         self.promise = presets.promise(self.ask(self.nodes[0], 'explain', self.volume), self.show()['contract'])
@@ -202,7 +202,7 @@ class Cell(Deployment):
         return len(registry['members']) == 3 and not registry['away']
 
     def laptop_is_in_sync(self):
-        taken = self.ask(self.users[0].machine, 'take', '--list')['taken'][0]
+        taken = self.ask(self.users[0].machine, 'hoard', 'list')['taken'][0]
         return taken['state'] == 'together' and taken['safe']
 
     def wait_healthy(self):

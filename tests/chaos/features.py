@@ -12,10 +12,10 @@ from rounds import Round
 
 WORKS, REFUSED, NO_CELL, FAILS, MISLEADS = 'works', 'refused', 'needs a cell', 'FAILS', 'FALSE CAUSE'
 BAD = (FAILS, MISLEADS)
-COMMANDS = {'snapshot': '`pactfs snapshot` and `pactfs restore`; with `local`, `mkdir .snapshots/NAME`', 'backup': '`pactfs backup` and `--restore`',
+COMMANDS = {'snapshot': '`pactfs snapshot create` and `pactfs restore`; with `local`, `mkdir .snapshots/NAME`', 'backup': '`pactfs backup create` and `restore`',
             'quota': '`pactfs quota set`', 'scrub': '`pactfs scrub`', 'move': '`pactfs volume move`: another replica becomes the primary',
             'relocate': '`pactfs volume set --on`: a replica moves to another node', 'txn': '`pactfs txn`',
-            'take': '`pactfs take`: disconnected operation'}
+            'take': '`pactfs hoard create`: disconnected operation'}
 CELL_ONLY = ('move', 'relocate', 'txn', 'take')
 # All processes run the same program, so a version cannot be the cause.
 FALSE_CAUSE = re.compile(r'(earlier|older) version of PactFS|version from before|upgrade', re.IGNORECASE)

@@ -22,11 +22,11 @@ class IsolatedPrimary(unittest.TestCase):
             cell.expect('the registry has three members', lambda: len(cell.ask(first, 'status')['registry']['members']) == 3)
             cell.command(first, 'volume', 'create', 'v', '--contract', 'offline', 'failover=1s')
             near, far = first.mount('v', 'near'), others[0].mount('v', 'far')
-            cell.command(first, 'take', 'v')
+            cell.command(first, 'hoard', 'create', 'v')
             cell.expect('the view is complete', lambda: len(cell.ask(first, 'volume', 'show', 'v')['view']['members']) == 3)
             cell.expect('the first node becomes the primary', lambda: cell.command(first, 'volume', 'move', 'v', 'a'))
             cell.expect('the first node is the primary', lambda: cell.ask(first, 'volume', 'show', 'v')['view']['primary'] == 1)
-            cell.expect('it is safe to unplug', lambda: cell.ask(first, 'take', '--list')['taken'][0]['safe'])
+            cell.expect('it is safe to unplug', lambda: cell.ask(first, 'hoard', 'list')['taken'][0]['safe'])
             first.cut()
             try:
                 shell.sh(near, 'echo alone > file; sync file', RECOVERY_S)

@@ -16,7 +16,7 @@ from content import Version
 from histories import NAMES
 
 Entry = collections.namedtuple('Entry', 'version mode inode')  # version: None for a directory
-Listed = collections.namedtuple('Listed', 'path inode')  # a line of `pactfs conflicts`; path: None if it has none
+Listed = collections.namedtuple('Listed', 'path inode')  # a line of `pactfs conflict list`; path: None if it has none
 
 
 def interleavings(one, other):

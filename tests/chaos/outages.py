@@ -156,7 +156,7 @@ class Round:
             self.cell.expect(f'{mount} has sent its changes', lambda: shell.sh(mount, 'mktemp -d -p .; sync .'))
 
     def recover(self, client):
-        for kept in self.cell.ask(client, 'unsent')['unsent']:
+        for kept in self.cell.ask(client, 'unsent', 'list')['unsent']:
             folder = pathlib.Path(self.cell.new_path('recovered'))
             self.cell.command(client, 'unsent', 'recover', kept['id'], str(folder))
             changes = [json.loads(line) for line in (folder / 'changes').read_text().splitlines()]

@@ -58,7 +58,7 @@ class TwoSides(Deployment):
         self.users = [User(machine.name, machine, machine.mount(VOLUME, f'mount-{machine.name}')) for machine in (first, *others[::-1])]
         shell.sh(self.users[0].mount, f'mkdir {MARKS}')
         if offline:
-            self.command(self.laptop, 'take', VOLUME)
+            self.command(self.laptop, 'hoard', 'create', VOLUME)
         self.expect('all replicas have the volume', lambda: all(shell.sh(user.mount, f'test -d {MARKS}') == b'' for user in self.users))
         self.barrier()
 
@@ -71,7 +71,7 @@ class TwoSides(Deployment):
     def nobody_lags(self):
         """A mount cannot tell: while its own replica lags, it asks another."""
         if self.laptop:
-            taken = self.ask(self.laptop, 'take', '--list')['taken'][0]
+            taken = self.ask(self.laptop, 'hoard', 'list')['taken'][0]
             return taken['state'] == 'together' and taken['safe']
         return not any(row.get('lacks') for node in self.nodes for row in self.ask(node, 'volume', 'show', VOLUME)['replicas'])
 
@@ -117,7 +117,7 @@ class TwoSides(Deployment):
                 raise RuntimeError(f'the clock of {user.name} does not follow {self.clock}')
 
     def conflicts(self):
-        return self.ask(self.nodes[0], 'conflicts', VOLUME)['conflicts']
+        return self.ask(self.nodes[0], 'conflict', 'list', VOLUME)['conflicts']
 
 
 @contextlib.contextmanager

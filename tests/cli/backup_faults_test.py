@@ -30,7 +30,7 @@ class Faults(volume.Case):
         self.count = 0
 
     def backup(self, *words):
-        return json.loads(self.good('backup', self.home, self.target, '--json', *words))
+        return json.loads(self.good('backup', 'create', self.home, self.target, '--json', *words))
 
     def files(self):
         return sorted(glob.glob(f'{self.target}/*/*.pactfs'))
@@ -46,7 +46,7 @@ class Faults(volume.Case):
 
     def restored(self, source=None, key=None, complete=True, code=None):
         """Restores with both programs, and yields the directories."""
-        commands = [[volume.BINARY, 'backup', '--restore', *(['--key', key] if key else [])]]
+        commands = [[volume.BINARY, 'backup', 'restore', *(['--key', key] if key else [])]]
         if not key or importlib.util.find_spec('cryptography'):
             commands.append([sys.executable, f'{self.target}/unpack.py'])
         for command in commands:
@@ -93,8 +93,8 @@ class Faults(volume.Case):
         flip(self.files()[2], 20)
         for where in self.restored(complete=False):
             self.assertEqual(tree(where), tuesday)
-        self.assertFalse(json.loads(self.good('backup', '--restore', self.target, f'{self.top}/json', '--json', code=4))['ok'])
-        self.good('backup', '--restore', self.target, self.mount, '--replace', code=1)
+        self.assertFalse(json.loads(self.good('backup', 'restore', self.target, f'{self.top}/json', '--json', code=4))['ok'])
+        self.good('backup', 'restore', self.target, self.mount, '--overwrite', code=1)
         self.assertEqual(read(f'{self.mount}/file'), b'wednesday')
         self.assert_restores(tuesday, source=self.files()[1])
         self.assertEqual(self.backup()['number'], 4)
@@ -113,7 +113,7 @@ class Faults(volume.Case):
             os.truncate(self.files()[cut], os.path.getsize(self.files()[cut]) - 10)
             self.assert_restores(states[cut - 1], complete=False, code=4)
             self.assertFalse(any(os.path.exists(where) for where in self.restored(self.files()[2], complete=False, code=1)))
-            refused = self.run_pactfs('backup', '--restore', self.target, self.mount, '--replace')
+            refused = self.run_pactfs('backup', 'restore', self.target, self.mount, '--overwrite')
             self.assertEqual((refused.returncode, read(f'{self.mount}/file')), (1, b'wednesday'))
             self.assertIn(f'name its file: {self.files()[cut - 1]}', refused.stderr)
 
@@ -121,9 +121,9 @@ class Faults(volume.Case):
         for step in range(3):
             write(f'{self.mount}/file{step}', self.noise(MIB))
             self.backup()
-        self.good('backup', '--list', self.target)
+        self.good('backup', 'list', self.target)
         os.truncate(self.files()[1], MIB // 2)
-        done = subprocess.run([volume.BINARY, 'backup', '--list', self.target, '--json'], capture_output=True, text=True, check=False)
+        done = subprocess.run([volume.BINARY, 'backup', 'list', self.target, '--json'], capture_output=True, text=True, check=False)
         self.assertEqual((done.returncode, [one['unusable'] for one in json.loads(done.stdout)['backups']]), (4, [False, True, True]))
         self.assertIn('is truncated', done.stderr)
 
@@ -133,7 +133,7 @@ class Faults(volume.Case):
         os.setxattr(f'{self.mount}/file', 'trusted.note', b'1')
         self.backup()
         for lacking in 'chown', 'sys_admin':
-            for number, command in enumerate(([volume.BINARY, 'backup', '--restore'], [sys.executable, f'{self.target}/unpack.py'])):
+            for number, command in enumerate(([volume.BINARY, 'backup', 'restore'], [sys.executable, f'{self.target}/unpack.py'])):
                 where = f'{self.top}/{lacking}{number}'
                 done = subprocess.run(['setpriv', f'--bounding-set=-{lacking}', *command, self.target, where], capture_output=True, check=False)
                 self.assertEqual((done.returncode, read(f'{where}/file')), (1, b'text'), done.stderr)
@@ -158,14 +158,14 @@ class Faults(volume.Case):
     def test_first_backup_does_not_fit(self):
         self.tmpfs(self.target, '1m')
         write(f'{self.mount}/large', self.noise(2 * MIB))
-        self.assertNotIn('earlier', self.bad('backup', self.home, self.target, says=['full', 'larger target']))
+        self.assertNotIn('earlier', self.bad('backup', 'create', self.home, self.target, says=['full', 'larger target']))
 
     def test_restore_into_a_quota(self):
         write(f'{self.mount}/large', self.noise(3 * MIB))
         self.backup()
         os.mkdir(f'{self.mount}/limited')
         self.good('quota', 'set', f'{self.mount}/limited', '1M')
-        done = self.run_pactfs('backup', '--restore', self.target, f'{self.mount}/limited')
+        done = self.run_pactfs('backup', 'restore', self.target, f'{self.mount}/limited')
         self.assertEqual(done.returncode, 1)
         self.assertIn('a quota is used up', done.stderr)
 
@@ -211,7 +211,7 @@ class Faults(volume.Case):
         whole = read(self.files()[0])
         cut = whole[:int.from_bytes(whole[-16:-8], 'little')]
         for number, data in enumerate((cut, whole + whole)):
-            done = subprocess.run([volume.BINARY, 'backup', '--restore', '-', f'{self.top}/pipe{number}'], input=data, capture_output=True, check=False)
+            done = subprocess.run([volume.BINARY, 'backup', 'restore', '-', f'{self.top}/pipe{number}'], input=data, capture_output=True, check=False)
             self.assertEqual(done.returncode, 1)
         write(self.files()[0], cut)
         for where in self.restored(complete=False):
@@ -224,12 +224,12 @@ class Faults(volume.Case):
         for offset in (45, 22):
             self.backup('--key', key)
             flip(self.files()[-1], offset)
-        self.good('backup', '--check', self.target, '--key', key, code=4)
-        self.bad('backup', self.home, self.target, '--key', other, says=['another key'])
+        self.good('backup', 'verify', self.target, '--key', key, code=4)
+        self.bad('backup', 'create', self.home, self.target, '--key', other, says=['another key'])
         write(f'{self.mount}/file', b'x')
         self.backup('--key', key)
         self.assert_restores(self.state(), key=key)
-        self.bad('backup', self.home, self.target, '--encrypt', says=['passphrase'], start_new_session=True)
+        self.bad('backup', 'create', self.home, self.target, '--encrypt', says=['passphrase'], start_new_session=True)
 
     def test_restore_onto_a_full_disk(self):
         os.mkdir(f'{self.mount}/d')
@@ -242,10 +242,10 @@ class Faults(volume.Case):
         self.assertNotEqual(subprocess.run([sys.executable, f'{self.target}/unpack.py', self.target, f'{disk}/u'], capture_output=True).returncode, 0)
         self.assertEqual(len(glob.glob(f'{disk}/u/**/?', recursive=True)), 3)  # d, and two of its files
         subprocess.run(['rm', '-r', f'{disk}/u'], check=True)
-        self.good('backup', '--restore', self.target, f'{disk}/r', code=1)
+        self.good('backup', 'restore', self.target, f'{disk}/r', code=1)
         self.assertFalse(os.path.exists(f'{disk}/r/d/c'))
         self.tmpfs(disk, '8m')
-        self.good('backup', '--restore', self.target, f'{disk}/r')
+        self.good('backup', 'restore', self.target, f'{disk}/r')
         self.assertEqual(tree(f'{disk}/r'), expected)
 
     def test_no_space_for_a_second_full_backup(self):
@@ -262,7 +262,7 @@ class Faults(volume.Case):
         self.assert_restores(states[-1])
         self.assert_restores(states[-2], source=self.files()[-2])
         write(f'{self.mount}/more', self.noise(4 * MIB))
-        self.assertNotIn('--keep', self.bad('backup', self.home, self.target, '--keep', '1', says=['full']))
+        self.assertNotIn('--keep', self.bad('backup', 'create', self.home, self.target, '--keep', '1', says=['full']))
         self.assert_restores(states[-1])
 
     def test_paths_of_any_length(self):
@@ -289,21 +289,21 @@ class Faults(volume.Case):
                 os.unlink(path)
             os.symlink(f'{outside}/file', path)
         self.backup('--full')
-        subprocess.run([volume.BINARY, 'backup', self.home, '-', '--state', state], capture_output=True, check=True)
+        subprocess.run([volume.BINARY, 'backup', 'create', self.home, '-', '--state', state], capture_output=True, check=True)
         self.assert_restores(self.state())
         os.unlink(f'{folder}/lock')
         os.symlink(f'{outside}/made', f'{folder}/lock')
-        self.bad('backup', self.home, self.target, says=['symbolic link'])
+        self.bad('backup', 'create', self.home, self.target, says=['symbolic link'])
         os.rename(folder, f'{self.top}/moved')
         os.symlink(outside, folder)
-        self.bad('backup', self.home, self.target, says=['symbolic link'])
+        self.bad('backup', 'create', self.home, self.target, says=['symbolic link'])
         os.symlink(outside, f'{self.top}/planted')
         os.lchown(f'{self.top}/planted', 4321, 4321)
-        self.bad('backup', self.home, f'{self.top}/planted/backups', says=['symbolic link'])
-        self.bad('backup', '--restore', f'{self.top}/moved', f'{self.top}/planted', says=['symbolic link'])
+        self.bad('backup', 'create', self.home, f'{self.top}/planted/backups', says=['symbolic link'])
+        self.bad('backup', 'restore', f'{self.top}/moved', f'{self.top}/planted', says=['symbolic link'])
         self.assertEqual(tree(outside), before)
         os.lchown(f'{self.top}/planted', 0, 0)
-        self.good('backup', self.home, f'{self.top}/planted/backups')
+        self.good('backup', 'create', self.home, f'{self.top}/planted/backups')
 
 
 if __name__ == '__main__':

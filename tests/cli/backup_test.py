@@ -76,12 +76,12 @@ class Backup(volume.Case):
         self.restored = 0
 
     def backup(self, *words, **options):
-        return json.loads(self.good('backup', self.home, self.target, '--json', *words, **options))
+        return json.loads(self.good('backup', 'create', self.home, self.target, '--json', *words, **options))
 
     def restore(self, *words, source=None, **options):
         self.restored += 1
         where = os.path.join(self.top, f'restored{self.restored}')
-        self.good('backup', '--restore', source or self.target, where, *words, **options)
+        self.good('backup', 'restore', source or self.target, where, *words, **options)
         return where
 
     def same(self, expected, where):
@@ -132,16 +132,16 @@ class Backup(volume.Case):
             self.assertEqual((made['number'], made['whole']), (step + 1, step == 0))
             if step:
                 self.assertLess(made['bytes'], 1_500_000)  # of 5 MB that are there
-        self.assertIn('nothing has changed', self.good('backup', self.mount, self.target))
+        self.assertIn('nothing has changed', self.good('backup', 'create', self.mount, self.target))
         self.same(states[-1], self.restore())
-        listed = json.loads(self.good('backup', '--list', self.target, '--json'))['backups']
+        listed = json.loads(self.good('backup', 'list', self.target, '--json'))['backups']
         self.assertEqual([one['whole'] for one in listed], [True, False, False, False])
         for state, one in zip(states, listed):
             self.same(state, self.restore('--at', f'@{one["made"] + 0.001:.6f}'))
         where = os.path.join(self.top, 'unpacked')
         subprocess.run([sys.executable, f'{self.target}/unpack.py', os.path.dirname(self.files()[0]), where], check=True)
         self.same(states[-1], where)
-        self.assertIn('sound: 4 backups', self.good('backup', '--check', self.target))
+        self.assertIn('sound: 4 backups', self.good('backup', 'verify', self.target))
 
     def test_increments_have_only_the_changed_pages(self):
         self.up()
@@ -171,16 +171,16 @@ class Backup(volume.Case):
         self.assertEqual(read(f'{where}/日本'), b'names are bytes')
         write(f'{where}/日本', b'mine')
         write(f'{where}/other', b'too')
-        self.assertIn('left alone', self.run_pactfs('backup', '--restore', self.target, where, '--only', 'Ärger/日本').stderr)
+        self.assertIn('left alone', self.run_pactfs('backup', 'restore', self.target, where, '--only', 'Ärger/日本').stderr)
         self.assertEqual(read(f'{where}/日本'), b'mine')
-        self.good('backup', '--restore', self.target, where, '--only', 'Ärger/日本', '--replace')
+        self.good('backup', 'restore', self.target, where, '--only', 'Ärger/日本', '--overwrite')
         self.assertEqual((read(f'{where}/日本'), read(f'{where}/other')), (b'names are bytes', b'too'))
         outside = os.path.join(self.top, 'outside')
         os.mkdir(outside)
         os.symlink(outside, f'{where}/many')
-        self.run_pactfs('backup', '--restore', self.target, where, '--replace')
+        self.run_pactfs('backup', 'restore', self.target, where, '--overwrite')
         self.assertEqual(os.listdir(outside), [])  # nobody is led elsewhere
-        self.bad('backup', '--restore', self.target, where, '--only', 'nowhere', says=['nowhere'])
+        self.bad('backup', 'restore', self.target, where, '--only', 'nowhere', says=['nowhere'])
 
     def test_acl_of_the_directory(self):
         """What is restored into a directory that hands on an ACL has its own, or none."""
@@ -193,7 +193,7 @@ class Backup(volume.Case):
         where = os.path.join(self.top, 'shared')
         os.mkdir(where)
         os.setxattr(where, 'system.posix_acl_default', ACL)
-        self.good('backup', '--restore', self.target, where, '--only', 'd')
+        self.good('backup', 'restore', self.target, where, '--only', 'd')
         expected = self.state()
         restored = tree(where)
         for path in ('d', 'd/e', 'd/file', 'd/fifo'):
@@ -205,13 +205,13 @@ class Backup(volume.Case):
         self.up(home)
         for name in (b'caf\xe9', b'two\nlines', b'\x1b[31mred', b'n' * 255, b'-rf', 'é'.encode() * 127):
             write(os.path.join(os.fsencode(self.mount), name), name)
-        made = json.loads(self.good('backup', home, self.target, '--json'))
+        made = json.loads(self.good('backup', 'create', home, self.target, '--json'))
         self.assertEqual(made['volume'], 'caf\\xe9')
-        listed = json.loads(self.good('backup', '--list', self.target, '--json'))['backups']
+        listed = json.loads(self.good('backup', 'list', self.target, '--json'))['backups']
         self.assertEqual(listed[0]['volume'], 'caf\\xe9')
-        self.good('backup', '--restore', self.target, where)
+        self.good('backup', 'restore', self.target, where)
         self.same(self.state(), where)
-        again = subprocess.run([volume.BINARY, 'backup', '--restore', self.target, where], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, check=False)
+        again = subprocess.run([volume.BINARY, 'backup', 'restore', self.target, where], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, check=False)
         self.assertEqual(again.stderr.count(b'\n'), 7)  # one for each, and one for all
         self.assertNotIn(b'\x1b', again.stderr)
 
@@ -245,11 +245,11 @@ class Backup(volume.Case):
             states.append(self.state())
             self.backup('--keep', '2')
             self.assertLessEqual(len(self.files()), 4)
-        listed = json.loads(self.good('backup', '--list', self.target, '--json'))['backups']
+        listed = json.loads(self.good('backup', 'list', self.target, '--json'))['backups']
         self.assertEqual(listed[-1]['number'], 8)
         for one in listed[-2:]:
             self.same(states[one['number'] - 1], self.restore('--at', f'@{one["made"] + 0.001:.6f}'))
-        self.good('backup', '--check', self.target)
+        self.good('backup', 'verify', self.target)
 
     def test_pipes(self):
         """Standard output and input; with --state only what has changed."""
@@ -260,7 +260,7 @@ class Backup(volume.Case):
 
         def send(name, remembered):
             with open(f'{folder}/{name}.pactfs', 'wb') as file:
-                subprocess.run([volume.BINARY, 'backup', self.home, '-', '--state', remembered], check=True, stdout=file, stderr=subprocess.DEVNULL)
+                subprocess.run([volume.BINARY, 'backup', 'create', self.home, '-', '--state', remembered], check=True, stdout=file, stderr=subprocess.DEVNULL)
         for step in range(2):
             if step:
                 self.change(step)
@@ -271,11 +271,11 @@ class Backup(volume.Case):
         self.assertLess(os.path.getsize(f'{folder}/1.pactfs'), os.path.getsize(f'{folder}/0.pactfs') / 2)
         expected = self.state()
         self.same(expected, self.restore(source=folder))
-        whole = subprocess.run([volume.BINARY, 'backup', self.home, '-'], check=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL).stdout
+        whole = subprocess.run([volume.BINARY, 'backup', 'create', self.home, '-'], check=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL).stdout
         where = os.path.join(self.top, 'from-pipe')
-        subprocess.run([volume.BINARY, 'backup', '--restore', '-', where], input=whole, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([volume.BINARY, 'backup', 'restore', '-', where], input=whole, check=True, stdout=subprocess.DEVNULL)
         self.same(expected, where)
-        cut = subprocess.run([volume.BINARY, 'backup', '--restore', '-', where + '2'], input=whole[:-2000], check=False, capture_output=True)
+        cut = subprocess.run([volume.BINARY, 'backup', 'restore', '-', where + '2'], input=whole[:-2000], check=False, capture_output=True)
         self.assertEqual(cut.returncode, 1)
 
     def test_sealed(self):
@@ -288,15 +288,15 @@ class Backup(volume.Case):
         self.backup('--key', key)
         self.change(1)
         self.backup('--key', key)
-        self.bad('backup', self.home, self.target, says=['encrypted', '--key'])
-        self.bad('backup', '--restore', self.target, self.top + '/no', '--key', other, says=['another key'])
+        self.bad('backup', 'create', self.home, self.target, says=['encrypted', '--key'])
+        self.bad('backup', 'restore', self.target, self.top + '/no', '--key', other, says=['another key'])
         self.assertFalse(any(b'names are bytes' in read(file) or b'many' in read(file) for file in self.files()))
         self.same(self.state(), self.restore('--key', key))
         forged = os.path.join(os.path.dirname(self.files()[0]), '9.pactfs')
         with open(forged, 'wb') as file:
-            subprocess.run([volume.BINARY, 'backup', self.home, '-'], check=True, stdout=file, stderr=subprocess.DEVNULL)
-        self.bad('backup', '--restore', forged, self.top + '/no', '--key', key, says=['not encrypted'])
-        listed = json.loads(self.good('backup', '--list', self.target, '--json', '--key', key))['backups']
+            subprocess.run([volume.BINARY, 'backup', 'create', self.home, '-'], check=True, stdout=file, stderr=subprocess.DEVNULL)
+        self.bad('backup', 'restore', forged, self.top + '/no', '--key', key, says=['not encrypted'])
+        listed = json.loads(self.good('backup', 'list', self.target, '--json', '--key', key))['backups']
         self.assertEqual([one['sealed'] for one in listed], [True, True])
         os.unlink(forged)
         first = self.files()[0]
@@ -308,7 +308,7 @@ class Backup(volume.Case):
         one, other = next((i, k) for k in range(len(boxes)) for i in range(k) if len(boxes[i]) == len(boxes[k]))
         boxes[one], boxes[other] = boxes[other], boxes[one]
         write(first, whole[:64] + b''.join(boxes) + whole[at:])
-        self.assertIn('damaged', self.good('backup', '--check', self.target, '--key', key, code=4))
+        self.assertIn('damaged', self.good('backup', 'verify', self.target, '--key', key, code=4))
 
     def test_damage(self):
         """A flipped bit is found, and takes little with it; one that was cut off is no backup."""
@@ -320,18 +320,18 @@ class Backup(volume.Case):
         broken = bytearray(whole)
         broken[len(whole) // 2] ^= 1  # within the noise
         write(file, broken)
-        self.assertIn(': noise (inode', self.good('backup', '--check', self.target, code=4))
+        self.assertIn(': noise (inode', self.good('backup', 'verify', self.target, code=4))
         where = os.path.join(self.top, 'damaged')
-        self.assertIn('noise', self.run_pactfs('backup', '--restore', self.target, where).stderr)
+        self.assertIn('noise', self.run_pactfs('backup', 'restore', self.target, where).stderr)
         self.assertEqual(read(f'{where}/changed'), b'000199 ' * 100)
         write(f'{where}/noise', b'better than half of it')
         write(f'{where}/changed', b'mine')
-        self.assertIn('noise', self.run_pactfs('backup', '--restore', self.target, where, '--replace').stderr)
+        self.assertIn('noise', self.run_pactfs('backup', 'restore', self.target, where, '--overwrite').stderr)
         self.assertEqual((read(f'{where}/noise'), read(f'{where}/changed')), (b'better than half of it', b'000199 ' * 100))
         self.assertEqual([name for name in os.listdir(where) if 'pactfs' in name], [])
         write(file, whole[:-3000])
-        self.good('backup', '--check', self.target, code=4)
-        self.assertIn('full backup is made', self.run_pactfs('backup', self.home, self.target).stderr)
+        self.good('backup', 'verify', self.target, code=4)
+        self.assertIn('full backup is made', self.run_pactfs('backup', 'create', self.home, self.target).stderr)
         write(file, whole)
 
     def test_interrupted(self):
@@ -343,11 +343,11 @@ class Backup(volume.Case):
         self.backup()
         good = self.state()
         write(f'{self.mount}/big', os.urandom(8 << 20))
-        self.bad('backup', self.home, self.target, says=['full'])
+        self.bad('backup', 'create', self.home, self.target, says=['full'])
         self.same(good, self.restore())
         os.unlink(f'{self.mount}/big')
         write(f'{self.mount}/new', b'x')
-        with subprocess.Popen([volume.BINARY, 'backup', self.home, self.target], stdout=subprocess.DEVNULL) as child:
+        with subprocess.Popen([volume.BINARY, 'backup', 'create', self.home, self.target], stdout=subprocess.DEVNULL) as child:
             while child.poll() is None and not glob.glob(f'{self.target}/*/*.part'):
                 pass
             child.send_signal(signal.SIGKILL)
@@ -363,12 +363,12 @@ class Backup(volume.Case):
         subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=8m', 'tmpfs', self.target], check=True)
         self.backup()
         self.backup('--full')
-        self.bad('backup', self.home, self.target, '--full', says=['full', '--keep'])
+        self.bad('backup', 'create', self.home, self.target, '--full', says=['full', '--keep'])
         self.backup('--full', '--keep', '1')
         self.assertEqual(len(self.files()), 1)
         expected = self.state()
         write(f'{self.mount}/noise', os.urandom(6 << 20))
-        self.bad('backup', self.home, self.target, '--keep', '1', says=['full'])
+        self.bad('backup', 'create', self.home, self.target, '--keep', '1', says=['full'])
         self.same(expected, self.restore())
 
     def test_refused(self):
@@ -376,19 +376,19 @@ class Backup(volume.Case):
         self.up()
         os.mkdir(self.target)
         write(f'{self.target}/letter', b'dear')
-        self.bad('backup', self.home, self.target, says=['letter', 'empty'])
-        self.bad('backup', self.home, f'{self.mount}/backups', says=['itself'])
-        self.bad('backup', self.home, f'{self.home}/backups', says=['itself'])
-        self.bad('backup', self.home, code=2, says=['target'])
-        self.bad('backup', self.home, self.target, '--at', 'now', code=2, says=['--at'])
-        self.bad('backup', '--restore', self.target, code=2)
-        self.bad('backup', '--list', self.target, says=['no backup'])
-        self.bad('backup', '--check', self.top + '/nothing', says=['nothing'])
-        self.bad('backup', self.home, self.target, '--key', f'{self.target}/letter', says=['16 bytes'])
+        self.bad('backup', 'create', self.home, self.target, says=['letter', 'empty'])
+        self.bad('backup', 'create', self.home, f'{self.mount}/backups', says=['itself'])
+        self.bad('backup', 'create', self.home, f'{self.home}/backups', says=['itself'])
+        self.bad('backup', 'create', self.home, code=2, says=['target'])
+        self.bad('backup', 'create', self.home, self.target, '--at', 'now', code=2, says=['--at'])
+        self.bad('backup', 'restore', self.target, code=2)
+        self.bad('backup', 'list', self.target, says=['no backup'])
+        self.bad('backup', 'verify', self.top + '/nothing', says=['nothing'])
+        self.bad('backup', 'create', self.home, self.target, '--key', f'{self.target}/letter', says=['16 bytes'])
         self.assertEqual(os.listdir(self.target), ['letter'])
         os.rename(f'{self.target}/letter', f'{self.target}/READ-ME.txt')
-        self.bad('backup', self.home, self.target, says=['READ-ME', 'empty'])
-        self.good('backup', self.home, f'{self.target}/backups')  # that file is somebody else's
+        self.bad('backup', 'create', self.home, self.target, says=['READ-ME', 'empty'])
+        self.good('backup', 'create', self.home, f'{self.target}/backups')  # that file is somebody else's
 
     def test_disk_away(self):
         """A disk that /etc/fstab has for the target is not mounted: nothing is written into the directory below."""
@@ -401,7 +401,7 @@ class Backup(volume.Case):
 
         def backup(first):
             world = f'mount --bind "$0" /etc/fstab && {first} && exec "$@"'  # in a mount namespace of its own
-            return subprocess.run(['unshare', '-m', 'sh', '-c', world, table, volume.BINARY, 'backup', self.home, f'{disk}/backups'],
+            return subprocess.run(['unshare', '-m', 'sh', '-c', world, table, volume.BINARY, 'backup', 'create', self.home, f'{disk}/backups'],
                                   capture_output=True, text=True, timeout=volume.TIMEOUT, check=False)
         done = backup('true')
         self.assertEqual(done.returncode, 1, done.stdout)
@@ -425,7 +425,7 @@ class Backup(volume.Case):
         watched = os.open(folder, os.O_RDONLY)
         self.addCleanup(os.close, watched)
         fcntl.fcntl(watched, fcntl.F_SETSIG, signal.SIGSTOP)  # from the kernel, at each creation
-        with subprocess.Popen([volume.BINARY, 'backup', self.home, self.target], stdout=subprocess.DEVNULL, stderr=stderr, pass_fds=[watched],
+        with subprocess.Popen([volume.BINARY, 'backup', 'create', self.home, self.target], stdout=subprocess.DEVNULL, stderr=stderr, pass_fds=[watched],
                               preexec_fn=lambda: fcntl.fcntl(watched, fcntl.F_NOTIFY, fcntl.DN_CREATE | fcntl.DN_MULTISHOT)) as child:
             try:
                 while os.waitid(os.P_PID, child.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT).si_code == os.CLD_STOPPED:
@@ -476,7 +476,7 @@ class Backup(volume.Case):
 
         def use(child):
             self.assertIn(f'backup (process {child.pid})', self.good('status', self.home))
-            for words in ('up', self.home, '--mount', where), ('mount', where, self.home), ('backup', self.home, where):
+            for words in ('up', self.home, '--mount', where), ('mount', where, self.home), ('backup', 'create', self.home, where):
                 self.bad(*words, says=('backup', f'process {child.pid}'))
                 self.assertFalse(os.path.exists(where))
         self.assertEqual(self.backup_with(use, *glob.glob(f'{self.target}/*/')), 0)
@@ -522,7 +522,7 @@ class Backup(volume.Case):
             resource.setrlimit(resource.RLIMIT_FSIZE, (0, 0))
         self.up()
         state = os.path.join(self.top, 'state')
-        self.bad('backup', self.home, '-', '--state', state, says=('the backup was sent',), preexec_fn=forbid_writes)
+        self.bad('backup', 'create', self.home, '-', '--state', state, says=('the backup was sent',), preexec_fn=forbid_writes)
         self.assertEqual(glob.glob(f'{state}*'), [])
 
     def test_backups_of_then(self):
@@ -531,7 +531,7 @@ class Backup(volume.Case):
             archive.extractall(self.top)
         for words in ((), ('--key', f'{self.top}/stored-backup/key')):
             source = f'{self.top}/stored-backup/{"sealed" if words else "open"}'
-            self.good('backup', '--check', source, *words)
+            self.good('backup', 'verify', source, *words)
             where = self.restore(*words, source=source)
             self.assertEqual(read(f'{where}/new 1'), b'n' * 1000)
             self.assertEqual(os.getxattr(f'{where}/new 1', 'user.step'), b'1')

@@ -131,7 +131,7 @@ class Bad(volume.Case):
         os.unlink(os.path.join(self.mount, 'file0'))
         self.assertIn('before', self.good('snapshot', 'list', self.home))
         self.bad('snapshot', 'delete', self.home, 'befor', says=["did you mean 'before'"])
-        self.bad('trash', self.mount, says=['.snapshots'])
+        self.bad('trash', 'list', self.mount, says=['.snapshots'])
         self.bad('restore', self.mount, '--at', 'before', says=['whole volume', '.snapshots'])
         self.good('down', self.home)
         self.good('up', self.home, '--mount', self.mount, '--rebuild-index')

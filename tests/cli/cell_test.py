@@ -110,7 +110,7 @@ class Cell(volume.Case):
         self.assertIn('belongs to another user', done.stdout)
 
     def test_no_home_of_a_cell(self):
-        for words in (['nodes'], ['invite'], ['leave'], ['certificates'], ['volume', 'list'],
+        for words in (['node', 'list'], ['invite'], ['leave'], ['certificate', 'list'], ['volume', 'list'],
                       ['mount', 'work', self.mount, '--home', self.home]):
             home = [] if '--home' in words else ['--home', self.home]
             self.refused(*words, *home, says=['no home of a cell', 'pactfs init'])
@@ -123,9 +123,9 @@ class Cell(volume.Case):
 
     def test_default_homes(self):
         home = self.cell_home()
-        self.refused('nodes', says=[os.path.join(self.top, 'data', 'pactfs')])
-        self.refused('nodes', env=dict(self.env, PACTFS_HOME=home), says=['no certificate'])
-        self.refused('nodes', '--home', home, says=['no certificate'])
+        self.refused('node', 'list', says=[os.path.join(self.top, 'data', 'pactfs')])
+        self.refused('node', 'list', env=dict(self.env, PACTFS_HOME=home), says=['no certificate'])
+        self.refused('node', 'list', '--home', home, says=['no certificate'])
         text = self.good('status', home, code=3)
         self.assertIn('lab', text)
         state = json.loads(self.good('status', home, '--json', code=3))
@@ -141,7 +141,7 @@ class Cell(volume.Case):
         home = self.cell_home()
         with open(os.path.join(home, 'cell.json'), 'w', encoding='utf-8') as file:
             file.write('{"cell": 7')
-        self.refused('nodes', '--home', home, says=['cell.json'])
+        self.refused('node', 'list', '--home', home, says=['cell.json'])
 
     # --- contracts ---
 

@@ -76,7 +76,7 @@ class Demo(Shown):
         self.demo('heal')
         for name in ('alpha', 'beta', 'gamma'):
             home = os.path.join(self.dir, name)
-            if not json.loads(self.good('nodes', '--json', '--home', home))['current']:
+            if not json.loads(self.good('node', 'list', '--json', '--home', home))['current']:
                 self.fail(f'{name} is not current: {self.good("status", "--json", home)}')
         self.good('volume', 'show', 'demo', '--watch', '--home', os.path.join(self.dir, 'beta'))
         self.assertEqual(self.states(), ['running'] * 3)
@@ -239,7 +239,7 @@ class Demo(Shown):
         self.bad('join', code, home + '2', says=['used already', ': pactfs invite\n'])  # on another machine, from its home
         code = self.good('invite', '--home', os.path.join(self.dir, 'alpha')).strip()
         self.bad('join', code, home + '2', code=2, says=['--listen'])
-        self.assertIn('gamma', self.good('nodes', '--home', home))
+        self.assertIn('gamma', self.good('node', 'list', '--home', home))
         self.bad('volume', 'create', 'mine', '--home', home, says=['Permission denied', 'administrator role', 'node of the cell', 'invite --administrator'])
         self.bad('mount', 'dem', mount, '--home', home, says=["did you mean 'demo'"])
         self.assertFalse(os.path.exists(mount))

@@ -105,7 +105,7 @@ FAULTS = [
     (lambda c: c.status[2].update(wire={'version': 3}), ['upgrade']),
     (lambda c: c.status[2].update(certificate={'not_after': NOW + DAY}), ['down /2; up /2']),
     (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'ok', 'total': 100, 'available': 1}]), ['free-space']),
-    (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'unavailable'}]), ['repair-disk', 'disk remove /d --home /2']),
+    (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'unavailable'}]), ['repair-disk', 'disk delete /d --home /2']),
     (lambda c: c.disks.append({'path': '/d', 'number': 7, 'node': 9}), ['disk add /d --home /1']),
     (lambda c: damage(c, unrepaired=0, trouble='It cannot start.'), ['repair-replica']),
     (damage, ['scrub v --home /1']),
@@ -117,7 +117,7 @@ FAULTS = [
     (lambda c: c.homes[1].update(quarantine=[{'kind': 'replica', 'id': 'q'}]),
      ['quarantine mount q DIR --home /1', 'quarantine delete q --yes --home /1']),
     (lambda c: c.homes[1].update(quarantine=[{'kind': 'witness', 'id': 'q'}]), ['quarantine acknowledge q --home /1']),
-    (lambda c: c.homes.update(client={'path': '/c', 'role': 'client', 'nodes': [{'number': 8}]}), ['nodes host3:1 --home /c']),
+    (lambda c: c.homes.update(client={'path': '/c', 'role': 'client', 'nodes': [{'number': 8}]}), ['node list host3:1 --home /c']),
     (lambda c: c.homes.update(client={'path': '/c', 'role': 'client', 'not_after': NOW - DAY}), ['join-again']),
 ]
 

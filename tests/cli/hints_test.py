@@ -171,7 +171,7 @@ class Hints(volume.Case):
         self.addCleanup(self.run_pactfs, 'down', '--force', self.home)
         made = self.said('init', self.home, '--listen', f'127.0.0.1:{free_ports()}')
         self.assertIn('then, there: pactfs join CODE', made)  # not with a home of this machine
-        created = self.follow(made, 'invite', 'volume', 'status', 'nodes')
+        created = self.follow(made, 'invite', 'volume', 'status', 'node')
         self.follow(created, 'mount', 'explain')
         self.assertTrue(os.path.ismount(self.mount))
         self.follow(self.said('umount', self.mount, '--home', self.home), 'mount')
@@ -190,7 +190,7 @@ class Hints(volume.Case):
         self.follow(self.said('volume', 'delete', 'work', '--yes', '--home', self.home), 'restore')
         self.follow(self.said('volume', 'show', 'elephant', '--home', self.home, code=1), 'list')
         self.said('down', self.home)
-        self.follow(self.said('nodes', '--home', self.home, code=1), 'up')
+        self.follow(self.said('node', 'list', '--home', self.home, code=1), 'up')
 
 
 if __name__ == '__main__':

@@ -43,7 +43,7 @@ class Join(TwoNodes):
         return etcd
 
     def members(self, name):
-        nodes = json.loads(self.good('nodes', '--json', '--home', os.path.join(self.top, name)))['nodes']
+        nodes = json.loads(self.good('node', 'list', '--json', '--home', os.path.join(self.top, name)))['nodes']
         return sum(node['registry'] for node in nodes)
 
     def test_third_join_returns_with_three_voting_members(self):

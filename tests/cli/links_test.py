@@ -29,10 +29,10 @@ class Links(volume.Case):
         os.chown(self.home, USER, USER)
         for name in ('log', 'state.new', 'volume/format.new'):
             self.plant(f'{self.home}/{name}')
-            self.bad('backup', self.home, f'{self.top}/backups', says=['symbolic link'])
+            self.bad('backup', 'create', self.home, f'{self.top}/backups', says=['symbolic link'])
             self.assertEqual(read(self.outside), b'precious')
             os.unlink(f'{self.home}/{name}')
-        self.good('backup', self.home, f'{self.top}/backups')
+        self.good('backup', 'create', self.home, f'{self.top}/backups')
 
     def test_output_file(self):
         record = ['record', self.top, '--workload', 'register', '--operations', '5', '--output']

@@ -35,13 +35,13 @@ class MultiWriter(demo_test.Shown):
         return found
 
     def backup(self):
-        return json.loads(self.at('alpha', 'backup', 'demo', f'{self.top}/backups', '--json'))
+        return json.loads(self.at('alpha', 'backup', 'create', 'demo', f'{self.top}/backups', '--json'))
 
     def test_edge(self):
         self.start('edge', 'size=64M')
         self.write('file', 'first')
         self.write('revived', 'old')
-        self.at('alpha', 'snapshot', 'demo', 'before')
+        self.at('alpha', 'snapshot', 'create', 'demo', 'before')
         self.write('file', 'second')
         self.until(lambda: 'before' in self.at('beta', 'snapshot', 'list', 'demo'))
         self.assertEqual(self.contents(f'{self.other}/.snapshots/before'), {'file': 'first', 'revived': 'old'})
@@ -61,7 +61,7 @@ class MultiWriter(demo_test.Shown):
         self.demo('heal')
         self.until(lambda: self.contents(self.mount) == self.contents(self.other))
         self.assertFalse(self.backup()['whole'])
-        self.good('backup', '--restore', f'{self.top}/backups', f'{self.top}/restored')
+        self.good('backup', 'restore', f'{self.top}/backups', f'{self.top}/restored')
         self.assertEqual(self.contents(f'{self.top}/restored'), self.contents(self.mount))
         self.assertEqual(len(self.contents(self.mount)), 2)
 
@@ -83,7 +83,7 @@ class MultiWriter(demo_test.Shown):
         self.demo('heal')
         self.until(lambda: os.path.isdir(f'{self.mount}/revived') and self.contents(f'{self.mount}/revived') == {'added': 'new'})
         self.assertFalse(self.backup()['whole'])
-        self.good('backup', '--restore', f'{self.top}/backups', f'{self.top}/restored')
+        self.good('backup', 'restore', f'{self.top}/backups', f'{self.top}/restored')
         self.assertEqual(self.contents(f'{self.top}/restored/revived'), {'added': 'new'})
 
     def test_offline(self):

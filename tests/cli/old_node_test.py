@@ -23,7 +23,7 @@ class OldNode(site.Case):
         server = self.enterContext(socketserver.UnixStreamServer(f'{node.home}/control', Ignorant))
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.shutdown)
-        for words in (('nodes', '--where', 'a=b'), ('volume', 'list', '--where', 'a=b'), ('invite', '--volume')):
+        for words in (('node', 'list', '--where', 'a=b'), ('volume', 'list', '--where', 'a=b'), ('invite', '--volume')):
             for server.version, said in ((2, 'Node other runs an older version .* 0.3 or later'), (3, 'has ignored a part')):
                 with self.subTest(words=words, version=server.version):
                     self.assertRegex(node.run(*words, code=1).stderr, said)

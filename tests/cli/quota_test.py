@@ -37,7 +37,7 @@ class Quota(volume.Case):
         self.assertEqual(caught.exception.errno, number)
 
     def accounts(self, *words):
-        answer = json.loads(self.good('quota', *words, '--json'))
+        answer = json.loads(self.good('quota', 'show', *words, '--json'))
         return {(row['type'], row['name']): row for row in answer['accounts']}
 
     def counted(self, *words):
@@ -61,7 +61,7 @@ class Quota(volume.Case):
         os.makedirs(self.path('films', 'old'))
         for i in range(150):
             self.write(5000, 'films', 'old', str(i))
-        self.assertIn('no quotas', self.good('quota', self.mount))
+        self.assertIn('no quotas', self.good('quota', 'show', self.mount))
         self.good('quota', 'set', self.path('films'), '4M', '--files', '159')
         row = self.counted(self.path('films'))[('directory', '/films')]
         self.assertEqual((row['used_bytes'], row['used_files']), self.du('films'))
@@ -85,9 +85,9 @@ class Quota(volume.Case):
         row = self.accounts(self.mount)[('directory', '/films')]
         self.assertEqual((row['used_bytes'], row['used_files']), self.du('films'))
         self.assertEqual(row['used_files'], 7)
-        self.good('quota', 'remove', self.path('films'))
+        self.good('quota', 'delete', self.path('films'))
         self.counted(self.mount)
-        self.assertIn('no quotas', self.good('quota', self.mount))
+        self.assertIn('no quotas', self.good('quota', 'show', self.mount))
 
     def test_many_directories(self):
         """Their paths are found together, and named as they are."""
@@ -96,7 +96,7 @@ class Quota(volume.Case):
             os.makedirs(self.path(path[1:]))
             self.good('quota', 'set', self.path(path[1:]), '1G')
         self.assertEqual(set(self.accounts(self.mount)), {('directory', path) for path in made})
-        self.assertNotIn('two\nlines', self.good('quota', self.mount))
+        self.assertNotIn('two\nlines', self.good('quota', 'show', self.mount))
         self.assertIn('Quotas are set', self.good('explain', self.home))
         self.assertEqual(self.accounts(self.home), self.accounts(self.mount))
 
@@ -110,8 +110,8 @@ class Quota(volume.Case):
         self.assertEqual((row['used_bytes'], row['used_files'], row['limit_files']), (20 * 12288, 20, None))
         self.write(MIB, 'large')
         self.fails(errno.EDQUOT, os.chown, self.path('large'), ANNA, -1)
-        self.assertIn(f'user {ANNA}', self.good('quota', self.path('d'), '--user', str(ANNA)))
-        self.good('quota', 'remove', self.mount, '--user', str(ANNA))
+        self.assertIn(f'user {ANNA}', self.good('quota', 'show', self.path('d'), '--user', str(ANNA)))
+        self.good('quota', 'delete', self.mount, '--user', str(ANNA))
         os.chown(self.path('large'), ANNA, -1)
 
     def test_bad(self):
@@ -121,8 +121,8 @@ class Quota(volume.Case):
         self.bad('quota', 'set', self.mount, '1G', '--user', 'nobody-here', says=['no user'])
         self.bad('quota', 'set', self.mount, '1G', '--user', '1', '--group', '1', code=2, says=['two quotas'])
         self.bad('quota', 'set', self.top, '1G', says=['in no mounted volume'])
-        self.bad('quota', 'nothing', says=["no volume 'nothing'"])
-        self.bad('quota', 'remove', self.mount, says=['no such quota'])
+        self.bad('quota', 'show', 'nothing', says=["no volume 'nothing'"])
+        self.bad('quota', 'delete', self.mount, says=['no such quota'])
         self.bad('quota', 'sett', self.mount, '1G', code=2, says=['did you mean', 'quota set'])
         self.write(1, 'file')
         self.bad('quota', 'set', self.path('file'), '1G', says=['not a directory'])

@@ -41,9 +41,9 @@ class Demo(volume.Case):
             self.good('volume', 'create', preset, '--contract', preset, *self.alpha)
             where = self.mounted(preset, self.alpha)
             refused = [('quota', 'set', where, '1G'), ('quota', 'set', preset, '1G', '--user', '5'),
-                       ('mount', '--at', '1s ago', preset, self.top + '/then'), ('txn', where, '--', 'true'), ('take', preset),
+                       ('mount', '--at', '1s ago', preset, self.top + '/then'), ('txn', where, '--', 'true'), ('hoard', 'create', preset),
                        ('volume', 'move', preset, 'beta')]
-            refused += [('trash', preset), ('conflicts', preset), ('snapshot', preset, 'one')] if preset == 'bft' else []
+            refused += [('trash', 'list', preset), ('conflict', 'list', preset), ('snapshot', 'create', preset, 'one')] if preset == 'bft' else []
             for command, *words in refused:
                 with self.subTest(preset=preset, command=command):
                     said = self.bad(command, *self.alpha, *words, says=[f"'{preset}'", f'(replicate = {scheme})'])

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""pactfs restore --over: the tree is as it was, keeps its inodes, and nothing outside it changes."""
+"""pactfs restore --overwrite: the tree is as it was, keeps its inodes, and nothing outside it changes."""
 import os
 import random
 import shutil
@@ -25,7 +25,7 @@ class Rollback(volume.Case):
         return tree(self.dir)
 
     def over(self, path=None, name='then', **options):
-        return self.good('restore', path or self.dir, '--at', name, '--over', **options)
+        return self.good('restore', path or self.dir, '--at', name, '--overwrite', **options)
 
     def bind(self, source, where):
         subprocess.run(['mount', '--bind', source, where], check=True)
@@ -90,7 +90,7 @@ class Rollback(volume.Case):
         self.over()
         self.assertEqual({name: os.stat(f'{self.dir}/{name}').st_ino for name in inodes}, inodes)
         self.assertEqual([read(f'{self.mount}/{name}') for name in ('outside', 'saved', 'd/linked later')], [b'old', b'newer', b'old'])
-        self.assertIn('7.0 MiB', self.good('quota', f'{self.dir}/inner'))
+        self.assertIn('7.0 MiB', self.good('quota', 'show', f'{self.dir}/inner'))
         self.assertEqual(os.listdir(f'{self.dir}/.snapshots'), ['then'])
 
     def test_lost_quota_is_reported(self):
@@ -108,7 +108,7 @@ class Rollback(volume.Case):
         here = {'cwd': self.top, 'env': {**os.environ, 'PACTFS_HOME': f'{self.top}/none'}}
         self.snapshot('listed')
         self.assertEqual(self.good('snapshot', 'list', os.path.basename(self.mount), **here), 'listed\n')
-        self.bad('trash', os.path.basename(self.mount), says=['.snapshots'], **here)
+        self.bad('trash', 'list', os.path.basename(self.mount), says=['.snapshots'], **here)
 
     def test_quota_for_one_tree(self):
         self.good('quota', 'set', self.dir, '4M')
@@ -121,7 +121,7 @@ class Rollback(volume.Case):
         self.assertEqual(tree(self.dir), expected)
         write(f'{self.dir}/z', b'small')
         self.good('quota', 'set', self.dir, '1M')
-        self.bad('restore', self.dir, '--at', 'then', '--over', says=['quota', 'Nothing was changed'])
+        self.bad('restore', self.dir, '--at', 'then', '--overwrite', says=['quota', 'Nothing was changed'])
         self.assertEqual(read(f'{self.dir}/z'), b'small')
 
     def test_listed_snapshot_has_its_own_attributes(self):
@@ -146,7 +146,7 @@ class Rollback(volume.Case):
             write(f'{source}/file', b'the only copy')
             self.bind(source, where)
             for path in (f'{self.dir}/{name}', where, f'{where}/file'):
-                self.bad('restore', path, '--at', name, '--over', says=['mounted'])
+                self.bad('restore', path, '--at', name, '--overwrite', says=['mounted'])
             self.assertEqual(read(f'{source}/file'), b'the only copy')
 
     def test_links_lead_nowhere(self):
@@ -177,7 +177,7 @@ class Rollback(volume.Case):
         os.chown(self.dir, 1234, 1234)
         as_user('mkdir a; echo old > a/file; chmod -R a-w a')
         expected = self.snapshot()
-        as_user('chmod -R u+w a; echo newer > a/file; mkdir a/b; touch a/b/c; chmod -R a-w a; "$0" restore "$1" --at then --over')
+        as_user('chmod -R u+w a; echo newer > a/file; mkdir a/b; touch a/b/c; chmod -R a-w a; "$0" restore "$1" --at then --overwrite')
         self.assertEqual(tree(self.dir), expected)
 
     def test_owner_that_cannot_be_restored(self):

@@ -12,8 +12,8 @@ from harness import volume
 NAMES = ['red\x1b[31m\nline', 'csi\x9b2J\x7f', os.fsdecode(b'caf\xe9\x9b')]
 # Commands that fail, each with a name in the place of {}. No home exists.
 FAILING = ['status {}', 'explain {}', 'scrub {}', 'top {}', 'clean {}', 'check {}', 'sim {}', 'sim --set {}', 'where {}', 'join {}',
-           'nodes --home {}', 'volume {}', 'volume create x --contract {}', 'quota {}', 'snapshot {} {}', 'trash {}', 'versions {}',
-           'take {}', 'conflicts {}', 'agree {}', 'apply {} {}', 'backup --list {}', 'backup --restore {} out', 'demo {}',
+           'node list --home {}', 'volume {}', 'volume create x --contract {}', 'quota show {}', 'snapshot create {} {}', 'trash list {}', 'version list {}',
+           'hoard create {}', 'conflict list {}', 'agree {}', 'apply {} {}', 'backup list {}', 'backup restore {} out', 'demo {}',
            'up {}/below/home', 'restore {} --at {}', 'mount {} {}', 'umount {}', 'serve {}/below/home', 'help {}', '{}']
 
 
@@ -65,7 +65,7 @@ class Text(volume.Case):
                 with open(f'{mount}/{name}', 'w', encoding='utf-8') as file:
                     file.write('text')
                 os.mkdir(mount + '/.snapshots/before')
-                for words in (['status', home], ['explain', home], ['scrub', home], ['quota', mount]):
+                for words in (['status', home], ['explain', home], ['scrub', home], ['quota', 'show', mount]):
                     self.assertEqual(self.printable(*words)[0], 0, words)
                     self.assertTrue(json.loads(self.printable(*words, '--json')[1])['ok'], words)
                 self.assertEqual(self.printable('restore', f'{mount}/{name}', '--at', 'before')[0], 0)

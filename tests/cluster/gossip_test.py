@@ -81,13 +81,13 @@ class Gossip(unittest.TestCase):
         git(f'{one}/project', 'fsck', '--strict')
         self.assertEqual(insert(f'{two}/base', 'third'), 3)
         for node in self.nodes:
-            self.assertEqual(sorted(one['path'] for one in node.json('conflicts', 'work')['conflicts']), ['/' + beside[0], '/removed'])
+            self.assertEqual(sorted(one['path'] for one in node.json('conflict', 'list', 'work')['conflicts']), ['/' + beside[0], '/removed'])
         for node, goes in ((self.nodes[0], 'both'), (self.nodes[2], beside[0])):
-            self.assertEqual(self.nodes[1].json('conflicts', '--keep', node.name, 'work', 'both', '--dry-run')['lost'], ['/' + goes])
-        self.nodes[1].run('conflicts', '--merge', 'union', 'work', '--home', self.nodes[1].home)
+            self.assertEqual(self.nodes[1].json('conflict', 'keep', 'work', node.name, 'both', '--dry-run')['lost'], ['/' + goes])
+        self.nodes[1].run('conflict', 'merge', 'work', 'union', '--home', self.nodes[1].home)
         self.until_alike()
         self.assertEqual(read(f'{away}/both'), 'at home\non the way\n')
-        self.assertEqual([one['path'] for one in self.nodes[2].json('conflicts', 'work')['conflicts']], ['/removed'])
+        self.assertEqual([one['path'] for one in self.nodes[2].json('conflict', 'list', 'work')['conflicts']], ['/removed'])
         self.assertIn(os.getxattr(f'{away}/both', 'system.pactfs.state'), (b'tentative', b'stable'))
 
     def test_another_replica(self):
@@ -133,7 +133,7 @@ class Gossip(unittest.TestCase):
         self.assertEqual({name: read(f'{away}/{name}') for name in os.listdir(away)},
                          {'both': 'at home\n', copy: 'on the way\n', 'removed': 'still needed\n', 'after': 'back\n',
                           'log': 'as it was\nat home\non the way\n'})
-        self.assertEqual(sorted(one['path'] for one in first.json('conflicts', 'work')['conflicts']), ['/' + copy, '/removed'])
+        self.assertEqual(sorted(one['path'] for one in first.json('conflict', 'list', 'work')['conflicts']), ['/' + copy, '/removed'])
         kept, = third.json('quarantine', 'list', '--home', third.home)['entries']
         where = os.path.dirname(third.home) + '/kept'
         third.run('quarantine', 'mount', kept['id'], where, '--home', third.home)

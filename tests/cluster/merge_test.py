@@ -21,7 +21,7 @@ class Merge(unittest.TestCase):
         (self.node,), (self.laptop,) = self.machines.cell(1, clients=1)
 
     def taken(self):
-        return next(iter(self.laptop.json('take', '--list')['taken']), {})
+        return next(iter(self.laptop.json('hoard', 'list')['taken']), {})
 
     def both_change(self, *contract, before=lambda: None):
         """Each file is made, then changed by both: the laptop has the last line, or all of it."""
@@ -30,7 +30,7 @@ class Merge(unittest.TestCase):
         files = ('in place.md', 'saved.md', 'same.md', 'log')
         for name in files:
             write(f'{self.there}/{name}', BEFORE)
-        self.laptop.json('take', 'work')
+        self.laptop.json('hoard', 'create', 'work')
         mm.until('all is on both sides', lambda: self.taken().get('safe'))
         before()
         self.laptop.cut()
@@ -45,64 +45,64 @@ class Merge(unittest.TestCase):
 
     def merge(self, *words, code=0):
         """What it printed."""
-        done = subprocess.run([*self.node.inside(), mm.BINARY, 'conflicts', '--merge', *words, '--home', self.node.home], check=False, text=True,
+        done = subprocess.run([*self.node.inside(), mm.BINARY, 'conflict', 'merge', 'work', *words, '--home', self.node.home], check=False, text=True,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=mm.TIMEOUT)
         self.assertEqual(done.returncode, code, done.stdout)
         return done.stdout
 
     def left(self):
-        return sorted(one['path'].partition('.')[0] if one['path'].endswith('Z.md') else '' for one in self.node.json('conflicts', 'work')['conflicts'])
+        return sorted(one['path'].partition('.')[0] if one['path'].endswith('Z.md') else '' for one in self.node.json('conflict', 'list', 'work')['conflicts'])
 
     def test_merge(self):
         both = BEFORE.replace('one', 'ONE').replace('five', 'laptop')
         self.both_change('versions=write(1d)')
-        self.assertIn('2 files would be merged', self.merge('text', 'work', '*.md', '--dry-run', code=1))
+        self.assertIn('2 files would be merged', self.merge('text', '*.md', '--dry-run', code=1))
         self.assertEqual(len(os.listdir(self.there)), 8)
-        self.assertIn('same lines', self.merge('text', 'work', '*.md', code=1))
+        self.assertIn('same lines', self.merge('text', '*.md', code=1))
         for name in ('in place.md', 'saved.md'):
             self.assertEqual(read(f'{self.there}/{name}'), both)
             self.assertEqual(read(f'{self.here}/{name}'), both)
         self.assertEqual(self.left(), ['', '/same'])
 
-        self.assertIn('exit code 3', self.merge('echo wrong; exit 3;', 'work', 'log', code=1))
-        self.merge('git merge-file -p', 'work', 'log')
+        self.assertIn('exit code 3', self.merge('echo wrong; exit 3;', 'log', code=1))
+        self.merge('git merge-file -p', 'log')
         self.assertEqual(read(f'{self.there}/log'), both)
-        self.merge('union', 'work')
+        self.merge('union')
         self.assertEqual(read(f'{self.there}/same.md'), BEFORE.replace('one', 'ONE\nlaptop'))
         self.assertEqual((self.left(), len(os.listdir(self.there))), ([], 4))
-        self.assertIn('0 files', self.merge('text', 'work'))
+        self.assertIn('0 files', self.merge('text'))
 
     def keep(self, *words):
-        return self.node.json('conflicts', '--keep', *words)
+        return self.node.json('conflict', 'keep', 'work', *words)
 
     def test_keep(self):
         """By the name of a machine, wherever its version lies. The laptop is x, and has written each file last."""
         self.both_change()
         names = sorted(os.listdir(self.there))
-        self.assertEqual(self.keep('others', 'work', 'log', '--dry-run')['lost'], ['/log'])
-        self.assertEqual(self.keep('x', 'work', 'log', '--dry-run')['lost'], ['/' + name for name in names if name.startswith('log.')])
-        self.assertEqual(self.node.json('conflicts', '--forget', '--dry-run', 'work')['forgotten'], 4)
-        self.node.run('conflicts', '--keep', 'nobody', 'work', '*', '--home', self.node.home, code=2)
+        self.assertEqual(self.keep('others', 'log', '--dry-run')['lost'], ['/log'])
+        self.assertEqual(self.keep('x', 'log', '--dry-run')['lost'], ['/' + name for name in names if name.startswith('log.')])
+        self.assertEqual(self.node.json('conflict', 'forget', '--dry-run', 'work')['forgotten'], 4)
+        self.node.run('conflict', 'keep', 'work', 'nobody', '*', '--home', self.node.home, code=2)
         self.assertEqual((sorted(os.listdir(self.there)), len(self.left())), (names, 4))
 
-        self.keep('others', 'work', 'log')
-        self.keep('x', 'work', 'saved.md')
+        self.keep('others', 'log')
+        self.keep('x', 'saved.md')
         self.assertEqual((read(f'{self.there}/log'), read(f'{self.there}/saved.md')), (BEFORE.replace('one', 'ONE'), BEFORE.replace('five', 'laptop')))
         os.unlink(f'{self.there}/same.md')  # what lies beside is all that is left of it
-        skipped = json.loads(self.node.run('conflicts', '--keep', 'named', 'work', 'same.md', '--json', '--home', self.node.home, code=1))
+        skipped = json.loads(self.node.run('conflict', 'keep', 'work', 'named', 'same.md', '--json', '--home', self.node.home, code=1))
         self.assertEqual([one['why'] for one in skipped['left']], ['it is the only version that is left'])
         self.assertEqual((self.left(), len(os.listdir(self.there))), (['/in place', '/same'], 5))
 
     def test_before(self):
         """A snapshot has the version from which both began, or nobody has it."""
-        self.both_change(before=lambda: self.node.run('snapshot', 'work', 'before', '--home', self.node.home))
-        self.merge('text', 'work', 'saved*')
+        self.both_change(before=lambda: self.node.run('snapshot', 'create', 'work', 'before', '--home', self.node.home))
+        self.merge('text', 'saved*')
         self.node.run('snapshot', 'delete', 'work', 'before', '--home', self.node.home)
-        self.assertIn('no longer has', self.merge('text', 'work', 'log', code=1))
+        self.assertIn('no longer has', self.merge('text', 'log', code=1))
         # What somebody changes while a command works on it stays.
-        self.assertIn('meanwhile', self.merge(f'echo new > {self.there}/log; cat', 'work', 'log', code=1))
+        self.assertIn('meanwhile', self.merge(f'echo new > {self.there}/log; cat', 'log', code=1))
         self.assertEqual(read(f'{self.there}/log'), 'new\n')
-        self.merge('union', 'work')
+        self.merge('union')
         self.assertEqual((self.left(), len(os.listdir(self.there))), ([], 4))
 
 

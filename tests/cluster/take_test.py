@@ -94,7 +94,7 @@ class Take(unittest.TestCase):
 
     def taken(self):
         """What the laptop says of its copy; {} without one."""
-        return next(iter(self.laptop.json('take', '--list')['taken']), {})
+        return next(iter(self.laptop.json('hoard', 'list')['taken']), {})
 
     def until_safe(self):
         mm.until('all is on both sides', lambda: self.taken().get('safe'))
@@ -110,7 +110,7 @@ class Take(unittest.TestCase):
         self.assertEqual(here, there)
 
     def take(self):
-        answer = self.laptop.json('take', 'work')
+        answer = self.laptop.json('hoard', 'create', 'work')
         self.assertTrue(answer['ok'] and answer['whole'], answer)
         self.until_safe()
 
@@ -183,16 +183,16 @@ class Take(unittest.TestCase):
             self.assertEqual(git(f'{self.there}/shared', where, 'log', '--format=%s').split('\n')[:2], [last, 'first'])
         self.assertEqual(insert(f'{self.there}/base', 'fourth'), 4)
 
-        told = self.node.json('conflicts', 'work')['conflicts']
+        told = self.node.json('conflict', 'list', 'work')['conflicts']
         self.assertIn('/' + beside[0], [one['path'] for one in told])
         self.assertEqual({one['machine'] for one in told}, {'x'})
-        self.node.run('conflicts', '--keep', 'beside', 'work', 'both*', '--home', self.node.home)
+        self.node.run('conflict', 'keep', 'work', 'beside', 'both*', '--home', self.node.home)
         self.assertEqual(read(f'{self.there}/both'), 'by the others\n')
         self.assertNotIn(beside[0], os.listdir(self.there))
-        told = self.node.json('conflicts', 'work')['conflicts']
+        told = self.node.json('conflict', 'list', 'work')['conflicts']
         self.assertEqual(sorted(one['path'] for one in told), ['/marked', '/removed', f'/shared/{other}'])
-        self.node.run('conflicts', '--forget', 'work', '--home', self.node.home)
-        self.assertEqual(self.node.json('conflicts', 'work')['conflicts'], [])
+        self.node.run('conflict', 'forget', 'work', '--home', self.node.home)
+        self.assertEqual(self.node.json('conflict', 'list', 'work')['conflicts'], [])
 
     def kill(self):
         """The mount's process dies, and the volume is mounted anew."""
@@ -206,7 +206,7 @@ class Take(unittest.TestCase):
         """In each state; where no node is in reach, too."""
         for number in range(FILES):
             write(f'{self.there}/{number}', 'x' * number)
-        command = self.laptop.popen(mm.BINARY, 'take', 'work', '--home', self.laptop.home, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        command = self.laptop.popen(mm.BINARY, 'hoard', 'create', 'work', '--home', self.laptop.home, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         mm.until('it copies', self.taken)
         self.kill()
         command.wait(mm.TIMEOUT)
@@ -241,10 +241,10 @@ class Take(unittest.TestCase):
             os.mkdir(f'{self.there}/{folder}')
         for name in ('note', 'old', 'gone', 'thesis/one', 'photos/large', 'photos/last summer/sea'):
             write(f'{self.there}/{name}', f'{name}\n' * 1000)
-        self.assertIn("there is no nothing in 'work'", self.refused('take', 'work', 'thesis', 'nothing'))
-        self.assertIn('another volume', self.refused('take', 'work', '../'))
+        self.assertIn("there is no nothing in 'work'", self.refused('hoard', 'create', 'work', 'thesis', 'nothing'))
+        self.assertIn('another volume', self.refused('hoard', 'create', 'work', '../'))
         self.assertEqual(self.taken(), {})
-        answer = self.laptop.json('take', 'work', 'thesis/', f'{self.here}/photos/last summer')
+        answer = self.laptop.json('hoard', 'create', 'work', 'thesis/', f'{self.here}/photos/last summer')
         self.assertEqual(([one['path'] for one in answer['paths']], answer['whole']), (['thesis', 'photos/last summer'], True))
         self.assertEqual(os.getxattr(f'{self.here}/note', 'user.pactfs.contents'), b'elsewhere')
         self.assertEqual(os.getxattr(f'{self.here}/thesis/one', 'user.pactfs.contents'), b'here')
@@ -252,7 +252,7 @@ class Take(unittest.TestCase):
         write(f'{self.there}/book/two', 'made later\n')
         self.until_safe()
         self.assertEqual([one['now'] for one in self.taken()['paths']], ['book', 'photos/last summer'])
-        self.assertIn('thesis (now book) and', self.laptop.run('take', '--list', '--home', self.laptop.home))
+        self.assertIn('thesis (now book) and', self.laptop.run('hoard', 'list', '--home', self.laptop.home))
         self.cut()
 
         self.assertEqual(sorted(os.listdir(self.here)), ['book', 'gone', 'note', 'old', 'photos'])
@@ -276,11 +276,11 @@ class Take(unittest.TestCase):
         self.until_safe()
         self.assertEqual(read(f'{self.there}/note'), 'all new\n')
         self.assertEqual(read(f'{self.there}/photos/renamed'), 'old\n' * 1000)
-        self.assertEqual(self.node.json('conflicts', 'work')['conflicts'], [])
+        self.assertEqual(self.node.json('conflict', 'list', 'work')['conflicts'], [])
 
-        self.laptop.run('take', 'work', 'photos', '--home', self.laptop.home)  # one more
-        self.assertIn('not a hoarded path', self.refused('take', '--off', 'work', 'note'))
-        self.laptop.run('take', '--off', 'work', 'thesis/', '--home', self.laptop.home)  # its earlier name
+        self.laptop.run('hoard', 'create', 'work', 'photos', '--home', self.laptop.home)  # one more
+        self.assertIn('not a hoarded path', self.refused('hoard', 'delete', 'work', 'note'))
+        self.laptop.run('hoard', 'delete', 'work', 'thesis/', '--home', self.laptop.home)  # its earlier name
         self.until_safe()
         mm.until('they are let go', lambda: os.getxattr(f'{self.here}/book/one', 'user.pactfs.contents') == b'elsewhere')
         self.cut()
@@ -288,7 +288,7 @@ class Take(unittest.TestCase):
         self.elsewhere(f'{self.here}/book/one')
         self.laptop.heal_network()
         self.compare()
-        self.laptop.run('take', 'work', '--home', self.laptop.home)  # all the rest
+        self.laptop.run('hoard', 'create', 'work', '--home', self.laptop.home)  # all the rest
         self.until_safe()
         self.cut()
         self.compare_trees()
@@ -299,7 +299,7 @@ class Take(unittest.TestCase):
         for name in ('chosen', 'read', 'written', 'unused', 'huge'):
             write(f'{self.there}/{name}', f'{name}\n' * 1000)
         os.truncate(f'{self.there}/huge', 1 << 30)
-        self.laptop.json('take', 'work', 'chosen')
+        self.laptop.json('hoard', 'create', 'work', 'chosen')
         self.assertEqual(read(f'{self.here}/read'), 'read\n' * 1000)  # through the cell
         for name, mode in (('written', 'a'), ('huge', 'r')):
             with open(f'{self.here}/{name}', mode, encoding='utf-8') as file:
@@ -325,7 +325,7 @@ class Take(unittest.TestCase):
             mm.until(f'{name} is {where}', lambda: os.getxattr(f'{self.here}/{name}', 'user.pactfs.contents') == where)
 
     def lost(self):
-        answer = self.laptop.json('take', '--off', '--dry-run', 'work')
+        answer = self.laptop.json('hoard', 'delete', '--dry-run', 'work')
         self.assertFalse(answer['more'])
         return [(one['change'], one['path'], one.get('to')) for one in answer['lost']]
 
@@ -351,7 +351,7 @@ class Take(unittest.TestCase):
                                            ('attributes', '/marked', None), ('made', '/a/new\\x0a\\xff', None)])
             self.assertEqual(self.states('a/b/saved', 'a/b', 'elsewhere', 'marked', 'same'), 4 * ['tentative'] + ['committed'])
             then()
-        self.assertIn('/a/moved to /elsewhere', self.laptop.run('take', '--off', '--force', '--dry-run', 'work', '--home', self.laptop.home))
+        self.assertIn('/a/moved to /elsewhere', self.laptop.run('hoard', 'delete', '--force', '--dry-run', 'work', '--home', self.laptop.home))
         self.laptop.heal_network()
         self.compare()
         self.assertEqual((self.lost(), self.states('a/b/saved', 'marked')), ([], 2 * ['committed']))
@@ -359,7 +359,7 @@ class Take(unittest.TestCase):
         write(f'{self.here}/same', 'later\n')
         self.assertEqual(self.states('marked', 'same'), ['committed', 'tentative'])
         self.laptop.umount(self.here)
-        self.assertIn('To see them, mount it', self.refused('take', '--off', '--dry-run', 'work'))
+        self.assertIn('To see them, mount it', self.refused('hoard', 'delete', '--dry-run', 'work'))
         self.laptop.heal_network()
 
     def refused(self, *words):
@@ -369,7 +369,7 @@ class Take(unittest.TestCase):
         return done.stderr
 
     def travellers(self):
-        return [one['machine'] for one in self.node.json('take', '--machines', 'work')['machines']]
+        return [one['machine'] for one in self.node.json('hoard', 'show', 'work')['machines']]
 
     def test_gone(self):
         """A copy that was given up comes back all the same."""
@@ -377,8 +377,8 @@ class Take(unittest.TestCase):
             write(f'{self.there}/{name}', 'as it was\n')
         self.take()
         self.cut()
-        self.assertTrue(self.node.json('take', '--gone', 'x', 'work', '--dry-run')['dry_run'])
-        self.node.run('take', '--gone', 'x', 'work', '--home', self.node.home)
+        self.assertTrue(self.node.json('hoard', 'forget', 'work', 'x', '--dry-run')['dry_run'])
+        self.node.run('hoard', 'forget', 'work', 'x', '--home', self.node.home)
         self.assertEqual(self.travellers(), [])
         write(f'{self.there}/note', 'by the others\n')
         write(f'{self.here}/note', 'by the laptop\n')
@@ -389,17 +389,17 @@ class Take(unittest.TestCase):
         self.assertEqual(read(f'{self.there}/note'), 'by the others\n')
         self.assertEqual(read(f'{self.there}/{room}/note'), 'by the laptop\n')
         self.assertEqual(read(f'{self.there}/removed'), 'as it was\n')
-        told = self.node.json('conflicts', 'work')['conflicts']
+        told = self.node.json('conflict', 'list', 'work')['conflicts']
         self.assertEqual(sorted(one['path'] for one in told), ['/' + room, '/removed'])
         self.assertEqual(self.travellers(), ['x'])
 
     def test_off(self):
         """The copy goes, but not what only it has."""
         copies = f'{self.laptop.home}/taken'
-        self.assertIn('does not hoard', self.refused('take', '--off', 'work'))
+        self.assertIn('does not hoard', self.refused('hoard', 'delete', 'work'))
         self.take()
         self.assertEqual(self.travellers(), ['x'])
-        self.laptop.run('take', '--off', 'work', '--home', self.laptop.home)
+        self.laptop.run('hoard', 'delete', 'work', '--home', self.laptop.home)
         self.assertEqual((os.listdir(copies), self.taken(), self.travellers()), ([], {}, []))
         write(f'{self.here}/after', 'it\n')  # the mount goes on
         self.assertEqual(read(f'{self.there}/after'), 'it\n')
@@ -407,10 +407,10 @@ class Take(unittest.TestCase):
         self.take()
         self.cut()
         write(f'{self.here}/only here', 'text\n')
-        self.assertRegex(self.refused('take', '--off', 'work'), '[12] changes that the cell lacks')
+        self.assertRegex(self.refused('hoard', 'delete', 'work'), '[12] changes that the cell lacks')
         self.laptop.umount(self.here)
-        self.assertIn('To keep them, mount it', self.refused('take', '--off', 'work'))
-        self.laptop.run('take', '--off', '--force', 'work', '--home', self.laptop.home)
+        self.assertIn('To keep them, mount it', self.refused('hoard', 'delete', 'work'))
+        self.laptop.run('hoard', 'delete', '--force', 'work', '--home', self.laptop.home)
         self.assertEqual(os.listdir(copies), [])
         self.laptop.heal_network()
         self.laptop.mount('work', 'here')
@@ -418,23 +418,23 @@ class Take(unittest.TestCase):
 
         self.node.run('volume', 'create', 'large', 'replicas=2', '--contract', 'large', '--home', self.node.home)
         large = self.laptop.mount('large', 'large')
-        self.assertRegex(self.refused('take', 'large'), "'data = chunks'.*preset offline")  # and no command that is then refused
+        self.assertRegex(self.refused('hoard', 'create', 'large'), "'data = chunks'.*preset offline")  # and no command that is then refused
         self.laptop.umount(large)
 
         self.node.run('volume', 'create', 'plain', 'replicas=2', '--home', self.node.home)
-        self.assertIn('mount it first', self.refused('take', 'plain'))
+        self.assertIn('mount it first', self.refused('hoard', 'create', 'plain'))
         plain = self.laptop.mount('plain', 'plain')
-        self.assertIn('offline=yes', self.refused('take', 'plain'))
+        self.assertIn('offline=yes', self.refused('hoard', 'create', 'plain'))
         write(f'{plain}/file', 'from before\n')
         self.node.run('volume', 'set', 'plain', 'apart=yes', '--home', self.node.home)
         self.laptop.umount(plain)
         self.laptop.mount('plain', 'plain')
-        mm.until('its contract lets machines take it along', lambda: 'whole' in self.laptop.run('take', 'plain', '--json', '--home', self.laptop.home, code=None))
+        mm.until('its contract lets machines take it along', lambda: 'whole' in self.laptop.run('hoard', 'create', 'plain', '--json', '--home', self.laptop.home, code=None))
         self.laptop.cut()
         self.assertEqual(read(f'{plain}/file'), 'from before\n')
         write(f'{plain}/file', 'changed alone\n')
-        self.assertIn('changes that the cell lacks', self.refused('take', '--off', 'plain'))
-        self.laptop.run('take', '--off', '--force', 'plain', '--home', self.laptop.home)
+        self.assertIn('changes that the cell lacks', self.refused('hoard', 'delete', 'plain'))
+        self.laptop.run('hoard', 'delete', '--force', 'plain', '--home', self.laptop.home)
         self.assertEqual(self.taken(), {})
         self.laptop.heal_network()
         self.assertEqual(read(f'{plain}/file'), 'from before\n')

@@ -45,7 +45,7 @@ class ThreeMachines(unittest.TestCase):
         self.use(one, two)
         self.use(two, one)
         self.tree(one, two)
-        mm.until('three members of the registry', lambda: sum(node['registry'] for node in self.b.json('nodes')['nodes']) == 3, 40)
+        mm.until('three members of the registry', lambda: sum(node['registry'] for node in self.b.json('node', 'list')['nodes']) == 3, 40)
         shown = self.b.json('volume', 'show', 'work')
         self.assertEqual(shown['view']['members'], [1, 2, 3])
         for machine, where in zip((self.a, self.c), self.mounts):
@@ -127,7 +127,7 @@ class Addresses(unittest.TestCase):
         mm.run('ip', '-n', a.space, 'route', 'del', 'blackhole', b.address + '/32')
         b.run('join', code, b.home, '--listen', b.address, '--name', 'b', '--no-start')
         b.up()
-        mm.until('both run', lambda: sum(node['alive'] for node in b.json('nodes')['nodes']) == 2)
+        mm.until('both run', lambda: sum(node['alive'] for node in b.json('node', 'list')['nodes']) == 2)
         a.run('volume', 'create', 'there', '--on', 'a,b', '--home', a.home)
         a.run('volume', 'move', 'there', 'a', '--home', a.home)
         where = b.mount('there', 'mount-b')
@@ -149,14 +149,14 @@ class Addresses(unittest.TestCase):
         mm.run('ip', '-n', b.space, 'address', 'add', '10.47.0.52/24', 'dev', 'eth0')
         self.refused(['does not have that address', '--listen'], b, 'up', b.home)
         self.listen(b, '10.47.0.52')
-        known = lambda: [node['address'] for node in a.json('nodes')['nodes'] if node['alive']]  # noqa: E731
+        known = lambda: [node['address'] for node in a.json('node', 'list')['nodes'] if node['alive']]  # noqa: E731
         mm.until('the address is known', lambda: known() == ['alpha:4700', '10.47.0.52:4700'])
         a.down()
         self.listen(a, a.address)
         mm.until('both run again', lambda: known() == [f'{a.address}:4700', '10.47.0.52:4700'])
         c.join(a)
-        mm.until('three members of the registry', lambda: sum(node['registry'] for node in c.json('nodes')['nodes']) == 3, 40)
-        self.assertEqual([node['address'] for node in c.json('nodes')['nodes']],
+        mm.until('three members of the registry', lambda: sum(node['registry'] for node in c.json('node', 'list')['nodes']) == 3, 40)
+        self.assertEqual([node['address'] for node in c.json('node', 'list')['nodes']],
                          [f'{address}:4700' for address in (a.address, '10.47.0.52', c.address)])
 
 

@@ -153,7 +153,7 @@ class Where(unittest.TestCase):
     @unittest.skipIf(names.missing('named', 'nsupdate'), 'bind9 is not installed')
     def test_zone(self):
         """The zone has what pactfs prints for it; with a key, the node itself changes it when it has moved."""
-        self.started.append(self.services.zone(self.server, 'lab.example.org', self.lab.run('nodes', '--zone', '--home', self.lab.home)))
+        self.started.append(self.services.zone(self.server, 'lab.example.org', self.lab.run('node', 'list', '--zone', '--home', self.lab.home)))
         said, by, _ = self.find()
         self.assertEqual((said['nodes'][0]['address'], by), (f'{self.lab.address}:4700', ['dns']))
         shutil.copy(os.path.join(self.server.folder, 'named', 'dns.key'), self.lab.home)
@@ -201,7 +201,7 @@ class Node(unittest.TestCase):
             names.wait_for_neighbours(away, first.address)
             began = time.monotonic()
             away.up()
-            mm.until('it takes part', lambda: sum(node['alive'] for node in first.json('nodes')['nodes']) == 2)
+            mm.until('it takes part', lambda: sum(node['alive'] for node in first.json('node', 'list')['nodes']) == 2)
             self.assertLess(time.monotonic() - began, FOUND_S)
 
 

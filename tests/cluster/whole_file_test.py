@@ -87,7 +87,7 @@ class WholeFile(unittest.TestCase):
         return (self.traffic() - before) / len(data)
 
     def cache(self):
-        return self.client.json('cache', self.volume)['caches'][0]
+        return self.client.json('cache', 'list', self.volume)['caches'][0]
 
     def counters(self, where):
         return next(mount['cache'] for mount in self.client.json('status')['mounts'] if mount['dir'] == where)
@@ -113,7 +113,7 @@ class WholeFile(unittest.TestCase):
             self.assertEqual(os.stat(path).st_mode & 0o077, 0, path)
 
         # Another machine renames it, and changes a byte behind the same size and time.
-        self.node.run('snapshot', self.volume, 'before', '--home', self.node.home)
+        self.node.run('snapshot', 'create', self.volume, 'before', '--home', self.node.home)
         os.rename(f'{there}/model', f'{there}/new')
         old, changed = os.stat(f'{there}/new'), bytes([LARGE[0] ^ 1]) + LARGE[1:]
         with open(f'{there}/new', 'r+b') as file:
@@ -196,7 +196,7 @@ class WholeFile(unittest.TestCase):
         self.assertLess(self.counters(here)['fetched_bytes'], len(LARGE))
         with open(f'{here}/model', 'rb'):
             mm.until('the file is downloaded', lambda: self.cache()['used_bytes'] > len(LARGE))
-        self.node.run('snapshot', self.volume, 'one', '--home', self.node.home)
+        self.node.run('snapshot', 'create', self.volume, 'one', '--home', self.node.home)
         self.remount(here)
         self.assertLess(self.moved(f'{here}/model', LARGE), 0.01)
         self.assertLess(self.moved(f'{here}/.snapshots/one/model', LARGE), 0.01)
@@ -263,19 +263,19 @@ class WholeFile(unittest.TestCase):
         self.assertIn('unpublished changes to 2 files', self.said)
         self.assertIn('UNPUBLISHED', self.pactfs('status'))
         write(f'{here}/other', DATA[:7 * MIB])
-        self.pactfs('cache', '--clear')
+        self.pactfs('cache', 'clear')
         self.assertEqual((read(f'{there}/new'), read(f'{there}/old') == DATA[:2 * MIB]), (b'', True))
 
         saved = {draft['name']: draft for draft in self.cache()['unpublished']}
         self.assertEqual({name: draft['saved'] for name, draft in saved.items()}, {'new': 'file', 'old': 'changes'})
-        self.assertIn(saved['old']['id'], self.pactfs('cache'))
-        self.assertIn('must exist', self.pactfs('cache', '--recover', saved['old']['id'], f'{here}/missing', code=1))
-        self.assertIn('--force', self.pactfs('cache', '--recover', saved['new']['id'], f'{here}/other', code=1))
-        self.assertIn('no unpublished changes', self.pactfs('cache', '--discard', '../state', code=1))
+        self.assertIn(saved['old']['id'], self.pactfs('cache', 'list'))
+        self.assertIn('must exist', self.pactfs('cache', 'recover', saved['old']['id'], f'{here}/missing', code=1))
+        self.assertIn('--force', self.pactfs('cache', 'recover', saved['new']['id'], f'{here}/other', code=1))
+        self.assertIn('no unpublished changes', self.pactfs('cache', 'delete', '../state', code=1))
         for name, draft in saved.items():
-            self.assertIn('would discard', self.pactfs('cache', '--discard', draft['id'], '--dry-run'))
-            self.assertIn('would', self.pactfs('cache', '--recover', draft['id'], f'{here}/{name}', '--dry-run'))
-            self.pactfs('cache', '--recover', draft['id'], f'{here}/{name}')
+            self.assertIn('would discard', self.pactfs('cache', 'delete', draft['id'], '--dry-run'))
+            self.assertIn('would', self.pactfs('cache', 'recover', draft['id'], f'{here}/{name}', '--dry-run'))
+            self.pactfs('cache', 'recover', draft['id'], f'{here}/{name}')
         self.assertTrue(read(f'{there}/new') == DATA[:3 * MIB])
         self.assertTrue(read(f'{there}/old') == DATA[:MIB] + b'changed' + DATA[MIB + 7:2 * MIB])
         self.assertEqual(self.cache()['unpublished'], [])
@@ -290,10 +290,10 @@ class WholeFile(unittest.TestCase):
         self.assertEqual(caught.exception.errno, errno.ENOBUFS)
         self.assertRaises(OSError, os.close, fd)
         self.assertEqual(os.path.getsize(f'{there}/huge'), 0)
-        mm.until('the changes are listed', lambda: self.node.json('cache', self.volume)['caches'][0]['unpublished'])
-        draft, = self.node.json('cache', self.volume)['caches'][0]['unpublished']
+        mm.until('the changes are listed', lambda: self.node.json('cache', 'list', self.volume)['caches'][0]['unpublished'])
+        draft, = self.node.json('cache', 'list', self.volume)['caches'][0]['unpublished']
         self.assertEqual((draft['size'], draft['cut_short'], draft['error']), (written, True, 'too large for one close'))
-        self.node.run('cache', '--recover', draft['id'], f'{self.machines.top}/huge', '--home', self.node.home)
+        self.node.run('cache', 'recover', draft['id'], f'{self.machines.top}/huge', '--home', self.node.home)
         with open(f'{self.machines.top}/huge', 'rb') as file:
             self.assertTrue(all(file.read(MIB) == DATA[:MIB] for _ in range(written // MIB)))
 
@@ -366,7 +366,7 @@ class WholeFile(unittest.TestCase):
     def test_hoard_answers_reads(self):
         there, here = self.create('--contract', 'offline'), self.mount()
         write(f'{there}/model', LARGE)
-        self.pactfs('take', self.volume)
+        self.pactfs('hoard', 'create', self.volume)
         self.assertLess(self.moved(f'{here}/model', LARGE), 0.01)
         data = bytearray(LARGE)
         with open(f'{here}/model', 'r+b', buffering=0) as mine, open(f'{there}/model', 'r+b', buffering=0) as theirs:
@@ -376,7 +376,7 @@ class WholeFile(unittest.TestCase):
                 os.pwrite(writer.fileno(), data[at:at + 8], at)
                 self.assertEqual(os.pread(mine.fileno(), 8, at), data[at:at + 8])
         self.remount(here)
-        mm.until('the hoard is current', lambda: self.client.json('take', '--list')['taken'][0]['safe'])
+        mm.until('the hoard is current', lambda: self.client.json('hoard', 'list')['taken'][0]['safe'])
         self.assertLess(self.moved(f'{here}/model', data), 0.01)
 
     @unittest.skipUnless(SOAK, 'needs three nodes')

@@ -53,8 +53,8 @@ class Release05(Fixture, unittest.TestCase):
         mm.until('it serves', lambda: storage.shown(self.node, 'suspended').get('writes'))
         mount = client.mount('suspended', 'suspended-client')
         mm.until('the lock file is refused', lambda: glob.glob(f'{client.home}/unsent/suspended.*.kept'))
-        listed = json.loads(client.run('unsent', '--json', '--home', client.home, code=None))['unsent']
-        client.run('unsent', '--recover', *(one['id'] for one in listed if one['volume'] == 'suspended'), kept, '--home', client.home)
+        listed = json.loads(client.run('unsent', 'list', '--json', '--home', client.home, code=None))['unsent']
+        client.run('unsent', 'recover', *(one['id'] for one in listed if one['volume'] == 'suspended'), kept, '--home', client.home)
         self.assertTrue(pathlib.Path(kept, 'files/busy/lock').read_bytes() == absences.UNSENT)
         client.run('umount', mount, '--home', client.home, code=None)
         self.assertTrue(self.busy('suspended') == {'synced': b'', 'unsent': absences.UNSENT})

@@ -59,7 +59,7 @@ class Release02(unittest.TestCase):
             self.assertIn(found['large/in/f'], (expected['large/in/f'], expected['large/in/f*']))
             found, expected = ({path: data for path, data in tree.items() if not path.startswith('large/')} for tree in (found, expected))
         self.assertEqual(summary(found.items()), summary(expected.items()))
-        listed = {line['path'] for line in node.json('conflicts', name)['conflicts']}
+        listed = {line['path'] for line in node.json('conflict', 'list', name)['conflicts']}
         self.assertLessEqual({'/' + path for path in found.keys() - expected.keys()}, listed)
 
 

@@ -61,8 +61,8 @@ def make_diverged(machines):
         diverged.fill(pair[0][1])
         mm.until('both sides have the files', lambda pair=pair: trees.describe(pair[0][1]) == trees.describe(pair[1][1]))
         mounts.append(pair)
-    laptop.run('take', 'offline', '--home', laptop.home)
-    mm.until('the laptop has all', lambda: laptop.json('take', '--list')['taken'][0]['safe'])
+    laptop.run('hoard', 'create', 'offline', '--home', laptop.home)
+    mm.until('the laptop has all', lambda: laptop.json('hoard', 'list')['taken'][0]['safe'])
     laptop.cut()
     last.cut()
     for pair in mounts:
@@ -117,10 +117,10 @@ class Maker:
         trees.write(f'{top}/key', b'the key of a fixture, known to all\n')
         self.expected['backups'] = ['backup', 'encrypted']
         for first in (True, False):
-            node.run('backup', 'primary', f'{top}/backup', '--home', node.home)
-            node.run('backup', 'primary', f'{top}/encrypted', '--key', f'{top}/key', '--home', node.home)
+            node.run('backup', 'create', 'primary', f'{top}/backup', '--home', node.home)
+            node.run('backup', 'create', 'primary', f'{top}/encrypted', '--key', f'{top}/key', '--home', node.home)
             if first:
-                node.run('snapshot', 'primary', 'before', '--home', node.home)
+                node.run('snapshot', 'create', 'primary', 'before', '--home', node.home)
                 trees.change(mount)
         self.expected['volumes']['primary'] = 'changed'
         self.expected['snapshots'].append('primary')
@@ -132,9 +132,9 @@ class Maker:
         for name, paths in (('taken', ()), ('partly-taken', ('changed', 'folder/file 3'))):
             node.umount(self.volume(node, name, '--contract', 'offline', 'apart=yes(365d)'))
             mounts.append(laptop.mount(name, name))
-            laptop.run('take', name, *paths, '--home', laptop.home)
+            laptop.run('hoard', 'create', name, *paths, '--home', laptop.home)
             self.expected['laptop'].append(name)
-        mm.until('the laptop has all', lambda: all(taken['safe'] for taken in laptop.json('take', '--list')['taken']))
+        mm.until('the laptop has all', lambda: all(taken['safe'] for taken in laptop.json('hoard', 'list')['taken']))
         laptop.cut()
         for mount in mounts:
             trees.change(mount)

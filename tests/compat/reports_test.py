@@ -14,7 +14,7 @@ from harness import site, until
 FIXTURES = pathlib.Path(__file__).resolve().parent / 'fixtures'
 VOLUMES = {'plain': ['--contract', 'strong', '--on', 'n1,n2,n3'], 'big': ['--contract', 'large'], 'pair': ['--contract', 'mirror', 'witness=n1'],
            'sites': ['--contract', 'edge']}
-QUESTIONS = [['status'], ['nodes'], ['doctor'], ['volume', 'list'], *(['volume', 'show', name] for name in VOLUMES)]
+QUESTIONS = [['status'], ['node', 'list'], ['doctor'], ['volume', 'list'], *(['volume', 'show', name] for name in VOLUMES)]
 
 
 def members_of(value, path):
@@ -53,7 +53,7 @@ class Reports(site.Case):
         until('the cell is healthy', lambda: nodes[0].succeeds('doctor'))
         self.check(nodes, 'healthy')
         nodes[2].kill()
-        until('the node is missed', lambda: not nodes[0].json('nodes')['nodes'][2]['alive'])
+        until('the node is missed', lambda: not nodes[0].json('node', 'list')['nodes'][2]['alive'])
         until('the volumes go on', lambda: all(row['health'] == 'degraded' for row in nodes[0].json('volume', 'list')['volumes']))
         site.write(f"{nodes[0].mount('pair')}/file", b'so that the dead replica lags')
         self.check(nodes[:2], 'degraded')

@@ -40,7 +40,7 @@ def make_quarantine(old, new):
     trees.write(f'{old.mount("forked", "forked")}/alone', THEIRS)
     old.umount(mount)
     new.up()
-    mm.until('the replica is in quarantine', lambda: new.json('quarantine')['entries'])
+    mm.until('the replica is in quarantine', lambda: new.json('quarantine', 'list')['entries'])
     old.run('volume', 'show', 'forked', '--watch', '--home', old.home)
 
 

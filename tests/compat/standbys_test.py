@@ -82,7 +82,7 @@ class Release05(Fixture, unittest.TestCase):
         """The promoted cell keeps the volume, and the other one its own changes in quarantine."""
         lab, kept = self.lab, f'{self.top}/quarantined-{name}'
         mm.until(f'lab has stopped {name}', lambda: state(lab, name).get('role') == 'former')
-        entries = mm.until(f'{name} is in quarantine', lambda: [one for one in lab.json('quarantine')['entries'] if one['volume'] == name])
+        entries = mm.until(f'{name} is in quarantine', lambda: [one for one in lab.json('quarantine', 'list')['entries'] if one['volume'] == name])
         lab.run('quarantine', 'mount', entries[-1]['id'], kept, '--home', lab.home)
         try:
             self.has(kept, 'filled', 'lab')

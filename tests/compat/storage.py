@@ -52,7 +52,7 @@ def attach_disk(node):
 @contextlib.contextmanager
 def worker(node, queue):
     node.variables.append(f'PACTFS_HOME={node.home}')
-    process = node.popen(mm.BINARY, 'run', '--serve', queue, stdin=subprocess.DEVNULL)
+    process = node.popen(mm.BINARY, 'job', 'serve', queue, stdin=subprocess.DEVNULL)
     try:
         yield
     finally:
@@ -85,7 +85,7 @@ def create_alone(node, name, holder, *contract):
 def define_store(node, server, *flags):
     keys = f'{node.folder}/keys'
     trees.write(keys, s3_server.KEYS.encode())
-    node.run('s3', 'add', 'archive', '--endpoint', server.endpoint, '--bucket', s3_server.BUCKET, '--region', s3_server.REGION,
+    node.run('s3', 'create', 'archive', '--endpoint', server.endpoint, '--bucket', s3_server.BUCKET, '--region', s3_server.REGION,
              '--keys', keys, *flags, '--home', node.home)
 
 
@@ -99,7 +99,7 @@ def make_chunks(nodes, server, release):
     for name, (contract, _) in CHUNKED.items():
         mount = create(node, name, 'data=chunks', *contract)
         trees.write(f'{mount}/image', IMAGE)
-        node.run('snapshot', name, 'before', '--home', node.home)
+        node.run('snapshot', 'create', name, 'before', '--home', node.home)
         node.umount(mount)
 
 

@@ -140,7 +140,7 @@ class Stored(Fixture):
         else:
             if name in self.expected['unsent'] + self.expected['laptop']:
                 mm.until(f'the last unsent change of {name} arrives', lambda: os.stat(f'{mount}/folder/file 6').st_mode & 0o777 == 0o600)
-                self.assertEqual(node.json('conflicts', name)['conflicts'], [])
+                self.assertEqual(node.json('conflict', 'list', name)['conflicts'], [])
             self.works(name, mount, tree)
         node.run('scrub', name, '--home', node.home)
         node.umount(mount)
@@ -166,8 +166,8 @@ class Release02(Stored, unittest.TestCase):
         self.unpack('backups')
         for name, key in (('backup', ()), ('encrypted', ('--key', f'{self.top}/key'))):
             with self.subTest(name):
-                machine.run('backup', '--check', f'{self.top}/{name}', *key)
-                machine.run('backup', '--restore', f'{self.top}/{name}', f'{self.top}/restored-{name}', *key)
+                machine.run('backup', 'verify', f'{self.top}/{name}', *key)
+                machine.run('backup', 'restore', f'{self.top}/{name}', f'{self.top}/restored-{name}', *key)
                 self.holds(f'{self.top}/restored-{name}', 'changed')
 
 
@@ -206,15 +206,15 @@ class Release03(Release02):
     def queue(self, node, mount):
         (waiting,) = os.listdir(mount / 'queue/waiting')
         with storage.worker(node, f'{mount}/queue'):
-            node.run('jobs', f'{mount}/queue', '--wait', waiting)
+            node.run('job', 'wait', f'{mount}/queue', waiting)
         self.assertEqual(sorted(path.read_text() for path in mount.glob('queue/*/*/result/out/word')), ['earlier\n', 'later\n'])
 
     def cache(self, node, mount):
-        (cache,) = node.json('cache')['caches']
+        (cache,) = node.json('cache', 'list')['caches']
         self.assertGreaterEqual(cache['used_bytes'], len(storage.IMAGE))
         self.assertTrue((mount / 'image').read_bytes() == storage.IMAGE)
         (draft,) = cache['unpublished']
-        node.run('cache', '--recover', draft['id'], f'{self.top}/recovered', '--home', node.home)
+        node.run('cache', 'recover', draft['id'], f'{self.top}/recovered', '--home', node.home)
         self.assertEqual(pathlib.Path(self.top, 'recovered').read_bytes(), storage.DRAFT)
 
 
@@ -242,7 +242,7 @@ class Release04(Release03):
                     node.umount(mount)
 
     def unsent(self, volume):
-        listed = json.loads(self.client.run('unsent', '--json', '--home', self.client.home, code=None))['unsent']
+        listed = json.loads(self.client.run('unsent', 'list', '--json', '--home', self.client.home, code=None))['unsent']
         return [one['id'] for one in listed if one['volume'] == volume]
 
     def recovers(self, volume, present):
@@ -251,7 +251,7 @@ class Release04(Release03):
         self.assertTrue(pathlib.Path(mount, 'file').read_bytes() == present)
         mm.until('the changes are kept', lambda: glob.glob(f'{self.client.home}/unsent/{volume}.*.kept'))
         (kept,) = self.unsent(volume)
-        self.client.run('unsent', '--recover', kept, f'{self.top}/{kept}', '--home', self.client.home)
+        self.client.run('unsent', 'recover', kept, f'{self.top}/{kept}', '--home', self.client.home)
         self.assertTrue(pathlib.Path(self.top, kept, 'files/file').read_bytes() == safeguards.UNSENT)
         self.client.run('umount', mount, '--home', self.client.home, code=None)
 
@@ -273,7 +273,7 @@ class Release04(Release03):
     def quarantine(self, mount):
         node, kept = self.nodes[1], f'{self.top}/quarantined'
         self.assertEqual(os.listdir(mount), ['alone'])
-        (entry,) = (one for one in node.json('quarantine')['entries'] if one['volume'] == 'forked')
+        (entry,) = (one for one in node.json('quarantine', 'list')['entries'] if one['volume'] == 'forked')
         node.run('quarantine', 'mount', entry['id'], kept, '--home', node.home)
         try:
             self.holds(kept, 'filled')

@@ -123,7 +123,7 @@ class Upgrade(site.Case):
         cloud[0].run('standby', 'promote', 'work')
         there = cloud[0].mount('work')
         self.assertEqual(contents(there), writer.synced)
-        self.assertEqual([entry for node in lab + cloud for entry in node.json('quarantine')['entries']], [])
+        self.assertEqual([entry for node in lab + cloud for entry in node.json('quarantine', 'list')['entries']], [])
         site.write(f'{there}/kept', b'in both cells')
         expected = contents(there)
         self.await_standby(cloud[0])

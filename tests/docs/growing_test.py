@@ -79,7 +79,7 @@ def follow(top, work):
             assert [one['name'] for one in json.loads(good('pactfs snapshot list work --json'))['snapshots']] == SNAPSHOTS
             for below in BELOW:
                 compare(before[below], f'{home}/files{below}')
-            quotas = good('pactfs quota work --json')
+            quotas = good('pactfs quota show work --json')
             assert str(1 << 30) in quotas and str(2 << 30) in quotas, quotas
             good('pactfs umount files; pactfs mount work work')
     compare(describe(f'{home}/old'), f'{home}/work/imported')

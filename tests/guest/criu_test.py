@@ -17,7 +17,7 @@ useradd anna && mkdir -p /srv/work /srv/work2 && pactfs init /srv/cell --cell la
 pactfs volume create work replicas=2 least=1 failover=30s && mounted /srv/work && mounted /srv/work2 &&
 install -d -o anna /srv/work/anna && seq 1000 >/srv/work/input || exit
 for side in work work2; do
-    setsid pactfs run --serve /srv/$side/queue --allow anna --checkpoint criu >/root/$side.log 2>&1 &
+    setsid pactfs job serve /srv/$side/queue --allow anna --checkpoint criu >/root/$side.log 2>&1 &
     until grep -q ' serves ' /root/$side.log; do kill -0 $! || { cat /root/$side.log; exit 1; }; sleep 0.5; done
 done
 '''
@@ -50,8 +50,8 @@ class Criu(unittest.TestCase):
             self.fail(f'{done}\n{self.guest.good("cat /root/work*.log")}')
         return done
 
-    def jobs(self, *words, code=0):
-        return self.anna('/usr/local/bin/pactfs', 'jobs', '/srv/work/queue', *words, code=code)
+    def jobs(self, verb, *words, code=0):
+        return self.anna('/usr/local/bin/pactfs', 'job', verb, '/srv/work/queue', *words, code=code)
 
     def submit(self, script, *words, prints=''):
         job = self.anna('/usr/local/bin/pactfs', 'run', '/srv/work/queue', '--checkpoint', 'criu', '--detach', '--',
@@ -60,10 +60,10 @@ class Criu(unittest.TestCase):
         return job
 
     def job(self, job):
-        return json.loads(self.jobs(job, '--json').stdout)['jobs'][0]
+        return json.loads(self.jobs('show', job, '--json').stdout)['jobs'][0]
 
     def outcome(self, job):
-        done = self.jobs('--wait', job, code=7)
+        done = self.jobs('wait', job, code=7)
         return done.stdout, self.guest.good(f'cd /srv/work/queue/done/{job}/result && cat stderr out/links')
 
     def test_moves(self):
@@ -74,7 +74,7 @@ class Criu(unittest.TestCase):
             job = self.submit(CHAIN, str(line), gate, prints=f'^{line} ')
             workers = [self.guest.good(f'sed -n "s/^worker //p" /srv/work/queue/waiting/{job}/attempt.1/status').strip()]
             for _ in range(2 if number == 4 else 1):  # a restored process can be saved again
-                moved = json.loads(self.jobs('--move', job, '--json').stdout)
+                moved = json.loads(self.jobs('move', job, '--json').stdout)
                 self.assertEqual((moved['state'], moved['moves'], moved['lost_attempts']), ('running', len(workers), 0))
                 self.assertNotEqual(moved['worker'], workers[-1])
                 workers.append(moved['worker'])
@@ -91,10 +91,10 @@ class Criu(unittest.TestCase):
                 gate = f'/srv/work/open{number}'
                 job = self.submit(f'{setup}; echo runs; until [ -e {gate} ]; do sleep 1; done; echo ends', prints='runs')
                 try:
-                    self.assertIn(says, self.jobs('--move', job, code=1).stderr)
+                    self.assertIn(says, self.jobs('move', job, code=1).stderr)
                 finally:
                     self.guest.good(f'touch {gate}')
-                self.assertEqual(self.jobs('--wait', job).stdout, 'runs\nends\n')
+                self.assertEqual(self.jobs('wait', job).stdout, 'runs\nends\n')
                 self.assertEqual(self.job(job)['lost_attempts'], 0)
 
     def test_replaced_file_is_not_restored(self):
@@ -102,11 +102,11 @@ class Criu(unittest.TestCase):
         self.anna('sh', '-c', 'echo old >/srv/work/anna/file')
         job = self.submit('exec 3</srv/work/anna/file; echo runs; until [ -e /srv/work/go ]; do sleep 1; done; cat <&3', prints='runs')
         other = self.submit('echo runs; sleep 1000', prints='runs')
-        self.assertIn('waits for a free worker', self.jobs('--move', job).stdout)
+        self.assertIn('waits for a free worker', self.jobs('move', job).stdout)
         self.anna('sh', '-c', 'cd /srv/work/anna && echo new >new && mv new file')
         self.guest.good('touch /srv/work/go')
-        self.jobs('--cancel', other)
-        self.assertEqual(self.jobs('--wait', job).stdout, 'runs\nnew\n')
+        self.jobs('cancel', other)
+        self.assertEqual(self.jobs('wait', job).stdout, 'runs\nnew\n')
         self.assertEqual(self.job(job)['lost_attempts'], 2)
         self.assertIn('/srv/work/anna/file is not the file that it had open', self.guest.good('cat /root/work*.log'))
 

@@ -180,7 +180,7 @@ class Machine:
     def wait_for_nodes(self, count):
         """Until this node knows that so many run, and that all have its version."""
         def knows():
-            alive = [row for row in self.json('nodes', code=None).get('nodes', ()) if row['alive']]
+            alive = [row for row in self.json('node', 'list', code=None).get('nodes', ()) if row['alive']]
             wire = self.json('status', code=None).get('wire')
             return wire and [wire['common'], *(row['wire_version'] for row in alive)] == [wire['version']] * (count + 1)
         until(f'{self.name} knows {count} nodes', knows)
@@ -259,7 +259,7 @@ class Machine:
         self.await_successor(where, old)
 
     def add_store(self, name, server, *words, **options):
-        return self.run('s3', 'add', name, '--endpoint', server.endpoint, '--bucket', s3_server.BUCKET, '--region', s3_server.REGION,
+        return self.run('s3', 'create', name, '--endpoint', server.endpoint, '--bucket', s3_server.BUCKET, '--region', s3_server.REGION,
                         '--keys', '-', *words, input=s3_server.KEYS, **options)
 
 

@@ -202,8 +202,8 @@ class Story(unittest.TestCase):
         cluster.create(*map(disk_for, NODES))
         cluster.kubectl('apply', '-f', str(self.manifests['cell']))
         wait_ready('cell', 3)
-        cluster.wait('three members of the registry', lambda: sum(node['registry'] for node in pactfs('nodes')['nodes']) == 3)
-        self.assertEqual(sorted(node['name'] for node in pactfs('nodes')['nodes']), list(NODES))
+        cluster.wait('three members of the registry', lambda: sum(node['registry'] for node in pactfs('node', 'list')['nodes']) == 3)
+        self.assertEqual(sorted(node['name'] for node in pactfs('node', 'list')['nodes']), list(NODES))
         Story.cell, = set(map(cell_of, NODES))
         for component in ('controller', 'plugin', 'mounter'):
             wait_ready(component)
@@ -269,7 +269,7 @@ class Story(unittest.TestCase):
         after = {pod['status']['podIP'] for pod in restart('cell', 3)}
         self.assertEqual(before & after, set())
         self.assertEqual(set(map(cell_of, NODES)), {self.cell})
-        self.assertEqual([node['alive'] for node in pactfs('nodes')['nodes']], [True] * 3)
+        self.assertEqual([node['alive'] for node in pactfs('node', 'list')['nodes']], [True] * 3)
         wait_for_rounds()
 
     def test_5_no_call_has_failed_and_no_write_is_lost(self):

@@ -29,7 +29,7 @@ class NewAddresses(site.Case):
     def is_recorded(self, nodes):
         """Does the registry have their new addresses? Until then it tells them their old ones."""
         self.assertEqual([own_place(node) for node in nodes], [node.address for node in nodes])
-        listed = nodes[0].json('nodes')
+        listed = nodes[0].json('node', 'list')
         return listed['current'] and all(node.address in {row['address'] for row in listed['nodes']} for node in nodes)
 
     def renumber(self, old, new):
@@ -57,11 +57,11 @@ class NewAddresses(site.Case):
         n1.up('--listen', n1.address)
         for node in n2, n3:
             node.up('--listen', node.address)
-            node.run('nodes', n1.address)
+            node.run('node', 'list', n1.address)
             until(f'{node} is recorded', lambda: self.is_recorded([n1, node]))
             until(f'{node} can change the registry', lambda: node.succeeds('invite'))
         n3.wait_healthy('v')
-        client.run('nodes', n1.address)
+        client.run('node', 'list', n1.address)
         self.assertEqual(site.read(client.mount('v') + '/file'), b'synced')
         return nodes
 

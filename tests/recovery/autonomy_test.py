@@ -42,15 +42,15 @@ def wait_saved(node, text):
 
 class WithoutRegistry(site.Case):
     def assert_refused(self, client, node):
-        self.assertIn('revoked', client.run('nodes', node.address, code=1).stderr)
+        self.assertIn('revoked', client.run('node', 'list', node.address, code=1).stderr)
 
     def test_revocation_is_never_forgotten(self):
         member, other = self.cell(2)
         laptop = self.machine('laptop').join(member, role='client')
-        serial, = (row['serial'] for row in member.json('certificates')['certificates'] if row['name'] == 'laptop')
+        serial, = (row['serial'] for row in member.json('certificate', 'list')['certificates'] if row['name'] == 'laptop')
         key = b'revoked/%d' % int(serial, 16)
         other.down()
-        member.run('certificates', '--revoke', serial)
+        member.run('certificate', 'revoke', serial)
         member.kill()
 
         # One node knows it from its disk, and the one that was off learns it from that node.
@@ -111,7 +111,7 @@ class SpaceAlarm(site.Case):
 
 
 def members(node):
-    return {row['name'] for row in node.json('nodes', code=None).get('nodes', ()) if row['registry']}
+    return {row['name'] for row in node.json('node', 'list', code=None).get('nodes', ()) if row['registry']}
 
 
 class Members(site.Case):

@@ -29,18 +29,18 @@ class LostChunk(site.Case):
         for path in lost:
             os.unlink(path)
 
-        said = node.run('backup', 'v', target, code=1).stderr
+        said = node.run('backup', 'create', 'v', target, code=1).stderr
         self.assertIn("'deep/er/a b' cannot be read: a chunk has no readable copy", said)
         self.assertEqual(said.count('cannot be read'), 1)
-        self.assertIn('deep/er/a b', node.run('backup', '--restore', target, self.path('first'), code=1).stderr)
+        self.assertIn('deep/er/a b', node.run('backup', 'restore', target, self.path('first'), code=1).stderr)
         self.assertEqual(os.listdir(self.path('first/deep/er')), ['a b.damaged'])
         for name in ('whole', 'small'):
             self.assertEqual(site.read(self.path(f'first/{name}')), files[name])
 
         for path, contents in lost.items():
             site.write(path, contents)
-        node.run('backup', 'v', target)
-        node.run('backup', '--restore', target, self.path('second'))
+        node.run('backup', 'create', 'v', target)
+        node.run('backup', 'restore', target, self.path('second'))
         for name, contents in files.items():
             self.assertEqual(site.read(self.path(f'second/{name}')), contents)
 

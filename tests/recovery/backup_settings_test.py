@@ -12,7 +12,7 @@ class Settings(site.Case):
     def settings(self, node, name):
         shown = node.json('volume', 'show', name)
         quotas = {(row['type'], row['name'], row['limit_bytes'], row['limit_files'])
-                  for row in node.json('quota', name)['accounts'] if row['limit_bytes'] or row['limit_files']}
+                  for row in node.json('quota', 'show', name)['accounts'] if row['limit_bytes'] or row['limit_files']}
         return shown['contract'], shown['labels'], quotas
 
     def interrupt_and_repeat(self, node, target):
@@ -22,7 +22,7 @@ class Settings(site.Case):
         restore = 'backup', 'restore', target, where, '--create', 'resumed'
         node.run('quota', 'set', where, '--files', 3)
         self.assertIn('restore is incomplete', node.run(*restore[:-2], code=1).stderr)
-        node.run('quota', 'remove', where)
+        node.run('quota', 'delete', where)
         self.assertIn('not empty', node.run(*restore[:-1], 'another', code=1).stderr)
         node.run(*restore, '--dry-run')
         node.run(*restore)
@@ -40,32 +40,32 @@ class Settings(site.Case):
         node.run('quota', 'set', f'{where}/outer/inner', '1M')  # less than it holds
         node.run('quota', 'set', f'{where}/outer', '--files', 50)
         node.run('quota', 'set', where, '--user', 4321, '3G')
-        node.run('backup', 'v', target)
+        node.run('backup', 'create', 'v', target)
         node.run('volume', 'label', 'v', 'team=physics')
         self.wait_for('the label is known', lambda: self.settings(node, 'v')[1])
-        self.assertNotIn('nothing has changed', node.run('backup', 'v', target, '--keep', 1).stdout)
+        self.assertNotIn('nothing has changed', node.run('backup', 'create', 'v', target, '--keep', 1).stdout)
         wanted = self.settings(node, 'v')
         self.assertEqual(len(wanted[2]), 3)
 
-        node.run('backup', '--restore', target, self.path('created'), '--create', 'created')
+        node.run('backup', 'restore', target, self.path('created'), '--create', 'created')
         self.assertEqual(site.read(self.path('created/outer/inner/file')), bytes(2 << 20))
         self.interrupt_and_repeat(node, target)
         node.create('empty', 'replicas=2')
         empty = node.mount('empty')
-        node.run('backup', '--restore', target, empty)
+        node.run('backup', 'restore', target, empty)
         for name in ('created', 'resumed', 'empty'):
             self.wait_for(f'{name} has the settings', lambda: self.settings(node, name) == wanted)
 
         node.create('other', 'replicas=2', 'failover=5s')
         other = node.mount('other')
-        self.assertIn('contract was not applied', node.run('backup', '--restore', target, other, code=1).stderr)
-        node.run('quota', 'remove', f'{other}/outer/inner')
-        self.assertIn('it is not empty', node.run('backup', '--restore', target, other, '--replace').stdout)
+        self.assertIn('contract was not applied', node.run('backup', 'restore', target, other, code=1).stderr)
+        node.run('quota', 'delete', f'{other}/outer/inner')
+        self.assertIn('it is not empty', node.run('backup', 'restore', target, other, '--overwrite').stdout)
 
         bound = self.machine('bound')
         bound.start('join', node.invite('--client', '--uid', 4321), bound.home)
-        self.assertIn('lacks the quotas', bound.run('backup', 'v', self.path('partial')).stderr)
-        restore = 'backup', '--restore', self.path('partial'), self.path('unlimited'), '--create', 'unlimited'
+        self.assertIn('lacks the quotas', bound.run('backup', 'create', 'v', self.path('partial')).stderr)
+        restore = 'backup', 'restore', self.path('partial'), self.path('unlimited'), '--create', 'unlimited'
         self.assertIn('lacks the quotas', node.run(*restore).stderr)
 
     def test_local_volume_and_dry_runs(self):
@@ -75,17 +75,17 @@ class Settings(site.Case):
         site.write(f'{where}/tree/file', b'old')
         machine.run('quota', 'set', f'{where}/tree', '1G')
         os.mkdir(f'{where}/.snapshots/before')
-        machine.run('backup', where, target, '--dry-run')
+        machine.run('backup', 'create', where, target, '--dry-run')
         self.assertFalse(os.path.exists(target))
-        machine.run('backup', where, target)
+        machine.run('backup', 'create', where, target)
         backups = glob.glob(f'{target}/*/*.pactfs')
         site.write(f'{where}/tree/file', b'newer')
         site.write(f'{where}/tree/added', b'')
 
-        self.assertEqual(machine.json('backup', where, target, '--full', '--keep', 1, '--dry-run')['expired'], backups)
-        preview = machine.json('backup', '--restore', target, where, '--replace', '--dry-run')
+        self.assertEqual(machine.json('backup', 'create', where, target, '--full', '--keep', 1, '--dry-run')['expired'], backups)
+        preview = machine.json('backup', 'restore', target, where, '--overwrite', '--dry-run')
         self.assertEqual((preview['existing'], preview['settings']['quotas'][0]['bytes']), (['tree/file'], 1 << 30))
-        said = machine.run('restore', f'{where}/tree', '--at', 'before', '--over', '--dry-run').stdout
+        said = machine.run('restore', f'{where}/tree', '--at', 'before', '--overwrite', '--dry-run').stdout
         self.assertIn(f'remove: {where}/tree/added\n', said)
         self.assertIn(f'overwrite: {where}/tree/file\n', said)
         self.assertEqual(glob.glob(f'{target}/*/*.pactfs'), backups)

@@ -128,7 +128,7 @@ class Buckets(site.Case):
         self.kill(*self.nodes)
 
         self.up(*olds)
-        owner.run('quarantine', 'purge', entry, '--yes')
+        owner.run('quarantine', 'delete', entry, '--yes')
         until('the object is deleted', lambda: newer not in self.server.objects)
 
 

@@ -44,7 +44,7 @@ class Clock(site.Case):
         then = moment()
         moment()
         site.write(file, b'mistake')
-        second.run('restore', file, '--at', then, '--over')
+        second.run('restore', file, '--at', then, '--overwrite')
         self.assertEqual(site.read(file), b'wanted')
         restart(first)
         for node in nodes:
@@ -79,10 +79,10 @@ class Clock(site.Case):
         site.write(file, b'undated')
         undated = moment()
         site.write(file, b'last')
-        self.assertIn('a clock was wrong', laptop.run('restore', file, '--at', undated, '--over', code=1).stderr)
+        self.assertIn('a clock was wrong', laptop.run('restore', file, '--at', undated, '--overwrite', code=1).stderr)
         for at, result in ((undated, -errno.ESTALE), (before, 0)):
             self.assertEqual(int(subprocess.check_output([os.environ['BEGIN_AT'], laptop.home, 'v', at[1:]])), result)
-        laptop.run('restore', file, '--at', before, '--over')
+        laptop.run('restore', file, '--at', before, '--overwrite')
         self.assertEqual(site.read(file), b'before')
         laptop.umount(where)
 
@@ -103,7 +103,7 @@ class Clock(site.Case):
     def test_commands_renew_certificates(self):
         node, = self.cell(1)
         node.run('volume', 'create', 'v', *ONE_NODE)
-        uses = {self.machine('desk').join(node, role='administrator'): ('nodes',),
+        uses = {self.machine('desk').join(node, role='administrator'): ('node', 'list'),
                 self.machine('cron').join(node, role='client'): ('snapshot', 'list', 'v')}
         idle = self.machine('idle').join(node, role='client')
         restart(node, '+300d')
@@ -114,7 +114,7 @@ class Clock(site.Case):
         restart(node, '+370d')
         for machine, words in uses.items():
             machine.run(*words, env=node.env)
-        self.assertIn('expired', idle.run('nodes', env=node.env, code=1).stderr)
+        self.assertIn('expired', idle.run('node', 'list', env=node.env, code=1).stderr)
 
 
 if __name__ == '__main__':

@@ -23,7 +23,7 @@ class Clones(site.Case):
         until(f'{node} names the clone', lambda: f"clone of node '{name}' at {address}" in node.run('status', code=None).stdout)
 
     def wait_listed(self, node, address):
-        until(f'{node} lists {address}', lambda: any(row['address'] == address and row['alive'] for row in node.json('nodes')['nodes']))
+        until(f'{node} lists {address}', lambda: any(row['address'] == address and row['alive'] for row in node.json('node', 'list')['nodes']))
 
     def test_refused_at_start(self):
         n1, n2 = self.cell(2)
@@ -69,7 +69,7 @@ class Clones(site.Case):
     def whole_registry(self):
         """Three nodes, of which one may be paused."""
         nodes = self.cell(3)
-        until('etcd has three members', lambda: all(row['registry'] for row in nodes[0].json('nodes')['nodes']))
+        until('etcd has three members', lambda: all(row['registry'] for row in nodes[0].json('node', 'list')['nodes']))
         return nodes
 
     def test_the_original_member_works_again_after_its_clone(self):

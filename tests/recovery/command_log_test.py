@@ -25,7 +25,7 @@ class CommandLog(site.Case):
         grant = node.json('grant', 'create', 'ledger', '--where', 'team=blue', '--read-only')['grant']['id']
         node.run('grant', 'delete', grant)
         node.run('disk', 'add', self.disk('disk'))
-        node.run('disk', 'remove', self.path('disk'))
+        node.run('disk', 'delete', self.path('disk'))
         self.assert_logged(r'volume-create name=ledger preset=strong replicas=2 min-replicas=1 .*size=5G on=n1,n2',
                            r"volume-set volume=ledger versions='close\(30d\)' size=777G on=any",
                            r'label node=n2 changes=rack=b,gpu-',

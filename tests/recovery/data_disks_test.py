@@ -188,14 +188,14 @@ class DataDisks(site.Case):
         self.assert_reads(node, name, other)
         run('mount', '-o', 'remount,rw', second)
 
-        self.assertIn('would move', node.run('disk', 'remove', second, '--dry-run').stdout)
+        self.assertIn('would move', node.run('disk', 'delete', second, '--dry-run').stdout)
         until('the disk takes writes', lambda: states(node).get(second) == 'ok')
         node.run('volume', 'delete', 'v', '--yes')
-        until('a dry run is refused', lambda: not node.succeeds('disk', 'remove', second, '--dry-run'))
-        self.assertIn('volume restore v', node.run('disk', 'remove', second, code=1).stderr)
+        until('a dry run is refused', lambda: not node.succeeds('disk', 'delete', second, '--dry-run'))
+        self.assertIn('volume restore v', node.run('disk', 'delete', second, code=1).stderr)
         node.run('volume', 'restore', 'v')
         node.wait_healthy('v')
-        node.run('disk', 'remove', second)
+        node.run('disk', 'delete', second)
         self.assertEqual(stored(second), set())
         self.assert_reads(node, name, other)
 

@@ -30,13 +30,13 @@ class DryRun(site.Case):
         node, = self.cell(1)
         node.run('volume', 'create', 'v', 'replicas=2', 'least=1', 'versions=close')
         laptop = self.machine('laptop').join(node, role='client')
-        serial, = (row['serial'] for row in node.json('certificates')['certificates'] if row['name'] == 'laptop')
+        serial, = (row['serial'] for row in node.json('certificate', 'list')['certificates'] if row['name'] == 'laptop')
         where = node.mount('v')
         file, records = f'{where}/file', f'{where}/records'
         site.write(file, b'first')
-        until('the first version', lambda: node.succeeds('versions', file, '--show', '1'))
+        until('the first version', lambda: node.succeeds('version', 'show', file, '1'))
         site.write(file, b'second')
-        node.run('snapshot', 'v', 'kept')
+        node.run('snapshot', 'create', 'v', 'kept')
         node.run('records', 'put', records, 'key', 'value')
         node.run('ring', 'invite')
 
@@ -45,17 +45,17 @@ class DryRun(site.Case):
                     node.json('snapshot', 'list', 'v')['snapshots'])
 
         before = state()
-        for says, *words in (("'kept'", 'snapshot', 'delete', 'v', 'kept'), ('overwrite', 'versions', file, '--restore', '1'),
-                             ("'laptop'", 'certificates', '--revoke', serial), ('leave the ring', 'ring', 'leave'),
+        for says, *words in (("'kept'", 'snapshot', 'delete', 'v', 'kept'), ('overwrite', 'version', 'restore', file, '1'),
+                             ("'laptop'", 'certificate', 'revoke', serial), ('leave the ring', 'ring', 'leave'),
                              ('5 bytes', 'records', 'delete', records, 'key'), ('1 records', 'records', 'load', records, '--no-header'),
                              ('delete all versions', 'volume', 'set', 'v', 'versions=none'), ('primary', 'volume', 'move', 'v', 'n1'),
-                             ('cached', 'cache', '--clear')):
+                             ('cached', 'cache', 'clear')):
             self.assertIn(says, node.run(*words, '--dry-run', input='key,other\n').stdout)
             self.assertIn(says, node.json(*words, '--dry-run', input='key,other\n')['would'])
         for words in (('umount', where, '--force'), ('down', '--force')):
             self.assertIn('would', node.run(*words, '--dry-run').stdout)
-        for words in (('snapshot', 'v', 'new'), ('ring', 'invite'), ('records', 'put', records, 'key', 'other'), ('web',), ('demo',),
-                      ('jobs', where, '--move', 'job'), ('volume', 'create', 'new')):
+        for words in (('snapshot', 'create', 'v', 'new'), ('ring', 'invite'), ('records', 'put', records, 'key', 'other'), ('web',), ('demo',),
+                      ('job', 'move', where, 'job'), ('volume', 'create', 'new')):
             node.run(*words, '--dry-run', code=2)
         self.assertEqual(node.json('snapshot', 'delete', 'v', 'other', '--dry-run', code=1)['code'], 'NOENT')
         self.assertEqual(node.json('volume', 'set', 'other', 'least=1', '--dry-run', code=1)['code'], 'NO_VOLUME')

@@ -135,14 +135,14 @@ class Eviction(site.Case):
         self.far = self.laptop.mount('v')
         site.write(f'{folder}/filler', bytes(10 << 20))
         self.lose_changes()
-        held, = self.laptop.json('unsent')['unsent']
+        held, = self.laptop.json('unsent', 'list')['unsent']
         self.assertEqual(held['state'], 'held')
         self.failing_umount()
         self.assertNotRegex(self.laptop.run('unsent', 'list').stdout, f'To send|{held["id"]}')
         self.assertEqual(self.laptop.json('doctor', code=4)['next']['code'], 'recover-unsent')
         os.unlink(f'{folder}/filler')
         self.laptop.mount('v')
-        kept, = self.laptop.json('unsent')['unsent']
+        kept, = self.laptop.json('unsent', 'list')['unsent']
         self.laptop.run('unsent', 'recover', kept['id'], self.path('saved'))
         self.assertEqual(site.read(self.path('saved', 'files', 'letter')), b'last')
 
@@ -150,7 +150,7 @@ class Eviction(site.Case):
         self.begin(2, 'replicas=2', 'failover=6s')
         self.lose_changes()
         self.laptop.execute(['setsid', '-w', 'dd', 'if=/dev/null', f'of={self.far}/unrelated', 'conv=fsync'])
-        kept, = self.laptop.json('unsent')['unsent']
+        kept, = self.laptop.json('unsent', 'list')['unsent']
         self.laptop.run('unsent', 'recover', kept['id'], self.path('saved'))
         self.assertEqual(site.read(self.path('saved', 'files', 'file')), b'mine')
         self.assertEqual(site.read(self.path('saved', 'files', 'letter')), b'last')

@@ -52,7 +52,7 @@ def parts(nodes, volume):
 
 
 def quarantined(node, volume):
-    return [row['id'] for row in node.json('quarantine')['entries'] if row['volume'] == volume]
+    return [row['id'] for row in node.json('quarantine', 'list')['entries'] if row['volume'] == volume]
 
 
 def take_image(node):
@@ -71,7 +71,7 @@ class Case(site.Case):
     def kept_files(self, node, volume):
         entry = until(f'{node.name} has {volume} in quarantine', lambda: quarantined(node, volume))[0]
         node.run('quarantine', 'mount', entry, self.path('kept'))
-        self.assertIn('is mounted', node.run('quarantine', 'purge', entry, '--yes', code=1).stderr)
+        self.assertIn('is mounted', node.run('quarantine', 'delete', entry, '--yes', code=1).stderr)
         names = files_in(self.path('kept'))
         node.run('umount', self.path('kept'))
         return names
@@ -104,7 +104,7 @@ class OldRegistry(Case):
             a.create(volume, '--on', f'{stale.name},{a.name},{b.name}', *words)
             stale.wait_healthy(volume)
         for node in (a, b):
-            until('it knows all members', lambda: len(node.json('nodes')['registry']['urls']) == 3)
+            until('it knows all members', lambda: len(node.json('node', 'list')['registry']['urls']) == 3)
         stale.kill()
         for volume in volumes:
             put(a, volume, 'new')
@@ -350,7 +350,7 @@ class Routine(Case):
                 put(client, volume, 'after')
             site.write(self.path(f'stop-{volume}'), b'')
             writer.wait(site.PATIENCE_S)
-        self.assertEqual([node.json('quarantine')['entries'] for node in nodes], [[]] * 3)
+        self.assertEqual([node.json('quarantine', 'list')['entries'] for node in nodes], [[]] * 3)
 
     def test_purged_and_unknown_volumes(self):
         first, away = self.cell(2)
@@ -368,7 +368,7 @@ class Routine(Case):
         away.up()
         until('no replica is left', lambda: not os.listdir(f'{first.home}/volumes') + os.listdir(f'{away.home}/volumes'))
         self.assertEqual(quarantined(away, 'v'), [])
-        away.run('quarantine', 'purge', *quarantined(away, 'foreign'), '--dry-run')
+        away.run('quarantine', 'delete', *quarantined(away, 'foreign'), '--dry-run')
         self.assertEqual(self.kept_files(away, 'foreign'), {'file'})
 
 

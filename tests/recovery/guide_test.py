@@ -30,7 +30,7 @@ class Guide(site.Case):
         first.init()
         for node in others:
             node.join(first)
-        until('all run', lambda: sum(row['alive'] for row in first.json('nodes', code=None).get('nodes', ())) == len(names))
+        until('all run', lambda: sum(row['alive'] for row in first.json('node', 'list', code=None).get('nodes', ())) == len(names))
         return self.hosts.values()
 
     def follow(self, heading, codes=()):
@@ -143,7 +143,7 @@ class Guide(site.Case):
         nodes = alpha, _ = self.cell_of('alpha', 'beta')
         alpha.create('work', 'replicas=2')
         self.put(alpha)
-        alpha.run('backup', 'work', self.path('srv/backups'))
+        alpha.run('backup', 'create', 'work', self.path('srv/backups'))
         self.kill(*nodes)
         for node in nodes:
             os.rename(node.home, self.path('media', node.name))

@@ -94,12 +94,12 @@ class Health(site.Case):
     def test_read_only_home_and_lost_chunks(self):
         *sound, bad = self.cell(3, disk='2g')
         subprocess.run(['mount', '-o', 'bind,ro', f'{bad.home}/volumes', f'{bad.home}/volumes'], check=True)
-        until('it is shown', lambda: 'REFUSES WRITES' in sound[0].run('nodes').stdout)
+        until('it is shown', lambda: 'REFUSES WRITES' in sound[0].run('node', 'list').stdout)
         self.assertIn('REFUSES WRITES', bad.run('status').stdout)
         for name in 'vw':  # the second would go to the node without replicas
             sound[0].create(name, 'replicas=2', 'data=chunks')
         subprocess.run(['umount', '-l', f'{bad.home}/volumes'], check=True)
-        until('it is over', lambda: 'REFUSES WRITES' not in sound[0].run('nodes').stdout)
+        until('it is over', lambda: 'REFUSES WRITES' not in sound[0].run('node', 'list').stdout)
 
         where = sound[0].mount('v')
         os.mkdir(f'{where}/dir')
@@ -110,7 +110,7 @@ class Health(site.Case):
         sound[0].umount(where)
         self.assertEqual(bad.json('scrub', 'v', '--files')['files'], 3)
         until('the data is in chunks', lambda: bad.json('volume', 'show', 'v').get('chunks', {}).get('bytes', 0) >= 3 << 20)
-        bad.run('snapshot', 'v', 'one')
+        bad.run('snapshot', 'create', 'v', 'one')
 
         def lose_chunks():
             for path in site.chunk_files(*(node.home for node in self.machines)):
@@ -129,7 +129,7 @@ class Health(site.Case):
 
         where = first.mount('v')
         site.write(f'{where}/old', os.urandom(40 << 20))
-        first.run('snapshot', 'v', 'one')
+        first.run('snapshot', 'create', 'v', 'one')
         os.unlink(f'{where}/old')
         site.write(f'{where}/open', os.urandom(21 << 20))
         with open(f'{where}/open', 'rb'):

@@ -166,12 +166,12 @@ class Restart(site.Case):
                 file.write(word)
         self.assertEqual(site.read(f'{self.there}/file'), b'onetwothree')
         self.node.umount(self.here)
-        self.assertEqual(list(caches.glob('*/unpublished/*')), [], self.node.run('cache').stdout)
+        self.assertEqual(list(caches.glob('*/unpublished/*')), [], self.node.run('cache', 'list').stdout)
 
     def recover(self, name):
         self.assertIn(name, self.node.run('status', code=None).stdout)
-        kept, = json.loads(self.node.run('unsent', '--json').stdout)['unsent']
-        self.node.run('unsent', '--recover', kept['id'], self.path(kept['id']))
+        kept, = json.loads(self.node.run('unsent', 'list', '--json').stdout)['unsent']
+        self.node.run('unsent', 'recover', kept['id'], self.path(kept['id']))
         return site.read(self.path(kept['id'], 'files', name))
 
     def test_unpublished_changes_that_cannot_go_on_are_kept(self):

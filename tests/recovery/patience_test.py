@@ -20,12 +20,12 @@ class Patience(site.Case):
         survivor.wait_healthy('v')
         self.kill(primary, other)
         with open(self.path('said'), 'wb') as said:
-            backup = subprocess.Popen([self.program, 'backup', 'v', self.path('backups'), '--home', survivor.home], stdout=said, stderr=said)
+            backup = subprocess.Popen([self.program, 'backup', 'create', 'v', self.path('backups'), '--home', survivor.home], stdout=said, stderr=said)
         self.addCleanup(backup.kill)
         until('the first attempt has failed', lambda: 'no replica' in text_of(self.path('said')))
         self.up(primary, other)
         self.assertEqual(backup.wait(site.COMMAND_S), 0, text_of(self.path('said')))
-        survivor.run('backup', '--restore', self.path('backups'), self.path('restored'))
+        survivor.run('backup', 'restore', self.path('backups'), self.path('restored'))
         self.assertEqual(site.read(self.path('restored', 'file')), b'synced')
 
 

@@ -19,7 +19,7 @@ def invitations(node):
 
 class RegistryFork(site.Case):
     def wait_for_members(self, node):
-        until('etcd has three members', lambda: sum(row['registry'] for row in node.json('nodes', code=None).get('nodes', [])) == 3)
+        until('etcd has three members', lambda: sum(row['registry'] for row in node.json('node', 'list', code=None).get('nodes', [])) == 3)
 
     def change_registry(self, node, times):
         for _ in range(times):

@@ -37,7 +37,7 @@ def wait_saved(node, text):
 
 
 def wait_for_members(node, count):
-    until(f'{node} knows {count} members', lambda: sum(row['registry'] for row in node.json('nodes', code=None).get('nodes', [])) == count)
+    until(f'{node} knows {count} members', lambda: sum(row['registry'] for row in node.json('node', 'list', code=None).get('nodes', [])) == count)
 
 
 class Restore(site.Case):
@@ -98,7 +98,7 @@ class Restore(site.Case):
         self.expect_facts([n1, n2, n3])
         self.assertIn('meanwhile', names(n2, 'invitation', 'list'))
         for node in (n2, n3):
-            self.assertFalse(os.path.exists(f'{node.home}/registry.superseded') or node.json('quarantine')['entries'])
+            self.assertFalse(os.path.exists(f'{node.home}/registry.superseded') or node.json('quarantine', 'list')['entries'])
         if regrows:
             until('n1 has a new member', lambda: 'this node is a member of the registry' in n1.log())
 
@@ -126,21 +126,21 @@ class Restore(site.Case):
         n1, n2, n3 = self.cell(3)
         wait_for_members(n1, 3)
         n1.invite('--client', '--reusable', '--name', 'leaked')
-        n1.run('node', 'label', 'n1', 'rack=old')
+        n1.run('node', 'set', 'n1', 'rack=old')
         site.together(take_image, [n1, n2])
         n4 = self.add_node('n4', n1)
-        n1.run('node', 'label', 'n1', 'rack=lost')
+        n1.run('node', 'set', 'n1', 'rack=lost')
         self.add_facts(n4, on=(n3, n4))
         wait_saved(n3, b'name/later')
         for node in (n3, n4):
             node.pause()
         site.together(restore_image, [n1, n2])
         self.up(n1, n2)
-        until('the restored nodes take a change', lambda: n1.succeeds('node', 'label', 'n1', 'rack=new'))
+        until('the restored nodes take a change', lambda: n1.succeeds('node', 'set', 'n1', 'rack=new'))
         for node in (n3, n4):
             node.resume()
         self.expect_facts([n1, n2, n3, n4])
-        self.assertIn('rack=new', n4.run('node', 'label', 'n1').stdout)
+        self.assertIn('rack=new', n4.run('node', 'set', 'n1').stdout)
         self.assertIn('label/node/1', findings(n1)['registry-conflict'])
         for node in (n3, n4):
             os.remove(f'{node.home}/registry.superseded')

@@ -100,7 +100,7 @@ class Replacement(site.Case):
         n4.umount(where)
         self.kill(n1, n2, n4)
         self.up(n1, n2)
-        until('n4 is missed', lambda: (nodes := n1.json('nodes'))['current'] and not nodes['nodes'][3]['alive'])
+        until('n4 is missed', lambda: (nodes := n1.json('node', 'list'))['current'] and not nodes['nodes'][3]['alive'])
 
         def refused(*words):
             self.assertIn('n4 has not sent', n1.run(*words, '--dry-run').stderr)
@@ -119,13 +119,13 @@ class Replacement(site.Case):
     def test_labels_give_up_no_unreachable_multi_site_replica(self):
         n1, _, _, n4 = self.cell(4)
         for name in 'n1', 'n4':
-            n1.run('nodes', 'label', name, 'site=yes')
+            n1.run('node', 'set', name, 'site=yes')
         n1.create('v', '--contract', 'edge', 'replicas=2', 'failover=1s', '--on', 'site=yes')
         n1.create('follows', 'replicas=2', '--on', 'site=yes')
         n4.kill()
-        until('n4 is missed', lambda: not n1.json('nodes')['nodes'][3]['alive'])
-        n1.run('nodes', 'label', 'n2', 'site=yes')
-        n1.run('nodes', 'label', 'n4', 'site-')
+        until('n4 is missed', lambda: not n1.json('node', 'list')['nodes'][3]['alive'])
+        n1.run('node', 'set', 'n2', 'site=yes')
+        n1.run('node', 'set', 'n4', 'site-')
 
         def pins(volume):
             return {row['name'] for row in n1.json('volume', 'show', volume)['on']}
@@ -140,7 +140,7 @@ class Replacement(site.Case):
         self.assertIn('is a witness', n1.run('volume', 'move', 'v', 'n3', '--dry-run', code=1).stderr)
         n1.run('volume', 'move', 'v', 'n2', '--dry-run')
         n3.kill()
-        until('n3 is missed', lambda: not n1.json('nodes')['nodes'][2]['alive'])
+        until('n3 is missed', lambda: not n1.json('node', 'list')['nodes'][2]['alive'])
         for flags in ['--dry-run'], []:
             self.assertIn('the registry survives no failure', n1.run('leave', 'n3', *flags).stderr)
         until('n3 keeps its name', lambda: 'the replica on n3 was removed' in n1.run('volume', 'show', 'v').stdout)

@@ -38,7 +38,7 @@ def findings(node):
 
 def wait_for_members(*nodes):
     for node in nodes:
-        until(f'{node} knows three members', lambda: sum(row['registry'] for row in node.json('nodes', code=None).get('nodes', [])) == 3)
+        until(f'{node} knows three members', lambda: sum(row['registry'] for row in node.json('node', 'list', code=None).get('nodes', [])) == 3)
 
 
 class RestoredHomes(site.Case):
@@ -141,7 +141,7 @@ class RestoredHomes(site.Case):
         restore_image(n1)
         n1.up()
         for number in range(60):
-            n1.run('node', 'label', 'n1', f'count={number}')
+            n1.run('node', 'set', 'n1', f'count={number}')
         n2.up()
 
         def rescue():

@@ -76,11 +76,11 @@ class Stores(site.Case):
     def test_a_removed_store_is_added_as_it_was(self):
         node, = self.cell(1)
         name = f'{1:032x}/{1:016x}-{1:016x}'
-        folder = node.json('s3', 'add', 'old', '--endpoint', self.server.endpoint, '--bucket', s3_server.BUCKET, '--keys',
+        folder = node.json('s3', 'create', 'old', '--endpoint', self.server.endpoint, '--bucket', s3_server.BUCKET, '--keys',
                            self.file('keys', s3_server.KEYS), '--no-encryption')['folder']
         self.server.objects[folder + name] = DATA
         node.run('s3', 'key', 'old', code=1)
-        node.run('s3', 'remove', 'old', '--force')
+        node.run('s3', 'delete', 'old', '--force')
         self.assertIn('with --no-encryption', node.add_store('old', self.server, code=1).stderr)
         node.add_store('old', self.server, '--no-encryption')
 
@@ -90,9 +90,9 @@ class Stores(site.Case):
         node.add_store('far', self.server)
         first = node.json('s3', 'key', 'far')
         folder = node.json('s3', 'list')['stores'][0]['folder']
-        node.run('s3', 'remove', 'far')
+        node.run('s3', 'delete', 'far')
         node.add_store('far', self.server, '--encryption-key', self.file('second', '7' * 64))
-        node.run('s3', 'remove', 'far')
+        node.run('s3', 'delete', 'far')
         self.assertEqual(node.run('s3', 'key', 'far').stdout, '7' * 64 + '\n')
         self.server.objects[folder + name] = b'damaged' * 9
         self.server.objects[folder + name[:-1] + '2'] = b'PFE1' + bytes.fromhex(first['fingerprint'])
@@ -110,7 +110,7 @@ class Stores(site.Case):
 
         def metrics():
             return ''.join(one.run('metrics', one.home).stdout for one in self.machines if one.pid)
-        add = 's3', 'add', 'far', '--endpoint', server.endpoint, '--bucket', s3_server.BUCKET, '--keys'
+        add = 's3', 'create', 'far', '--endpoint', server.endpoint, '--bucket', s3_server.BUCKET, '--keys'
         keys = renew('first-token')
         self.assertIn('regular file', node.run(*add, '-', input=pathlib.Path(keys).read_text(encoding='utf-8'), code=1).stderr)
         self.assertIn('on a node', self.machine('admin').join(node, role='administrator').run(*add, keys, code=1).stderr)
@@ -143,7 +143,7 @@ class Stores(site.Case):
         until('it knows the store', lambda: 'needs-release-0.4' in old.run('s3', 'list', code=None).stdout)
         self.server.requests.clear()
         self.assertIn('exists', old.add_store('far', self.server, code=1).stderr)
-        self.assertIn('URL', old.run('s3', 'remove', 'far', code=1).stderr)
+        self.assertIn('URL', old.run('s3', 'delete', 'far', code=1).stderr)
         self.assertEqual(self.server.requests, [])
         self.assertIn('Node n2', node.add_store('other', self.server, code=1).stderr)
         node.add_store('plain', self.server, '--no-encryption')

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * command.c: pactfs conflicts: see conflicts.h.
+ * command.c: pactfs conflict: see conflicts.h.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -90,7 +90,7 @@ static int say_list(const struct arguments *arguments, const struct conflicts *c
         puts("\n" SETTLE_BY_HAND ".");
     } else if (c->count) {
         print_all(c);
-        say_hint("\nAfter you have reviewed them: pactfs conflicts --forget %s\n", volume);
+        say_hint("\nAfter you have reviewed them: pactfs conflict forget %s\n", volume);
     } else {
         printf("'%s' has no conflicts\n", volume);
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * merge.c: pactfs conflicts --merge: of two versions of a file one is made. This machine does it
+ * merge.c: pactfs conflict merge: of two versions of a file one is made. This machine does it
  * once, and what comes of it is an ordinary change of the volume, which has seen both.
  */
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * jobs.c: pactfs jobs: lists the jobs and workers of a queue, and acts on one job.
+ * jobs.c: pactfs job: lists the jobs and workers of a queue, and acts on one job.
  */
 #include <errno.h>
 #include <unistd.h>

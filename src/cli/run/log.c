@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * log.c: pactfs jobs --log: the output of all attempts of a job, however they ended.
+ * log.c: pactfs job log: the output of all attempts of a job, however they ended.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * move.c: pactfs jobs --move. It puts the file `move` into the running attempt. The worker answers
+ * move.c: pactfs job move. It puts the file `move` into the running attempt. The worker answers
  * by ending the attempt with a checkpoint, or by replacing that file with `refused` (J8).
  */
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * run.h: what `pactfs run` and `pactfs jobs` share. The queue and its workers are in src/jobs.
+ * run.h: what `pactfs run` and `pactfs job` share. The queue and its workers are in src/jobs.
  */
 #ifndef PACTFS_CLI_RUN_RUN_H
 #define PACTFS_CLI_RUN_RUN_H
@@ -26,13 +26,13 @@ void job_print_notes(const struct job *job, const char *entry);
 /* Likewise for all attempts without a result. */
 void job_print_other_notes(const struct job *job);
 
-/* log.c: `jobs --log`. An exit code. */
+/* log.c: `job log`. An exit code. */
 int job_print_log(struct job *job, bool json);
 int job_follow_log(struct job *job);
 /* Adds the entries that it prints, oldest first, with the key "name". */
 void job_logged_entries(const struct job *job, struct fields *names);
 
-/* move.c: `jobs --move`; `to` may be NULL. */
+/* move.c: `job move`; `to` may be NULL. */
 int job_move(struct job *job, const char *to, bool json);
 
 /* submit.c: an option's duration, if it is given. False: it has complained. */

@@ -74,7 +74,7 @@ static void print_set(const json_t *set, size_t most)
     }
     table_print(&table, (const char *const[]){"PATH", "CHANGES", "DATA", "CAUSE"});
     if (json_array_size(files) > most)
-        say_hint("  For the other %zu files: pactfs unsent\n", json_array_size(files) - most);
+        say_hint("  For the other %zu files: pactfs unsent list\n", json_array_size(files) - most);
     print_advice(set);
 }
 
@@ -154,8 +154,8 @@ static int run(const struct arguments *arguments, const char *home, json_t *sets
         if (strcmp(answer_text(json_array_get(sets, i), "id"), id) == 0)
             return settle(arguments, home, json_array_get(sets, i));
     if (id)
-        return complain("there are no unsent changes with the ID '%s'; pactfs unsent lists them",
-                        id);
+        return complain(
+            "there are no unsent changes with the ID '%s'; pactfs unsent list shows them", id);
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b, s:O}", "ok", 1, "unsent", sets));
     else if (json_array_size(sets))

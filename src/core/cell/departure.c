@@ -176,7 +176,8 @@ static const struct cell_node *read_node(struct cell_command *command)
     edit_read(&command->edit, record_key_number(key, PLACED_KEY, command->node)); /* ED5 */
     if (node && node->revision)
         return node;
-    err_say(&command->why, ERR_NOENT, "There is no node '%u'. See: pactfs nodes", command->node);
+    err_say(&command->why, ERR_NOENT, "There is no node '%u'. See: pactfs node list",
+            command->node);
     return NULL;
 }
 

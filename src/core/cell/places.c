@@ -54,7 +54,7 @@ enum err places_have_racks(const struct catalog *catalog, const struct contract 
         return OK;
     return err_say(why, ERR_NO_VIEW,
                    "With domain = rack, %u replicas need as many racks, and the volume's nodes are "
-                   "in %u. Name each node's rack: pactfs nodes label NODE rack=NAME",
+                   "in %u. Name each node's rack: pactfs node set NODE rack=NAME",
                    contract->replicas, racks);
 }
 

@@ -34,7 +34,7 @@ enum err s3_refuse_unknown(const struct catalog *catalog, const char *name, stru
                        "stores. See: pactfs status");
     return err_say(
         why, ERR_NOENT,
-        "There is no S3 store '%s'. Define it with pactfs s3 add, or see: pactfs s3 list", name);
+        "There is no S3 store '%s'. Define it with pactfs s3 create, or see: pactfs s3 list", name);
 }
 
 enum err s3_check_unused(const struct catalog *catalog, const char *name, struct store_error *why)

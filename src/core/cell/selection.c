@@ -89,7 +89,7 @@ enum err selection_choose(const struct catalog *catalog, const struct selection_
     if (count == 0 || on->count < wish->contract->least)
         return err_say(why, ERR_NO_VIEW,
                        "%u of the nodes %s these labels, and the contract needs %u. Label more "
-                       "of them: pactfs nodes label NODE KEY=VALUE",
+                       "of them: pactfs node set NODE KEY=VALUE",
                        count, count == 1 ? "has" : "have",
                        wish->contract->least ? wish->contract->least : 1);
     return OK;

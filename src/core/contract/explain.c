@@ -72,7 +72,7 @@ static void say_limits(struct speaker *s, const struct explain_state *state)
     s->topic = EXPLAIN_NOW;
     if (state->limits)
         say(s, "Quotas are set for users, groups or directories: a call that exceeds one gets an "
-               "error (Disk quota exceeded). pactfs quota lists them.");
+               "error (Disk quota exceeded). pactfs quota show lists them.");
 }
 
 void explain(const struct contract *contract, const struct explain_state *state,

@@ -16,8 +16,9 @@ void explain_apart(struct speaker *s, const struct contract *c)
 {
     char text[DURATION_TEXT_MAX];
     say(s,
-        "A machine that has hoarded the volume (pactfs hoard) continues in disconnected operation "
-        "(offline = yes): after %s its programs read and write its hoard, which has everything "
+        "A machine that has hoarded the volume (pactfs hoard create) continues in disconnected "
+        "operation (offline = yes): after %s its programs read and write its hoard, which has "
+        "everything "
         "that they had seen before.",
         patience(c, text));
     if (c->cache == CACHE_WRITE_BACK)
@@ -26,10 +27,11 @@ void explain_apart(struct speaker *s, const struct contract *c)
                "without fsync.");
     say(s, "Offline changes are tentative: no other machine sees them before reintegration, and "
            "they are lost if the machine's disk is lost first. fsync writes to that disk.");
-    say(s, "Reintegration replays the changes in their order, while programs continue. Concurrent "
-           "changes by others are never overwritten or removed: of two versions of a file the "
-           "later keeps the name, and the other becomes a conflict copy. pactfs conflicts lists "
-           "the conflicts.");
+    say(s,
+        "Reintegration replays the changes in their order, while programs continue. Concurrent "
+        "changes by others are never overwritten or removed: of two versions of a file the "
+        "later keeps the name, and the other becomes a conflict copy. pactfs conflict list shows "
+        "the conflicts.");
     say(s,
         "A machine may be offline for %s. If it returns later, its changes go into a directory of "
         "their own.",

@@ -41,7 +41,7 @@ static void say_write_back(struct speaker *s, const struct contract *c)
         c->least);
     say(s, "Another machine that needs these files waits for the changes. If the mount's machine "
            "crashes or is partitioned, it waits for up to a minute, and then goes on without them; "
-           "the mount saves what it could not send (pactfs unsent).");
+           "the mount saves what it could not send (pactfs unsent list).");
 }
 
 /* What the replicas are sure to have. */

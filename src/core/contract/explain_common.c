@@ -145,7 +145,7 @@ static void explain_snapshots(struct speaker *s, const struct contract *c)
     bool below = c->share != SHARE_SESSION && c->share != SHARE_TRANSACTION;
     say(s,
         "A named snapshot keeps the volume as it is now, until it is deleted: pactfs snapshot "
-        "VOLUME NAME. %s",
+        "create VOLUME NAME. %s",
         below ? "Below each directory, .snapshots/NAME shows it as it was then."
               : "pactfs mount --at NAME shows it as it was then.");
     if (kept_any(c->snapshots))
@@ -173,7 +173,7 @@ void explain_versions(struct speaker *s, const struct contract *c)
         kept, c->versions == VERSIONS_CLOSE ? "close" : "write");
     if (c->versions == VERSIONS_CLOSE)
         say(s, "Each close after a write makes a numbered version, which is kept for that time "
-               "after the next one: pactfs versions FILE lists and restores them.");
+               "after the next one: pactfs version list FILE shows them.");
     if (c->versions_last)
         say(s, "The last %u versions of each existing file are kept, however old they are.",
             c->versions_last);

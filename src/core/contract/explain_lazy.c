@@ -23,8 +23,9 @@ static void say_cache(struct speaker *s, const struct contract *c)
         say(s, "A mount buffers changes while no other mount of its replica uses the files, and "
                "writes them back in order (cache = write-back). If it loses its leases first, the "
                "changes are applied on top of other clients' changes; one that is no longer "
-               "possible is kept for pactfs unsent, and the next fsync fails. It waits five times "
-               "failover for a silent replica before it sends them to another; they may then "
+               "possible is kept for pactfs unsent recover, and the next fsync fails. It waits "
+               "five times failover for a silent replica before it sends them to another; they may "
+               "then "
                "become conflict copies.");
 }
 
@@ -41,7 +42,7 @@ static void say_see(struct speaker *s, const struct contract *c)
            "reads its own writes, also after it switches to another replica.");
     say(s, "Two machines may change the same file concurrently. Then the later version keeps the "
            "name, and the other becomes a conflict copy; a file that one deletes and the other "
-           "changes is kept. pactfs conflicts lists the conflicts, and merges versions.");
+           "changes is kept. pactfs conflict list shows the conflicts, and merges versions.");
     if (c->replicate == REPLICATE_BAYOU)
         say(s, "A change is tentative until a majority of the replicas have it and have agreed on "
                "its position; then it is committed, and its position is final. getfattr -n "

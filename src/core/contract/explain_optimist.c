@@ -69,8 +69,9 @@ static void say_partition(struct speaker *s, const struct contract *c,
            "incremented one counter. Then one of them is undone, whole, although it had committed; "
            "so are transactions that have read what it wrote. pactfs txn warns of that while a "
            "replica is away. What single operations did is never undone.");
-    say(s, "pactfs conflicts lists each undone transaction, and its writes are kept in a directory "
-           "in the root of the volume (found...). When getfattr -n system.pactfs.state FILE says "
+    say(s, "pactfs conflict list shows each undone transaction, and its writes are kept in a "
+           "directory in the root of the volume (found...). When getfattr -n system.pactfs.state "
+           "FILE says "
            "\"stable\", the file's changes can no longer be undone.");
 }
 
@@ -107,7 +108,7 @@ void explain_optimist_brief(struct speaker *s, const struct contract *contract,
     s->topic = EXPLAIN_SEE;
     say(s, "Machines that reach each other see each write at once. Partitioned machines continue; "
            "when they reconnect, transactions that are not serialisable are undone, and listed by "
-           "pactfs conflicts.");
+           "pactfs conflict list.");
     s->topic = EXPLAIN_DURABLE;
     say(s,
         "An acknowledged change is on the disks of all replicas that were reachable: of all %u, "

@@ -24,7 +24,7 @@ static void say_conflict(struct speaker *s, const struct contract *c)
             "When several machines have changed a file at once, the last close wins, with its "
             "whole file: there is never a mixture of two (conflict = ignore). What the others "
             "wrote %s.",
-            c->versions == VERSIONS_CLOSE ? "stays as a version: pactfs versions FILE"
+            c->versions == VERSIONS_CLOSE ? "stays as a version: pactfs version list FILE"
                                           : "is lost, without an error");
     else if (c->conflict == CONFLICT_KEEP_BOTH)
         say(s, "When another machine has changed a file since it was opened here, close keeps the "
@@ -82,7 +82,7 @@ void explain_closed(struct speaker *s, const struct contract *c)
         "that, it is in %s.",
         c->share == SHARE_SESSION ? ", or fsync," : "", c->replicas, c->least, c->least,
         c->access == ACCESS_WHOLE_FILE
-            ? "this machine's cache; if the mount is killed, pactfs cache recovers it"
+            ? "this machine's cache; if the mount is killed, pactfs cache recover saves it"
             : "the memory of this machine and of the primary");
     if (c->durable == DURABLE_SYNCED)
         say(s, "Changes of names and attributes are in the memory of all members when the call "

@@ -37,6 +37,7 @@ void grace_explain(struct speaker *s, const struct contract *c)
         "If a client's machine crashes, its last changes without fsync can be lost. If it is "
         "paused or partitioned for longer than %s%s, other clients continue without them. They are "
         "applied in order when it is back, up to the first whose file or lock others have taken. "
-        "The programs that made the rest get errors, and pactfs unsent recovers their changes.",
+        "The programs that made the rest get errors, and pactfs unsent recover extracts their "
+        "changes.",
         text, c->apart ? " and it has not hoarded the volume" : "");
 }

@@ -78,7 +78,7 @@ const struct scheme scheme_lazy = {
                              "reaches the others by gossip"},
             [KEY_CONFLICT] =
                 {0, "of two machines that changed a file at once, the later version keeps the name "
-                    "and the other becomes a conflict copy; pactfs conflicts merges them"},
+                    "and the other becomes a conflict copy; pactfs conflict merge joins them"},
             [KEY_VOTES] = {0, "the replicas do not vote; voting needs replicate = quorum"},
             [KEY_WITNESS] = {0, "a witness votes; with replicate = quorum the replicas vote"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},

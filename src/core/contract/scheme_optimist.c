@@ -67,8 +67,8 @@ const struct scheme scheme_optimist = {
             [KEY_COMMIT] = {0, "a transaction covers only this volume"},
             [KEY_DURABLE] = {LEGAL(DURABLE_ANSWERED),
                              "a change is on the disks of all available replicas when it returns"},
-            [KEY_CONFLICT] = {0, "it applies to closed files (share = session); pactfs conflicts "
-                                 "lists the conflicts after a network partition"},
+            [KEY_CONFLICT] = {0, "it applies to closed files (share = session); pactfs conflict "
+                                 "list shows the conflicts after a network partition"},
             [KEY_VOTES] = {0, "the replicas do not vote; voting needs replicate = quorum"},
             [KEY_WITNESS] = {0, "a witness votes; with replicate = quorum the replicas vote"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},

@@ -191,7 +191,7 @@ static enum err check_whole_file(struct reading *r)
         return not_whole_file(r, unleased, "a cached file is valid only under the primary's lease");
     if (c->apart)
         return not_whole_file(r, "offline = yes",
-                              "pactfs hoard keeps such a volume's files on the local disk");
+                              "pactfs hoard create keeps such a volume's files on the local disk");
     if (c->share == SHARE_UNIX && reading_named(r, KEY_SHARE))
         return not_whole_file(r, "share = unix",
                               "a file is uploaded when it is closed, so the volume must be created "
@@ -280,8 +280,9 @@ const struct scheme scheme_primary = {
             [KEY_WITNESS] =
                 {0, "a witness votes, and the primary decides; with replicate = quorum the "
                     "replicas vote"},
-            [KEY_APART] = {LEGAL_ALL, "a client that hoards the volume (pactfs hoard) continues "
-                                      "offline when it is disconnected (yes), or waits (no)"},
+            [KEY_APART] = {LEGAL_ALL,
+                           "a client that hoards the volume (pactfs hoard create) continues "
+                           "offline when it is disconnected (yes), or waits (no)"},
             [KEY_SYNC] = {0, SYNCED_ALWAYS},
             [KEY_ORDER] = {0, "the primary orders all changes; replicate = active has a choice"},
             [KEY_GUARANTEE] = {0, "all session guarantees hold already"},

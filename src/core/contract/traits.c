@@ -124,7 +124,7 @@ static const char *without_disk_cache(const struct contract *c, const char **set
     const struct traits *traits = contract_traits(c);
     if (c->apart) {
         *setting = "offline = yes";
-        return "its clients keep files in a hoard instead (pactfs hoard)";
+        return "its clients keep files in a hoard instead (pactfs hoard create)";
     }
     if (!contract_is_lazy(c) && !traits->byzantine && traits->replicated)
         *setting = c->server == SERVER_STATELESS ? "server = stateless"

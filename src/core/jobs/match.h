@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * match.h: matchmaking between a job and a worker. The worker decides with it, and `jobs --why`
+ * match.h: matchmaking between a job and a worker. The worker decides with it, and `job list --why`
  * explains with it, from the worker's advertisement:
  *
  *     id, node    its own name and its machine's

@@ -627,7 +627,8 @@ static void end(struct writing *w)
                   "the file inside pactfs txn",
                   w->about.name);
     if (draft && w->lost)
-        cache_log(w->cache, "changes to '%s' were not published; pactfs cache lists them as %s",
+        cache_log(w->cache,
+                  "changes to '%s' were not published; pactfs cache list shows them as %s",
                   w->about.name, draft->id);
     if (draft || w->inherited)
         submit(w, end_drafts, drafts_ended);

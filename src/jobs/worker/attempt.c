@@ -727,7 +727,7 @@ static bool make_directory(struct attempt *attempt, uint32_t resumes)
     if (mkdirat(job->dir, attempt->name, 0700) != 0 ||
         (attempt->dir = dir_open(job->dir, attempt->name)) < 0)
         return false;
-    if (resumes && job_uses_criu(&job->fields)) /* for `jobs --move` */
+    if (resumes && job_uses_criu(&job->fields)) /* for `job move` */
         mknodat(attempt->dir, "restoring", S_IFREG | 0600, 0);
     int fd = file_open(attempt->dir, "status", O_WRONLY | O_CREAT | O_EXCL);
     bool good = fd >= 0 && fields_write(fd, &attempt->status);

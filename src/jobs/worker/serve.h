@@ -7,7 +7,7 @@
 
 #include "admin/admin.h"
 
-/* `pactfs run --serve QUEUE`: takes jobs until SIGINT or SIGTERM. */
+/* `pactfs job serve QUEUE`: takes jobs until SIGINT or SIGTERM. */
 int worker_serve(const struct arguments *arguments);
 
 /* `pactfs job-init UID GID JOB`: process 1 of a sandbox. */

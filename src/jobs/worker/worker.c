@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * worker.c: pactfs run --serve. A worker with a free slot goes through the waiting jobs, oldest
+ * worker.c: pactfs job serve. A worker with a free slot goes through the waiting jobs, oldest
  * first, and takes one whose lock it gets (receiver-initiated load sharing).
  */
 #include "jobs/worker/worker.h"

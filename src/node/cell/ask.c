@@ -216,7 +216,7 @@ struct cell_node *ask_node(struct ask *ask, const char *name)
     if (!text)
         ask_fail(ask, ERR_USAGE, "The request names no node ('%s').", name);
     else if (!node)
-        ask_fail(ask, ERR_NOENT, "There is no node '%.80s'. See: pactfs nodes", text);
+        ask_fail(ask, ERR_NOENT, "There is no node '%.80s'. See: pactfs node list", text);
     return node;
 }
 

@@ -155,7 +155,7 @@ void location_explain(struct connection *connection)
         used += (size_t)print_trouble(connection, i, text + used, size - used);
     if (used < size)
         snprintf(text + used, size - used,
-                 "%s. If it has new machines, name one that runs: pactfs nodes HOST:PORT",
+                 "%s. If it has new machines, name one that runs: pactfs node list HOST:PORT",
                  count > TROUBLES_MAX ? "; nor do the others" : "");
 }
 
@@ -233,7 +233,7 @@ void location_add_nodes(struct connection *connection, const json_t *nodes)
 
 /* --- when nobody answers whom it knows --- */
 
-/* Somebody else may have learnt more: the node of this machine, or a person (pactfs nodes
+/* Somebody else may have learnt more: the node of this machine, or a person (pactfs node list
  * HOST:PORT). */
 static bool read_places(struct connection *connection)
 {

@@ -224,7 +224,7 @@ static void say_turn(struct copy_host *host, enum apart_state state)
         journal("the volume is reachable again: reintegrating %llu changes",
                 (unsigned long long)status.tentative);
     else if (state == APART_TOGETHER)
-        journal("reintegration is complete. To list the conflicts: pactfs conflicts %s",
+        journal("reintegration is complete. To list the conflicts: pactfs conflict list %s",
                 host->home.known ? json_get_string(host->home.known, "name") : "VOLUME");
     if (status.lost_locks)
         journal_error("%u locks that programs had taken offline are lost: other clients hold them",

@@ -138,7 +138,8 @@ void unsent_file_keep(const struct unsent_file *file, const char *name)
         close(fd);
     }
     if (renameat(file->folder, name, file->folder, kept) == 0)
-        journal_error("unpublished changes to a file are kept in the home; see: pactfs unsent");
+        journal_error(
+            "unpublished changes to a file are kept in the home; see: pactfs unsent list");
 }
 
 /* --- the region --- */
@@ -216,7 +217,8 @@ static bool save(void *ctx, struct bytes record)
         mark_kept(file, fd);
     const bool written = fd >= 0 && write(fd, record.data, record.len) == (ssize_t)record.len;
     if (is_new && written)
-        journal_error("changes that could not be made are kept in the home; see: pactfs unsent");
+        journal_error(
+            "changes that could not be made are kept in the home; see: pactfs unsent list");
     else if (is_new) /* as over a quota, where each attempt would leave a file */
         unlinkat(file->folder, file->kept_name, 0);
     if (fd >= 0)

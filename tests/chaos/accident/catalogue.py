@@ -238,7 +238,7 @@ class DiskRemoved(Accident, name='disk-removed'):
     def strike(self, world):
         def remove(disk):
             with contextlib.suppress(subprocess.TimeoutExpired):
-                if world.disks[disk].succeeds('disk', 'remove', disk, timeout=10):
+                if world.disks[disk].succeeds('disk', 'delete', disk, timeout=10):
                     del world.disks[disk]
 
         node = world.any_node()
@@ -330,8 +330,8 @@ class Revoked(Accident, name='revoked'):
         where = laptop.mount(world.volume)
         pids = laptop.mount_pids()
         signal_all(pids, signal.SIGSTOP)
-        serial = next(line.split()[0] for line in node.run('certificates').stdout.splitlines() if line.split()[1:2] == ['laptop'])
-        node.run('certificates', '--revoke', serial)
+        serial = next(line.split()[0] for line in node.run('certificate', 'list').stdout.splitlines() if line.split()[1:2] == ['laptop'])
+        node.run('certificate', 'revoke', serial)
         let_run(3)
         world.write_files()
         world.power_off()
@@ -378,7 +378,7 @@ class ClockAhead(Accident, name='clock-ahead'):
             moment = int(time.time())
             let_run(1)
             site.write(path, b'mistake')
-            if other.succeeds('restore', path, '--at', f'@{moment}', '--over') and site.read(path) != b'second':
+            if other.succeeds('restore', path, '--at', f'@{moment}', '--overwrite') and site.read(path) != b'second':
                 raise Finding(f'wrong contents: restore --at gave {site.read(path)} with exit code 0')
 
 

@@ -65,7 +65,7 @@ class World(site.Site):
     def find_members(self):
         """Of the registry."""
         def find():
-            names = [row['name'] for row in self.nodes[-1].json('nodes')['nodes'] if row['registry']]
+            names = [row['name'] for row in self.nodes[-1].json('node', 'list')['nodes'] if row['registry']]
             members = [node for node in self.nodes if node.name in names]
             return len(members) == 3 and members
         self.members = until('the registry has three members', find)

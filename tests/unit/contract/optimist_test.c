@@ -112,7 +112,7 @@ static void explains(void **state)
 {
     (void)state;
     static const char *const says[] = {"a read returns the latest write", "Both sides continue",
-                                       "although it had committed", "pactfs conflicts lists"};
+                                       "although it had committed", "pactfs conflict list shows"};
     struct contract c = legal(STRONG);
     struct explain_state s = {.patience_ms = 30000, .running = true};
     struct heard h = {{0}};

@@ -135,7 +135,7 @@ struct step *plan_addresses(const struct exam *exam)
         step = step ? step
                     : step_new(exam, "tell-address", "Tell these machines where a node is now.");
         step_run(exam, step, home->node ? home->name : "",
-                 ARGV("nodes", node->address, "--home", home->path));
+                 ARGV("node", "list", node->address, "--home", home->path));
     }
     return step;
 }
@@ -274,7 +274,7 @@ struct step *plan_give_up_disks(const struct exam *exam)
             if (has_failed(disk))
                 return step_run_on(
                     exam, step_new(exam, "remove-disk", "Replace the chunk replicas on %s.", path),
-                    node, ARGV("disk", "remove", path));
+                    node, ARGV("disk", "delete", path));
         }
     return NULL;
 }
@@ -533,7 +533,7 @@ struct step *plan_certificates(const struct exam *exam)
             return step_run(
                 exam,
                 step_new(exam, "renew-certificate", "Use the home, which renews its certificate."),
-                "", ARGV("nodes", "--home", home->path));
+                "", ARGV("node", "list", "--home", home->path));
     }
     EACH_ROW (node, facts->nodes) {
         if (certificate_ends(facts, node->status.certificate.not_after))

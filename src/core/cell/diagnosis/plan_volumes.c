@@ -74,11 +74,12 @@ struct step *plan_salvage(const struct exam *exam)
         EACH_ROW (replica, home->replicas)
             step = step ? step : salvage(exam, replica->name, replica->uuid, NULL);
     step = step ? step : plan_certificates(exam);
-    return step ? step
-                : step_new(exam, "find-disks",
-                           "If the cell has new machines, name one with pactfs nodes HOST:PORT. "
-                           "Otherwise name the homes and data disks of all nodes to "
-                           "doctor. If none is left, restore a backup into a new cell.");
+    return step
+               ? step
+               : step_new(exam, "find-disks",
+                          "If the cell has new machines, name one with pactfs node list HOST:PORT. "
+                          "Otherwise name the homes and data disks of all nodes to "
+                          "doctor. If none is left, restore a backup into a new cell.");
 }
 
 static struct step *open_damaged(const struct exam *exam, const struct volume_report *volume)

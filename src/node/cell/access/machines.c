@@ -100,7 +100,7 @@ static enum err say_unknown(const struct cell *cell, const char *name, struct st
         return err_say(why, ERR_NOENT,
                        "The machine '%s' is not restricted: it reaches every volume, and grants do "
                        "not apply to it. To restrict a client, revoke its certificate (pactfs "
-                       "certificates), and let it join again with a code of: pactfs invite "
+                       "certificate list), and let it join again with a code of: pactfs invite "
                        "--client --restricted",
                        name);
     return err_say(why, ERR_NOENT,

@@ -168,7 +168,7 @@ struct revocation {
     bool guest; /* nobody has noted that there is such a certificate */
 };
 
-/* A guest is noted so that `pactfs certificates` lists it. */
+/* A guest is noted so that `pactfs certificate list` lists it. */
 static enum err revoke_make(struct edit *edit)
 {
     const struct revocation *revocation = (const struct revocation *)edit;
@@ -219,7 +219,7 @@ void request_revoke(struct ask *ask)
     if (*end || serial == 0) {
         ask_fail(ask, ERR_USAGE,
                  "'%s' is not the serial of a certificate: up to 16 hexadecimal digits, as "
-                 "'pactfs certificates' prints them.",
+                 "'pactfs certificate list' prints them.",
                  text);
         return;
     }

@@ -5,7 +5,7 @@
  *
  *     it searches                    at every address that it knows, then by DNS and multicast
  *                                    (node/discovery/search.h); any node of the cell will do
- *     it is told one by a person     pactfs nodes HOST:PORT
+ *     it is told one by a person     pactfs node list HOST:PORT
  *     the cell calls it              nodes that are away are told where the cell is
  *
  * Law

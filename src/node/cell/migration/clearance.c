@@ -45,7 +45,7 @@ static void add_answer(json_t *stranded, const struct round *round, const struct
             json_pack(
                 "{s:s, s:s}", "machine", catalog_node_name(round->cell->catalog, one->node), "why",
                 one->answer ? "this node cannot list the volume's mounts. Upgrade PactFS there"
-                            : "this node does not answer. See: pactfs nodes"));
+                            : "this node does not answer. See: pactfs node list"));
 }
 
 static void answered(void *ctx, const struct call_set *all)

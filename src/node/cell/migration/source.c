@@ -212,7 +212,7 @@ void request_migration_begin(struct ask *ask)
             ask_fail(
                 ask, ERR_UNREACHABLE,
                 "The move needs a node with the key of the cell's certificate authority, and none "
-                "runs. See: pactfs nodes");
+                "runs. See: pactfs node list");
         return;
     }
     struct beginning *beginning = move_command(sizeof *beginning, ask, TRANSFER_BEGIN, begun);

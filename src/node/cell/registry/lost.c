@@ -105,7 +105,7 @@ static void complain(struct lost *lost, const struct seeking *seeking)
     bool before = lost->trouble[0] != '\0';
     snprintf(lost->trouble, sizeof lost->trouble,
              "no known node of the cell answers: %.300s If it has new machines, name one "
-             "that runs: pactfs nodes HOST:PORT",
+             "that runs: pactfs node list HOST:PORT",
              seeking->error.text);
     if (!before)
         journal("%s", lost->trouble);

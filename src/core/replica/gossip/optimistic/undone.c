@@ -32,7 +32,7 @@ void undone_tick(struct orderer *o)
     if (o->undone.known && found.count > o->undone.count)
         tell(&l->group,
              "%u more %s not fit in with what others had done during a network partition, and %s "
-             "undone; what they wrote is kept: pactfs conflicts VOLUME",
+             "undone; what they wrote is kept: pactfs conflict list VOLUME",
              found.count - o->undone.count,
              found.count - o->undone.count == 1 ? "transaction did" : "transactions did",
              found.count - o->undone.count == 1 ? "is" : "are");
