@@ -345,7 +345,7 @@ static bool put(struct client *client, const struct order_act *act, int inode)
 {
     char path[40], block[9];
     INVARIANT(strlen(act->args[1]) <= 8);
-    snprintf(block, sizeof block, "%-8s", act->args[1]);
+    snprintf(block, sizeof block, "%-8.8s", act->args[1]);
     inode_path(inode, path);
     client_begins(client);
     int fd = open(path, O_WRONLY | O_CLOEXEC);
