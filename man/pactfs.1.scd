@@ -25,11 +25,12 @@ _TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '
 A _SELECTOR_ matches labels: the conditions _KEY=VALUE_, _KEY!=VALUE_, _KEY_ and _!KEY_, separated by commas, must all hold.
 
 A noun can be singular or plural. *ls* means *list*, *add* means *create*, *info* and *describe* mean *show*, and *remove* and *rm*
-mean *delete*.
+mean *delete*. A word in the place of the verb is always the verb, even if a volume or a directory has that name.
 
 # COMMON OPTIONS
 
-Options can stand anywhere, and *--* ends them. Every command takes the first three.
+Options can stand anywhere, and *--* ends them. An option that is given twice with different values is refused, unless its
+description says that it can be repeated. Every command takes the first three.
 
 *--home* _HOME_
 	The home. It has no effect on *job* (except *job serve*), *records*, *salvage*, *sim*, *record* and *check*, which work on
@@ -90,7 +91,7 @@ See _docs/operate/nodes.md_.
 	List the nodes, with their state and free space. With HOST, it asks the node there and stores its list of addresses. Use that on a machine that was away while all nodes that it knew were replaced. A SELECTOR matches labels, as in rack=b,tier!=cold,gpu,!spare.
 
 	*--where* _SELECTOR_
-		only the nodes whose labels match
+		only the nodes whose labels match (can be repeated)
 	*--zone*
 		print DNS records for the nodes
 
@@ -190,7 +191,7 @@ See _docs/operate/access.md_.
 	List the restricted clients.
 
 	*--where* _SELECTOR_
-		only those with these labels
+		only those with these labels (can be repeated)
 
 *pactfs machine show* _NAME_
 	Show a restricted client's labels.
@@ -223,7 +224,7 @@ See _docs/operate/access.md_.
 	*--machine* _NAME_
 		the grant for this machine
 	*--where* _SELECTOR_
-		the grant for this selector
+		the grant for this selector (can be repeated)
 
 *pactfs grant create* _VOLUME_
 	Let restricted clients use a volume, or a directory of it. VOLUME may be followed by a directory, as in work/projects/a. Give either *--machine* or *--where*. A SELECTOR matches labels, as in rack=b,tier!=cold,gpu,!spare.
@@ -231,7 +232,7 @@ See _docs/operate/access.md_.
 	*--machine* _NAME_
 		for this restricted client
 	*--where* _SELECTOR_
-		for all restricted clients with these labels
+		for all restricted clients with these labels (can be repeated)
 	*--read-only*
 		refuse all changes
 	*--root-squash*
@@ -243,7 +244,7 @@ See _docs/operate/access.md_.
 	*--machine* _NAME_
 		the grant for this machine
 	*--where* _SELECTOR_
-		the grant for this selector
+		the grant for this selector (can be repeated)
 	*--read-only*
 		refuse all changes
 	*--writable*
@@ -261,7 +262,7 @@ See _docs/operate/access.md_.
 	*--machine* _NAME_
 		the grant for this machine
 	*--where* _SELECTOR_
-		the grant for this selector
+		the grant for this selector (can be repeated)
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -302,7 +303,7 @@ See _docs/operate/contracts.md_.
 	List the cell's volumes and their health. A SELECTOR matches labels, as in rack=b,tier!=cold,gpu,!spare.
 
 	*--where* _SELECTOR_
-		only the volumes whose labels match
+		only the volumes whose labels match (can be repeated)
 	*--ldif*
 		print an automount map for LDAP
 	*--map* _DN_
@@ -530,7 +531,7 @@ See _docs/operate/snapshots.md_.
 	Restore a file or directory from a snapshot or an earlier time. The same as pactfs restore; see below.
 
 *pactfs snapshot set* _VOLUME_ *--mkdir* *root*|*anywhere*
-	Choose where mkdir and rmdir take and delete snapshots. New volumes have root; those made by 0.1 or 0.2 have anywhere.
+	Choose where mkdir and rmdir take and delete snapshots. The default is root.
 
 	*--mkdir* *root*|*anywhere*
 		in the .snapshots of the volume's root only, or of any directory
@@ -598,10 +599,10 @@ See _docs/operate/backup.md_.
 *pactfs backup create* [_VOLUME_] _TARGET_|-
 	Back up a volume, in full or incrementally. TARGET is a directory, a store s3:NAME of the cell, or s3://BUCKET/PREFIX.
 
-	A directory is for backups only: on another disk, or in a mount of another cell's volume. Several volumes can share a target. With -, a full backup goes to standard output, whatever *--json* says. VOLUME can also be the home of a local volume. *--seal* is the older name of *--encrypt*.
+	A directory is for backups only: on another disk, or in a mount of another cell's volume. Several volumes can share a target. With -, a full backup goes to standard output, whatever *--json* says. VOLUME can also be the home of a local volume.
 
 	*--where* _SELECTOR_
-		instead of VOLUME: all volumes whose labels match
+		instead of VOLUME: all volumes whose labels match (can be repeated)
 	*--keep* _N_
 		keep the N newest backups, and let older ones go
 	*--full*
@@ -642,7 +643,7 @@ See _docs/operate/backup.md_.
 		only this file or directory
 	*--volume* _NAME_
 		which volume, by name, folder or start of its UUID
-	*--overwrite*, *--replace*
+	*--overwrite*
 		overwrite existing files; otherwise they stay
 	*--create* _NAME_
 		first create this volume, and mount it at DIR
@@ -833,7 +834,7 @@ See _docs/operate/recovery.md_.
 
 ## hoard
 
-Keep a volume on this machine, for offline work. While the cell is unreachable, programs work on the hoard. Their changes are reintegrated afterwards. The older spelling is pactfs take.
+Keep a volume on this machine, for offline work. While the cell is unreachable, programs work on the hoard. Their changes are reintegrated afterwards.
 See _docs/advanced/offline.md_.
 
 *pactfs hoard list*
@@ -916,7 +917,7 @@ See _docs/advanced/sharing.md_.
 *pactfs cache recover* _ID_ _FILE_
 	Write unpublished changes into a file. They are then removed from the cache. FILE is the original in the mount, or a copy made with cp -p. If the whole file was saved, it can be a new file.
 
-	*--overwrite*, *--force*
+	*--overwrite*
 		even if FILE is not the version that was changed
 	*--dry-run*
 		show what would happen, and change nothing
@@ -1011,7 +1012,7 @@ See _docs/advanced/jobs.md_.
 	Be a worker: create a queue, and run its jobs. It runs until it gets SIGINT or SIGTERM.
 
 	*--allow* _USERS_
-		whose jobs it runs (default: yours); other users' need root
+		whose jobs it runs (default: yours); other users' need root (can be repeated)
 	*--slots* _N_
 		how many at a time (default: 1)
 	*--idle*
@@ -1021,7 +1022,7 @@ See _docs/advanced/jobs.md_.
 	*--busy-if* _COMMAND_
 		the machine is busy while this shell command succeeds
 	*--bind* _PATH_
-		show jobs another directory, read-only, or a device
+		show jobs another directory, read-only, or a device (can be repeated)
 	*--lost-after* _DURATION_
 		take over a silent worker's job after this (default: 30s)
 	*--checkpoint* *criu*
@@ -1327,7 +1328,7 @@ See _docs/uses/kubernetes.md_.
 *pactfs mount* [_VOLUME_] [_DIR_]
 	Mount a volume at a directory. VOLUME is NAME, or CELL/NAME for any cell that this machine has joined. Any number of machines can mount a volume. TIME is like '2026-12-21 09:30', 2026-12-21T09:30:00Z or '10m ago'.
 
-	After CELL/NAME, DIR defaults to ./NAME. The mount survives the failure of replicas. pactfs mount DIR HOME mounts a running local volume, which has one mount; mount *--bind* shows it elsewhere. *--at* with a time needs a contract that keeps versions. The size of *--cache* is remembered; 0 mounts without the cache. For *--syncfs*, see mount.pactfs(8). With *--all*, a volume with mount = auto is mounted on first access, *--home* can be repeated, and pactfs umount DIR unmounts all; see docs/advanced/naming.md. A guest's mounts are always nosuid and nodev.
+	A volume or directory that is named like a verb of the noun mount needs the long form, as in pactfs mount create list DIR. After CELL/NAME, DIR defaults to ./NAME. The mount survives the failure of replicas. pactfs mount DIR HOME mounts a running local volume, which has one mount; mount *--bind* shows it elsewhere. *--at* with a time needs a contract that keeps versions. The size of *--cache* is remembered; 0 mounts without the cache. For *--syncfs*, see mount.pactfs(8). With *--all*, a volume with mount = auto is mounted on first access, *--home* can be repeated, and pactfs umount DIR unmounts all; see docs/advanced/naming.md. A guest's mounts are always nosuid and nodev.
 
 	*--at* _SNAPSHOT_|_TIME_
 		mount an earlier state, read-only
@@ -1507,7 +1508,7 @@ See _docs/uses/kubernetes.md_.
 	*--restricted*
 		with *--client*: it reaches only what pactfs grant gives it
 	*--label* _LABEL_=_VALUE_
-		with *--restricted*: a label of the machine, for grants
+		with *--restricted*: a label of the machine, for grants (can be repeated)
 	*--administrator*
 		it may mount volumes and administer the cell
 	*--guest*
@@ -1558,7 +1559,7 @@ See _docs/uses/kubernetes.md_.
 
 	*--at* _SNAPSHOT_|_TIME_
 		the state to restore
-	*--overwrite*, *--over*
+	*--overwrite*
 		roll PATH back in place, and delete what was added since
 	*--dry-run*
 		list what would be deleted or overwritten
@@ -1629,7 +1630,7 @@ See _docs/uses/kubernetes.md_.
 	*--near* _PATH_
 		only on a machine that answers the reads of PATH
 	*--needs* _LABELS_
-		only on a node with these labels
+		only on a node with these labels (can be repeated)
 	*--with* _FILE_
 		copy a file or directory for the job; can be repeated
 	*--env* _NAME_[=_VALUE_]
@@ -1677,7 +1678,7 @@ See _docs/uses/kubernetes.md_.
 	*--minutes* _M_
 		run fresh seeds for so long; or *--hours* H
 	*--set* _KEY_=_VALUE_
-		change a line of the scenario, as in fault.rot=off
+		change a line of the scenario, as in fault.rot=off (can be repeated)
 	*--jobs* _N_
 		the number of processes
 	*--patience* _SECONDS_
@@ -1727,7 +1728,7 @@ See _docs/uses/kubernetes.md_.
 	See docs/internals/histories.md.
 
 	*--promise* _NAME_[,_NAME_]
-		check these promises
+		check these promises (can be repeated)
 	*--all*
 		check all that apply, whatever the header says
 	*--promises*
@@ -1741,48 +1742,6 @@ See _docs/uses/kubernetes.md_.
 	Show this list, or the help of a noun, verb or command.
 
 ; end generated commands
-
-# OLDER SPELLINGS
-
-These lines of earlier versions keep their meaning, and take the options of the verbs that replace them:
-
-; begin generated released
-*pactfs backup* _VOLUME_ _TARGET_|-++
-*pactfs backup* *--restore* _TARGET_|- _DIR_ [*--replace*]++
-*pactfs backup* *--list*|*--check* _TARGET_++
-*pactfs cache* [_VOLUME_] [*--clear*]++
-*pactfs cache* *--recover* _ID_ _FILE_ [*--force*]++
-*pactfs cache* *--discard* _ID_++
-*pactfs certificates* [*--revoke* _SERIAL_|*--guests*]++
-*pactfs conflicts* _VOLUME_++
-*pactfs conflicts* *--forget*|*--keep* _SIDE_|*--merge* _METHOD_ _VOLUME_ [_PATTERN_]...++
-*pactfs disk* [*list*|*add* _DIR_|*remove* _DIR_]++
-*pactfs jobs* _QUEUE_ [*--why*|*--log*|*--wait*|*--cancel*|*--move*|*--remove*] [_JOB_]++
-*pactfs mount* _VOLUME_ _DIR_++
-*pactfs mount* _DIR_ [_HOME_]++
-*pactfs mount* *--all* [_DIR_]++
-*pactfs nodes* [_HOST_[:_PORT_]]++
-*pactfs nodes* *label* _NODE_ [_LABEL_=_VALUE_|_LABEL_-]...++
-*pactfs quarantine* [*list*|*mount* _ID_ _DIR_|*purge* _ID_...|*acknowledge* _ID_...]++
-*pactfs quota* _DIR_|_VOLUME_++
-*pactfs quota* *show*|*set*|*remove* _DIR_|_VOLUME_ [_SIZE_]++
-*pactfs records* *put*|*get*|*delete*|*scan*|*load* _FILE_ [_KEY_ [_VALUE_]|_TABLE_]++
-*pactfs ring* [*show*|*invite*|*join* _CODE_|*leave*]++
-*pactfs run* _QUEUE_ *--* _COMMAND_...++
-*pactfs run* *--serve* _QUEUE_++
-*pactfs s3* [*list*|*add* _NAME_|*set* _NAME_|*key* _NAME_|*remove* _NAME_]++
-*pactfs snapshot* _VOLUME_ _NAME_++
-*pactfs snapshot* _VOLUME_ *--mkdir* *root*|*anywhere*++
-*pactfs take* [*--off*] _VOLUME_ [_PATH_]...++
-*pactfs take* *--list*|*--machines* _VOLUME_|*--gone* _MACHINE_ _VOLUME_++
-*pactfs trash* _VOLUME_++
-*pactfs unsent* [*--recover* _ID_ _DIR_|*--discard* _ID_]++
-*pactfs versions* _FILE_ [*--show* _VERSION_|*--restore* _VERSION_]
-; end generated released
-
-Their first argument can look like a verb. If a volume, path or host of that name exists, the word is that name, and a warning is
-printed: with a volume named _list_, *pactfs backup list* _DIR_ makes a backup of it. The other number of the noun always takes a
-verb, as in *pactfs backups list* _DIR_.
 
 # EXIT STATUS
 

@@ -38,8 +38,8 @@ def describe(spelling: str, verb: Row, others: list[str]) -> list[str]:
         lines += ['\t' + prose(paragraph), '']
     for flag in verb['flags']:
         if flag['help']:
-            alias = f", *{flag['as']}*" if flag['as'] else ''
-            lines += [f"\t*{flag['name']}*{alias} {synopsis(flag['value'] or '')}".rstrip(), '\t\t' + prose(flag['help'])]
+            again = ' (can be repeated)' if flag['repeats'] and 'repeated' not in flag['help'] else ''
+            lines += [f"\t*{flag['name']}* {synopsis(flag['value'] or '')}".rstrip(), '\t\t' + prose(flag['help']) + again]
     return lines + ([''] if lines[-1] else [])
 
 
@@ -61,12 +61,6 @@ def scdoc_commands(table: Table) -> list[str]:
     return [line for verb in table['commands'] if verb['summary'] for line in describe(verb['names'][0], verb, verb['names'][1:])]
 
 
-def scdoc_released(table: Table) -> list[str]:
-    forms = [f"*pactfs {one['name']}* {synopsis(words)}" for one in table['released'] for words in one['words'].split('\n')
-             if 'VERB' not in words]
-    return [form + '++' for form in forms[:-1]] + forms[-1:]
-
-
 def markdown_topics(table: Table) -> list[str]:
     """Without the one-word commands that a noun shows already."""
     shown = {verb['same'] for noun in table['nouns'] for verb in noun['verbs']} | {'help'}
@@ -83,7 +77,7 @@ def markdown_short(table: Table) -> list[str]:
 
 
 PAGES: dict[str, dict[str, Callable[[Table], list[str]]]] = {
-    'man/pactfs.1.scd': {'nouns': scdoc_nouns, 'commands': scdoc_commands, 'released': scdoc_released},
+    'man/pactfs.1.scd': {'nouns': scdoc_nouns, 'commands': scdoc_commands},
     'docs/reference/commands.md': {'short': markdown_short, 'topics': markdown_topics},
 }
 

@@ -41,6 +41,7 @@ enum exit_code {
 struct option {
     const char *name;    /* "--mount" */
     const char *example; /* of the value that it takes; NULL: it takes none */
+    bool repeats;        /* its command reads every value; otherwise a second value is refused */
 };
 
 struct arguments {
@@ -60,15 +61,14 @@ struct command {
     const char *name, *synopsis;
     const struct option *options; /* that it takes, ended by one without a name; all take --help */
     unsigned least_words, most_words;
-    bool takes_data; /* -5 is an argument, and the last argument may be empty */
-    int (*run)(const struct arguments *arguments);
+    bool takes_data; /* -5 is an argument, and an optional last argument may be empty */
 };
 
 /* arguments.c: EXIT_DONE, or EXIT_USAGE after saying what is wrong. */
 int parse_arguments(const struct command *command, int argc, char **argv,
                     struct arguments *arguments);
 bool option_given(const struct arguments *arguments, const char *name);
-/* The value that was given last, or NULL. */
+/* The value, or NULL; of an option that repeats, the last. */
 const char *option_value(const struct arguments *arguments, const char *name);
 /* A whole number from least to most as the option's value; the number is left alone when the option
  * was not given. False after saying what is wrong. */

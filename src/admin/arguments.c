@@ -68,6 +68,13 @@ static int take_option(const struct command *command, char **argv, int *at,
                  option->name, option->example);
         return EXIT_USAGE;
     }
+    const char *earlier = option->repeats ? NULL : option_value(arguments, option->name);
+    if (earlier && value && strcmp(earlier, value) != 0) {
+        complain("%s is given twice, with '%s' and '%s', but takes one value; run 'pactfs %s' "
+                 "once for each, or leave one out",
+                 option->name, earlier, value, command->name);
+        return EXIT_USAGE;
+    }
     if (arguments->given_count == GIVEN_MAX) {
         complain("there are more than %u options", GIVEN_MAX);
         return EXIT_USAGE;
@@ -130,17 +137,16 @@ bool parse_cache(const char *word, uint64_t *bytes)
     return true;
 }
 
-/* The length of the first line: complaints are one line. */
-static int first_line(const char *text)
-{
-    return (int)strcspn(text, "\n");
-}
-
 static bool is_option(const struct command *command, const char *argument)
 {
     if (argument[0] != '-' || !argument[1])
         return false;
     return !command->takes_data || !strchr("0123456789.", argument[1]);
+}
+
+static bool may_be_empty(const struct command *command, unsigned index)
+{
+    return command->takes_data && index >= command->least_words && index + 1 == command->most_words;
 }
 
 int parse_arguments(const struct command *command, int argc, char **argv,
@@ -160,22 +166,19 @@ int parse_arguments(const struct command *command, int argc, char **argv,
             int code = take_option(command, argv, &i, arguments);
             if (code != EXIT_DONE)
                 return code;
-        } else if (!argv[i][0] &&
-                   !(command->takes_data && arguments->word_count + 1 == command->most_words)) {
+        } else if (!argv[i][0] && !may_be_empty(command, arguments->word_count)) {
             complain("argument %d of 'pactfs %s' is empty; was a variable of the shell not set?",
                      i + 1, command->name);
             return EXIT_USAGE;
         } else if (arguments->word_count == command->most_words) {
-            complain("'%s' is one argument too many: pactfs %.*s", argv[i],
-                     first_line(command->synopsis), command->synopsis);
+            complain("'%s' is one argument too many: pactfs %s", argv[i], command->synopsis);
             return EXIT_USAGE;
         } else {
             arguments->words[arguments->word_count++] = argv[i];
         }
     }
     if (!option_given(arguments, "--help") && arguments->word_count < command->least_words) {
-        complain("something is missing: pactfs %.*s", first_line(command->synopsis),
-                 command->synopsis);
+        complain("something is missing: pactfs %s", command->synopsis);
         return EXIT_USAGE;
     }
     return EXIT_DONE;

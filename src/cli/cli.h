@@ -7,9 +7,7 @@
 
 #include "admin/admin.h"
 
-/* line/line.c: a one-word command of commands/table.h, for parse_arguments; or NULL. It is valid
- * until the next call. */
-const struct command *find_command(const char *name);
+struct cell_home;
 
 /* The commands. */
 int command_up(const struct arguments *arguments);
@@ -18,7 +16,6 @@ int command_down(const struct arguments *arguments);
 int command_status(const struct arguments *arguments);
 int command_explain(const struct arguments *arguments);
 int command_scrub(const struct arguments *arguments);
-int command_backup(const struct arguments *arguments);
 int command_mount(const struct arguments *arguments);
 int command_handover(const struct arguments *arguments);
 int command_umount(const struct arguments *arguments);
@@ -36,42 +33,95 @@ int umount_local(const struct arguments *arguments, const char *home);
 int command_init(const struct arguments *arguments);
 int command_join(const struct arguments *arguments);
 int command_invite(const struct arguments *arguments);
-int command_nodes(const struct arguments *arguments);
-int command_ring(const struct arguments *arguments);
-int command_s3(const struct arguments *arguments);
-int command_disk(const struct arguments *arguments);
-int command_quarantine(const struct arguments *arguments);
 int command_leave(const struct arguments *arguments);
-int command_certificates(const struct arguments *arguments);
-int command_volume(const struct arguments *arguments);
 int command_import(const struct arguments *arguments);
-int command_quota(const struct arguments *arguments);
 int command_agree(const struct arguments *arguments);
-int command_snapshot(const struct arguments *arguments);
 int command_restore(const struct arguments *arguments);
 int command_trash(const struct arguments *arguments);
-int command_versions(const struct arguments *arguments);
 int command_apply(const struct arguments *arguments);
 int command_token(const struct arguments *arguments);
 int command_watch(const struct arguments *arguments);
 int command_group(const struct arguments *arguments);
-int command_records(const struct arguments *arguments);
 int command_run(const struct arguments *arguments);
-int command_jobs(const struct arguments *arguments);
 int command_job_init(const struct arguments *arguments);
-int command_take(const struct arguments *arguments);
-int command_conflicts(const struct arguments *arguments);
 int command_agent(const struct arguments *arguments);
 int command_demo(const struct arguments *arguments);
 int command_help(const struct arguments *arguments);
 int command_complete(const struct arguments *arguments);
+
+/* The verbs of nouns. */
+int command_backup_list(const struct arguments *arguments);
+int command_backup_create(const struct arguments *arguments);
+int command_backup_restore(const struct arguments *arguments);
+int command_backup_verify(const struct arguments *arguments);
+int command_cache_list(const struct arguments *arguments, const struct cell_home *home);
+int command_cache_clear(const struct arguments *arguments, const struct cell_home *home);
+int command_cache_settle(const struct arguments *arguments, const struct cell_home *home);
+int command_unsent_list(const struct arguments *arguments, const struct cell_home *home);
+int command_unsent_settle(const struct arguments *arguments, const struct cell_home *home);
+int command_certificate_list(const struct arguments *arguments, const struct cell_home *home);
+int command_certificate_revoke(const struct arguments *arguments, const struct cell_home *home);
+int command_disk_list(const struct arguments *arguments, const struct cell_home *home);
+int command_disk_add(const struct arguments *arguments, const struct cell_home *home);
+int command_disk_delete(const struct arguments *arguments, const struct cell_home *home);
+int command_quarantine_list(const struct arguments *arguments, const struct cell_home *home);
+int command_quarantine_mount(const struct arguments *arguments, const struct cell_home *home);
+int command_quarantine_acknowledge(const struct arguments *arguments, const struct cell_home *home);
+int command_quarantine_delete(const struct arguments *arguments, const struct cell_home *home);
+int command_hoard_list(const struct arguments *arguments, const struct cell_home *home);
+int command_hoard_create(const struct arguments *arguments);
+int command_hoard_delete(const struct arguments *arguments);
+int command_conflict_list(const struct arguments *arguments);
+int command_conflict_keep(const struct arguments *arguments);
+int command_conflict_merge(const struct arguments *arguments);
+int command_conflict_forget(const struct arguments *arguments);
+int command_job_list(const struct arguments *arguments);
+int command_job_show(const struct arguments *arguments);
+int command_job_log(const struct arguments *arguments);
+int command_job_wait(const struct arguments *arguments);
+int command_job_move(const struct arguments *arguments);
+int command_job_cancel(const struct arguments *arguments);
+int command_job_delete(const struct arguments *arguments);
+int command_node_list(const struct arguments *arguments);
+int command_quota_show(const struct arguments *arguments);
+int command_quota_set(const struct arguments *arguments);
+int command_quota_delete(const struct arguments *arguments);
+int command_ring_show(const struct arguments *arguments, const struct cell_home *home);
+int command_ring_invite(const struct arguments *arguments, const struct cell_home *home);
+int command_ring_join(const struct arguments *arguments, const struct cell_home *home);
+int command_ring_leave(const struct arguments *arguments, const struct cell_home *home);
+int command_s3_list(const struct arguments *arguments, const struct cell_home *home);
+int command_s3_create(const struct arguments *arguments);
+int command_s3_set(const struct arguments *arguments);
+int command_s3_key(const struct arguments *arguments, const struct cell_home *home);
+int command_s3_delete(const struct arguments *arguments, const struct cell_home *home);
+int command_snapshot_list(const struct arguments *arguments);
+int command_snapshot_create(const struct arguments *arguments);
+int command_snapshot_set(const struct arguments *arguments);
+int command_snapshot_delete(const struct arguments *arguments);
+int command_version_list(const struct arguments *arguments);
+int command_version_show(const struct arguments *arguments);
+int command_version_restore(const struct arguments *arguments);
+int command_demo_slow(const struct arguments *arguments);
+int command_demo_status(const struct arguments *arguments);
+int command_demo_heal(const struct arguments *arguments);
+int command_demo_down(const struct arguments *arguments);
+int command_demo_kill(const struct arguments *arguments);
+int command_demo_stop(const struct arguments *arguments);
+int command_demo_cont(const struct arguments *arguments);
+int command_demo_cut(const struct arguments *arguments);
+int command_demo_corrupt(const struct arguments *arguments);
+
 /* command_complete.c: the presets and keys as JSON, also for scripts/contract_keys.py. */
 int print_contract_table(void);
 
 /* command_up.c: waits until the running node of this home reaches the registry. */
 int await_registry(const char *path);
-/* restore_volume.c: runs the command `words`, which has room for two more, with this one's home. */
-int run_command(const struct arguments *outer, const char *words[8]);
+/* line/line.c: "" or "create ", whichever `pactfs mount` needs before this name. */
+const char *mount_verb_for(const char *name);
+/* line/line.c: runs the command `words`, which end with NULL, as a step of `outer`. `home` is for
+ * its --home, or NULL. */
+int run_command(const struct arguments *outer, const char *home, const char *const *words);
 
 /* command_cell.c: a code as plain text, from `word` or, for "-", standard input. free() it. */
 char *read_invitation(const char *word);

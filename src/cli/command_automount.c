@@ -373,6 +373,15 @@ static bool umount_all(const struct arguments *arguments, const char *dir, int *
 
 /* --- the commands --- */
 
+static bool has_several_homes(const struct arguments *arguments)
+{
+    for (unsigned i = 0; i < arguments->given_count; i++)
+        if (strcmp(arguments->given[i].option->name, "--home") == 0 &&
+            strcmp(arguments->given[i].value, option_value(arguments, "--home")) != 0)
+            return true;
+    return false;
+}
+
 int command_mount_any(const struct arguments *arguments)
 {
     bool all = option_given(arguments, "--all");
@@ -384,6 +393,10 @@ int command_mount_any(const struct arguments *arguments)
     }
     if (all && option_given(arguments, "--cache")) {
         complain("--cache is for one volume. Mount it once with that size, which is remembered");
+        return EXIT_USAGE;
+    }
+    if (!all && has_several_homes(arguments)) {
+        complain("--home is given twice, which only --all takes; leave one out");
         return EXIT_USAGE;
     }
     if (!all && !arguments->words[0]) {

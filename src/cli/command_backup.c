@@ -69,17 +69,13 @@ static int ask_secret(bool twice, struct seal_secret **out)
     return EXIT_DONE;
 }
 
-static int find_secret(const struct arguments *arguments, struct seal_secret **out)
+static int find_secret(const struct arguments *arguments, bool makes, struct seal_secret **out)
 {
     const char *key = option_value(arguments, "--key");
-    bool makes = !option_given(arguments, "--restore") && !option_given(arguments, "--list") &&
-                 !option_given(arguments, "--check");
     size_t len;
     *out = NULL;
     if (!key)
-        return option_given(arguments, "--seal") || option_given(arguments, "--encrypt")
-                   ? ask_secret(makes, out)
-                   : EXIT_DONE;
+        return option_given(arguments, "--encrypt") ? ask_secret(makes, out) : EXIT_DONE;
     char *text = whole_file_read(key, &len);
     if (!text)
         return complain("the key file %s cannot be read: %s", key, strerror(errno));
@@ -287,7 +283,7 @@ static int check_replace(const struct arguments *arguments, const struct shelf *
 {
     const struct shelved *before = &shelf->list[choice->backup];
     char when[TIME_TEXT_MAX];
-    if (!choice->newer || !option_given(arguments, "--replace"))
+    if (!choice->newer || !option_given(arguments, "--overwrite"))
         return EXIT_DONE;
     return complain(
         "%s cannot be read and may be the backup that you asked for, so no file was "
@@ -473,7 +469,7 @@ static int restore_from(const struct arguments *arguments, struct chain *chain,
     struct restore r = {.chain = chain,
                         .dir = arguments->words[1],
                         .piped = strcmp(arguments->words[0], "-") == 0,
-                        .replace = option_given(arguments, "--replace"),
+                        .replace = option_given(arguments, "--overwrite"),
                         .trouble = on_trouble,
                         .progress = on_progress,
                         .ctx = &told};
@@ -653,79 +649,49 @@ static int backup_create(const struct arguments *arguments, const struct backup_
     return code;
 }
 
-/* --- --- */
+/* --- the verbs --- */
 
-static const struct way {
-    const char *option; /* NULL: a backup is made */
-    unsigned words;
-    const char *needs;
-    int (*run)(const struct arguments *arguments, const struct backup_access *access);
-} ways[] = {
-    {"--restore", 2, "--restore needs a target, or -, and a directory for the files",
-     backup_restore},
-    {"--list", 1, "--list needs a target", backup_list},
-    {"--check", 1, "--check needs a target", backup_check},
-    {NULL, 2, "name a volume and a target: pactfs backup create VOLUME TARGET", backup_create},
-};
-
-/* Each option belongs to one way, or to all. */
-static int check_options(const struct arguments *arguments, const char *way)
+static int with_target(const struct arguments *arguments, const char *target,
+                       int (*verb)(const struct arguments *arguments,
+                                   const struct backup_access *access))
 {
-    static const struct {
-        const char *option, *way;
-    } belongs[] = {{"--keep", NULL},           {"--full", NULL},
-                   {"--state", NULL},          {"--only", "--restore"},
-                   {"--replace", "--restore"}, {"--volume", "--restore"},
-                   {"--create", "--restore"},  {"--files-only", "--restore"},
-                   {"--where", NULL},          {"--no-encryption", NULL},
-                   {"--snapshots", NULL},      {"--snapshot", "--restore"},
-                   {"--limit-upload", NULL}};
-    if (dry_run(arguments) && way && strcmp(way, "--restore") != 0)
-        return dry_run_unsupported(strcmp(way, "--list") == 0 ? "backup --list" : "backup --check");
-    if (option_given(arguments, "--at") && way && strcmp(way, "--restore") != 0) {
-        complain("--at is for restoring, and for making a backup");
-        return EXIT_USAGE;
-    }
-    for (size_t i = 0; i < sizeof belongs / sizeof *belongs; i++) {
-        if (!option_given(arguments, belongs[i].option) || way == belongs[i].way ||
-            (way && belongs[i].way && strcmp(way, belongs[i].way) == 0))
-            continue;
-        complain("%s is for %s", belongs[i].option,
-                 belongs[i].way ? "restoring" : "making a backup");
-        return EXIT_USAGE;
-    }
-    return EXIT_DONE;
+    const bool makes = verb == backup_create;
+    struct backup_access access = {0};
+    int code = backup_target_find(arguments, target, makes, &access.offsite);
+    if (code == EXIT_DONE)
+        code = find_secret(arguments, makes, &access.secret);
+    if (code == EXIT_DONE)
+        code = verb(arguments, &access);
+    seal_secret_free(access.secret);
+    free(access.offsite);
+    return code;
 }
 
-int command_backup(const struct arguments *arguments)
+int command_backup_list(const struct arguments *arguments)
 {
-    const struct way *way = ways;
-    struct backup_access access = {0};
-    while (way->option && !option_given(arguments, way->option))
-        way++;
-    for (const struct way *other = way; other->option; other++)
-        if (other != way && option_given(arguments, other->option)) {
-            complain("%s and %s do not go together; give only one", way->option, other->option);
-            return EXIT_USAGE;
-        }
-    const bool creates = !way->option, selects = creates && option_given(arguments, "--where");
+    return with_target(arguments, arguments->words[0], backup_list);
+}
+
+int command_backup_verify(const struct arguments *arguments)
+{
+    return with_target(arguments, arguments->words[0], backup_check);
+}
+
+int command_backup_restore(const struct arguments *arguments)
+{
+    return with_target(arguments, arguments->words[0], backup_restore);
+}
+
+int command_backup_create(const struct arguments *arguments)
+{
+    const bool selects = option_given(arguments, "--where");
     if (selects && (arguments->word_count != 1 || strcmp(arguments->words[0], "-") == 0)) {
         complain("--where chooses the volumes, so name only a target: a directory or S3");
         return EXIT_USAGE;
     }
-    if (!selects && arguments->word_count != way->words) {
-        complain("%s", way->needs);
+    if (!selects && arguments->word_count != 2) {
+        complain("name a volume and a target: pactfs backup create VOLUME TARGET");
         return EXIT_USAGE;
     }
-    int code = check_options(arguments, way->option);
-    if (code == EXIT_DONE)
-        code = backup_target_find(arguments, arguments->words[creates && !selects ? 1 : 0], creates,
-                                  &access.offsite);
-    if (code == EXIT_DONE)
-        code = find_secret(arguments, &access.secret);
-    if (code == EXIT_DONE)
-        code = way->run(arguments, &access);
-    seal_secret_free(access.secret);
-    free(access.offsite);
-    return code;
+    return with_target(arguments, arguments->words[selects ? 0 : 1], backup_create);
 }

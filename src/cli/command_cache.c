@@ -2,8 +2,6 @@
  *
  * command_cache.c: pactfs cache: the disk caches of a home, and the unpublished changes in them.
  */
-#include "cli/command_cache.h"
-
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +12,7 @@
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "cli/cli.h"
 #include "core/base/assert.h"
 #include "io/cache/draft.h"
 #include "io/json.h"
@@ -161,7 +160,7 @@ static int check_target(const struct draft *draft, const char *path, const struc
          (int64_t)st->st_mtim.tv_sec * 1000000000 + st->st_mtim.tv_nsec == base->mtime))
         return EXIT_DONE;
     return complain("%s is not the version on which the changes are based: its size or time "
-                    "differs. %s, or add --force to change it anyway",
+                    "differs. %s, or add --overwrite to change it anyway",
                     path, complete ? "Name a new file" : "Name a copy of that version");
 }
 
@@ -179,11 +178,12 @@ static enum err write_target(const struct draft *draft, const char *path)
 
 static int recover(const struct arguments *arguments, const struct draft *draft)
 {
-    const char *path = arguments->words[0];
+    const char *path = arguments->words[1];
     struct stat st;
     INVARIANT(path != NULL);
     bool exists = stat(path, &st) == 0;
-    int code = check_target(draft, path, exists ? &st : NULL, option_given(arguments, "--force"));
+    int code =
+        check_target(draft, path, exists ? &st : NULL, option_given(arguments, "--overwrite"));
     if (code == EXIT_DONE && dry_run(arguments))
         return dry_run_report(arguments, NULL, "%s %s, and remove the changes from the cache",
                               exists ? "change" : "create", path);
@@ -199,7 +199,7 @@ static int recover(const struct arguments *arguments, const struct draft *draft)
 
 static int settle_draft(const struct command_state *state, struct draft *draft)
 {
-    bool recovers = option_given(state->arguments, "--recover");
+    const bool recovers = state->arguments->words[1] != NULL;
     int code = recovers ? recover(state->arguments, draft) : EXIT_DONE;
     if (!recovers && dry_run(state->arguments))
         code =
@@ -210,15 +210,17 @@ static int settle_draft(const struct command_state *state, struct draft *draft)
         return code;
     }
     if (recovers)
-        printf("the changes are in %s, and no longer in the cache\n", state->arguments->words[0]);
+        printf("the changes are in %s, and no longer in the cache\n", state->arguments->words[1]);
     else
         printf("discarded the changes to '%s'\n", draft->contents.base.name);
     draft_discard(draft);
     return succeed(state);
 }
 
-static int settle(const struct command_state *state, const char *id)
+/* Writes the changes into the FILE behind the ID, if there is one, and removes them. */
+static int settle(const struct command_state *state)
 {
+    const char *id = state->arguments->words[0];
     for (size_t i = 0; i < json_array_size(state->caches); i++) {
         struct disk *disk = disk_of(state, json_array_get(state->caches, i));
         struct draft *draft = NULL;
@@ -235,27 +237,31 @@ static int settle(const struct command_state *state, const char *id)
         "there are no unpublished changes with the ID '%s'; pactfs cache list shows them", id);
 }
 
-int command_cache(const struct arguments *arguments)
+/* --- the verbs --- */
+
+/* `volume` NULL: the caches of all. */
+static int with_caches(const struct arguments *arguments, const struct cell_home *home,
+                       const char *volume, int (*verb)(const struct command_state *state))
 {
-    const char *word = arguments->words[0], *recovered = option_value(arguments, "--recover");
-    const char *discarded = option_value(arguments, "--discard");
-    bool clears = option_given(arguments, "--clear");
-    if ((recovered != NULL) + (discarded != NULL) + clears > 1 || (recovered && !word) ||
-        (discarded && word) || (!recovered && option_given(arguments, "--force"))) {
-        complain("choose one of: pactfs cache --clear [VOLUME], pactfs cache --recover ID FILE "
-                 "[--force], pactfs cache --discard ID");
-        return EXIT_USAGE;
-    }
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    if (!home)
-        return EXIT_FAILED;
     struct command_state state = {arguments, home->path, caches_list(home->path)};
-    int code = word && !recovered ? select_volume(&state, word) : EXIT_DONE;
-    if (code == EXIT_DONE && (recovered || discarded))
-        code = settle(&state, recovered ? recovered : discarded);
-    else if (code == EXIT_DONE)
-        code = clears ? clear(&state) : list(&state);
+    int code = volume ? select_volume(&state, volume) : EXIT_DONE;
+    if (code == EXIT_DONE)
+        code = verb(&state);
     json_decref(state.caches);
-    free(home);
     return code;
+}
+
+int command_cache_list(const struct arguments *arguments, const struct cell_home *home)
+{
+    return with_caches(arguments, home, arguments->words[0], list);
+}
+
+int command_cache_clear(const struct arguments *arguments, const struct cell_home *home)
+{
+    return with_caches(arguments, home, arguments->words[0], clear);
+}
+
+int command_cache_settle(const struct arguments *arguments, const struct cell_home *home)
+{
+    return with_caches(arguments, home, NULL, settle);
 }

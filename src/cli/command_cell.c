@@ -794,30 +794,9 @@ static int list_nodes(const struct arguments *arguments, const struct text *sele
     return EXIT_DONE;
 }
 
-static int label_node(const struct arguments *arguments)
-{
-    if (arguments->word_count < 2 || option_given(arguments, "--where") ||
-        option_given(arguments, "--zone")) {
-        complain(
-            "name a node, without --where and --zone: pactfs node set NODE [KEY=VALUE|KEY-]...");
-        return EXIT_USAGE;
-    }
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    int code = home ? labels_command(arguments, home, "node") : EXIT_FAILED;
-    free(home);
-    return code;
-}
-
-int command_nodes(const struct arguments *arguments)
+int command_node_list(const struct arguments *arguments)
 {
     struct text selector = {0};
-    if (arguments->word_count && strcmp(arguments->words[0], "label") == 0)
-        return label_node(arguments);
-    if (arguments->word_count > 1) {
-        complain("'%s' is one argument too many: pactfs node list [HOST[:PORT]]",
-                 arguments->words[1]);
-        return EXIT_USAGE;
-    }
     if (!labels_where(arguments, &selector))
         return EXIT_USAGE;
     int code = list_nodes(arguments, &selector);

@@ -57,28 +57,29 @@ static void print_guests(const json_t *answer)
         complain("some nodes did not answer; their guests may be missing");
 }
 
-int command_certificates(const struct arguments *arguments)
+int command_certificate_list(const struct arguments *arguments, const struct cell_home *home)
 {
-    const char *serial = option_value(arguments, "--revoke");
-    bool guests = option_given(arguments, "--guests");
-    if (serial && guests) {
-        complain("--guests lists guests, and --revoke revokes one: leave one of them out");
-        return EXIT_USAGE;
-    }
-    if (dry_run(arguments) && !serial)
-        return dry_run_unsupported("certificates");
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    if (!home)
-        return EXIT_FAILED;
+    const bool guests = option_given(arguments, "--guests");
+    json_t *answer =
+        cell_ask(home, cell_request(guests ? "guests" : "certificates", NULL, NULL), CELL_ASK_MS);
+    if (option_given(arguments, "--json") || !answer_ok(answer))
+        return print_answer(answer);
+    if (guests)
+        print_guests(answer);
+    else
+        print_certificates(answer);
+    json_decref(answer);
+    return EXIT_DONE;
+}
+
+int command_certificate_revoke(const struct arguments *arguments, const struct cell_home *home)
+{
+    const char *serial = arguments->words[0];
     int code;
-    if (serial && revoke_machine(arguments, home, serial, &code)) {
-        free(home);
+    if (revoke_machine(arguments, home, serial, &code))
         return code;
-    }
-    json_t *request = serial ? cell_request("revoke", "serial", serial)
-                             : cell_request(guests ? "guests" : "certificates", NULL, NULL);
+    json_t *request = cell_request("revoke", "serial", serial);
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), CELL_ASK_MS);
-    free(home);
     const json_t *owner = json_object_get(answer, "certificate");
     if (dry_run(arguments) && owner)
         return dry_run_report(arguments, answer, "permanently revoke the %s certificate %s of '%s'",
@@ -89,13 +90,8 @@ int command_certificates(const struct arguments *arguments)
                               serial);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
-    if (serial)
-        printf("revoked: this certificate, or every machine that joined with this code, is refused "
-               "from now on\n");
-    else if (guests)
-        print_guests(answer);
-    else
-        print_certificates(answer);
+    printf("revoked: this certificate, or every machine that joined with this code, is refused "
+           "from now on\n");
     json_decref(answer);
     return EXIT_DONE;
 }

@@ -92,7 +92,7 @@ void complete_names(const char *kind, const char *home_word)
         const char *word;
         void (*print)(const struct cell_home *home);
     } of_cell[] = {{"volumes", print_volumes}, {"nodes", print_nodes}, {"mounts", print_mounts}};
-    static const struct option home_option = {"--home", "HOME"};
+    static const struct option home_option = {.name = "--home", .example = "HOME"};
     const struct arguments arguments = {.command = "complete",
                                         .given = {{&home_option, home_word}},
                                         .given_count = home_word != NULL};

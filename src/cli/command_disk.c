@@ -56,7 +56,7 @@ static void print_rows(const json_t *rows)
     table_print(&table, heads);
 }
 
-static int list(const struct arguments *arguments, const struct cell_home *home)
+int command_disk_list(const struct arguments *arguments, const struct cell_home *home)
 {
     json_t *answer = cell_ask(home, cell_request("overview", NULL, NULL), CELL_ASK_MS);
     const json_t *nodes = json_object_get(answer, "nodes");
@@ -151,49 +151,37 @@ static int try_removal(const struct arguments *arguments, const struct cell_home
                           print_bytes(answer_number(answer, "used"), bytes, sizeof bytes), path);
 }
 
-static int change(const struct arguments *arguments, const struct cell_home *home)
+/* `may_be_gone`: a disk that has failed may not even show its directory. */
+static int path_of_disk(const struct cell_home *home, const char *word, bool may_be_gone,
+                        char path[HOME_PATH_MAX])
 {
-    char path[HOME_PATH_MAX];
     struct store_error error = {""};
-    bool adds = strcmp(arguments->words[0], "add") == 0;
     if (!home->file.node)
         return complain("this machine is not a node; run this on the node that has the disk");
-    enum err err = resolve_path(arguments->words[1], path, &error);
-    if (err != OK && (adds || arguments->words[1][0] != '/'))
+    enum err err = resolve_path(word, path, &error);
+    if (err != OK && (!may_be_gone || word[0] != '/'))
         return complain_error(&error, err);
-    if (err != OK) /* a disk that has failed may not even show its directory */
-        snprintf(path, sizeof path, "%s", arguments->words[1]);
-    json_t *text = json_string(path);
-    if (!text)
-        return complain("the name %s is not UTF-8; mount the disk elsewhere", path);
-    json_decref(text);
-    if (option_given(arguments, "--cancel"))
-        return keep(arguments, home, path);
-    if (dry_run(arguments))
-        return try_removal(arguments, home, path);
-    return adds ? add(arguments, home, path) : drain(arguments, home, path);
+    if (err != OK)
+        snprintf(path, HOME_PATH_MAX, "%s", word);
+    json_auto_t *text = json_string(path);
+    return text ? EXIT_DONE : complain("the name %s is not UTF-8; mount the disk elsewhere", path);
 }
 
-int command_disk(const struct arguments *arguments)
+int command_disk_add(const struct arguments *arguments, const struct cell_home *home)
 {
-    static const char *const verbs[] = {"list", "add", "remove", NULL};
-    const char *verb = arguments->words[0] ? arguments->words[0] : verbs[0];
-    bool lists = strcmp(verb, verbs[0]) == 0;
-    if (!lists && strcmp(verb, verbs[1]) != 0 && strcmp(verb, verbs[2]) != 0)
-        return complain_unknown("command 'disk ", verb, verbs, "see: pactfs disk --help");
-    if (lists != (arguments->word_count < 2)) {
-        complain("usage: pactfs disk list, pactfs disk add DIR, or pactfs disk remove DIR");
-        return EXIT_USAGE;
-    }
-    if (dry_run(arguments) && strcmp(verb, "remove") != 0)
-        return dry_run_unsupported(lists ? "disk list" : "disk add");
-    if (option_given(arguments, "--cancel") &&
-        (dry_run(arguments) || strcmp(verb, "remove") != 0)) {
-        complain("usage: pactfs disk delete --cancel DIR");
-        return EXIT_USAGE;
-    }
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    int code = !home ? EXIT_FAILED : lists ? list(arguments, home) : change(arguments, home);
-    free(home);
-    return code;
+    char path[HOME_PATH_MAX];
+    const int code = path_of_disk(home, arguments->words[0], false, path);
+    return code == EXIT_DONE ? add(arguments, home, path) : code;
+}
+
+int command_disk_delete(const struct arguments *arguments, const struct cell_home *home)
+{
+    char path[HOME_PATH_MAX];
+    const bool cancels = option_given(arguments, "--cancel");
+    if (cancels && dry_run(arguments))
+        return dry_run_unsupported("disk delete --cancel");
+    const int code = path_of_disk(home, arguments->words[0], true, path);
+    if (code != EXIT_DONE)
+        return code;
+    return (cancels ? keep : dry_run(arguments) ? try_removal : drain)(arguments, home, path);
 }

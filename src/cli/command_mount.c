@@ -32,11 +32,12 @@
 #include "node/discovery/homes.h"
 #include "node/mount/time_text.h"
 
-static int create_if_missing(const struct cell_home *home, const char *volume, const char *owner)
+static int create_if_missing(const struct arguments *arguments, const struct cell_home *home,
+                             const char *volume)
 {
-    static const struct option option = {"--home", "DIR"};
-    const struct arguments in_home = {
-        .program = "pactfs", .given = {{&option, home->path}}, .given_count = 1};
+    const char *owner = option_value(arguments, "--owner");
+    const char *const create[] = {"volume", "create", volume, owner ? "--owner" : NULL,
+                                  owner,    NULL};
     json_t *answer = NULL;
     /* A node that has just started does not know yet which volumes exist. */
     for (struct wait wait = {.interval_ms = 100, .deadline_ms = WAIT_FAILOVER_MS};
@@ -44,11 +45,9 @@ static int create_if_missing(const struct cell_home *home, const char *volume, c
         json_decref(answer);
         answer = cell_ask(home, cell_request("volume-show", "volume", volume), CELL_ASK_MS);
     }
-    int code = answer_ok(answer) ? EXIT_DONE
-               : volume_is_absent(refusal_code(answer))
-                   ? run_command(&in_home, (const char *[8]){"volume", "create", volume,
-                                                             owner ? "--owner" : NULL, owner})
-                   : complain_answer(answer);
+    int code = answer_ok(answer)                        ? EXIT_DONE
+               : volume_is_absent(refusal_code(answer)) ? run_command(arguments, home->path, create)
+                                                        : complain_answer(answer);
     json_decref(answer);
     return code;
 }
@@ -90,7 +89,7 @@ static int mount_cell(const struct arguments *arguments, const struct cell_home 
             "--owner is for a volume that --create makes. For an existing one, use chown");
     int code = fstab ? fstab_check(home, &start, dir) : EXIT_DONE;
     if (code == EXIT_DONE && create)
-        code = create_if_missing(home, volume, option_value(arguments, "--owner"));
+        code = create_if_missing(arguments, home, volume);
     if (code == EXIT_DONE)
         code = snapshot_or_moment(home, option_value(arguments, "--at"), &start);
     if (code != EXIT_DONE)
@@ -287,15 +286,15 @@ static int umount_cell(const struct arguments *arguments, const char *home,
         printf("unmounted; programs that still use it get errors\n");
     else
         say_hint(
-            "unmounted; the volume '%s' stays. Mount it again with: pactfs mount%s%s%s%s %s %s\n",
+            "unmounted; the volume '%s' stays. Mount it again with: pactfs mount%s%s%s%s %s%s %s\n",
             entry->volume,
             entry->at[0]        ? " --at "
             : entry->committed  ? " --committed"
             : mounted.read_only ? " --read-only"
                                 : "",
             entry->at[0] ? shell_word(entry->at) : "", entry->subdirectory[0] ? " --subdir " : "",
-            entry->subdirectory[0] ? shell_word(entry->subdirectory) : "", entry->volume,
-            shell_word(entry->dir));
+            entry->subdirectory[0] ? shell_word(entry->subdirectory) : "",
+            mount_verb_for(entry->volume), entry->volume, shell_word(entry->dir));
     if (code == EXIT_DONE)
         note_hoarded_changes(home, entry);
     json_decref(answer);

@@ -71,7 +71,7 @@ static int list(const struct quarantine *q)
 
 static int mount_entry(const struct quarantine *q)
 {
-    const json_t *entry = find_entry(q, q->arguments->words[1]);
+    const json_t *entry = find_entry(q, q->arguments->words[0]);
     if (!entry)
         return EXIT_FAILED;
     if (strcmp(answer_text(entry, "kind"), "witness") == 0)
@@ -82,9 +82,6 @@ static int mount_entry(const struct quarantine *q)
                         answer_text(entry, "path"));
     struct arguments salvage = *q->arguments;
     salvage.words[0] = answer_text(entry, "path");
-    salvage.words[1] = q->arguments->words[2];
-    salvage.words[2] = NULL;
-    salvage.word_count = 2;
     return command_salvage(&salvage);
 }
 
@@ -93,7 +90,7 @@ static int purge_entries(const struct arguments *arguments, json_t *entries, con
     char question[128];
     struct store_error error = {""};
     snprintf(question, sizeof question, "Delete %s permanently? It may be the only copy.", size);
-    if (!volume_confirmed(arguments, arguments->words[1], "purging", question))
+    if (!volume_confirmed(arguments, arguments->words[0], "purging", question))
         return EXIT_FAILED;
     const char *id;
     json_t *entry;
@@ -119,7 +116,7 @@ static int purge(const struct quarantine *q)
     uint64_t bytes = 0;
     char size[32];
     int code = EXIT_DONE;
-    for (unsigned i = 1; i < arguments->word_count && code == EXIT_DONE; i++) {
+    for (unsigned i = 0; i < arguments->word_count && code == EXIT_DONE; i++) {
         json_t *entry = find_entry(q, arguments->words[i]);
         bytes += answer_number(entry, "bytes");
         code = json_object_set(entries, arguments->words[i], entry) == 0 ? EXIT_DONE : EXIT_FAILED;
@@ -136,13 +133,13 @@ static int acknowledge(const struct quarantine *q)
 {
     const struct arguments *arguments = q->arguments;
     struct store_error error = {""};
-    for (unsigned i = 1; i < arguments->word_count; i++)
+    for (unsigned i = 0; i < arguments->word_count; i++)
         if (!find_entry(q, arguments->words[i]))
             return EXIT_FAILED;
     if (dry_run(arguments))
         return dry_run_report(arguments, NULL, "let %u of this node's entries expire",
-                              arguments->word_count - 1);
-    for (unsigned i = 1; i < arguments->word_count; i++) {
+                              arguments->word_count);
+    for (unsigned i = 0; i < arguments->word_count; i++) {
         const char *id = arguments->words[i];
         const json_t *entry = find_entry(q, id);
         enum err err = quarantine_acknowledge(answer_text(entry, "root"), id, &error);
@@ -215,11 +212,9 @@ static void annotate(json_t *entries, const char *home)
     arena_free(&arena);
 }
 
-static int run(const struct arguments *arguments, int (*verb)(const struct quarantine *q))
+static int run(const struct arguments *arguments, const struct cell_home *home,
+               int (*verb)(const struct quarantine *q))
 {
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    if (!home)
-        return EXIT_FAILED;
     struct quarantine q = {arguments, quarantine_roots(home->path), json_array()};
     for (size_t i = 0; i < json_array_size(q.roots); i++) {
         json_t *entries = quarantine_list(json_string_value(json_array_get(q.roots, i)));
@@ -230,26 +225,25 @@ static int run(const struct arguments *arguments, int (*verb)(const struct quara
     int code = verb(&q);
     json_decref(q.entries);
     json_decref(q.roots);
-    free(home);
     return code;
 }
 
-int command_quarantine(const struct arguments *arguments)
+int command_quarantine_list(const struct arguments *arguments, const struct cell_home *home)
 {
-    static const char *const verbs[] = {"list", "mount", "purge", "acknowledge", NULL};
-    const char *verb = arguments->word_count ? arguments->words[0] : "list";
-    bool lists = strcmp(verb, "list") == 0, mounts = strcmp(verb, "mount") == 0;
-    bool purges = strcmp(verb, "purge") == 0;
-    if (!lists && !mounts && !purges && strcmp(verb, "acknowledge") != 0)
-        return complain_unknown("'pactfs quarantine ", verb, verbs,
-                                "see: pactfs quarantine --help");
-    if (lists    ? arguments->word_count > 1
-        : mounts ? arguments->word_count != 3
-                 : arguments->word_count < 2) {
-        complain("wrong number of arguments for '%s'; see: pactfs quarantine --help", verb);
-        return EXIT_USAGE;
-    }
-    if (dry_run(arguments) && (lists || mounts))
-        return dry_run_unsupported(lists ? "quarantine list" : "quarantine mount");
-    return run(arguments, lists ? list : mounts ? mount_entry : purges ? purge : acknowledge);
+    return run(arguments, home, list);
+}
+
+int command_quarantine_mount(const struct arguments *arguments, const struct cell_home *home)
+{
+    return run(arguments, home, mount_entry);
+}
+
+int command_quarantine_acknowledge(const struct arguments *arguments, const struct cell_home *home)
+{
+    return run(arguments, home, acknowledge);
+}
+
+int command_quarantine_delete(const struct arguments *arguments, const struct cell_home *home)
+{
+    return run(arguments, home, purge);
 }

@@ -94,7 +94,7 @@ static int choose(const struct arguments *arguments, char name[NAME_MOST])
 static int set(const struct arguments *arguments, const struct quota_place *place)
 {
     char name[NAME_MOST], value[NAME_MOST];
-    const char *size = arguments->words[2];
+    const char *size = arguments->words[1];
     uint64_t bytes = 0, files = 0;
     const struct option_range range = {"--files", 1, QUOTA_MOST};
     int code = choose(arguments, name);
@@ -108,7 +108,7 @@ static int set(const struct arguments *arguments, const struct quota_place *plac
     }
     if (!bytes && !files) {
         complain("name a limit: pactfs quota set %s 10G, or --files 100000, or both",
-                 arguments->words[1]);
+                 arguments->words[0]);
         return EXIT_USAGE;
     }
     snprintf(value, sizeof value, "bytes=%llu files=%llu", (unsigned long long)bytes,
@@ -128,7 +128,7 @@ static int remove_limit(const struct arguments *arguments, const struct quota_pl
         return code;
     if (quota_place_remove(place, name) != 0)
         return errno == ENODATA ? complain("there is no such quota; see: pactfs quota show %s",
-                                           arguments->words[1])
+                                           arguments->words[0])
                                 : explain_errno(place, errno, NEED_NO_SQUASH);
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b}", "ok", 1));
@@ -350,31 +350,27 @@ static int show(const struct arguments *arguments, const struct quota_place *pla
     return code;
 }
 
-/* --- --- */
+/* --- the verbs --- */
 
-int command_quota(const struct arguments *arguments)
+static int at_place(const struct arguments *arguments,
+                    int (*verb)(const struct arguments *arguments, const struct quota_place *place))
 {
-    static const struct {
-        const char *name;
-        unsigned least, most;
-        int (*run)(const struct arguments *arguments, const struct quota_place *place);
-    } verbs[] = {{"set", 2, 3, set}, {"remove", 2, 2, remove_limit}, {"show", 2, 2, show}};
     struct quota_place place;
-    const char *word = arguments->words[0];
-    unsigned verb = 0, count = arguments->word_count;
-    while (verb < 3 && strcmp(verbs[verb].name, word) != 0)
-        verb++;
-    if (verb == 3 && count > 1) {
-        static const char *const names[] = {"set", "remove", "show", NULL};
-        return complain_unknown("'pactfs quota ", word, names, "see: pactfs quota --help");
-    }
-    if (verb < 3 && (count < verbs[verb].least || count > verbs[verb].most)) {
-        complain("pactfs quota %s takes a directory or a volume%s; see: pactfs quota --help", word,
-                 verb == 0 ? ", and a size" : "");
-        return EXIT_USAGE;
-    }
-    int code = quota_place_find(arguments, verb < 3 ? arguments->words[1] : word, &place);
-    if (code == EXIT_DONE)
-        code = verb < 3 ? verbs[verb].run(arguments, &place) : show(arguments, &place);
-    return quota_place_close(&place, code);
+    const int code = quota_place_find(arguments, arguments->words[0], &place);
+    return quota_place_close(&place, code == EXIT_DONE ? verb(arguments, &place) : code);
+}
+
+int command_quota_show(const struct arguments *arguments)
+{
+    return at_place(arguments, show);
+}
+
+int command_quota_set(const struct arguments *arguments)
+{
+    return at_place(arguments, set);
+}
+
+int command_quota_delete(const struct arguments *arguments)
+{
+    return at_place(arguments, remove_limit);
 }

@@ -292,7 +292,7 @@ static bool is_in_mount(int dir, const char *mount)
 
 static int bring_back(const struct arguments *arguments, struct restoring *r)
 {
-    bool over = option_given(arguments, "--over") && exists(r->path);
+    bool over = option_given(arguments, "--overwrite") && exists(r->path);
     char above[HOME_PATH_MAX];
     snprintf(above, sizeof above, "%s", r->path);
     *strrchr(above, '/') = 0;

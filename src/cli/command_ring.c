@@ -85,14 +85,14 @@ static int print_state(const struct arguments *arguments, json_t *ring)
     return EXIT_DONE;
 }
 
-static int do_show(const struct arguments *arguments, const struct cell_home *home)
+int command_ring_show(const struct arguments *arguments, const struct cell_home *home)
 {
     return print_state(arguments, ask(home, cell_request("ring-show", NULL, NULL)));
 }
 
 /* --- invite, join, leave --- */
 
-static int do_invite(const struct arguments *arguments, const struct cell_home *home)
+int command_ring_invite(const struct arguments *arguments, const struct cell_home *home)
 {
     json_t *answer = ask(home, cell_request("ring-invite", NULL, NULL));
     if (option_given(arguments, "--json") || !answer_ok(answer))
@@ -120,9 +120,9 @@ static int wait_for_ring(const struct arguments *arguments, const struct cell_ho
                     "trying; see: pactfs ring show");
 }
 
-static int do_join(const struct arguments *arguments, const struct cell_home *home)
+int command_ring_join(const struct arguments *arguments, const struct cell_home *home)
 {
-    char *code = read_invitation(arguments->words[1]);
+    char *code = read_invitation(arguments->words[0]);
     json_t *answer = ask(home, cell_request("ring-join", "code", code));
     free(code);
     if (!answer_ok(answer))
@@ -131,7 +131,7 @@ static int do_join(const struct arguments *arguments, const struct cell_home *ho
     return wait_for_ring(arguments, home);
 }
 
-static int do_leave(const struct arguments *arguments, const struct cell_home *home)
+int command_ring_leave(const struct arguments *arguments, const struct cell_home *home)
 {
     json_t *answer = ask(home, dry_run_request(arguments, cell_request("ring-leave", NULL, NULL)));
     if (dry_run(arguments))
@@ -144,28 +144,4 @@ static int do_leave(const struct arguments *arguments, const struct cell_home *h
     printf("this cell is in no ring now\n");
     json_decref(answer);
     return EXIT_DONE;
-}
-
-int command_ring(const struct arguments *arguments)
-{
-    static const char *const verbs[] = {"invite", "join", "show", "leave", NULL};
-    static int (*const run[])(const struct arguments *,
-                              const struct cell_home *) = {do_invite, do_join, do_show, do_leave};
-    const char *word = arguments->word_count ? arguments->words[0] : "show";
-    size_t verb = 0;
-    while (verb < sizeof run / sizeof *run && strcmp(verbs[verb], word) != 0)
-        verb++;
-    if (verb == sizeof run / sizeof *run)
-        return complain_unknown("'pactfs ring ", word, verbs, "see: pactfs ring --help");
-    if ((run[verb] == do_join) != (arguments->word_count == 2)) {
-        complain("%s: pactfs ring invite|join CODE|show|leave",
-                 run[verb] == do_join ? "the code is missing" : "one argument too many");
-        return EXIT_USAGE;
-    }
-    if (dry_run(arguments) && run[verb] != do_leave)
-        return dry_run_unsupported("ring invite|join|show");
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    int code = home ? run[verb](arguments, home) : EXIT_FAILED;
-    free(home);
-    return code;
 }

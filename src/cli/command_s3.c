@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * command_s3.c: pactfs s3 add, set, list, remove, key. Keys come from a file or standard input,
+ * command_s3.c: pactfs s3. Keys come from a file or standard input,
  * because every user of the machine can read a command line.
  */
 #include <ctype.h>
@@ -22,14 +22,13 @@
 
 #define CHANGE_MS 150000 /* four calls to a store that hardly answers */
 
-enum verb { ADD, SET, LIST, REMOVE, KEY, VERBS };
+enum verb { ADD, SET, LIST, REMOVE, KEY };
 
-static const char *const verbs[] = {"add", "set", "list", "remove", "key", NULL};
 static const char *const parts[] = {"--endpoint", "--bucket", "--prefix", "--region", NULL};
 
 /* --- the request --- */
 
-static int check_usage(const struct arguments *arguments, enum verb verb)
+static int check_definition(const struct arguments *arguments, enum verb verb)
 {
     static const char *const needed[] = {"--endpoint", "--bucket", "--keys", NULL};
     bool has_key = option_given(arguments, "--encryption-key");
@@ -45,16 +44,9 @@ static int check_usage(const struct arguments *arguments, enum verb verb)
         wrong = "needs something to change, such as --keys FILE";
     if (has_key && plain)
         wrong = "takes --encryption-key or --no-encryption, not both";
-    if (verb > SET && defines)
-        wrong = "takes no part of a definition; add and set do";
-    if (verb != REMOVE && verb != SET && dry_run(arguments))
-        return dry_run_unsupported(verb == ADD ? "s3 add" : verb == KEY ? "s3 key" : "s3 list");
-    if (verb != REMOVE && verb != SET && option_given(arguments, "--force"))
-        wrong = "does not take --force; set and remove do";
-    if ((verb == LIST) == (arguments->word_count == 2))
-        wrong = verb == LIST ? "takes no name" : "needs the name of a store";
     if (wrong)
-        complain("pactfs s3 %s %s; see: pactfs s3 --help", verbs[verb], wrong);
+        complain("pactfs %s %s; see: pactfs %s --help", arguments->command, wrong,
+                 arguments->command);
     return wrong ? EXIT_USAGE : EXIT_DONE;
 }
 
@@ -158,7 +150,7 @@ static void name_request(const struct arguments *arguments, enum verb verb, json
 /* Contracts take capitals for small letters, so names do. */
 static int fill_request(const struct arguments *arguments, json_t *request)
 {
-    char *name = arguments->word_count == 2 ? allocated(strdup(arguments->words[1])) : NULL;
+    char *name = arguments->word_count ? allocated(strdup(arguments->words[0])) : NULL;
     for (char *at = name; at && *at; at++)
         *at = (char)tolower((unsigned char)*at);
     int code = add_text(request, "name", name);
@@ -249,7 +241,7 @@ static int ask(const struct arguments *arguments, const struct cell_home *home, 
                               verb == LIST || verb == KEY ? CELL_ASK_MS : CHANGE_MS);
     if (dry_run(arguments))
         return dry_run_report(arguments, answer, "%s s3(%s)%s", verb == SET ? "change" : "remove",
-                              arguments->words[1],
+                              arguments->words[0],
                               option_given(arguments, "--force")
                                   ? " without a check, so files may become unreadable"
                                   : "; every file stays readable");
@@ -260,19 +252,38 @@ static int ask(const struct arguments *arguments, const struct cell_home *home, 
     return EXIT_DONE;
 }
 
-int command_s3(const struct arguments *arguments)
+static int define(const struct arguments *arguments, enum verb verb)
 {
-    const char *word = arguments->word_count ? arguments->words[0] : "list";
-    enum verb verb = ADD;
-    while (verb < VERBS && strcmp(verbs[verb], word) != 0)
-        verb++;
-    if (verb == VERBS)
-        return complain_unknown("'pactfs s3 ", word, verbs, "see: pactfs s3 --help");
-    int code = check_usage(arguments, verb);
+    int code = check_definition(arguments, verb);
     if (code != EXIT_DONE)
         return code;
     struct cell_home *home = cell_home_find(arguments, NULL);
     code = home ? ask(arguments, home, verb) : EXIT_FAILED;
     free(home);
     return code;
+}
+
+int command_s3_create(const struct arguments *arguments)
+{
+    return define(arguments, ADD);
+}
+
+int command_s3_set(const struct arguments *arguments)
+{
+    return define(arguments, SET);
+}
+
+int command_s3_list(const struct arguments *arguments, const struct cell_home *home)
+{
+    return ask(arguments, home, LIST);
+}
+
+int command_s3_key(const struct arguments *arguments, const struct cell_home *home)
+{
+    return ask(arguments, home, KEY);
+}
+
+int command_s3_delete(const struct arguments *arguments, const struct cell_home *home)
+{
+    return ask(arguments, home, REMOVE);
 }

@@ -282,13 +282,12 @@ static int say_setting(const struct arguments *arguments, const char *volume, co
     return EXIT_DONE;
 }
 
-static int change_setting(const struct arguments *arguments, const char *value)
+int command_snapshot_set(const struct arguments *arguments)
 {
-    const char *volume = arguments->words[0];
+    const char *volume = arguments->words[0], *value = option_value(arguments, "--mkdir");
     char dir[HOME_PATH_MAX];
     struct volume_ref ref;
-    if (arguments->word_count != 1 ||
-        (strcmp(value, "root") != 0 && strcmp(value, "anywhere") != 0)) {
+    if (!value || (strcmp(value, "root") != 0 && strcmp(value, "anywhere") != 0)) {
         complain("write it like this: pactfs snapshot set VOLUME --mkdir root|anywhere");
         return EXIT_USAGE;
     }
@@ -307,55 +306,42 @@ static int change_setting(const struct arguments *arguments, const char *value)
     return code;
 }
 
-/* --- pactfs snapshot WORD --- */
+/* --- the verbs --- */
 
-static const struct verb {
-    const char *name;
-    enum snapshot_action action;
-    unsigned words; /* behind it */
-    int (*run)(const struct arguments *arguments, struct errand *errand, const char *const *words);
-} verbs[] = {{"create", SNAPSHOT_CREATE, 2, take},
-             {"list", SNAPSHOT_LIST, 1, show},
-             {"delete", SNAPSHOT_DELETE, 2, drop}};
-
-static int missing(void)
-{
-    complain("wrong number of arguments: pactfs snapshot create VOLUME NAME, pactfs snapshot list "
-             "VOLUME, or pactfs snapshot delete VOLUME NAME");
-    return EXIT_USAGE;
-}
-
-int command_snapshot(const struct arguments *arguments)
+static int run(const struct arguments *arguments, enum snapshot_action action,
+               int (*in_cell)(const struct arguments *arguments, struct errand *errand,
+                              const char *const *words))
 {
     const char *const *words = arguments->words;
-    struct verb verb = {NULL, SNAPSHOT_CREATE, 2, take};
-    unsigned count = arguments->word_count;
-    if (dry_run(arguments) &&
-        (strcmp(words[0], "delete") != 0 || option_given(arguments, "--mkdir")))
-        return dry_run_unsupported("snapshot create|list|--mkdir");
-    if (option_given(arguments, "--mkdir"))
-        return change_setting(arguments, option_value(arguments, "--mkdir"));
-    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
-        if (strcmp(verbs[i].name, words[0]) == 0)
-            verb = verbs[i];
-    words += verb.name != NULL;
-    count -= verb.name != NULL;
-    if (count != verb.words)
-        return missing();
     struct volume_ref volume;
     if (volume_resolve(arguments, words[0], RESOLVE_LOCAL | RESOLVE_RELAYED, &volume) != EXIT_DONE)
         return EXIT_FAILED;
     if (volume.kind == REF_LOCAL_VOLUME)
-        return snapshot_local(arguments, &volume, verb.action, words[1]);
-    if (verb.run == take && volume.cell)
+        return snapshot_local(arguments, &volume, action, words[1]);
+    if (action == SNAPSHOT_CREATE && volume.cell)
         mounts_note_seen(volume.home, &volume.id);
     struct errand *errand = volume_errand(&volume);
     const char *const named[] = {volume.id.name, words[1]};
-    int code = errand ? verb.run(arguments, errand, named) : EXIT_FAILED;
+    int code = errand ? in_cell(arguments, errand, named) : EXIT_FAILED;
     enum err err = errand_close(errand);
     if (code == EXIT_DONE && err != OK)
         code =
             complain("the change may not be durable: %s. Check with: pactfs status", err_text(err));
     volume_ref_free(&volume);
     return code;
+}
+
+int command_snapshot_list(const struct arguments *arguments)
+{
+    return run(arguments, SNAPSHOT_LIST, show);
+}
+
+int command_snapshot_create(const struct arguments *arguments)
+{
+    return run(arguments, SNAPSHOT_CREATE, take);
+}
+
+int command_snapshot_delete(const struct arguments *arguments)
+{
+    return run(arguments, SNAPSHOT_DELETE, drop);
 }

@@ -340,18 +340,14 @@ static int say_lost(const struct arguments *arguments, const struct subject *sub
 
 /* --- all --- */
 
-static int list(const struct arguments *arguments)
+int command_hoard_list(const struct arguments *arguments, const struct cell_home *home)
 {
     static const char *const heads[] = {"VOLUME", "MOUNTED AT", "STATE"};
     struct table table = {.columns = 3};
     char words[1024];
     size_t i;
     json_t *one;
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    if (!home)
-        return EXIT_FAILED;
     json_t *all = taken_all(home->path);
-    free(home);
     json_array_foreach(all, i, one)
     {
         if (answer_text(one, "dir")[0])
@@ -375,45 +371,29 @@ static int list(const struct arguments *arguments)
     return EXIT_DONE;
 }
 
-int command_take(const struct arguments *arguments)
+static int with_subject(const struct arguments *arguments,
+                        int (*verb)(const struct arguments *arguments,
+                                    const struct subject *subject))
 {
     struct subject subject = {.mounted = false};
-    bool lists = option_given(arguments, "--list"), off = option_given(arguments, "--off");
-    bool dry = option_given(arguments, "--dry-run");
-    if (dry && !option_given(arguments, "--gone") &&
-        (!off || (arguments->words[0] && arguments->words[1]))) {
+    int code = find(arguments, &subject);
+    if (code == EXIT_DONE)
+        code = verb(arguments, &subject);
+    volume_ref_free(&subject.ref);
+    return code;
+}
+
+int command_hoard_create(const struct arguments *arguments)
+{
+    return with_subject(arguments, take);
+}
+
+int command_hoard_delete(const struct arguments *arguments)
+{
+    const bool dry = option_given(arguments, "--dry-run");
+    if (dry && arguments->words[1]) {
         complain("--dry-run is for deleting a whole hoard: pactfs hoard delete --dry-run VOLUME");
         return EXIT_USAGE;
     }
-    if (lists && (off || arguments->words[0])) {
-        complain("--list takes no volume: it lists all hoards of this machine");
-        return EXIT_USAGE;
-    }
-    if (lists)
-        return list(arguments);
-    bool gone = option_given(arguments, "--gone");
-    if (gone || option_given(arguments, "--machines")) {
-        if (arguments->words[0] && !arguments->words[1] && !off)
-            return gone ? travellers_dismiss(arguments) : travellers_list(arguments);
-        complain("name a volume, as in: pactfs hoard %s",
-                 gone ? "forget VOLUME MACHINE" : "show VOLUME");
-        return EXIT_USAGE;
-    }
-    if (!arguments->words[0]) {
-        complain("name a volume, as in: pactfs hoard %s VOLUME", off ? "delete" : "create");
-        return EXIT_USAGE;
-    }
-    if (!off && option_given(arguments, "--force")) {
-        complain("--force goes with --off: it discards the changes that only the hoard has");
-        return EXIT_USAGE;
-    }
-    int code = find(arguments, &subject);
-    if (code == EXIT_DONE && dry)
-        code = say_lost(arguments, &subject);
-    else if (code == EXIT_DONE && off && arguments->words[1])
-        code = drop(arguments, &subject);
-    else if (code == EXIT_DONE)
-        code = off ? give_up(arguments, &subject) : take(arguments, &subject);
-    volume_ref_free(&subject.ref);
-    return code;
+    return with_subject(arguments, dry ? say_lost : arguments->words[1] ? drop : give_up);
 }

@@ -584,28 +584,39 @@ static int restore(const struct arguments *arguments, const struct past_file *fi
     return EXIT_DONE;
 }
 
-int command_versions(const struct arguments *arguments)
+/* --- the verbs --- */
+
+enum version_verb { VERSION_LIST, VERSION_SHOW, VERSION_RESTORE };
+
+static int run(const struct arguments *arguments, enum version_verb verb)
 {
-    const char *shown = option_value(arguments, "--show");
-    const char *restored = option_value(arguments, "--restore");
-    const char *chosen = shown ? shown : restored;
+    const char *chosen = arguments->words[1];
     struct past_file file = {.errand = NULL};
     struct file_version version;
-    if (shown && restored) {
-        complain("--show and --restore do not go together; name one");
-        return EXIT_USAGE;
-    }
-    if (dry_run(arguments) && !restored)
-        return dry_run_unsupported("versions FILE");
     int code = open_file(arguments, &file);
-    if (code == EXIT_DONE && chosen)
+    if (code == EXIT_DONE && verb != VERSION_LIST)
         code = choose(&file, chosen, &version);
-    if (code == EXIT_DONE && !chosen)
-        code = list(arguments, &file);
-    else if (code == EXIT_DONE)
-        code = shown ? show(&file, shown, &version) : restore(arguments, &file, restored, &version);
-    if (errand_close(file.errand) != OK && code == EXIT_DONE && restored)
+    if (code == EXIT_DONE)
+        code = verb == VERSION_LIST   ? list(arguments, &file)
+               : verb == VERSION_SHOW ? show(&file, chosen, &version)
+                                      : restore(arguments, &file, chosen, &version);
+    if (errand_close(file.errand) != OK && code == EXIT_DONE && verb == VERSION_RESTORE)
         code = complain("the restored %s may not be durable. Check with: pactfs status", file.path);
     volume_ref_free(&file.volume);
     return code;
+}
+
+int command_version_list(const struct arguments *arguments)
+{
+    return run(arguments, VERSION_LIST);
+}
+
+int command_version_show(const struct arguments *arguments)
+{
+    return run(arguments, VERSION_SHOW);
+}
+
+int command_version_restore(const struct arguments *arguments)
+{
+    return run(arguments, VERSION_RESTORE);
 }

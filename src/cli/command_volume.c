@@ -19,12 +19,7 @@
 #include "cli/labels.h"
 #include "cli/taken.h"
 #include "cli/volume.h"
-#include "cli/volume_delete.h"
-#include "cli/volume_evict.h"
-#include "cli/volume_migrate.h"
 #include "cli/volume_root.h"
-#include "cli/volume_set.h"
-#include "cli/volume_usage.h"
 #include "core/base/saved.h"
 #include "core/cell/advice.h"
 #include "core/contract/keys.h"
@@ -275,9 +270,9 @@ static void print_created(const json_t *answer, const struct volume_wish *wish, 
     if (there + missing < contract.replicas)
         say_hint("\n  watch the other replicas join: pactfs volume show %s --watch", wish->name);
     say_hint("\n"
-             "  mount it:    pactfs mount %s DIR      # on any machine of the cell\n"
+             "  mount it:    pactfs mount %s%s DIR      # on any machine of the cell\n"
              "  guarantees:  pactfs explain %s\n",
-             wish->name, wish->name);
+             mount_verb_for(wish->name), wish->name, wish->name);
 }
 
 static int refuse_name(const char *name)
@@ -317,7 +312,7 @@ static json_t *ask_create(const struct cell_home *home, const struct volume_wish
     return answer;
 }
 
-static int volume_create(const struct cell_home *home, const struct volume_wish *wish)
+static int create(const struct cell_home *home, const struct volume_wish *wish)
 {
     char text[CONTRACT_PRINT_MAX];
     if (!record_name_sound(wish->name))
@@ -358,14 +353,14 @@ static struct volume_wish wish_of(const struct arguments *arguments, const char 
                                 .json = option_given(arguments, "--json")};
 }
 
-static int do_create(const struct arguments *arguments, const struct cell_home *home)
+int volume_create(const struct arguments *arguments, const struct cell_home *home)
 {
     const char *nodes[GROUP_MAX + 1];
     char *list = volume_split_on(arguments, nodes);
     struct volume_wish wish = wish_of(arguments, nodes);
-    wish.name = arguments->words[1];
-    wish.words = arguments->words + 2;
-    int code = volume_create(home, &wish);
+    wish.name = arguments->words[0];
+    wish.words = arguments->words + 1;
+    int code = create(home, &wish);
     free(list);
     return code;
 }
@@ -439,7 +434,7 @@ static int list(const struct arguments *arguments, const struct cell_home *home,
     return EXIT_DONE;
 }
 
-static int do_list(const struct arguments *arguments, const struct cell_home *home)
+int volume_list(const struct arguments *arguments, const struct cell_home *home)
 {
     struct text selector = {0};
     if (option_given(arguments, "--map") && !option_given(arguments, "--ldif")) {
@@ -451,11 +446,6 @@ static int do_list(const struct arguments *arguments, const struct cell_home *ho
     int code = list(arguments, home, &selector);
     text_free(&selector);
     return code;
-}
-
-static int do_label(const struct arguments *arguments, const struct cell_home *home)
-{
-    return labels_command(arguments, home, "volume");
 }
 
 static enum operation_state show_health(void *ctx, const json_t *answer)
@@ -495,9 +485,9 @@ static int watch(const struct cell_home *home, const char *name, bool json)
     return EXIT_DONE;
 }
 
-static int do_show(const struct arguments *arguments, const struct cell_home *home)
+int volume_show(const struct arguments *arguments, const struct cell_home *home)
 {
-    const char *name = arguments->words[1];
+    const char *name = arguments->words[0];
     if (option_given(arguments, "--watch"))
         return watch(home, name, option_given(arguments, "--json"));
     json_t *answer = volume_ask(home, name);
@@ -517,13 +507,13 @@ static int do_show(const struct arguments *arguments, const struct cell_home *ho
 
 /* --- rename --- */
 
-static int do_rename(const struct arguments *arguments, const struct cell_home *home)
+int volume_rename(const struct arguments *arguments, const struct cell_home *home)
 {
-    const char *name = arguments->words[2];
+    const char *name = arguments->words[1];
     struct store_error error;
     if (!record_name_sound(name))
         return refuse_name(name);
-    json_t *request = cell_request("volume-rename", "volume", arguments->words[1]);
+    json_t *request = cell_request("volume-rename", "volume", arguments->words[0]);
     json_object_set_new(request, "name", json_string(name));
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), CREATE_MS);
     char was[RECORD_NAME_MAX];
@@ -540,127 +530,4 @@ static int do_rename(const struct arguments *arguments, const struct cell_home *
            was, name);
     json_decref(answer);
     return EXIT_DONE;
-}
-
-/* --- pactfs volume WORD --- */
-
-static const struct verb {
-    const char *name, *form;
-    unsigned least, most;
-    const char *options[6]; /* beside --home, --json and --help */
-    int (*run)(const struct arguments *arguments, const struct cell_home *home);
-} verbs[] = {
-    {"create",
-     "volume create NAME [--contract PRESET|FILE] [--on NODE,NODE...|SELECTOR] [KEY=VALUE]...",
-     2,
-     2 + CONTRACT_WORDS_MAX,
-     {"--contract", "--on", "--owner"},
-     do_create},
-    {"list",
-     "volume list [--where SELECTOR] [--ldif [--map DN]]",
-     1,
-     1,
-     {"--where", "--ldif", "--map"},
-     do_list},
-    {"show", "volume show NAME [--watch]", 2, 2, {"--watch"}, do_show},
-    {"set",
-     "volume set NAME [--on NODE,NODE...|SELECTOR|any] [KEY=VALUE]...",
-     2,
-     2 + CONTRACT_WORDS_MAX,
-     {"--on", "--yes", "--dry-run"},
-     volume_set},
-    {"label", "volume label NAME [KEY=VALUE|KEY-]...", 2, WORDS_MAX, {NULL}, do_label},
-    {"rename", "volume rename NAME NEW-NAME", 3, 3, {"--dry-run"}, do_rename},
-    {"delete",
-     "volume delete NAME [--yes] [--force]",
-     2,
-     2,
-     {"--yes", "--force", "--dry-run"},
-     volume_delete},
-    {"purge", "volume purge NAME [--yes]", 2, 2, {"--yes", "--dry-run"}, volume_purge},
-    {"clients", "volume clients NAME", 2, 2, {NULL}, volume_clients},
-    {"locks", "volume locks NAME", 2, 2, {NULL}, volume_locks},
-    {"evict", "volume evict NAME CLIENT", 3, 3, {"--dry-run"}, volume_evict},
-    {"restore", "volume restore NAME", 2, 2, {NULL}, volume_restore},
-    {"move",
-     "volume move NAME NODE [--from NODE] [--yes], NAME --to CODE [--force], or NAME --cancel",
-     2,
-     3,
-     {"--from", "--cancel", "--yes", "--to", "--force", "--dry-run"},
-     volume_migrate},
-    {"rescue",
-     "volume rescue NAME [--node NODE | --release] [--yes] [--force]",
-     2,
-     2,
-     {"--node", "--yes", "--release", "--force", "--dry-run"},
-     volume_rescue},
-};
-#define VERBS (sizeof verbs / sizeof *verbs)
-
-static const struct verb *find_verb(const char *word)
-{
-    const char *names[VERBS + 1];
-    for (size_t i = 0; i < VERBS; i++) {
-        if (strcmp(verbs[i].name, word) == 0)
-            return &verbs[i];
-        names[i] = verbs[i].name;
-    }
-    names[VERBS] = NULL;
-    complain_unknown("'pactfs volume ", word, names, "see: pactfs volume --help");
-    return NULL;
-}
-
-static bool options_fit(const struct arguments *arguments, const struct verb *verb)
-{
-    for (unsigned i = 0; i < arguments->given_count; i++) {
-        const char *name = arguments->given[i].option->name;
-        bool fits = strcmp(name, "--home") == 0 || strcmp(name, "--json") == 0;
-        for (unsigned j = 0; j < 6 && verb->options[j]; j++)
-            fits = fits || strcmp(name, verb->options[j]) == 0;
-        if (!fits) {
-            complain("%s has no meaning for 'volume %s': pactfs %s", name, verb->name, verb->form);
-            return false;
-        }
-    }
-    return true;
-}
-
-/* The verb gets a name as it was typed, and the UUID for any other word. A verb that erases never
- * takes a bare word for a directory: run twice, it would hit the volume that it runs in. */
-static int run_on_volume(const struct arguments *arguments, const struct verb *verb)
-{
-    const bool erases = verb->run == volume_delete || verb->run == volume_purge;
-    struct arguments resolved = *arguments;
-    struct volume_ref ref;
-    int code = volume_resolve(arguments, arguments->words[1],
-                              RESOLVE_ANY_STATE | (erases ? RESOLVE_NAME_ONLY : 0), &ref);
-    if (code != EXIT_DONE)
-        return code;
-    resolved.words[1] = volume_key(&ref.id);
-    code = verb->run(&resolved, ref.cell);
-    volume_ref_free(&ref);
-    return code;
-}
-
-int command_volume(const struct arguments *arguments)
-{
-    const struct verb *verb = find_verb(arguments->words[0]);
-    if (!verb || !options_fit(arguments, verb))
-        return EXIT_USAGE;
-    bool nothing = verb->run == volume_set && arguments->word_count == 2;
-    if (arguments->word_count < verb->least || (nothing && !option_given(arguments, "--on"))) {
-        complain("something is missing: pactfs %s", verb->form);
-        return EXIT_USAGE;
-    }
-    if (arguments->word_count > verb->most) {
-        complain("'%s' is one argument too many: pactfs %s", arguments->words[verb->most],
-                 verb->form);
-        return EXIT_USAGE;
-    }
-    if (verb->run != do_create && verb->run != do_list)
-        return run_on_volume(arguments, verb);
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    int code = home ? verb->run(arguments, home) : EXIT_FAILED;
-    free(home);
-    return code;
 }

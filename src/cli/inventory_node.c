@@ -9,10 +9,10 @@
 #include "admin/dry_run.h"
 #include "admin/wait.h"
 #include "admin/waits.h"
+#include "cli/cli.h"
 #include "cli/costs.h"
 #include "cli/inventory.h"
 #include "cli/labels.h"
-#include "cli/line/line.h"
 #include "core/base/assert.h"
 #include "core/contract/node_name.h"
 #include "io/json.h"
@@ -154,21 +154,14 @@ struct replacement {
     bool accepts_loss;
 };
 
-/* Runs another command in the same home. `words` ends with four NULLs. */
+/* Runs another command in the same home. `words` ends with two NULLs. */
 static int run_step(const struct replacement *r, const char **words)
 {
-    struct line *line = allocated(malloc(sizeof *line));
     unsigned count = 0;
     while (words[count])
         count++;
-    words[count] = "--home";
-    words[count + 1] = r->survey->home->path;
-    words[count + 2] = r->accepts_loss ? "--yes" : NULL;
-    int code = line_parse((char **)(uintptr_t)words, line);
-    if (code == EXIT_DONE)
-        code = line_run(line, r->arguments->program);
-    free(line);
-    return code;
+    words[count] = r->accepts_loss ? "--yes" : NULL;
+    return run_command(r->arguments, r->survey->home->path, words);
 }
 
 /* Has the contract the old node as its witness, and may it name the new one instead? Otherwise the
@@ -311,7 +304,7 @@ static int take_steps(struct replacement *r)
         costs_print(costs);
         return code;
     }
-    const char *words[] = {"leave", old, NULL, NULL, NULL, NULL};
+    const char *words[] = {"leave", old, NULL, NULL};
     return code == EXIT_DONE ? run_step(r, words) : code;
 }
 

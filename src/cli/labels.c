@@ -25,7 +25,7 @@ static json_t *changes_of(const struct arguments *arguments)
     struct text labels = {0};
     json_t *changes = json_array();
     enum err err = OK;
-    for (unsigned i = 2; i < arguments->word_count && err == OK; i++) {
+    for (unsigned i = 1; i < arguments->word_count && err == OK; i++) {
         err = labels_change(&labels, arguments->words[i], &error);
         json_array_append_new(changes, json_string(arguments->words[i]));
     }
@@ -50,15 +50,14 @@ static void warn_of_displaced(const json_t *displaced, const char *node)
     }
 }
 
-int labels_command(const struct arguments *arguments, const struct cell_home *home,
-                   const char *kind)
+static int label(const struct arguments *arguments, const struct cell_home *home, const char *kind)
 {
     json_t *changes = changes_of(arguments), *value;
     const char *key;
     if (!changes)
         return EXIT_USAGE;
     json_t *request =
-        cell_request(json_array_size(changes) ? "label" : "labels", kind, arguments->words[1]);
+        cell_request(json_array_size(changes) ? "label" : "labels", kind, arguments->words[0]);
     json_object_set_new(request, "changes", changes);
     json_t *answer = cell_ask(home, request, CELL_ASK_MS);
     if (option_given(arguments, "--json") || !answer_ok(answer))
@@ -67,9 +66,19 @@ int labels_command(const struct arguments *arguments, const struct cell_home *ho
     {
         printf("%s=%s\n", key, json_is_string(value) ? json_string_value(value) : "");
     }
-    warn_of_displaced(json_object_get(answer, "displaced"), arguments->words[1]);
+    warn_of_displaced(json_object_get(answer, "displaced"), arguments->words[0]);
     json_decref(answer);
     return EXIT_DONE;
+}
+
+int command_volume_label(const struct arguments *arguments, const struct cell_home *home)
+{
+    return label(arguments, home, "volume");
+}
+
+int command_node_set(const struct arguments *arguments, const struct cell_home *home)
+{
+    return label(arguments, home, "node");
 }
 
 void labels_add(const struct cell_home *home, json_t *volume)

@@ -8,10 +8,9 @@
 #include "admin/cell_client.h"
 #include "core/base/text.h"
 
-/* pactfs volume label NAME [CHANGE]..., pactfs node set NODE [CHANGE]...; `kind` is "volume" or
- * "node". */
-int labels_command(const struct arguments *arguments, const struct cell_home *home,
-                   const char *kind);
+/* pactfs volume label, and pactfs node set. */
+int command_volume_label(const struct arguments *arguments, const struct cell_home *home);
+int command_node_set(const struct arguments *arguments, const struct cell_home *home);
 
 /* For --rack of init and join: before anything is made; then when the node of the home at `path`
  * runs. They return exit codes, and do nothing without the option. */

@@ -39,22 +39,6 @@ static json_t *fitted_settings(const struct restore *r, struct cell_home *home, 
     return settings;
 }
 
-int run_command(const struct arguments *outer, const char *words[8])
-{
-    const struct command *command = find_command(words[0]);
-    struct arguments arguments;
-    int count = 0;
-    while (words[count])
-        count++;
-    if (option_given(outer, "--home")) {
-        words[count++] = "--home";
-        words[count++] = option_value(outer, "--home");
-    }
-    int code = parse_arguments(command, count - 1, (char **)(uintptr_t)(words + 1), &arguments);
-    arguments.program = outer->program;
-    return code == EXIT_DONE ? command->run(&arguments) : code;
-}
-
 /* Before the volume is created, so that a refused mount leaves none behind. */
 static int check_mount_point(const char *dir)
 {
@@ -109,7 +93,8 @@ static int create(const struct arguments *arguments, const char *name, const cha
         code = complain("the contract cannot be passed on: %s", strerror(errno));
     else
         code =
-            run_command(arguments, (const char *[8]){"volume", "create", name, "--contract", file});
+            run_command(arguments, option_value(arguments, "--home"),
+                        (const char *[]){"volume", "create", "--contract", file, "--", name, NULL});
     if (fd >= 0)
         close(fd);
     return code;
@@ -124,7 +109,8 @@ int restore_volume_create(const struct arguments *arguments, struct restore *r)
     int code = check_create(name, settings, r->dir);
     if (code == EXIT_DONE &&
         (create(arguments, name, json_get_string(settings, "contract")) != EXIT_DONE ||
-         run_command(arguments, (const char *[8]){"mount", name, r->dir}) != EXIT_DONE))
+         run_command(arguments, option_value(arguments, "--home"),
+                     (const char *[]){"mount", "create", "--", name, r->dir, NULL}) != EXIT_DONE))
         code = complain("nothing was restored. Once the volume is mounted, leave --create out; "
                         "--dry-run prints the contract");
     json_decref(settings);

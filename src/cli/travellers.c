@@ -186,7 +186,7 @@ static bool is_meant(const struct traveller_found *one, const char *word)
 static int say_dismissed(const struct arguments *arguments, const char *volume, enum err err,
                          uint32_t count)
 {
-    const char *word = option_value(arguments, "--gone");
+    const char *word = arguments->words[1];
     if (err == ERR_PERM)
         return complain("only root may declare another machine's hoard lost");
     if (err != OK)
@@ -217,7 +217,7 @@ int travellers_dismiss(const struct arguments *arguments)
         return EXIT_FAILED;
     }
     for (uint32_t i = 0; i < t.count && err == OK; i++) {
-        if (!is_meant(&t.all[i], option_value(arguments, "--gone")))
+        if (!is_meant(&t.all[i], arguments->words[1]))
             continue;
         if (!dry_run(arguments))
             err = dismiss(t.errand, t.all[i].number, false);

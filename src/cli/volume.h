@@ -25,6 +25,12 @@ void volume_print_list(const json_t *volumes);
 
 /* --- command_volume.c --- */
 
+/* These verbs of pactfs volume. */
+int volume_create(const struct arguments *arguments, const struct cell_home *home);
+int volume_list(const struct arguments *arguments, const struct cell_home *home);
+int volume_show(const struct arguments *arguments, const struct cell_home *home);
+int volume_rename(const struct arguments *arguments, const struct cell_home *home);
+
 /* The contract that words ask for, as for contract_compose, on top of the preset or file `from`
  * (NULL: preset strong); or says what is wrong. */
 int volume_wished(const char *from, const char *const *words, struct contract *out);

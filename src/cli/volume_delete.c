@@ -42,7 +42,7 @@ static bool may_delete(const struct arguments *arguments, const json_t *volume)
              "Delete the volume '%.64s', with %s of data? Its mounts get errors from then on.",
              answer_text(volume, "name"),
              print_bytes(answer_number(volume, "live_bytes"), bytes, sizeof bytes));
-    return volume_confirmed(arguments, arguments->words[1], "deleting", question);
+    return volume_confirmed(arguments, arguments->words[0], "deleting", question);
 }
 
 struct users {
@@ -75,7 +75,7 @@ int volume_delete(const struct arguments *arguments, const struct cell_home *hom
 {
     char until[64] = "";
     json_t *volume =
-        cell_ask(home, cell_request("volume-show", "volume", arguments->words[1]), CELL_ASK_MS);
+        cell_ask(home, cell_request("volume-show", "volume", arguments->words[0]), CELL_ASK_MS);
     const struct volume_id id = volume_id_of(volume);
     const char *name = id.name;
     int code = answer_ok(volume) ? EXIT_DONE : complain_answer(volume);
@@ -108,7 +108,7 @@ int volume_delete(const struct arguments *arguments, const struct cell_home *hom
 
 int volume_restore(const struct arguments *arguments, const struct cell_home *home)
 {
-    const char *name = arguments->words[1];
+    const char *name = arguments->words[0];
     json_t *answer = cell_ask(home, cell_request("volume-restore", "volume", name), CHANGE_MS);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
@@ -126,9 +126,9 @@ int volume_restore(const struct arguments *arguments, const struct cell_home *ho
 
 int volume_purge(const struct arguments *arguments, const struct cell_home *home)
 {
-    const char *name = arguments->words[1];
+    const char *name = arguments->words[0];
     if (!dry_run(arguments) &&
-        !volume_confirmed(arguments, arguments->words[1], "purging",
+        !volume_confirmed(arguments, arguments->words[0], "purging",
                           "Erase the deleted volume? It cannot be restored then."))
         return EXIT_FAILED;
     json_t *request = cell_request("volume-purge", "volume", name);

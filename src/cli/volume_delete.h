@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * volume_delete.h: pactfs volume delete, restore and purge. words[1] is the volume's name or UUID.
+ * volume_delete.h: pactfs volume delete, restore and purge. words[0] is the volume's name or UUID.
  * Each returns an exit code.
  */
 #ifndef PACTFS_CLI_VOLUME_DELETE_H

@@ -34,7 +34,7 @@ void volume_print_silent(const struct volume_report *volume)
 
 int volume_evict(const struct arguments *arguments, const struct cell_home *home)
 {
-    const char *name = arguments->words[1], *client = arguments->words[2];
+    const char *name = arguments->words[0], *client = arguments->words[1];
     json_t *request = cell_request("volume-evict", "volume", name);
     json_object_set_new(request, "client", json_name(client));
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), CELL_ASK_MS);

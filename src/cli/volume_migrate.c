@@ -411,7 +411,7 @@ static int move_to_cell(struct moving *moving)
             moving->arguments, answer, "move '%s' to the cell '%s'%s", moving->name, moving->cell,
             json_get_true(moving->offer, "versions") ? ", without old versions of files" : "");
     if (!answer && json_get_true(moving->offer, "versions") &&
-        !volume_confirmed(moving->arguments, moving->arguments->words[1],
+        !volume_confirmed(moving->arguments, moving->arguments->words[0],
                           "old versions of files stay behind, so moving",
                           "The new cell gets files and snapshots, but no old versions. Move?"))
         return EXIT_FAILED;
@@ -463,16 +463,16 @@ int volume_migrate(const struct arguments *arguments, const struct cell_home *ho
 {
     struct moving moving = {.arguments = arguments,
                             .home = home,
-                            .name = arguments->words[1],
+                            .name = arguments->words[0],
                             .json = option_given(arguments, "--json")};
     bool to_cell = option_given(arguments, "--to"), cancels = option_given(arguments, "--cancel");
-    bool nodes = arguments->words[2] || option_given(arguments, "--from");
+    bool nodes = arguments->words[1] || option_given(arguments, "--from");
     if ((to_cell && (nodes || cancels)) || (nodes && option_given(arguments, "--force"))) {
         complain("a move to another cell takes no node, and no --cancel: pactfs volume move NAME "
                  "--to CODE [--force]");
         return EXIT_USAGE;
     }
-    if (arguments->words[2] && volume_is_code(arguments->words[2])) {
+    if (arguments->words[1] && volume_is_code(arguments->words[1])) {
         complain("a code comes after --to: pactfs volume move NAME --to CODE");
         return EXIT_USAGE;
     }

@@ -248,7 +248,7 @@ static bool is_overdue(const json_t *volume, const json_t *blocked, const struct
 static json_t *ask_hand_over(const struct arguments *arguments, const struct cell_home *home,
                              const json_t *volume, json_t *to)
 {
-    const char *name = arguments->words[1];
+    const char *name = arguments->words[0];
     struct wait wait = {.interval_ms = AGAIN_MS, .silence_ms = HAND_OVER_MS};
     json_t *answer = NULL;
     while (wait_next(&wait)) {
@@ -273,7 +273,7 @@ static int try_hand_over(const struct arguments *arguments, const json_t *volume
 {
     LOCAL_ARENA(arena);
     const struct volume_report *report = REPORT_OF(volume_report, volume, &arena);
-    const char *node = arguments->words[2];
+    const char *node = arguments->words[1];
     struct store_error why;
     struct contract contract;
     enum err err = report_contract(report, &contract)
@@ -293,19 +293,19 @@ static int try_hand_over(const struct arguments *arguments, const json_t *volume
                           report->name, node, replica->part.text);
     }
     return dry_run_report(arguments, err == OK ? NULL : json_refusal(err, why.text),
-                          "make %s the primary of '%s'", node, arguments->words[1]);
+                          "make %s the primary of '%s'", node, arguments->words[0]);
 }
 
 static int hand_over(const struct arguments *arguments, const struct cell_home *home,
                      const json_t *volume, json_t *to)
 {
-    const char *name = arguments->words[1];
+    const char *name = arguments->words[0];
     if (dry_run(arguments))
         return try_hand_over(arguments, volume, to);
     json_t *answer = ask_hand_over(arguments, home, volume, to);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
-    printf("the primary of '%s' is on %s now\n", name, arguments->words[2]);
+    printf("the primary of '%s' is on %s now\n", name, arguments->words[1]);
     if (json_is_false(json_object_get(answer, "recorded")))
         complain("the registry has not recorded this choice, so balancing may move the primary "
                  "again. Repeat the command when the registry answers.");
@@ -322,7 +322,7 @@ static bool may_lose_versions(const struct arguments *arguments, const json_t *v
         contract_offers(&contract, FEATURE_MOVE, "", &why) != OK || json_object_get(volume, "move"))
         return true;
     return volume_confirmed(
-        arguments, arguments->words[1], "the new replica may lack old versions of files, so moving",
+        arguments, arguments->words[0], "the new replica may lack old versions of files, so moving",
         "The new replica gets files and snapshots, but may lack old versions of files. Move?");
 }
 
@@ -349,7 +349,7 @@ static json_t *named_nodes(const struct arguments *arguments, const struct cell_
 {
     const char *source = option_value(arguments, "--from");
     json_t *nodes = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
-    uint32_t to = answer_ok(nodes) ? cell_node_number(nodes, arguments->words[2]) : 0;
+    uint32_t to = answer_ok(nodes) ? cell_node_number(nodes, arguments->words[1]) : 0;
     uint32_t from = to && source ? cell_node_number(nodes, source) : 0;
     if (!answer_ok(nodes))
         complain_answer(nodes);
@@ -388,13 +388,13 @@ static int move_to_node(const struct arguments *arguments, const struct cell_hom
 
 int volume_move(const struct arguments *arguments, const struct cell_home *home)
 {
-    const char *name = arguments->words[1];
+    const char *name = arguments->words[0];
     bool cancels = option_given(arguments, "--cancel");
-    if (cancels && (arguments->words[2] || option_given(arguments, "--from"))) {
+    if (cancels && (arguments->words[1] || option_given(arguments, "--from"))) {
         complain("--cancel takes no node: pactfs volume move NAME --cancel");
         return EXIT_USAGE;
     }
-    if (!cancels && !arguments->words[2]) {
+    if (!cancels && !arguments->words[1]) {
         complain("the node is missing: pactfs volume move NAME NODE");
         return EXIT_USAGE;
     }

@@ -104,7 +104,7 @@ int volume_replace(const struct arguments *arguments, const struct cell_home *ho
     struct store_error error = {""};
     struct trusted trusted = {.record.len = 0};
     struct signer *owner = NULL;
-    if (arguments->words[2])
+    if (arguments->words[1])
         return complain(
             "replace the replica with --on first, and change the contract with a second command");
     enum err err = trust_check(&trust, &trusted, &error);

@@ -146,7 +146,7 @@ static json_t *ask_rescue(const struct arguments *arguments, const struct cell_h
 static json_t *check_standby(const struct arguments *arguments, const struct cell_home *home,
                              char source[RECORD_NAME_MAX])
 {
-    const char *name = arguments->words[1];
+    const char *name = arguments->words[0];
     const bool force = option_given(arguments, "--force");
     json_t *state = cell_ask(home, cell_request("standby-state", "volume", name), RESCUE_MS);
     LOCAL_ARENA(arena);
@@ -184,7 +184,7 @@ static json_t *with_source(json_t *answer, const char *source)
 
 static int release(const struct arguments *arguments, const struct cell_home *home)
 {
-    const char *name = arguments->words[1];
+    const char *name = arguments->words[0];
     char question[256];
     if (option_given(arguments, "--node")) {
         complain("--release follows a rescue, and chooses no replica: leave --node out");
@@ -211,7 +211,7 @@ static int release(const struct arguments *arguments, const struct cell_home *ho
 
 int volume_rescue(const struct arguments *arguments, const struct cell_home *home)
 {
-    const char *name = arguments->words[1], *node = option_value(arguments, "--node");
+    const char *name = arguments->words[0], *node = option_value(arguments, "--node");
     bool json = option_given(arguments, "--json");
     char question[512], chosen[96] = "", source[RECORD_NAME_MAX];
     if (option_given(arguments, "--release"))

@@ -82,7 +82,7 @@ static int keep_scheme(const struct contract *before, const char *const *words)
 /* The words apply to the contract that the volume is on its way to. */
 static int compose(struct change *c)
 {
-    const char *const *words = c->arguments->words + 2;
+    const char *const *words = c->arguments->words + 1;
     const char *text = answer_text(c->volume, "contract");
     const uint64_t due = answer_number(c->volume, "min_replicas_due");
     char printed[CONTRACT_PRINT_MAX];
@@ -185,7 +185,7 @@ static void print_minimum(const struct change *c)
         return;
     if (c->after.least > c->before.replicas)
         printf("min-replicas becomes %u when so many replicas are current\n", c->after.least);
-    else if (c->after.least < usual && !value_among(c->arguments->words + 2, "min-replicas"))
+    else if (c->after.least < usual && !value_among(c->arguments->words + 1, "min-replicas"))
         say_hint("min-replicas stays %u. To have the default for %u replicas, once they are "
                  "current: pactfs volume set %s min-replicas=%u\n",
                  c->after.least, c->after.replicas, c->name, usual);
@@ -295,8 +295,12 @@ static int replace(const struct arguments *arguments, const struct cell_home *ho
 
 int volume_set(const struct arguments *arguments, const struct cell_home *home)
 {
+    if (arguments->word_count == 1 && !option_given(arguments, "--on")) {
+        complain("something is missing: pactfs volume set VOLUME KEY=VALUE..., or --on NODES");
+        return EXIT_USAGE;
+    }
     json_auto_t *volume =
-        cell_ask(home, cell_request("volume-show", "volume", arguments->words[1]), CELL_ASK_MS);
+        cell_ask(home, cell_request("volume-show", "volume", arguments->words[0]), CELL_ASK_MS);
     struct change change = {.arguments = arguments,
                             .home = home,
                             .volume = volume,

@@ -108,7 +108,7 @@ static void print_locks(const struct usage_report *report)
 static int list(const struct arguments *arguments, const struct cell_home *home, bool locks)
 {
     LOCAL_ARENA(arena);
-    json_t *request = cell_request("volume-usage", "volume", arguments->words[1]);
+    json_t *request = cell_request("volume-usage", "volume", arguments->words[0]);
     json_object_set_new(request, "locks", json_boolean(locks));
     json_t *answer = cell_ask(home, request, CELL_ASK_MS);
     if (option_given(arguments, "--json") || !answer_ok(answer))

@@ -40,7 +40,7 @@ static int by_the_kernel(const struct unwanted *unwanted)
 
 int umount_helper(int argc, char **argv)
 {
-    static const struct option force = {"--force", NULL};
+    static const struct option force = {.name = "--force"};
     struct arguments arguments = {.program = "pactfs", .command = "umount", .word_count = 1};
     struct unwanted unwanted = {0};
     opterr = 0; /* getopt would print the letter raw */

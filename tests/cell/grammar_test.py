@@ -1,51 +1,15 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Nouns and verbs on running cells, and released lines whose arguments look like verbs. tests/cli/grammar_test.py has the rest."""
+"""Nouns and verbs on running cells, and names that look like verbs. tests/cli/grammar_test.py has the rest."""
 import os
-import shlex
-import subprocess
-from pathlib import Path
 
 import harness
 from harness import site
 
-MANUAL = (Path(__file__).resolve().parent.parent / 'cli/released/lines.txt').read_text().splitlines()
-# Those of its lines that two nodes can run, in an order in which they work.
-STORY = """volume create scratch replicas=2 failover=1s; volume list; volume label work project=apollo tier=hot
-volume list --where 'project=apollo,tier!=cold'
-volume set work versions=close; volume set work 'snapshots=hourly*24 daily*7'; volume set work mount=auto; volume show work --watch
-nodes; nodes --zone; where work --trace; explain work; status --json; certificates; disk list; s3 list; invite --client; invite --guest
-quota set work/films 100G; quota work; snapshot work monday; snapshot work before-upgrade; snapshot list work; top work --sort time
-restore '~/work/thesis.txt' --at monday; restore '~/work/thesis' --at before-upgrade --over; versions work/thesis/a.txt
-backup work /mnt/backups; backup --list /mnt/backups; backup --check /mnt/backups; backup --restore /mnt/backups restored --only thesis
-take --list; cache; metrics; ring invite; ring show; ring leave; check --promises; sim --list"""
-
 
 class Grammar(site.Case):
-    def setUp(self):
-        super().setUp()
-        # `nodes list` asks whether a host has that name.
-        for name, text in (('hosts', b'127.0.0.1 localhost\n'), ('nsswitch.conf', b'passwd: files\ngroup: files\nhosts: files\n')):
-            site.write(self.path(name), text)
-            subprocess.run(['mount', '--bind', self.path(name), f'/etc/{name}'], check=True)
-            self.addCleanup(subprocess.run, ['umount', f'/etc/{name}'], check=True)
-
     def names(self, node, volume):
         return [row['name'] for row in node.json('snapshots', 'list', volume)['snapshots']]
-
-    def test_manual_of_the_release(self):
-        node, _ = self.cell(2)
-        node.create('work', 'replicas=2')
-        where = node.mount('work', where=self.path('work'))
-        for folder in ('films', 'thesis'):
-            os.mkdir(f'{where}/{folder}')
-        for file in ('thesis.txt', 'thesis/a.txt'):
-            site.write(f'{where}/{file}', b'text')
-        for line in STORY.replace('\n', '; ').split('; '):
-            self.assertIn(f'pactfs {line}', MANUAL)
-            done = node.run(*(word.replace('~', self.top).replace('/mnt', self.top) for word in shlex.split(line)))
-            self.assertNotIn('is taken as', done.stderr)
-        self.assertEqual(site.read(self.path('restored/thesis/a.txt')), b'text')
 
     def test_volume_with_the_name_of_a_verb(self):
         node, peer = self.cell(2)
@@ -54,10 +18,9 @@ class Grammar(site.Case):
         site.write(f'{where}/file', b'first')
         target = self.path('backups')
         node.run('backup', 'create', 'work', target)
-        listed = node.run('backup', 'list', target)
-        self.assertEqual((listed.stdout, listed.stderr), (node.run('backup', '--list', target).stdout, ''))
+        self.assertIn('something is missing', node.run('volume', 'set', 'work', code=2).stderr)
 
-        self.assertIn('pactfs snapshot list VOLUME', node.run('snapshot', 'work', 'list').stderr)
+        node.run('snapshot', 'create', 'work', 'list')
         self.assertEqual(self.names(node, 'work'), ['list'])
         site.write(f'{where}/file', b'second')
         self.assertTrue(node.json('snapshot', 'restore', f'{where}/file', '--at', 'list', '--overwrite')['ok'])
@@ -73,25 +36,19 @@ class Grammar(site.Case):
         node.run('snapshot', 'delete', 'work', 'empty')
         self.assertEqual([(row['dir'], row['volume']) for row in node.json('mount', 'list', '--home', node.home)['mounts']], [(where, 'work')])
 
-        for name in ('list', 'ls'):
-            node.create(name, 'replicas=2')
-        other = self.path('other')
-        self.assertIn('pactfs backups list TARGET', node.run('backup', 'list', other).stderr)
-        self.assertIn('list', node.run('backups', 'list', other).stdout)
-        node.run('snapshot', 'ls', 'work')
-        self.assertEqual((self.names(node, 'ls'), self.names(node, 'work')), (['work'], ['list']))
-        second = node.mount('list', '--json')
-        self.assertEqual({row['dir']: row['volume'] for row in node.json('mounts', '--home', node.home)['mounts']}, {where: 'work', second: 'list'})
+        listed = node.run('backup', 'list', target).stdout
+        self.assertIn('pactfs mount create list DIR', node.run('volume', 'create', 'list', 'replicas=2').stdout)
+        node.create('verify', 'replicas=2')
+        self.assertIn('sound', node.run('backup', 'verify', target).stdout)
+        self.assertEqual(node.run('backup', 'list', target).stdout, listed)
+        node.run('snapshot', 'list', 'work')
+        self.assertEqual((self.names(node, 'list'), self.names(node, 'work')), ([], ['list']))
+        second = self.path('second')
+        node.run('mount', 'create', 'list', second, '--json')
+        self.assertEqual({row['dir']: row['volume'] for row in node.json('mounts', 'list', '--home', node.home)['mounts']}, {where: 'work', second: 'list'})
+        node.run('umount', second)
 
-        self.assertIn(node.address, node.run('nodes', 'list').stdout)
-        with open(self.path('hosts'), 'a', encoding='ascii') as hosts:
-            hosts.write('127.0.0.1 list\n')
-        meant = node.run('complete', 'meaning', '--', 'nodes', 'list')
-        self.assertIn('"list"', meant.stdout)
-        self.assertIn('pactfs node list', meant.stderr)
-
-        for one in (where, second):
-            node.umount(one, '--json')
+        node.umount(where, '--json')
         self.down(node, peer)
         self.assertIn('work', node.run('backup', 'list', target).stdout)
 
@@ -105,11 +62,12 @@ class Grammar(site.Case):
             self.assertTrue(other.json(command, '--home', machine.home)['ok'], command)
         self.assertIn(where, machine.run('mount', 'list').stdout)
         machine.run('mount', 'delete', where)
-        self.assertIn('is taken as a name', machine.run('mount', 'list').stderr)
-        self.assertTrue(os.path.ismount(self.path('list')))
+        self.assertNotIn(self.top, machine.run('mount', 'list').stdout)
+        self.assertFalse(os.path.exists(self.path('list')))
+        machine.run('mount', where)
         machine.expect_exit()
         self.assertTrue(other.json('down', '--home', machine.home)['ok'])
-        self.assertFalse(os.path.ismount(self.path('list')))
+        self.assertFalse(os.path.ismount(where))
 
     def test_what_a_new_user_is_told(self):
         first, second, third = self.cell(3)

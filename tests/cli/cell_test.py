@@ -57,20 +57,19 @@ class Cell(volume.Case):
 
     def test_words_missing_or_too_many(self):
         self.refused('volume', code=2, says=['something is missing'])
-        self.refused('volume', 'show', code=2, says=['something is missing', 'volume show NAME'])
-        self.refused('volume', 'set', 'x', code=2, says=['something is missing'])
+        self.refused('volume', 'show', code=2, says=['something is missing', 'volume show VOLUME'])
         self.refused('volume', 'list', 'x', code=2, says=["'x' is one argument too many"])
         self.refused('volume', 'move', 'x', 'a', 'b', code=2, says=["'b' is one argument too many"])
-        self.refused('volume', 'rescue', code=2, says=['something is missing', 'volume rescue NAME'])
-        self.refused('volume', 'move', 'x', 'a', '--node', 'b', code=2, says=['--node has no meaning'])
-        self.refused('volume', 'list', '--yes', code=2, says=['--yes has no meaning'])
+        self.refused('volume', 'rescue', code=2, says=['something is missing', 'volume rescue VOLUME'])
+        self.refused('volume', 'move', 'x', 'a', '--node', 'b', code=2, says=['no option --node'])
+        self.refused('volume', 'list', '--yes', code=2, says=['no option --yes'])
         self.refused('join', code=2, says=['something is missing'])
         self.refused('init', self.home, code=2, says=['--listen'])
         self.refused('invite', '--client', '--administrator', code=2, says=['leave one'])
         self.refused('invite', '--uid', '7', code=2, says=['add --client'])
         self.refused('invite', '--minutes', '0', code=2, says=['1 to 10080'])
-        self.refused('demo', 'kill', code=2, says=['1 to 3'])
-        self.refused('demo', 'kill', '4', code=2, says=['1 to 3'])
+        self.refused('demo', 'kill', code=2, says=['demo kill N'])
+        self.refused('demo', 'kill', '4', code=3, says=['no demo'])
 
     # --- the code of an invitation ---
 

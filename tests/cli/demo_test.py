@@ -194,7 +194,7 @@ class Demo(Shown):
         subprocess.run(['sync', os.path.join(self.mount, 'sixth')], check=True, timeout=WRITE_S)
         self.assertGreater(time.monotonic() - began, 0.6)
         self.heal()
-        for words, says in ((['slow', node], 'milliseconds'), (['slow', node, '0'], 'milliseconds'), (['kill', node, '3'], 'too many')):
+        for words, says in ((['slow', node], 'N MS'), (['slow', node, '0'], 'milliseconds'), (['kill', node, '3'], 'too many')):
             self.bad('demo', *words, '--dir', self.dir, code=2, says=[says])
 
     def liar(self):

@@ -16,61 +16,31 @@ from harness import volume
 HERE = Path(__file__).resolve().parent
 COMPLETION = HERE.parent.parent / 'completion'
 
-# Each new spelling, and the released one that it stands for.
+# Spellings that the manual gives as the same.
 SPELLINGS = """
 cell create --listen a = init --listen a; cell join C = join C; cell status = status; cells invite --client = invite --client
-node list --zone = nodes --zone; node ls = nodes; cell leave = leave; node set n a=b = nodes label n a=b
-node stop --force = down --force; volumes = volume list; volume rm v --yes = volume delete v --yes; volume scrub v = scrub v
-certificate revoke 1f = certificates --revoke 1f; certificates list = certificates; quota delete d = quota remove d
-snapshots create v s = snapshot create v s; snapshot rm v s = snapshot delete v s; snapshot ls v = snapshot list v
-snapshot set v --mkdir root = snapshot v --mkdir root; restore p --at s --overwrite = restore p --at s --over
-version list f = versions f; versions show f 3 = versions f --show 3; version restore f 3 = versions f --restore 3; trash list v = trash v
-backup create v t --keep 2 = backup v t --keep 2; backup list t = backup --list t; backup verify t = backup --check t
-backup restore t d --overwrite = backup --restore t d --replace; backup restore t d --replace = backup --restore t d --replace
-mount create v d = mount v d; mount delete d = umount d; disk delete d = disk remove d; s3 delete a = s3 remove a
-quarantine delete a b = quarantine purge a b; hoard create v a b = take v a b; hoard delete v = take --off v; hoard list = take --list
-hoard show v = take --machines v; hoard forget v m = take --gone m v; conflict list v = conflicts v
-conflict keep v named a b = conflicts --keep named v a b; conflicts merge v text = conflicts --merge text v
-conflict forget v a = conflicts --forget v a; cache list = cache; cache clear v = cache --clear v; cache delete 5f = cache --discard 5f
-cache recover 5f f --overwrite = cache --recover 5f f --force; unsent list = unsent; unsent recover 5f d = unsent --recover 5f d
-job list q --why = jobs q --why; jobs cancel q 1 = jobs q --cancel 1; job delete q = jobs q --remove; job log q 1 = jobs q --log 1
-job create q --on n -- a --json = run q --on n -- a --json; job serve q --slots 2 = run --serve q --slots 2
-record put f k -5 = records put f k -- -5; --home h --json volume list = volume list --home h --json
-node --home h set n = nodes label n --home h; snapshot ls -- -v = snapshot list -- -v
+node ls = node list; cell leave = leave; nodes label n a=b = node set n a=b; node stop --force = down --force
+volume rm v --yes = volume delete v --yes; volume scrub v = scrub v; quota remove d = quota delete d; s3 add a = s3 create a
+snapshots create v s = snapshot create v s; backup check t = backup verify t; mount create v d = mount v d; mount delete d = umount d
+job create q --on n -- a --json = run q --on n -- a --json; record put f k -5 = records put f k -- -5; record get f -5 = records get f -- -5
+--home h --json volume list = volume list --home h --json; node --home h set n = node set n --home h; snapshot ls -- -v = snapshot list -- -v
+"""
+# Lines without a verb, with an option in its place, or with an option's former name.
+UNKNOWN = """
+backup v t; backup --restore t d; backup --list t; backup --check t; cache; cache v; cache --clear; cache --recover 5f f; cache --discard 5f
+certificates; certificates --revoke 1f; conflicts v; conflicts --keep named v a; disk; jobs q; jobs q --cancel 1; nodes; nodes host; quarantine
+quota d; ring; run --serve q; s3; snapshot v s; snapshot v --mkdir root; take v; take --list; trash v; unsent; unsent --discard 5f; versions f
+versions f --show 3; backup restore t d --replace; backup create v t --seal; restore p --at s --over; cache recover 5f f --force
 """
 
 
-@functools.cache
-def rows(name):
-    return [shlex.split(line) for line in (HERE / 'released' / name).read_text().splitlines() if not line.startswith('#')]
+def lines_of(text):
+    return re.split('; |\n', text.strip())
 
 
 @functools.cache
 def help_of(spelling):
     return subprocess.run([volume.BINARY, *spelling.split(), '--help'], check=True, stdout=subprocess.PIPE, text=True).stdout
-
-
-def released_meaning(words):
-    """What the released parser made of a line, as `pactfs complete meaning` prints it. None: it refused the line."""
-    (least, most, *options), = (row[1:] for row in rows('commands.txt') if row[0] == words[0])
-    meaning = {'command': words[0], 'words': [], 'options': [], 'rest': []}
-    left = words[1:]
-    while left:
-        word = left.pop(0)
-        if word == '--help':
-            return {'command': 'help'}
-        if word == '--':
-            meaning['rest' if '--' in options else 'words'] += left
-            break
-        if not word.startswith('--'):
-            meaning['words'].append(word)
-        elif word in options:
-            meaning['options'].append([word, None])
-        elif word + '=' in options and left:
-            meaning['options'].append([word, left.pop(0)])
-        else:
-            return None
-    return meaning if int(least) <= len(meaning['words']) <= int(most) else None
 
 
 class Grammar(volume.Case):
@@ -101,48 +71,50 @@ class Grammar(volume.Case):
         self.assertTrue(found, spelling)
         return [list(itertools.takewhile(lambda word: word not in ('|', '>', '>>', '&&'), shlex.split(line, comments=True))) for line in found]
 
-    # --- released spellings ---
-
-    def test_manual_of_the_release(self):
-        lines = [row[1:] for row in rows('lines.txt')]
-        self.assertGreater(sum(released_meaning(words) is not None for words in lines), 300)
-        for words in lines:
-            self.assertEqual(self.meaning(*words), released_meaning(words), words)
-
-    def test_released_options_and_counts(self):
-        for name, least, most, *options in rows('commands.txt'):
-            verb = [one['verbs'][0] for one in self.table['released'] if one['name'] == name and one['verbs']]
-            for count in {int(least), int(most)}:
-                words = [name] + (verb + ['x'] * count)[:count]
-                words += [word for option in options if option != '--' for word in option.replace('=', ' y').split()]
-                self.assertEqual(self.meaning(*words), released_meaning(words), words)
-
-    def test_verb_that_is_a_name(self):
-        for name in ('list', 'cancel', 'put'):
-            os.mkdir(f'{self.top}/{name}')
-        for line in ('jobs list', 'jobs list 1a', 'jobs cancel --cancel 1a', 'versions list', 'versions show', 'take list',
-                     'backup --restore list d', 'backup --list verify', 'unsent --recover 5f list', 'conflicts --forget list', 'mount --all list',
-                     'snapshot work list', 'snapshot work delete', 'backup work list'):
-            done = self.parse(*line.split())
-            self.assertEqual(json.loads(done.stdout), released_meaning(line.split()), line)
-            self.assertRegex(done.stderr, r'^pactfs: warning: .* is taken as a name here.*: pactfs \w+ \w+', line)
-        self.assertIn('pactfs snapshot list VOLUME', self.parse('snapshot', 'work', 'list').stderr)
-        for line in ('record put a --workload list', 'snapshot list list', 'snapshot create list list', 'backup --key list v t'):
-            done = self.parse(*line.split())
-            self.assertEqual((json.loads(done.stdout), done.stderr), (released_meaning(line.split()), ''), line)
-        self.assertEqual(self.meaning('job', 'list', 'q')['words'], ['q'])
-
     # --- nouns and verbs ---
 
-    def test_new_spellings(self):
-        for pair in re.split('; |\n', SPELLINGS.strip()):
-            new, old = (line.split() for line in pair.split(' = '))
-            done = self.parse(*new)
-            self.assertEqual((done.returncode, done.stderr), (0, ''), new)
-            found, wanted = json.loads(done.stdout), released_meaning(old)
-            for meaning in (found, wanted):
-                meaning['options'].sort()
-            self.assertEqual(found, wanted, new)
+    def test_manual_of_the_last_release(self):
+        rows = [line.split('\t') for line in (HERE / 'released_lines.tsv').read_text().splitlines() if not line.startswith('#')]
+        self.assertGreater(len(rows), 400)
+        for command, line in rows:
+            self.assertEqual((self.meaning(*shlex.split(line)) or {}).get('command'), command, line)
+
+    def test_spellings_of_one_command(self):
+        for pair in lines_of(SPELLINGS):
+            one, other = (self.meaning(*line.split()) for line in pair.split(' = '))
+            self.assertIsNotNone(one, pair)
+            self.assertEqual(one, other, pair)
+
+    def test_only_the_table_has_commands(self):
+        for line in lines_of(UNKNOWN):
+            self.assertIsNone(self.meaning(*line.split()), line)
+
+    def test_a_verb_is_always_a_verb(self):
+        for noun in self.table['nouns']:
+            for verb in noun['verbs']:
+                spelling = f"{noun['names'][0]} {verb['names'][0]}"
+                words = self.examples(spelling)[0][2:]
+                os.makedirs(f"{self.top}/{verb['names'][0]}", exist_ok=True)
+                for name in noun['names']:
+                    self.assertEqual(self.meaning(name, verb['names'][0], *words)['command'], verb['same'] or spelling, name)
+        self.assertEqual(self.meaning('mount', 'create', 'list', 'd')['words'], ['list', 'd'])
+        self.assertEqual(self.meaning('backup', '--key', 'list', 'create', 'v', 't')['command'], 'backup create')
+        self.assertEqual(self.meaning('record', '--workload', 'list', 'd')['command'], 'record')
+
+    def test_a_second_value_is_collected_or_refused(self):
+        for spelling, verb in self.verbs.items():
+            at = len(spelling.split())
+            words = self.examples(spelling)[0]
+            for flag in (flag for flag in verb['flags'] if flag['value']):
+                done = self.parse(*words[:at], flag['name'], 'one', flag['name'], 'two', *words[at:])
+                if flag['repeats']:
+                    self.assertEqual(json.loads(done.stdout)['options'][:2], [[flag['name'], 'one'], [flag['name'], 'two']], spelling)
+                else:
+                    self.assertEqual(done.returncode, 2, spelling)
+                    self.assertIn(f"{flag['name']} is given twice", done.stderr)
+        self.assertIsNotNone(self.meaning('volume', 'list', '--home', 'h', '--json', '--home', 'h', '--json'))
+        for words in (['volume', 'list'], ['mount', 'v', 'd']):
+            self.refused(*words, '--home', 'g', '--home', 'h', says='--home is given twice')
 
     def test_examples_take_home_and_json(self):
         for spelling in self.verbs:
@@ -150,7 +122,7 @@ class Grammar(volume.Case):
             for words in self.examples(spelling):
                 home = words[at] if (self.verbs[spelling]['words'] or '').startswith('[HOME]') and words[at:] else 'h'
                 options = (self.meaning(*words[:at], '--home', home, '--json', *words[at:]) or {}).get('options', [])
-                self.assertTrue(['--home', home] in options and ['--json', None] in options, words)
+                self.assertTrue(['--dir' if words[0] == 'demo' else '--home', home] in options and ['--json', None] in options, words)
 
     def test_home_reaches_commands_that_take_it_as_an_argument(self):
         for command in ('up', 'down', 'serve', 'sync', 'checkpoint'):
@@ -160,14 +132,13 @@ class Grammar(volume.Case):
         self.assertIn(['--dir', 'h'], self.meaning('demo', 'status', '--home', 'h')['options'])
 
     def test_option_of_another_verb(self):
-        released = {f"{one['name']} {verb}" for one in self.table['released'] for verb in one['verbs']}
         for noun in self.table['nouns']:
             options = {flag['name']: flag['value'] for verb in noun['verbs'] for flag in verb['flags']}
             for verb in noun['verbs']:
                 spelling = f"{noun['names'][0]} {verb['names'][0]}"
-                own = {flag[key] for flag in verb['flags'] for key in ('name', 'as')}
-                words = [noun['names'][-1 if noun['names'][0] == 'mount' else 0], *self.examples(spelling)[0][1:]]  # mount list --all is old
-                for option in sorted(options.keys() - own)[:2] if spelling not in released else []:
+                own = {flag['name'] for flag in verb['flags']} | {'--home'}
+                words = self.examples(spelling)[0]
+                for option in sorted(options.keys() - own)[:2]:
                     done = self.parse(*words[:2], option + ('=x' if options[option] else ''), *words[2:])
                     self.assertEqual(done.returncode, 2, (words, option))
                     self.assertIn(f'no option {option} for', done.stderr)

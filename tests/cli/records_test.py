@@ -115,7 +115,7 @@ class Records(volume.Case):
                 ('delete new a', b'', 1, 'No such file'),
                 ('put db a', b'', 2, 'either a value or --stdin'),
                 ('get db', b'', 2, 'something is missing'),
-                ('delete db a b', b'', 2, 'too many arguments'),
+                ('delete db a b', b'', 2, 'one argument too many'),
                 ('delete db a --prefix a', b'', 2, 'no option --prefix'),
                 ('load db --separator ab', b'', 2, 'one ASCII character'),
                 ('scna db', b'', 2, 'records scan')):

@@ -321,18 +321,10 @@ static int create(const struct arguments *arguments, const struct search *search
     return access_changed(arguments, answer);
 }
 
-static unsigned times_given(const struct arguments *arguments, const char *name)
-{
-    unsigned count = 0;
-    for (unsigned i = 0; i < arguments->given_count; i++)
-        count += strcmp(arguments->given[i].option->name, name) == 0;
-    return count;
-}
-
 int grant_create(const struct arguments *arguments)
 {
     struct search search = {.machine = option_value(arguments, "--machine")};
-    if (times_given(arguments, "--machine") + option_given(arguments, "--where") != 1) {
+    if (option_given(arguments, "--machine") == option_given(arguments, "--where")) {
         complain("a grant is for one machine or for a selector: give either --machine NAME or "
                  "--where SELECTOR");
         return EXIT_USAGE;

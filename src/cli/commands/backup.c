@@ -2,15 +2,22 @@
  *
  * backup.c: pactfs backup.
  */
+#include <string.h>
+
 #include "cli/commands/table.h"
 
 #define ENCRYPTION                                             \
     FLAG("--key", "FILE", "the file with the encryption key"), \
-        FLAG("--encrypt", NULL, "ask for a passphrase instead"), HIDDEN("--seal", NULL)
+        FLAG("--encrypt", NULL, "ask for a passphrase instead")
 #define BUCKET                                                                    \
     FLAG("--endpoint", "URL", "for s3://: the S3 service"),                       \
         FLAG("--region", "REGION", "for s3://: the region (default: us-east-1)"), \
         FLAG("--keys", "FILE|-", "for s3://: the access keys, as in pactfs s3 create")
+
+static bool is_piped(const struct arguments *arguments)
+{
+    return arguments->word_count == 2 && strcmp(arguments->words[1], "-") == 0;
+}
 
 static const struct verb verbs[] = {
     {.name = "list show",
@@ -18,7 +25,7 @@ static const struct verb verbs[] = {
      .summary = "list the backups in a directory or in S3",
      .flags = FLAGS(ENCRYPTION, BUCKET),
      .examples = "pactfs backup list /media/usb/backups",
-     .as = "backup --list $*"},
+     .run = command_backup_list},
     {.name = "create",
      .words = "[VOLUME] TARGET|-",
      .summary = "back up a volume, in full or incrementally",
@@ -26,9 +33,9 @@ static const struct verb verbs[] = {
      .details = "A directory is for backups only: on another disk, or in a mount of another cell's "
                 "volume. Several volumes can share a target. With -, a full backup goes to "
                 "standard output, whatever --json says. VOLUME can also be the home of a local "
-                "volume. --seal is the older name of --encrypt.",
+                "volume.",
      .flags =
-         FLAGS(FLAG("--where", "SELECTOR", "instead of VOLUME: all volumes whose labels match"),
+         FLAGS(REPEATED("--where", "SELECTOR", "instead of VOLUME: all volumes whose labels match"),
                FLAG("--keep", "N", "keep the N newest backups, and let older ones go"),
                FLAG("--full", NULL, "make a full backup instead of an increment"),
                FLAG("--snapshots", NULL, "include the volume's snapshots"),
@@ -40,7 +47,8 @@ static const struct verb verbs[] = {
      .examples = "pactfs backup create work /media/usb/backups --keep 30\n"
                  "pactfs backup create --where tier=gold s3:archive --key backup.key\n"
                  "pactfs backup create work - | ssh other 'cat > work.pactfs'",
-     .as = "backup $*"},
+     .run = command_backup_create,
+     .writes_data = is_piped},
     {.name = "restore",
      .words = "TARGET|- DIR",
      .summary = "restore files from a backup into a directory",
@@ -52,21 +60,21 @@ static const struct verb verbs[] = {
                     FLAG("--snapshot", "NAME", "the files of this snapshot in the backup"),
                     FLAG("--only", "PATH", "only this file or directory"),
                     FLAG("--volume", "NAME", "which volume, by name, folder or start of its UUID"),
-                    OVERWRITE("--replace", "overwrite existing files; otherwise they stay"),
+                    OVERWRITE("overwrite existing files; otherwise they stay"),
                     FLAG("--create", "NAME", "first create this volume, and mount it at DIR"),
                     FLAG("--files-only", NULL, "restore no contract, quotas, labels or snapshots"),
                     ENCRYPTION, BUCKET,
                     FLAG("--dry-run", NULL, "list the files that already exist in DIR")),
      .examples = "pactfs backup restore /media/usb/backups ~/restored --only thesis --at '2d ago'\n"
                  "pactfs backup restore /media/usb/backups ~/work --create work",
-     .as = "backup --restore $*"},
+     .run = command_backup_restore},
     {.name = "verify check",
      .words = "TARGET",
      .summary = "read and verify all backups in a directory or in S3",
      .text = "Exit code 4: damage was found.",
      .flags = FLAGS(ENCRYPTION, BUCKET),
      .examples = "pactfs backup verify /media/usb/backups",
-     .as = "backup --check $*"},
+     .run = command_backup_verify},
     {.name = NULL},
 };
 

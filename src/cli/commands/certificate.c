@@ -34,7 +34,7 @@ static const struct verb verbs[] = {
      .summary = "list the cell's certificates and guest codes",
      .flags = FLAGS(FLAG("--guests", NULL, "instead, list the guests that are connected now")),
      .examples = "pactfs certificate list",
-     .as = "certificates"},
+     .in_cell = command_certificate_list},
     {.name = "revoke delete",
      .words = "MACHINE|SERIAL",
      .summary = "make all nodes refuse a certificate from now on",
@@ -46,7 +46,7 @@ static const struct verb verbs[] = {
          FLAGS(FLAG("--force", NULL, "also a serial that is not listed, such as an absent guest's"),
                DRY_RUN),
      .examples = "pactfs certificate revoke laptop",
-     .as = "certificates --revoke=$1"},
+     .in_cell = command_certificate_revoke},
     {.name = NULL},
 };
 

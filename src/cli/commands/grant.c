@@ -7,7 +7,7 @@
 
 #define WHICH                                                \
     FLAG("--machine", "NAME", "the grant for this machine"), \
-        FLAG("--where", "SELECTOR", "the grant for this selector")
+        REPEATED("--where", "SELECTOR", "the grant for this selector")
 #define READ_ONLY   FLAG("--read-only", NULL, "refuse all changes")
 #define ROOT_SQUASH FLAG("--root-squash", NULL, "treat the machine's root as nobody (65534)")
 
@@ -30,7 +30,7 @@ static const struct verb grant_verbs[] = {
      .text = "VOLUME may be followed by a directory, as in work/projects/a. Give either --machine "
              "or --where. " SELECTOR_TEXT,
      .flags = FLAGS(FLAG("--machine", "NAME", "for this restricted client"),
-                    FLAG("--where", "SELECTOR", "for all restricted clients with these labels"),
+                    REPEATED("--where", "SELECTOR", "for all restricted clients with these labels"),
                     READ_ONLY, ROOT_SQUASH),
      .examples = "pactfs grant create work/projects/a --machine web1 --root-squash\n"
                  "pactfs grant create datasets --where team=ml --read-only",
@@ -63,7 +63,7 @@ const struct noun grant_noun = {
 static const struct verb machine_verbs[] = {
     {.name = "list",
      .summary = "list the restricted clients",
-     .flags = FLAGS(FLAG("--where", "SELECTOR", "only those with these labels")),
+     .flags = FLAGS(REPEATED("--where", "SELECTOR", "only those with these labels")),
      .examples = "pactfs machine list",
      .run = machine_list},
     {.name = "show",

@@ -3,17 +3,18 @@
  * hoard.c: pactfs hoard and pactfs conflict: disconnected operation.
  */
 #include "cli/commands/table.h"
+#include "cli/travellers.h"
 
 static const struct verb hoard_verbs[] = {
     {.name = "list",
      .summary = "list the volumes that this machine hoards",
      .examples = "pactfs hoard list",
-     .as = "take --list"},
+     .in_cell = command_hoard_list},
     {.name = "show",
      .words = "VOLUME",
      .summary = "list the machines that hoard a volume",
      .examples = "pactfs hoard show work",
-     .as = "take --machines $1"},
+     .run = travellers_list},
     {.name = "create",
      .words = "VOLUME [PATH]...",
      .summary = "make a mounted volume available offline",
@@ -25,7 +26,7 @@ static const struct verb hoard_verbs[] = {
              "cannot be read offline. Later PATHs are added.",
      .examples = "pactfs hoard create work\n"
                  "pactfs hoard create work thesis 'photos/last summer'",
-     .as = "take $*"},
+     .run = command_hoard_create},
     {.name = "delete",
      .words = "VOLUME [PATH]...",
      .summary = "remove this machine's hoard, or the contents of some paths",
@@ -34,14 +35,14 @@ static const struct verb hoard_verbs[] = {
      .flags = FLAGS(FLAG("--force", NULL, "discard those changes"),
                     FLAG("--dry-run", NULL, "list those changes")),
      .examples = "pactfs hoard delete work",
-     .as = "take --off $*"},
+     .run = command_hoard_delete},
     {.name = "forget",
      .words = "VOLUME MACHINE",
      .summary = "declare another machine's hoard permanently lost",
      .text = "The volume then stops tracking the changes that this machine has not seen.",
      .flags = FLAGS(DRY_RUN),
      .examples = "pactfs hoard forget work laptop",
-     .as = "take $1 --gone=$2"},
+     .run = travellers_dismiss},
     {.name = NULL},
 };
 
@@ -49,7 +50,7 @@ const struct noun hoard_noun = {
     .name = "hoard hoards",
     .summary = "keep a volume on this machine, for offline work",
     .text = "While the cell is unreachable, programs work on the hoard. Their changes are "
-            "reintegrated afterwards. The older spelling is pactfs take.",
+            "reintegrated afterwards.",
     .guide = "advanced/offline.md",
     .verbs = hoard_verbs,
 };
@@ -61,7 +62,7 @@ static const struct verb conflict_verbs[] = {
      .words = "VOLUME",
      .summary = "list conflicts, with time, machine, outcome and path",
      .examples = "pactfs conflict list work",
-     .as = "conflicts $1"},
+     .run = command_conflict_list},
     {.name = "keep",
      .words = "VOLUME MACHINE|others|beside|named PATTERN...",
      .summary = "keep one version of a file, and delete the other",
@@ -69,7 +70,7 @@ static const struct verb conflict_verbs[] = {
              "conflict copy (beside), or the one that has the file's name (named). " PATTERN_TEXT,
      .flags = FLAGS(DRY_RUN),
      .examples = "pactfs conflict keep work alpha '*.odt' --dry-run",
-     .as = "conflicts $1 --keep=$2 $*"},
+     .run = command_conflict_keep},
     {.name = "merge",
      .words = "VOLUME text|union|COMMAND [PATTERN]...",
      .summary = "merge the two versions of files",
@@ -82,14 +83,14 @@ static const struct verb conflict_verbs[] = {
      .flags = FLAGS(FLAG("--dry-run", NULL, "change no file; a COMMAND still runs")),
      .examples = "pactfs conflict merge work text '*.md' '*.c'\n"
                  "pactfs conflict merge work 'git merge-file -p'",
-     .as = "conflicts $1 --merge=$2 $*"},
+     .run = command_conflict_merge},
     {.name = "forget delete",
      .words = "VOLUME [PATTERN]...",
      .summary = "remove conflicts from the list; the files stay",
      .text = PATTERN_TEXT,
      .flags = FLAGS(DRY_RUN),
      .examples = "pactfs conflict forget work",
-     .as = "conflicts --forget $*"},
+     .run = command_conflict_forget},
     {.name = NULL},
 };
 

@@ -2,7 +2,6 @@
  *
  * index.c: the lists of nouns and commands, and how a word is found in them.
  */
-#include <stdio.h>
 #include <string.h>
 
 #include "cli/commands/table.h"
@@ -118,34 +117,21 @@ const struct verb *plain_named(const char *word)
     return verb;
 }
 
-const struct released *released_named(const char *word)
-{
-    for (const struct released *released = released_commands; released->form.name; released++)
-        if (strcmp(released->form.name, word) == 0)
-            return released;
-    return NULL;
-}
-
 const struct verb *verb_row(const struct verb *verb)
 {
     const struct verb *row = verb->same ? plain_named(verb->same) : verb;
-    INVARIANT(row && !row->run != !row->as);
+    INVARIANT(row && !!row->run + !!row->in_cell + !!row->on_volume == 1);
     return row;
 }
 
-const struct released *verb_target(const struct verb *row)
+bool always_writes_data(const struct arguments *arguments)
 {
-    char name[32];
-    if (!row->as)
-        return NULL;
-    snprintf(name, sizeof name, "%.*s", first_name(row->as), row->as);
-    const struct released *released = released_named(name);
-    INVARIANT(released);
-    return released;
+    (void)arguments;
+    return true;
 }
 
 bool is_also_noun(const struct verb *plain)
 {
-    const struct released *target = verb_target(plain);
-    return target && target->noun;
+    const struct noun *noun = noun_named(plain->name);
+    return noun && first_name(noun->name) == first_name(plain->name);
 }

@@ -22,7 +22,6 @@ cli_sources += files(
   'programs.c',
   'quota.c',
   'records.c',
-  'released.c',
   'repair.c',
   'ring.c',
   's3.c',

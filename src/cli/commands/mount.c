@@ -6,13 +6,17 @@
 #include "cli/commands/table.h"
 #include "cli/inventory.h"
 
+#define SEVERAL_HOMES REPEATED("--home", "HOME", NULL)
+
 const struct verb mount_commands[] = {
     {.name = "mount",
      .words = "[VOLUME] [DIR]",
      .summary = "mount a volume at a directory",
      .text = "VOLUME is NAME, or CELL/NAME for any cell that this machine has joined. Any number "
              "of machines can mount a volume. " TIME_TEXT,
-     .details = "After CELL/NAME, DIR defaults to ./NAME. The mount survives the failure of "
+     .details = "A volume or directory that is named like a verb of the noun mount needs the long "
+                "form, as in pactfs mount create list DIR. After CELL/NAME, DIR defaults to "
+                "./NAME. The mount survives the failure of "
                 "replicas. pactfs mount DIR HOME mounts a running local volume, which has one "
                 "mount; mount --bind shows it elsewhere. --at with a time needs a contract that "
                 "keeps versions. The size of --cache is remembered; 0 mounts without the cache. "
@@ -31,11 +35,11 @@ const struct verb mount_commands[] = {
          FLAG("--create", NULL, "first create the volume if it is missing; also takes --owner"),
          HIDDEN("--owner", "USER[:GROUP]"),
          FLAG("--all", NULL, "all with mount = auto or boot, at DIR/CELL/NAME (default: /pactfs)"),
-         ALLOW_OTHER, MOUNT_FLAGS),
+         ALLOW_OTHER, MOUNT_FLAGS, SEVERAL_HOMES),
      .examples = "pactfs mount work ~/work\n"
                  "pactfs mount lab/work ~/then --at '2h ago'\n"
                  "pactfs mount work /srv/work --fstab",
-     .as = "mount $*"},
+     .run = command_mount_any},
     {.name = "umount unmount",
      .words = "[MOUNT|HOME]",
      .summary = "unmount a volume; its data stays",
@@ -76,7 +80,7 @@ const struct verb mount_commands[] = {
      .words = "DIR",
      .text = "The process that pactfs mount --all starts. With --autofs it keeps the maps of "
              "autofs instead.",
-     .flags = FLAGS(READY_FD, HIDDEN("--autofs", NULL), ALLOW_OTHER, MOUNT_FLAGS),
+     .flags = FLAGS(READY_FD, HIDDEN("--autofs", NULL), ALLOW_OTHER, MOUNT_FLAGS, SEVERAL_HOMES),
      .run = command_names},
     {.name = NULL},
 };

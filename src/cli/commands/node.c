@@ -4,6 +4,7 @@
  */
 #include "cli/commands/table.h"
 #include "cli/inventory.h"
+#include "cli/labels.h"
 
 static const struct verb verbs[] = {
     {.name = "list",
@@ -11,12 +12,12 @@ static const struct verb verbs[] = {
      .summary = "list the nodes, with their state and free space",
      .text = "With HOST, it asks the node there and stores its list of addresses. Use that on a "
              "machine that was away while all nodes that it knew were replaced. " SELECTOR_TEXT,
-     .flags = FLAGS(FLAG("--where", "SELECTOR", "only the nodes whose labels match"),
+     .flags = FLAGS(REPEATED("--where", "SELECTOR", "only the nodes whose labels match"),
                     FLAG("--zone", NULL, "print DNS records for the nodes")),
      .examples = "pactfs node list\n"
                  "pactfs node list --where rack=b\n"
                  "pactfs node list --zone >> db.lab.example.org",
-     .as = "nodes $*"},
+     .run = command_node_list},
     {.name = "show status",
      .words = "[NODE]",
      .summary = "show a node's state, free space, labels and replicas",
@@ -32,7 +33,7 @@ static const struct verb verbs[] = {
      .details = "See docs/advanced/naming.md.",
      .examples = "pactfs node set delta rack=b gpu=yes\n"
                  "pactfs node set delta gpu-",
-     .as = "nodes label $*"},
+     .in_cell = command_node_set},
     {.name = "replace",
      .words = "NODE NEW",
      .summary = "replace a dead or retiring node by another one",

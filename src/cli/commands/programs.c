@@ -5,12 +5,6 @@
 #include "cli/commands/table.h"
 #include "core/rule/rule.h"
 
-static bool always(const struct arguments *arguments)
-{
-    (void)arguments;
-    return true;
-}
-
 const struct verb program_commands[] = {
     {.name = "txn",
      .words = "MOUNT... -- COMMAND...",
@@ -29,7 +23,7 @@ const struct verb program_commands[] = {
                  "pactfs txn ~/work ~/archive -- mv ~/work/2025 ~/archive/\n"
                  "pactfs txn --retry 20 ~/work -- sh -c 'n=$(cat n); echo $((n + 1)) > n'",
      .run = command_txn,
-     .writes_data = always},
+     .writes_data = always_writes_data},
     {.name = "apply",
      .words = "RULE DIR [WORD]...",
      .summary = "run a Lua script that resolves its own conflicts",
@@ -68,7 +62,7 @@ const struct verb program_commands[] = {
                  "pactfs group ledger --follow -- sqlite3\n"
                  "echo 'create table t(x);' | pactfs group ledger --no-history",
      .run = command_group,
-     .writes_data = always},
+     .writes_data = always_writes_data},
     {.name = "watch",
      .words = "PATH",
      .summary = "print the changes below a directory, from all machines, as they happen",
@@ -81,7 +75,7 @@ const struct verb program_commands[] = {
      .examples = "pactfs watch ~/work/inbox\n"
                  "pactfs watch work/inbox --json",
      .run = command_watch,
-     .writes_data = always},
+     .writes_data = always_writes_data},
     {.name = "token",
      .words = "PATH",
      .summary = "pass causality from one mount to another (presets edge, calendar)",

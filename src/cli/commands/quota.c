@@ -17,7 +17,7 @@ static const struct verb verbs[] = {
      .flags = FLAGS(USER_OR_GROUP),
      .examples = "pactfs quota show work\n"
                  "pactfs quota show ~/work/films",
-     .as = "quota show $*"},
+     .run = command_quota_show},
     {.name = "set create",
      .words = "DIR|VOLUME [SIZE]",
      .summary = "set the quota of a directory tree, a user or a group",
@@ -27,13 +27,13 @@ static const struct verb verbs[] = {
      .flags = FLAGS(FLAG("--files", "N", "the most files"), USER_OR_GROUP),
      .examples = "pactfs quota set ~/work/films 100G\n"
                  "pactfs quota set work --user anna 10G --files 100000",
-     .as = "quota set $*"},
+     .run = command_quota_set},
     {.name = "delete",
      .words = "DIR|VOLUME",
      .summary = "remove a quota",
      .flags = FLAGS(USER_OR_GROUP),
      .examples = "pactfs quota delete ~/work/films",
-     .as = "quota remove $*"},
+     .run = command_quota_delete},
     {.name = NULL},
 };
 

@@ -3,6 +3,7 @@
  * records.c: pactfs records.
  */
 #include "cli/commands/table.h"
+#include "cli/records/commands.h"
 
 #define TIMEOUT FLAG("--timeout", "SECONDS", "how long to wait for a lock (default: 90)")
 #define EXIT_TEXT \
@@ -17,20 +18,24 @@ static const struct verb verbs[] = {
                     FLAG("--prefix", "TEXT", "only keys that begin with TEXT"),
                     FLAG("--limit", "N", "at most N records"), TIMEOUT),
      .examples = "pactfs records scan ~/work/stock.db --from bolt --to nut",
-     .as = "records scan $*"},
+     .run = records_scan,
+     .home = HOME_NOT_NEEDED},
     {.name = "get show",
      .words = "FILE KEY",
      .summary = "print the value of a key",
      .flags = FLAGS(FLAG("--raw", NULL, "without a line end"), TIMEOUT),
      .examples = "pactfs records get ~/work/stock.db bolt-m4",
-     .as = "records get $*"},
+     .run = records_get,
+     .home = HOME_NOT_NEEDED,
+     .takes_data = true},
     {.name = "put set",
      .words = "FILE KEY [VALUE]",
      .summary = "store a value under a key",
      .text = "It creates FILE if necessary.\n" EXIT_TEXT,
      .flags = FLAGS(FLAG("--stdin", NULL, "read the value from standard input"), TIMEOUT),
      .examples = "pactfs records put ~/work/stock.db bolt-m4 250",
-     .as = "records put $*",
+     .run = records_put,
+     .home = HOME_NOT_NEEDED,
      .takes_data = true},
     {.name = "load",
      .words = "FILE [TABLE]",
@@ -45,14 +50,17 @@ static const struct verb verbs[] = {
                FLAG("--no-quotes", NULL, "quotes are ordinary characters"),
                FLAG("--skip", "N", "skip the first N lines"), TIMEOUT, DRY_RUN),
      .examples = "pactfs records load ~/work/stock.db stock.csv --header",
-     .as = "records load $*"},
+     .run = records_load,
+     .home = HOME_NOT_NEEDED},
     {.name = "delete",
      .words = "FILE KEY",
      .summary = "delete a record",
      .text = EXIT_TEXT,
      .flags = FLAGS(TIMEOUT, DRY_RUN),
      .examples = "pactfs records delete ~/work/stock.db bolt-m4",
-     .as = "records delete $*"},
+     .run = records_delete,
+     .home = HOME_NOT_NEEDED,
+     .takes_data = true},
     {.name = NULL},
 };
 

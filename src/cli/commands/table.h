@@ -9,6 +9,7 @@
 #ifndef PACTFS_CLI_COMMANDS_TABLE_H
 #define PACTFS_CLI_COMMANDS_TABLE_H
 
+#include "admin/cell_client.h"
 #include "cli/cli.h"
 
 /* An option. --home, --json and --help need none: every command takes them. */
@@ -16,7 +17,7 @@ struct flag {
     const char *name;  /* "--at" */
     const char *value; /* "TIME", or the choices as "fifo|causal"; NULL: it takes no value */
     const char *help;  /* NULL: it is accepted, but not shown */
-    const char *as;    /* the name that the function asks for, which is accepted too; or NULL */
+    bool repeats;      /* as in struct option */
 };
 
 /* What becomes of --home. */
@@ -39,14 +40,18 @@ struct verb {
     const char *examples; /* separated by \n */
     bool takes_data;      /* as in struct command */
 
-    /* What it does is one of these three. */
-    int (*run)(const struct arguments *arguments); /* gets the arguments behind the verb */
-    /* A line of released.c, such as "jobs $1 --cancel $2" or "cache --recover=$1 $*". $N is an
-     * argument, and $* all behind the highest $N. The options are passed on. */
-    const char *as;
+    /* What it does is one of these four. A function gets the arguments behind the verb. */
+    int (*run)(const struct arguments *arguments);
+    /* It also gets this machine's home in a cell. */
+    int (*in_cell)(const struct arguments *arguments, const struct cell_home *home);
+    /* It gets the home in the cell of the volume that its first argument means. A name stays as it
+     * was typed, and any other word becomes the volume's UUID. */
+    int (*on_volume)(const struct arguments *arguments, const struct cell_home *home);
     const char *same; /* another spelling of this one-word command; the row needs only a name */
 
-    /* With `run`. */
+    /* With a function. */
+    bool
+        never_path; /* on_volume: a second run must not hit the volume around a directory */
     enum home_use home;
     unsigned most_words; /* 0: as `words` says */
     /* It prints text only. It does not see --json, whose document holds all of that text. */
@@ -63,27 +68,14 @@ struct noun {
     const struct verb *verbs;
 };
 
-enum existence { IS_ABSENT, IS_PRESENT, IS_UNKNOWN };
-
-/* A command of 0.3 that does several things, chosen by its words or options. Its lines keep their
- * meaning. It takes the options of all verbs whose `as` names it. */
-struct released {
-    struct verb form;  /* name, run, home, writes_data, and the synopsis in `words` */
-    const char *noun;  /* whose verbs replace it; or NULL */
-    const char *verbs; /* those that it has always had, separated by spaces; or NULL */
-    unsigned least_words, most_words;
-    /* Its first argument can be a name that looks like a verb, in a line of at most so many. */
-    unsigned name_words;
-    enum existence (*name_exists)(const struct arguments *arguments); /* with name_words */
-};
-
-#define FLAGS(...) ((const struct flag[]){__VA_ARGS__, {NULL, NULL, NULL, NULL}})
+#define FLAGS(...) ((const struct flag[]){__VA_ARGS__, {.name = NULL}})
 #define VERBS(...) ((const struct verb[]){__VA_ARGS__, {.name = NULL}})
 
 /* clang-format off */
-#define FLAG(name, value, help) {name, value, help, NULL}
-#define HIDDEN(name, value)     {name, value, NULL, NULL}
-#define OVERWRITE(as, help)     {"--overwrite", NULL, help, as}
+#define FLAG(name, value, help)     {name, value, help, false}
+#define REPEATED(name, value, help) {name, value, help, true}
+#define HIDDEN(name, value)         {name, value, NULL, false}
+#define OVERWRITE(help) FLAG("--overwrite", NULL, help)
 #define DRY_RUN     FLAG("--dry-run", NULL, "show what would happen, and change nothing")
 #define YES         FLAG("--yes", NULL, "do not ask for confirmation")
 #define READY_FD    HIDDEN("--ready-fd", "FD")
@@ -112,19 +104,17 @@ extern const struct topic topics[];
 extern const struct noun *const nouns[];
 extern const struct verb *const plain_commands[]; /* lists of one-word commands */
 extern const char *const daily_commands[];        /* "status", "volume list" */
-extern const struct released released_commands[]; /* released.c */
 
 /* These return NULL if there is none. */
 const struct noun *noun_named(const char *word);
 /* Also knows ls, add, remove, rm, info and describe as names of list, create, delete and show. */
 const struct verb *verb_named(const struct noun *noun, const char *word);
 const struct verb *plain_named(const char *word);
-const struct released *released_named(const char *word);
 
 /* The row that describes `verb`: itself, or the one that its `same` names. */
 const struct verb *verb_row(const struct verb *verb);
-/* The released command that a row's `as` names, or NULL. */
-const struct released *verb_target(const struct verb *row);
+/* For a verb's writes_data. */
+bool always_writes_data(const struct arguments *arguments);
 /* Is this one-word command a noun too, as `mount` is? */
 bool is_also_noun(const struct verb *plain);
 /* Is `word` one of `names`, which are separated by spaces? */

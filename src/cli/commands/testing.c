@@ -6,13 +6,13 @@
 
 static const struct flag sim_flags[] = {
     FLAG("--list", NULL, "list the scenarios"),
-    FLAG("--contract", "PRESET|FILE|KEY=VALUE",
-         "simulate a volume with this contract; can be repeated"),
+    REPEATED("--contract", "PRESET|FILE|KEY=VALUE",
+             "simulate a volume with this contract; can be repeated"),
     FLAG("--seeds", "A-B", "the seeds (default: 1-100); --seed N runs one"),
     HIDDEN("--seed", "N"),
     FLAG("--minutes", "M", "run fresh seeds for so long; or --hours H"),
     HIDDEN("--hours", "H"),
-    FLAG("--set", "KEY=VALUE", "change a line of the scenario, as in fault.rot=off"),
+    REPEATED("--set", "KEY=VALUE", "change a line of the scenario, as in fault.rot=off"),
     FLAG("--jobs", "N", "the number of processes"),
     FLAG("--patience", "SECONDS", "the processor time that a seed may take (default: 60)"),
     FLAG("--keep-going", NULL, "continue after a failure"),
@@ -88,7 +88,7 @@ const struct verb testing_commands[] = {
          "Exit code 5: a promise is broken; 6: none is, but not all could be decided.",
      .details = "See docs/internals/histories.md.",
      .flags = FLAGS(
-         FLAG("--promise", "NAME[,NAME]", "check these promises"),
+         REPEATED("--promise", "NAME[,NAME]", "check these promises"),
          FLAG("--all", NULL, "check all that apply, whatever the header says"),
          FLAG("--promises", NULL, "list promises and anomalies, with their meanings and sources"),
          FLAG("--svg", "FILE", "draw the counterexamples"),

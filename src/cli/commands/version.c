@@ -14,20 +14,21 @@ static const struct verb version_verbs[] = {
              "time instead of a number.",
      .flags = FLAGS(FLAG("--all", NULL, "list all versions, not only the latest 50")),
      .examples = "pactfs version list ~/work/thesis.odt",
-     .as = "versions $1"},
+     .run = command_version_list},
     {.name = "show",
      .words = "FILE VERSION",
      .summary = "write one version of a file to standard output",
      .text = "--json does not change that output.",
      .examples = "pactfs version show ~/work/thesis.odt 3 > old.odt",
-     .as = "versions $1 --show=$2"},
+     .run = command_version_show,
+     .writes_data = always_writes_data},
     {.name = "restore",
      .words = "FILE VERSION",
      .summary = "make an earlier version of a file the current one",
      .text = "The other versions are kept.",
      .flags = FLAGS(DRY_RUN),
      .examples = "pactfs version restore ~/work/thesis.odt 3",
-     .as = "versions $1 --restore=$2"},
+     .run = command_version_restore},
     {.name = NULL},
 };
 
@@ -47,7 +48,7 @@ static const struct verb trash_verbs[] = {
              "versions: path, size, time, and the --at that restores them. You see your own; root "
              "sees all.",
      .examples = "pactfs trash list work",
-     .as = "trash $1"},
+     .run = command_trash},
     {.name = "restore", .same = "restore"},
     {.name = NULL},
 };

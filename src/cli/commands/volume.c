@@ -2,7 +2,14 @@
  *
  * volume.c: pactfs volume.
  */
+#include "cli/volume.h"
 #include "cli/commands/table.h"
+#include "cli/labels.h"
+#include "cli/volume_delete.h"
+#include "cli/volume_evict.h"
+#include "cli/volume_migrate.h"
+#include "cli/volume_set.h"
+#include "cli/volume_usage.h"
 
 #define KEYS_TEXT "pactfs contract list shows the presets and keys."
 
@@ -10,19 +17,19 @@ static const struct verb verbs[] = {
     {.name = "list",
      .summary = "list the cell's volumes and their health",
      .text = SELECTOR_TEXT,
-     .flags = FLAGS(FLAG("--where", "SELECTOR", "only the volumes whose labels match"),
+     .flags = FLAGS(REPEATED("--where", "SELECTOR", "only the volumes whose labels match"),
                     FLAG("--ldif", NULL, "print an automount map for LDAP"),
                     FLAG("--map", "DN", "with --ldif: the name of that map")),
      .examples = "pactfs volume list\n"
                  "pactfs volume list --where project=apollo,tier!=cold",
-     .as = "volume list"},
+     .in_cell = volume_list},
     {.name = "show status",
      .words = "VOLUME",
      .summary = "show a volume's contract, and the state of its replicas",
      .flags = FLAGS(FLAG("--watch", NULL, "continue until all replicas are current")),
      .examples = "pactfs volume show work\n"
                  "pactfs volume show work --watch",
-     .as = "volume show $*"},
+     .on_volume = volume_show},
     {.name = "create",
      .words = "NAME [KEY=VALUE]...",
      .summary = "create a volume in the cell",
@@ -39,7 +46,8 @@ static const struct verb verbs[] = {
      .examples = "pactfs volume create work\n"
                  "pactfs volume create scratch replicas=2 failover=1s\n"
                  "pactfs volume create archive --contract ./archive.contract --on alpha,beta",
-     .as = "volume create $*"},
+     .in_cell = volume_create,
+     .most_words = 1 + CONTRACT_WORDS_MAX},
     {.name = "import",
      .words = "HOME [NAME] [KEY=VALUE]...",
      .summary = "copy a local volume into the cell, with its snapshots",
@@ -64,14 +72,15 @@ static const struct verb verbs[] = {
                     YES, DRY_RUN),
      .examples = "pactfs volume set work replicas=5\n"
                  "pactfs volume set work --on alpha,beta,delta",
-     .as = "volume set $*"},
+     .on_volume = volume_set,
+     .most_words = 1 + CONTRACT_WORDS_MAX},
     {.name = "label",
      .words = "VOLUME [LABEL=VALUE|LABEL-]...",
      .summary = "set, remove and print a volume's labels",
      .text = "LABEL- removes a label. " SELECTOR_TEXT,
      .details = "See docs/advanced/naming.md.",
      .examples = "pactfs volume label work project=apollo",
-     .as = "volume label $*"},
+     .on_volume = command_volume_label},
     {.name = "rename",
      .words = "VOLUME NEW-NAME",
      .summary = "give a volume another name",
@@ -80,7 +89,7 @@ static const struct verb verbs[] = {
              "volume cannot be renamed while it moves.",
      .flags = FLAGS(DRY_RUN),
      .examples = "pactfs volume rename work archive",
-     .as = "volume rename $*"},
+     .on_volume = volume_rename},
     {.name = "move",
      .words = "VOLUME [NODE]",
      .summary = "move a volume to another node or cell while it is in use",
@@ -96,7 +105,7 @@ static const struct verb verbs[] = {
                     FLAG("--cancel", NULL, "stop a move"), YES, DRY_RUN),
      .examples = "pactfs volume move work delta --from alpha\n"
                  "pactfs volume move work --to VOLUME-PF04G...",
-     .as = "volume move $*"},
+     .on_volume = volume_migrate},
     {.name = "delete",
      .words = "VOLUME",
      .summary = "delete a volume; it can be restored within a day",
@@ -106,35 +115,37 @@ static const struct verb verbs[] = {
          FLAG("--force", NULL, "while it imports chunks: declare its old cell permanently lost"),
          DRY_RUN),
      .examples = "pactfs volume delete scratch",
-     .as = "volume delete $*"},
+     .on_volume = volume_delete,
+     .never_path = true},
     {.name = "restore",
      .words = "VOLUME",
      .summary = "bring back a deleted volume",
      .text = "If its name has been taken, it becomes NAME-restored. For files, see pactfs restore "
              "and pactfs backup restore.",
      .examples = "pactfs volume restore scratch",
-     .as = "volume restore $*"},
+     .on_volume = volume_restore},
     {.name = "purge",
      .words = "VOLUME",
      .summary = "erase a deleted volume now",
      .text = "This cannot be undone.",
      .flags = FLAGS(YES, DRY_RUN),
      .examples = "pactfs volume purge scratch",
-     .as = "volume purge $*"},
+     .on_volume = volume_purge,
+     .never_path = true},
     {.name = "clients",
      .words = "VOLUME",
      .summary = "list the clients that use a volume",
      .text = "Each has its machine, version, mount point and idle time.",
      .details = "See docs/operate/monitoring.md.",
      .examples = "pactfs volume clients work",
-     .as = "volume clients $*"},
+     .on_volume = volume_clients},
     {.name = "locks",
      .words = "VOLUME",
      .summary = "list a volume's file locks, with their holders and waiters",
      .text = "These are the locks of flock(2) and fcntl(2) on all machines.",
      .details = "See docs/operate/monitoring.md.",
      .examples = "pactfs volume locks work",
-     .as = "volume locks $*"},
+     .on_volume = volume_locks},
     {.name = "evict",
      .words = "VOLUME CLIENT",
      .summary = "stop waiting for a silent client",
@@ -144,7 +155,7 @@ static const struct verb verbs[] = {
      .details = "See docs/operate/mounts.md.",
      .flags = FLAGS(DRY_RUN),
      .examples = "pactfs volume evict work laptop",
-     .as = "volume evict $*"},
+     .on_volume = volume_evict},
     {.name = "rescue",
      .words = "VOLUME",
      .summary = "promote a stale replica after all current ones are lost",
@@ -159,7 +170,7 @@ static const struct verb verbs[] = {
                     YES, DRY_RUN),
      .examples = "pactfs volume rescue work --dry-run\n"
                  "pactfs volume rescue work --node beta",
-     .as = "volume rescue $*"},
+     .on_volume = volume_rescue},
     {.name = "scrub verify", .same = "scrub"},
     {.name = "clean", .same = "clean"},
     {.name = "explain", .same = "explain"},

@@ -97,32 +97,13 @@ static int say_list(const struct arguments *arguments, const struct conflicts *c
     return EXIT_DONE;
 }
 
-static bool is_sound(const struct arguments *arguments)
-{
-    const char *keep = option_value(arguments, "--keep"),
-               *merge = option_value(arguments, "--merge");
-    if (merge && (keep || option_given(arguments, "--forget")))
-        complain("--merge cannot be combined with --keep or --forget");
-    else if (option_given(arguments, "--dry-run") && !merge && !keep &&
-             !option_given(arguments, "--forget"))
-        complain(
-            "--dry-run goes with --keep, --merge or --forget; the list changes nothing anyway");
-    else if (keep && arguments->word_count == 1)
-        complain("name the files, as in: pactfs conflicts --keep %s %s '*.odt'", shell_word(keep),
-                 arguments->words[0]);
-    else if (merge && !merge[strspn(merge, " \t\n")])
-        complain("--merge takes 'text', 'union', or a command");
-    else
-        return true;
-    return false;
-}
+enum conflict_verb { CONFLICTS_LIST, CONFLICTS_KEEP, CONFLICTS_MERGE, CONFLICTS_FORGET };
 
-/* What was asked for, with all that are meant; or the list. */
-static enum err carry_out(struct conflicts *c, const struct arguments *arguments, int *code)
+static enum err carry_out(struct conflicts *c, const struct arguments *arguments,
+                          enum conflict_verb verb, int *code)
 {
-    const char *who = option_value(arguments, "--keep");
-    bool merges = option_given(arguments, "--merge");
-    if (!who && !merges && !option_given(arguments, "--forget")) {
+    const char *who = verb == CONFLICTS_KEEP ? arguments->words[1] : NULL;
+    if (verb == CONFLICTS_LIST) {
         conflicts_drop_settled(c);
         *code = say_list(arguments, c);
         return OK;
@@ -131,21 +112,19 @@ static enum err carry_out(struct conflicts *c, const struct arguments *arguments
         *code = complain("with share = session, conflicts can only be listed. " SETTLE_BY_HAND);
         return OK;
     }
-    if (merges)
+    if (verb == CONFLICTS_MERGE)
         return conflicts_merge(c, arguments, code);
     if (!who || conflicts_may_mean(c, who))
-        return conflicts_settle(c, arguments, code);
-    complain("no version is by %s. --keep takes the name of a machine, 'others' for those that "
-             "stayed connected, 'beside' for the conflict copy, or 'named'",
+        return conflicts_settle(c, arguments, who, code);
+    complain("no version is by %s. Give the name of a machine, 'others' for those that stayed "
+             "connected, 'beside' for the conflict copy, or 'named'",
              shell_word(who));
     *code = EXIT_USAGE;
     return OK;
 }
 
-int command_conflicts(const struct arguments *arguments)
+static int run(const struct arguments *arguments, enum conflict_verb verb)
 {
-    if (!is_sound(arguments))
-        return EXIT_USAGE;
     struct volume_ref volume;
     if (volume_resolve(arguments, arguments->words[0], 0, &volume) != EXIT_DONE)
         return EXIT_FAILED;
@@ -157,7 +136,7 @@ int command_conflicts(const struct arguments *arguments)
     }
     enum err err = conflicts_read(&c);
     if (err == OK)
-        err = carry_out(&c, arguments, &code);
+        err = carry_out(&c, arguments, verb, &code);
     bool said = err != OK &&
                 (lacks_grant(&volume, err) ||
                  (!conflicts_are_of_sessions(&c) && errand_refuses(c.errand, FEATURE_CONFLICTS)));
@@ -169,4 +148,28 @@ int command_conflicts(const struct arguments *arguments)
     conflicts_free(&c);
     volume_ref_free(&volume);
     return code;
+}
+
+int command_conflict_list(const struct arguments *arguments)
+{
+    return run(arguments, CONFLICTS_LIST);
+}
+
+int command_conflict_keep(const struct arguments *arguments)
+{
+    return run(arguments, CONFLICTS_KEEP);
+}
+
+int command_conflict_forget(const struct arguments *arguments)
+{
+    return run(arguments, CONFLICTS_FORGET);
+}
+
+int command_conflict_merge(const struct arguments *arguments)
+{
+    const char *method = arguments->words[1];
+    if (method[strspn(method, " \t\n")])
+        return run(arguments, CONFLICTS_MERGE);
+    complain("the method is blank; give 'text', 'union', or a command");
+    return EXIT_USAGE;
 }

@@ -79,16 +79,18 @@ enum err conflicts_find_copies(struct conflicts *c);
 
 /* --- settle.c --- */
 
-/* Of the words behind the volume; a pattern is for the whole path, or for its last name, of what
- * lies beside a file or of the file. */
-bool conflict_meant(const struct arguments *arguments, const struct conflict *one);
-/* --forget or --keep, of all that are meant. Sets the exit code after saying what was done. */
-enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments, int *code);
+/* `patterns` ends with NULL, and none means all. A pattern is for the whole path, or for its last
+ * name, of what lies beside a file or of the file. */
+bool conflict_meant(const char *const *patterns, const struct conflict *one);
+/* Keeps the version of `who`, or with NULL forgets, all that are meant. Sets the exit code after
+ * saying what was done. */
+enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments, const char *who,
+                          int *code);
 enum err conflict_forget(struct conflicts *c, const struct conflict *one);
 
 /* --- merge.c --- */
 
-/* --merge, of all that are meant. Sets the exit code after saying what was merged and what not. */
+/* Merges all that are meant. Sets the exit code after saying what was merged and what not. */
 enum err conflicts_merge(struct conflicts *c, const struct arguments *arguments, int *code);
 
 /* --- pair.c --- */

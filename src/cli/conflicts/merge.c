@@ -93,7 +93,7 @@ static void say(const struct outcome *o)
 
 enum err conflicts_merge(struct conflicts *c, const struct arguments *arguments, int *code)
 {
-    const char *procedure = option_value(arguments, "--merge");
+    const char *procedure = arguments->words[1];
     struct outcome o = {.json = option_given(arguments, "--json"),
                         .dry = option_given(arguments, "--dry-run")};
     enum err err = OK;
@@ -103,7 +103,7 @@ enum err conflicts_merge(struct conflicts *c, const struct arguments *arguments,
     }
     for (uint32_t i = 0; i < c->count && err == OK; i++)
         if (c->all[i].fate == APART_BESIDE && !c->all[i].settled &&
-            conflict_meant(arguments, &c->all[i]))
+            conflict_meant(arguments->words + 2, &c->all[i]))
             err = merge_one(c, &c->all[i], procedure, &o);
     if (err == OK) {
         say(&o);

@@ -29,13 +29,12 @@ static bool file_of(const struct conflict *one, struct text *out)
     return one->first != NULL;
 }
 
-bool conflict_meant(const struct arguments *arguments, const struct conflict *one)
+bool conflict_meant(const char *const *patterns, const struct conflict *one)
 {
     struct text file = {0};
-    bool beside = file_of(one, &file), meant = arguments->word_count == 1;
-    for (unsigned i = 1; i < arguments->word_count && !meant; i++)
-        meant = fits(arguments->words[i], one->path) ||
-                (beside && fits(arguments->words[i], text_string(&file)));
+    bool beside = file_of(one, &file), meant = !*patterns;
+    for (; *patterns && !meant; patterns++)
+        meant = fits(*patterns, one->path) || (beside && fits(*patterns, text_string(&file)));
     text_free(&file);
     return meant;
 }
@@ -53,7 +52,7 @@ enum err conflict_forget(struct conflicts *c, const struct conflict *one)
 /* --- of two versions, one stays --- */
 
 struct settling {
-    const struct arguments *arguments;
+    const char *const *patterns;
     const char *who; /* whose version stays; NULL: both do */
     bool dry, json;
     uint32_t count;
@@ -122,7 +121,7 @@ static bool has_sibling(struct conflicts *c, const struct conflict *one, const s
 {
     for (const struct conflict *other = c->all; other < c->all + c->count; other++) {
         if (other->dir != one->dir || other->ino == one->ino || !other->first ||
-            strcmp(other->first, one->first) != 0 || !conflict_meant(s->arguments, other))
+            strcmp(other->first, one->first) != 0 || !conflict_meant(s->patterns, other))
             continue;
         if (look_up(c, other->dir, bytes_from(other->name)) &&
             conflicts_version(c, other, s->who) == VERSION_BESIDE)
@@ -179,10 +178,11 @@ static void say(const struct settling *s)
                s->dry ? "would be" : is);
 }
 
-enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments, int *code)
+enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments, const char *who,
+                          int *code)
 {
-    struct settling s = {.arguments = arguments,
-                         .who = option_value(arguments, "--keep"),
+    struct settling s = {.patterns = arguments->words + (who ? 2 : 1),
+                         .who = who,
                          .dry = option_given(arguments, "--dry-run"),
                          .json = option_given(arguments, "--json"),
                          .paths = json_array(),
@@ -190,7 +190,7 @@ enum err conflicts_settle(struct conflicts *c, const struct arguments *arguments
                          .left_paths = json_array()};
     enum err err = OK;
     for (uint32_t i = 0; i < c->count && !err; i++)
-        if (conflict_meant(arguments, &c->all[i]))
+        if (conflict_meant(s.patterns, &c->all[i]))
             err = (s.who ? choose : forget)(c, &c->all[i], &s);
     if (err == OK)
         say(&s);

@@ -462,16 +462,13 @@ static int spoil(struct demo *demo, unsigned node, const struct demo_cable *cabl
 /* `slow N MS`, and which ways `cut` means. False after saying what is wrong. */
 static bool take_cable(const struct arguments *arguments, struct demo_cable *cable)
 {
-    const char *verb = arguments->words[0], *ms = arguments->words[2];
+    const char *ms = arguments->words[1];
     bool deaf = option_given(arguments, "--deaf"), mute = option_given(arguments, "--mute");
     char *end = NULL;
     *cable = (struct demo_cable){.deaf = deaf || !mute, .mute = mute || !deaf};
-    if (strcmp(verb, "slow") != 0) {
-        if (ms)
-            complain("'%s' is one argument too many: pactfs demo %s N", ms, verb);
-        return !ms;
-    }
-    unsigned long late = ms && ms[0] >= '0' && ms[0] <= '9' ? strtoul(ms, &end, 10) : 0;
+    if (!ms)
+        return true;
+    unsigned long late = ms[0] >= '0' && ms[0] <= '9' ? strtoul(ms, &end, 10) : 0;
     if (!end || *end || late < 1 || late > LATE_MAX_MS) {
         complain("give the delay in milliseconds, 1 to %u, as in: pactfs demo slow 2 300",
                  LATE_MAX_MS);
@@ -493,9 +490,9 @@ static int corrupt(struct demo *demo, unsigned node)
     return code;
 }
 
-static int hurt(const struct arguments *arguments, struct demo *demo, unsigned node)
+static int hurt(const struct arguments *arguments, struct demo *demo, const char *verb,
+                unsigned node)
 {
-    const char *verb = arguments->words[0];
     struct demo_process *process = &demo->nodes[node].process;
     struct demo_cable cable;
     if (!take_cable(arguments, &cable))
@@ -537,22 +534,14 @@ static int down(const struct arguments *arguments, struct demo *demo)
     return EXIT_DONE;
 }
 
-static int usage(const char *word)
-{
-    static const char *const words[] = {"kill",    "stop", "cont",   "cut",  "slow",
-                                        "corrupt", "heal", "status", "down", NULL};
-    return complain_unknown("'pactfs demo ", word, words, "see: pactfs demo --help");
-}
-
 /* The number, from 0, of the node that a word hurts; DEMO_NODES_MAX after saying that there is
  * none. */
-static unsigned which_node(const struct arguments *arguments, const struct demo *demo)
+static unsigned which_node(const char *number, const struct demo *demo, const char *verb)
 {
-    const char *number = arguments->words[1];
     unsigned count = demo->node_count;
-    if (number && strlen(number) == 1 && number[0] >= '1' && number[0] <= '0' + (int)count)
+    if (strlen(number) == 1 && number[0] >= '1' && number[0] <= '0' + (int)count)
         return (unsigned)(number[0] - '1');
-    const char *verb = arguments->words[0], *more = strcmp(verb, "slow") == 0 ? " 300" : "";
+    const char *more = strcmp(verb, "slow") == 0 ? " 300" : "";
     if (count == 1)
         complain("there is one node: pactfs demo %s 1%s", verb, more);
     else
@@ -560,44 +549,94 @@ static unsigned which_node(const struct arguments *arguments, const struct demo 
     return DEMO_NODES_MAX;
 }
 
-static bool among(const char *word, const char *const *words)
+/* --- the verbs --- */
+
+static struct demo the_demo; /* too large for the stack */
+
+/* Sets *there if its directory has a demo. */
+static int open_demo(const struct arguments *arguments, bool locks, bool *there)
 {
-    for (; *words; words++)
-        if (strcmp(word, *words) == 0)
-            return true;
-    return false;
+    int code = find_place(arguments, &the_demo);
+    if (code != EXIT_DONE)
+        return code;
+    if (locks && !demo_lock(&the_demo))
+        return EXIT_FAILED;
+    *there = demo_load(&the_demo);
+    for (unsigned i = 0; *there && i < the_demo.node_count; i++)
+        demo_find(&the_demo.nodes[i]);
+    return EXIT_DONE;
+}
+
+static int open_existing(const struct arguments *arguments, bool locks)
+{
+    bool there = false;
+    const int code = open_demo(arguments, locks, &there);
+    if (code != EXIT_DONE || there)
+        return code;
+    complain("there is no demo in %s; start one with: pactfs demo", the_demo.dir);
+    return EXIT_STOPPED;
+}
+
+static int inject(const struct arguments *arguments, const char *verb)
+{
+    const int code = open_existing(arguments, true);
+    if (code != EXIT_DONE)
+        return code;
+    const unsigned node = which_node(arguments->words[0], &the_demo, verb);
+    return node == DEMO_NODES_MAX ? EXIT_USAGE : hurt(arguments, &the_demo, verb, node);
 }
 
 int command_demo(const struct arguments *arguments)
 {
-    static const char *const simple[] = {"heal", "status", "down", NULL};
-    static const char *const harmful[] = {"kill", "stop", "cont", "cut", "slow", "corrupt", NULL};
-    static struct demo demo;
-    const char *word = arguments->words[0];
-    unsigned node = 0;
-    if (word && !among(word, simple) && !among(word, harmful))
-        return usage(word);
-    if (dry_run(arguments) && (!word || strcmp(word, "down") != 0))
-        return dry_run_unsupported("demo");
-    int code = find_place(arguments, &demo);
-    if (code != EXIT_DONE)
-        return code;
-    if ((!word || strcmp(word, "status") != 0) && !demo_lock(&demo))
-        return EXIT_FAILED;
-    bool there = demo_load(&demo);
-    for (unsigned i = 0; there && i < demo.node_count; i++)
-        demo_find(&demo.nodes[i]);
-    if (word && among(word, harmful) && (node = which_node(arguments, &demo)) == DEMO_NODES_MAX)
-        return EXIT_USAGE;
-    if (!word)
-        return up(arguments, &demo, there);
-    if (!there) {
-        complain("there is no demo in %s; start one with: pactfs demo", demo.dir);
-        return EXIT_STOPPED;
-    }
-    if (among(word, harmful))
-        return hurt(arguments, &demo, node);
-    if (strcmp(word, "heal") == 0)
-        return heal(&demo);
-    return strcmp(word, "down") == 0 ? down(arguments, &demo) : status(arguments, &demo);
+    bool there = false;
+    const int code = open_demo(arguments, true, &there);
+    return code == EXIT_DONE ? up(arguments, &the_demo, there) : code;
+}
+
+int command_demo_status(const struct arguments *arguments)
+{
+    const int code = open_existing(arguments, false);
+    return code == EXIT_DONE ? status(arguments, &the_demo) : code;
+}
+
+int command_demo_heal(const struct arguments *arguments)
+{
+    const int code = open_existing(arguments, true);
+    return code == EXIT_DONE ? heal(&the_demo) : code;
+}
+
+int command_demo_down(const struct arguments *arguments)
+{
+    const int code = open_existing(arguments, true);
+    return code == EXIT_DONE ? down(arguments, &the_demo) : code;
+}
+
+int command_demo_kill(const struct arguments *arguments)
+{
+    return inject(arguments, "kill");
+}
+
+int command_demo_stop(const struct arguments *arguments)
+{
+    return inject(arguments, "stop");
+}
+
+int command_demo_cont(const struct arguments *arguments)
+{
+    return inject(arguments, "cont");
+}
+
+int command_demo_cut(const struct arguments *arguments)
+{
+    return inject(arguments, "cut");
+}
+
+int command_demo_slow(const struct arguments *arguments)
+{
+    return inject(arguments, "slow");
+}
+
+int command_demo_corrupt(const struct arguments *arguments)
+{
+    return inject(arguments, "corrupt");
 }

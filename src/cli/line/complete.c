@@ -104,25 +104,19 @@ static void complete_command(const char *first, char **argv, const char *last)
 {
     static struct syntax syntax;
     struct arguments seen;
-    const struct released *released = released_named(first);
     const struct noun *noun = noun_named(first);
     const struct verb *verb = NULL, *plain = plain_named(first);
     if (noun) {
-        syntax_of_noun(noun, released, &syntax);
+        syntax_of_noun(noun, plain, &syntax);
         syntax_scan(&syntax, argv, &seen);
         verb = seen.word_count ? verb_named(noun, seen.words[0]) : NULL;
     }
-    if (verb || (plain && !released))
+    if (verb || plain)
         syntax_of_verb(verb ? noun : NULL, verb ? verb : plain, &syntax);
-    else if (released)
-        syntax_of_released(released, &syntax);
     else if (!noun)
         return;
     syntax_scan(&syntax, argv, &seen);
-    const struct verb *row = verb       ? verb_row(verb)
-                             : plain    ? plain
-                             : released ? &released->form
-                                        : NULL;
+    const struct verb *row = verb ? verb_row(verb) : plain;
     const struct typing *typing =
         &(struct typing){option_value(&seen, "--home"), last[0] == '.' || strchr(last, '/')};
     const struct option *open = seen.given_count ? seen.given[seen.given_count - 1].option : NULL;

@@ -24,8 +24,8 @@ static json_t *verb_json(const struct verb *verb)
     json_t *flags = json_array();
     for (const struct flag *flag = row->flags; flag && flag->name; flag++)
         json_array_append_new(flags,
-                              json_pack("{s:s, s:s?, s:s?, s:s?}", "name", flag->name, "value",
-                                        flag->value, "help", flag->help, "as", flag->as));
+                              json_pack("{s:s, s:s?, s:s?, s:b}", "name", flag->name, "value",
+                                        flag->value, "help", flag->help, "repeats", flag->repeats));
     return json_pack("{s:o, s:s?, s:s?, s:s?, s:s?, s:s?, s:s?, s:o}", "names",
                      names_json(verb->name), "same", verb->same, "words", row->words, "summary",
                      row->summary, "text", row->text, "details", row->details, "examples",
@@ -41,7 +41,7 @@ static json_t *add_verbs(json_t *list, const struct verb *verbs)
 
 int export_table(void)
 {
-    json_t *of_nouns = json_array(), *plain = json_array(), *of_released = json_array();
+    json_t *of_nouns = json_array(), *plain = json_array();
     for (const struct noun *const *noun = nouns; *noun; noun++)
         json_array_append_new(
             of_nouns, json_pack("{s:o, s:s, s:s?, s:s, s:o}", "names", names_json((*noun)->name),
@@ -49,16 +49,12 @@ int export_table(void)
                                 (*noun)->guide, "verbs", add_verbs(json_array(), (*noun)->verbs)));
     for (const struct verb *const *list = plain_commands; *list; list++)
         add_verbs(plain, *list);
-    for (const struct released *one = released_commands; one->form.name; one++)
-        json_array_append_new(of_released,
-                              json_pack("{s:s, s:s, s:o}", "name", one->form.name, "words",
-                                        one->form.words, "verbs", names_json(one->verbs)));
     json_t *of_topics = json_array();
     for (const struct topic *topic = topics; topic->title; topic++)
         json_array_append_new(of_topics, json_pack("{s:s, s:o}", "title", topic->title, "names",
                                                    names_json(topic->names)));
-    print_json(json_pack("{s:o, s:o, s:o, s:o}", "nouns", of_nouns, "commands", plain, "released",
-                         of_released, "topics", of_topics));
+    print_json(
+        json_pack("{s:o, s:o, s:o}", "nouns", of_nouns, "commands", plain, "topics", of_topics));
     return EXIT_DONE;
 }
 

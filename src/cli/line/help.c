@@ -60,11 +60,9 @@ static void print_flags(const struct verb *row)
         if (flag->help)
             print_row(left, width, flag->help);
     }
-    const struct released *target = verb_target(row);
-    const struct verb *function = target ? &target->form : row;
     print_row("--home HOME, --json", width,
-              function->home == HOME_NOT_NEEDED ? "no home is needed here; print JSON"
-              : function->home == HOME_AS_DIR
+              row->home == HOME_NOT_NEEDED ? "no home is needed here; print JSON"
+              : row->home == HOME_AS_DIR
                   ? "the same as --dir; print JSON"
                   : "this machine's home (default: $PACTFS_HOME); print JSON");
 }
@@ -215,8 +213,7 @@ int command_help(const struct arguments *arguments)
         print_overview();
         return EXIT_DONE;
     }
-    const struct released *released = released_named(first);
-    const struct noun *noun = noun_named(released && released->noun ? released->noun : first);
+    const struct noun *noun = noun_named(first);
     const struct verb *verb = second && noun ? verb_named(noun, second) : plain_named(first);
     if (!noun && !verb)
         return unknown_command(first);

@@ -3,11 +3,10 @@
  * line.h: from a command line to the function that carries it out.
  *
  * Invariants
- *   L1  A line that worked in a released version means what it did. If its first argument is both
- *       a verb and the name of something that exists, it is the name, and a warning says so.
- *   L2  A function gets the same arguments from `NOUN VERB` as from the released spelling.
- *   L3  Every command takes --home, --json and --help. In a spelling that was not released, a verb
- *       takes no option of another verb.
+ *   L1  What a line means depends only on its words and on the table, never on what exists. A word
+ *       in the place of a verb that is one of the noun's verbs is that verb.
+ *   L2  Every command takes --home, --json and --help. A verb takes no option of another verb.
+ *   L3  No value of an option is dropped: the function reads all, or the line is refused.
  */
 #ifndef PACTFS_CLI_LINE_LINE_H
 #define PACTFS_CLI_LINE_LINE_H
@@ -18,11 +17,9 @@
 struct line {
     const struct noun *noun; /* as typed; either may be NULL */
     const struct verb *verb;
-    bool asks_help;              /* on these two; then the rest is not set */
-    const struct verb *function; /* the row with `run` */
-    struct arguments arguments;  /* for that */
-    struct syntax typed, target;
-    char template[64];
+    bool asks_help; /* on these two; then the rest is not set */
+    struct arguments arguments;
+    struct syntax syntax;
 };
 
 /* `argv`: the words behind "pactfs", at least one, ended by NULL; they may be reordered. Runs
@@ -41,8 +38,6 @@ void print_help(const struct noun *noun, const struct verb *verb);
 /* suggest.c: these complain, and return EXIT_USAGE. */
 int unknown_command(const char *word);
 int unknown_verb(const struct noun *noun, const char *word); /* NULL or an option: it is missing */
-/* A released line has `word` as a name, although it is a verb of the noun. */
-void warn_of_verb(const struct noun *noun, const char *word);
 
 /* complete.c: prints what can stand for the last of `argv`, as WORD, a tab and a description on
  * each line. The lines ":files" and ":directories" ask the shell to add those. */

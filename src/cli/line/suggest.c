@@ -54,8 +54,6 @@ int unknown_command(const char *word)
                 add_name(&names, verb->name);
     for (const struct noun *const *noun = nouns; *noun; noun++)
         add_name(&names, (*noun)->name);
-    for (const struct released *released = released_commands; released->form.name; released++)
-        add_name(&names, released->form.name);
     return complain_unknown("command '", word, names.list, "see: pactfs --help");
 }
 
@@ -80,21 +78,4 @@ int unknown_verb(const struct noun *noun, const char *word)
                  word ? word : "", text_string(&advice));
     text_free(&advice);
     return EXIT_USAGE;
-}
-
-void warn_of_verb(const struct noun *noun, const char *word)
-{
-    const struct verb *verb = verb_named(noun, word);
-    const char *words = verb_row(verb)->words, *name = noun->name;
-    /* The other number of the noun has no released meaning to collide with. */
-    const char *other = name + first_name(name);
-    char singular[SPELLING_MAX];
-    snprintf(singular, sizeof singular, "%.*s", first_name(name), name);
-    const struct released *released = released_named(singular);
-    bool collides = *other && released && !among_names(word, released->verbs);
-    fprintf(stderr,
-            "pactfs: warning: '%s' is taken as a name here. If you meant the verb, run: pactfs "
-            "%s %.*s%s%s\n",
-            word, collides ? other + 1 : singular, first_name(verb->name), verb->name,
-            words ? " " : "", words ? words : "");
 }

@@ -50,119 +50,64 @@ const struct option *syntax_option(const struct syntax *syntax, const char *argu
     return NULL;
 }
 
-/* Returns its index. `name` may go on with " " or "=". */
-static unsigned add_option(struct syntax *syntax, const char *name, const char *value)
+static void add_option(struct syntax *syntax, const struct flag *flag)
 {
-    char alone[sizeof syntax->about[0].name];
-    size_t len = strcspn(name, " =");
-    INVARIANT(len < sizeof alone);
-    snprintf(alone, sizeof alone, "%.*s", (int)len, name);
-    const struct option *known = syntax_option(syntax, alone);
-    if (known)
-        return (unsigned)(known - syntax->options);
-    unsigned index = syntax->option_count++;
-    INVARIANT(index < OPTIONS_MAX);
-    memcpy(syntax->about[index].name, alone, len + 1);
-    syntax->options[index] = (struct option){syntax->about[index].name, value};
-    return index;
-}
-
-static void add_flags(struct syntax *syntax, const struct verb *row)
-{
-    for (const struct flag *flag = row->flags; flag && flag->name; flag++) {
-        syntax->about[add_option(syntax, flag->name, flag->value)].as = flag->as;
-        if (flag->as)
-            add_option(syntax, flag->as, flag->value);
-    }
-    if (row->words && strstr(row->words, "-- COMMAND"))
-        add_option(syntax, "--", "COMMAND");
+    if (syntax_option(syntax, flag->name))
+        return;
+    INVARIANT(syntax->option_count < OPTIONS_MAX);
+    syntax->options[syntax->option_count++] =
+        (struct option){.name = flag->name, .example = flag->value, .repeats = flag->repeats};
 }
 
 static void add_common(struct syntax *syntax)
 {
-    add_option(syntax, "--home", "HOME");
-    add_option(syntax, "--json", NULL);
-    add_option(syntax, "--help", NULL);
-}
-
-static void begin(struct syntax *syntax, const char *name, const struct verb *row)
-{
-    const char *words = row->words ? row->words : "";
-    memset(syntax, 0, sizeof *syntax);
-    snprintf(syntax->name, sizeof syntax->name, "%s", name);
-    snprintf(syntax->synopsis, sizeof syntax->synopsis, "%s%s%.*s", name, *words ? " " : "",
-             (int)strcspn(words, "\n"), words);
-    syntax->command = (struct command){.name = syntax->name,
-                                       .synopsis = syntax->synopsis,
-                                       .options = syntax->options,
-                                       .takes_data = row->takes_data,
-                                       .run = row->run};
+    const struct flag *common =
+        FLAGS(HIDDEN("--home", "HOME"), HIDDEN("--json", NULL), HIDDEN("--help", NULL));
+    for (; common->name; common++)
+        add_option(syntax, common);
 }
 
 void syntax_of_verb(const struct noun *noun, const struct verb *verb, struct syntax *out)
 {
     const struct verb *row = verb_row(verb);
-    const char *words = row->words;
-    char name[SPELLING_MAX];
+    const char *words = row->words ? row->words : "";
     struct placeholder word;
-    bool repeats = false;
-    begin(out, spelling_of(noun, verb, name), row);
-    add_flags(out, row);
+    memset(out, 0, sizeof *out);
+    snprintf(out->synopsis, sizeof out->synopsis, "%s%s%s", spelling_of(noun, verb, out->name),
+             *words ? " " : "", words);
+    out->command = (struct command){.name = out->name,
+                                    .synopsis = out->synopsis,
+                                    .options = out->options,
+                                    .takes_data = row->takes_data};
+    for (const struct flag *flag = row->flags; flag && flag->name; flag++)
+        add_option(out, flag);
+    if (strstr(words, "-- COMMAND"))
+        add_option(out, &(struct flag)HIDDEN("--", "COMMAND"));
     add_common(out);
+    bool repeats = false;
     while (next_placeholder(&words, &word)) {
         out->command.least_words += !word.optional;
         out->command.most_words++;
         repeats = repeats || word.repeats;
     }
-    if (repeats) /* the translation of `as` can add a verb */
-        out->command.most_words = row->as ? WORDS_MAX - 2 : WORDS_MAX - 1;
-    if (row->most_words)
-        out->command.most_words = row->most_words;
+    if (repeats || row->most_words)
+        out->command.most_words = row->most_words ? row->most_words : WORDS_MAX - 1;
 }
 
-/* The options of the verbs that are translated into `released`, and those that their `as` adds. */
-static void add_sources(struct syntax *syntax, const struct released *released,
-                        const struct verb *verbs)
+static void add_valued(struct syntax *syntax, const struct verb *row)
 {
-    for (const struct verb *verb = verbs; verb->name; verb++) {
-        if (verb_target(verb) != released)
-            continue;
-        add_flags(syntax, verb);
-        for (const char *token = verb->as; *token; token = next_token(token)) {
-            const char *value = token[strcspn(token, " =")] == '=' ? "VALUE" : NULL;
-            if (strncmp(token, "--", 2) == 0)
-                syntax->about[add_option(syntax, token, value)].selects = true;
-        }
-    }
+    for (const struct flag *flag = row->flags; flag && flag->name; flag++)
+        if (flag->value)
+            add_option(syntax, flag);
 }
 
-static void add_released(struct syntax *syntax, const struct released *released)
-{
-    for (const struct verb *const *list = plain_commands; *list; list++)
-        add_sources(syntax, released, *list);
-    for (const struct noun *const *noun = nouns; *noun; noun++)
-        add_sources(syntax, released, (*noun)->verbs);
-}
-
-void syntax_of_released(const struct released *released, struct syntax *out)
-{
-    begin(out, released->form.name, &released->form);
-    add_released(out, released);
-    add_common(out);
-    out->command.least_words = released->least_words;
-    out->command.most_words = released->most_words;
-}
-
-void syntax_of_noun(const struct noun *noun, const struct released *released, struct syntax *out)
+void syntax_of_noun(const struct noun *noun, const struct verb *plain, struct syntax *out)
 {
     memset(out, 0, sizeof *out);
-    if (released)
-        add_released(out, released);
-    /* To find the verb, only the options with a value matter; all would be too many. */
     for (const struct verb *verb = noun->verbs; verb->name; verb++)
-        for (const struct flag *flag = verb_row(verb)->flags; flag && flag->name; flag++)
-            if (flag->value)
-                add_option(out, flag->name, flag->value);
+        add_valued(out, verb_row(verb));
+    if (plain)
+        add_valued(out, plain);
     add_common(out);
 }
 
@@ -179,7 +124,6 @@ static int scan_option(const struct syntax *syntax, char *const *argv, struct sc
     const char *equals = strchr(argv[0], '=');
     bool takes_next = option->example && !equals && argv[1];
     scan->help = scan->help || strcmp(option->name, "--help") == 0;
-    scan->selected = scan->selected || syntax->about[option - syntax->options].selects;
     if (seen && seen->given_count < GIVEN_MAX) {
         seen->given[seen->given_count].option = option;
         seen->given[seen->given_count++].value = takes_next ? argv[1] : equals ? equals + 1 : NULL;

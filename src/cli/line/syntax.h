@@ -14,20 +14,15 @@ struct syntax {
     struct command command;
     struct option options[OPTIONS_MAX + 1];
     unsigned option_count;
-    struct {
-        char name[24];
-        const char *as; /* as in struct flag */
-        bool selects;   /* it takes the place of a verb, as --restore does in `backup --restore` */
-    } about[OPTIONS_MAX];
     char name[SPELLING_MAX], synopsis[200];
 };
 
 /* "snapshot create", or "status" if `noun` is NULL. Returns `out`. */
 const char *spelling_of(const struct noun *noun, const struct verb *verb, char out[SPELLING_MAX]);
 void syntax_of_verb(const struct noun *noun, const struct verb *verb, struct syntax *out);
-void syntax_of_released(const struct released *released, struct syntax *out);
-/* Only the options, of all verbs of the noun and of `released`, which may be NULL. */
-void syntax_of_noun(const struct noun *noun, const struct released *released, struct syntax *out);
+/* Only the options with a value, of all verbs of the noun and of `plain`, which may be NULL. That
+ * is enough to find the verb in a line. */
+void syntax_of_noun(const struct noun *noun, const struct verb *plain, struct syntax *out);
 /* The option that "--name" or "--name=value" means, or NULL. */
 const struct option *syntax_option(const struct syntax *syntax, const char *argument);
 
@@ -36,7 +31,6 @@ struct scan {
     unsigned word_count;
     int first;           /* the index of the first word, or -1 */
     const char *unknown; /* the last option that is not in the syntax, or NULL */
-    bool selected;       /* an option takes the place of a verb */
     bool help;
 };
 /* `seen`, unless NULL, gets the words and the known options, as far as they fit. */

@@ -32,9 +32,9 @@ static int say_changed(const struct arguments *arguments, int code)
     return code;
 }
 
-static int records_put(const struct arguments *arguments)
+int records_put(const struct arguments *arguments)
 {
-    const char *key = arguments->words[2], *word = arguments->words[3];
+    const char *key = arguments->words[1], *word = arguments->words[2];
     struct records file;
     struct text value = {0};
     if (!word != option_given(arguments, "--stdin")) {
@@ -72,7 +72,7 @@ static int delete_one(const struct records *file, const char *key)
 
 static int preview_delete(const struct arguments *arguments)
 {
-    const char *key = arguments->words[2];
+    const char *key = arguments->words[1];
     struct records file;
     int code = records_find(&file, arguments, RECORDS_CHANGE), step = SQLITE_DONE;
     file.access = RECORDS_READ;
@@ -90,7 +90,7 @@ static int preview_delete(const struct arguments *arguments)
     return records_end(&file, code);
 }
 
-static int records_delete(const struct arguments *arguments)
+int records_delete(const struct arguments *arguments)
 {
     struct records file;
     if (dry_run(arguments))
@@ -99,55 +99,6 @@ static int records_delete(const struct arguments *arguments)
     if (code == EXIT_DONE)
         code = records_begin(&file, "DELETE FROM records WHERE key = ?1");
     if (code == EXIT_DONE)
-        code = delete_one(&file, arguments->words[2]);
+        code = delete_one(&file, arguments->words[1]);
     return say_changed(arguments, records_end(&file, code));
-}
-
-/* --- the verbs --- */
-
-static const struct verb {
-    const char *name, *words;
-    unsigned least, most; /* words behind it */
-    const char *options;  /* each between blanks */
-    int (*run)(const struct arguments *arguments);
-} verbs[] = {
-    {"put", "FILE KEY VALUE", 2, 3, " --stdin ", records_put},
-    {"get", "FILE KEY", 2, 2, " --raw ", records_get},
-    {"delete", "FILE KEY", 2, 2, " --dry-run ", records_delete},
-    {"scan", "FILE", 1, 1, " --from --to --prefix --limit ", records_scan},
-    {"load", "FILE [TABLE]", 1, 2,
-     " --header --no-header --key --separator --no-quotes --skip --dry-run ", records_load},
-};
-#define VERBS (sizeof verbs / sizeof *verbs)
-
-static int run_verb(const struct verb *verb, const struct arguments *arguments)
-{
-    char spaced[32];
-    for (unsigned i = 0; i < arguments->given_count; i++) {
-        snprintf(spaced, sizeof spaced, " %s ", arguments->given[i].option->name);
-        if (!strstr(" --timeout --json --home ", spaced) && !strstr(verb->options, spaced)) {
-            complain("there is no option%sfor 'records %s'; see: pactfs records --help", spaced,
-                     verb->name);
-            return EXIT_USAGE;
-        }
-    }
-    if (arguments->word_count > verb->least && arguments->word_count <= verb->most + 1)
-        return verb->run(arguments);
-    complain("%s: pactfs records %s %s",
-             arguments->word_count > verb->least ? "there are too many arguments"
-                                                 : "something is missing",
-             verb->name, verb->words);
-    return EXIT_USAGE;
-}
-
-int command_records(const struct arguments *arguments)
-{
-    const char *names[VERBS + 1] = {NULL};
-    for (size_t i = 0; i < VERBS; i++) {
-        if (strcmp(arguments->words[0], verbs[i].name) == 0)
-            return run_verb(&verbs[i], arguments);
-        names[i] = verbs[i].name;
-    }
-    return complain_unknown("'pactfs records ", arguments->words[0], names,
-                            "see: pactfs records --help");
 }

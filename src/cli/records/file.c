@@ -72,7 +72,7 @@ int records_find(struct records *file, const struct arguments *arguments,
     static const struct option_range timeout = {"--timeout", 0, 86400};
     struct store_error error = {""};
     struct stat st;
-    *file = (struct records){.name = arguments->words[1], .access = access, .timeout_s = TIMEOUT_S};
+    *file = (struct records){.name = arguments->words[0], .access = access, .timeout_s = TIMEOUT_S};
     if (!option_number(arguments, &timeout, &file->timeout_s))
         return EXIT_USAGE;
     enum err err = resolve_path(file->name, file->path, &error);

@@ -184,7 +184,7 @@ int records_load(const struct arguments *arguments)
         return code;
     code = records_find(&file, arguments, RECORDS_CREATE);
     if (code == EXIT_DONE)
-        code = open_input(&l, arguments->words[2]);
+        code = open_input(&l, arguments->words[1]);
     if (code == EXIT_DONE)
         code = stage(&l);
     if (code == EXIT_DONE)

@@ -8,7 +8,7 @@
 
 #include <sqlite3.h>
 
-#include "cli/cli.h"
+#include "cli/records/commands.h"
 #include "core/base/bytes.h"
 
 enum records_access { RECORDS_READ, RECORDS_CHANGE, RECORDS_CREATE };
@@ -27,7 +27,7 @@ struct records {
 
 /* --- file.c --- */
 
-/* Checks that the file, words[1], may be used in this way. It opens nothing. */
+/* Checks that the file, words[0], may be used in this way. It opens nothing. */
 int records_find(struct records *file, const struct arguments *arguments,
                  enum records_access access);
 /* Locks the file, and prepares the statement. */
@@ -46,11 +46,8 @@ bool records_is_text(struct bytes bytes);
     "INSERT INTO records (key, value) VALUES (?1, ?2) " \
     "ON CONFLICT (key) DO UPDATE SET value = excluded.value"
 
-/* --- scan.c, load.c --- */
+/* --- scan.c --- */
 
-int records_get(const struct arguments *arguments);
-int records_scan(const struct arguments *arguments);
-int records_load(const struct arguments *arguments);
 /* That the key has no record. */
 int records_missing(const struct records *file, const char *key);
 

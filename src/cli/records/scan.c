@@ -68,7 +68,7 @@ static int print_value(const struct arguments *arguments, struct bytes value)
     struct text shown = {0};
     if (option_given(arguments, "--json")) {
         print_json(
-            with_record(json_pack("{s:b}", "ok", 1), bytes_from(arguments->words[2]), value));
+            with_record(json_pack("{s:b}", "ok", 1), bytes_from(arguments->words[1]), value));
         return EXIT_DONE;
     }
     bool raw = option_given(arguments, "--raw");
@@ -91,7 +91,7 @@ int records_get(const struct arguments *arguments)
     if (code == EXIT_DONE)
         code = records_begin(&file, "SELECT value FROM records WHERE key = ?1");
     if (code == EXIT_DONE)
-        code = fetch(&file, arguments->words[2], &value);
+        code = fetch(&file, arguments->words[1], &value);
     code = records_end(&file, code);
     if (code == EXIT_DONE)
         code = print_value(arguments, (struct bytes){(uint8_t *)value.data, value.len});

@@ -240,78 +240,101 @@ static int remove_own_ended(const struct queue *queue, const struct arguments *a
     return say_removed(code, count, arguments);
 }
 
-static int act(struct job *job, const struct arguments *arguments)
+static int delete_one(struct job *job, const struct arguments *arguments)
 {
-    bool json = option_given(arguments, "--json");
-    become_user(job->owner); /* what root writes there has to be the owner's */
-    if (option_given(arguments, "--log"))
-        return option_given(arguments, "--follow") ? job_follow_log(job) : job_print_log(job, json);
-    if (option_given(arguments, "--wait"))
-        return job_wait(
-            job, (struct waiting){.json = json, .buffer = option_given(arguments, "--buffer")});
-    if (option_given(arguments, "--cancel"))
-        return cancel(job, arguments);
-    if (option_given(arguments, "--move"))
-        return job_move(job, option_value(arguments, "--on"), json);
-    if (option_given(arguments, "--remove"))
-        return say_removed(remove_job(job, arguments), 1, arguments);
+    return say_removed(remove_job(job, arguments), 1, arguments);
+}
+
+static int show_one(struct job *job, const struct arguments *arguments)
+{
     return show(job->queue, job, arguments);
 }
 
-/* --- the command --- */
-
-static int check_options(const struct arguments *arguments)
+static int print_log(struct job *job, const struct arguments *arguments)
 {
-    static const char *const actions[] = {"--log",  "--wait", "--cancel",
-                                          "--move", "--why",  "--remove"};
-    const size_t need_job = 4; /* the first so many */
-    const char *chosen = NULL;
-    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
-        if (!option_given(arguments, actions[i]))
-            continue;
-        if (chosen)
-            return complain("give either %s or %s", chosen, actions[i]);
-        if (i < need_job && !arguments->words[1])
-            return complain("%s needs a job: pactfs jobs QUEUE %s JOB", actions[i], actions[i]);
-        chosen = actions[i];
-    }
-    if (dry_run(arguments) && !option_given(arguments, "--cancel") &&
-        !option_given(arguments, "--remove"))
-        return dry_run_unsupported("jobs --why|--log|--wait|--move");
-    if (option_given(arguments, "--on") && !option_given(arguments, "--move"))
-        return complain("--on is for a move: pactfs jobs QUEUE --move JOB --on NODE");
-    static const char *const details[][2] = {
-        {"--follow", "--log"}, {"--buffer", "--wait"}, {"--grace", "--cancel"}};
-    for (size_t i = 0; i < sizeof details / sizeof *details; i++)
-        if (option_given(arguments, details[i][0]) && !option_given(arguments, details[i][1]))
-            return complain("%s is for: pactfs job %s QUEUE JOB", details[i][0], details[i][1] + 2);
-    if (option_given(arguments, "--follow") && option_given(arguments, "--json"))
-        return complain(
-            "--follow prints text. For JSON at the end, use: pactfs job wait QUEUE JOB --json");
-    return EXIT_DONE;
+    return option_given(arguments, "--follow")
+               ? job_follow_log(job)
+               : job_print_log(job, option_given(arguments, "--json"));
 }
 
-int command_jobs(const struct arguments *arguments)
+static int await(struct job *job, const struct arguments *arguments)
+{
+    return job_wait(job, (struct waiting){.json = option_given(arguments, "--json"),
+                                          .buffer = option_given(arguments, "--buffer")});
+}
+
+static int move(struct job *job, const struct arguments *arguments)
+{
+    return job_move(job, option_value(arguments, "--on"), option_given(arguments, "--json"));
+}
+
+/* --- the verbs --- */
+
+static int with_job(const struct arguments *arguments,
+                    int (*verb)(struct job *job, const struct arguments *arguments))
 {
     const char *id = arguments->words[1];
     struct queue queue;
     struct job job;
-    if (check_options(arguments) != EXIT_DONE)
-        return EXIT_USAGE;
     int code = queue_open(&queue, arguments->words[0], QUEUE_LOOK);
     if (code != EXIT_DONE)
         return code;
-    if (!id)
-        return option_given(arguments, "--remove") ? remove_own_ended(&queue, arguments)
-                                                   : show(&queue, NULL, arguments);
-    if (job_open(&queue, id, &job))
-        code = act(&job, arguments);
-    else if (errno == ENOENT)
+    if (job_open(&queue, id, &job)) {
+        become_user(job.owner); /* what root writes there has to be the owner's */
+        code = verb(&job, arguments);
+    } else if (errno == ENOENT) {
         code =
             complain("there is no job '%s'. See: pactfs job list %s", id, shell_word(queue.name));
-    else
+    } else {
         code = complain("job %s cannot be read: %s", id,
                         errno == EACCES ? "it belongs to another user" : strerror(errno));
+    }
     job_close(&job);
     return code;
+}
+
+int command_job_list(const struct arguments *arguments)
+{
+    struct queue queue;
+    const int code = queue_open(&queue, arguments->words[0], QUEUE_LOOK);
+    return code == EXIT_DONE ? show(&queue, NULL, arguments) : code;
+}
+
+int command_job_log(const struct arguments *arguments)
+{
+    if (option_given(arguments, "--follow") && option_given(arguments, "--json")) {
+        complain(
+            "--follow prints text. For JSON at the end, use: pactfs job wait QUEUE JOB --json");
+        return EXIT_USAGE;
+    }
+    return with_job(arguments, print_log);
+}
+
+int command_job_show(const struct arguments *arguments)
+{
+    return with_job(arguments, show_one);
+}
+
+int command_job_wait(const struct arguments *arguments)
+{
+    return with_job(arguments, await);
+}
+
+int command_job_move(const struct arguments *arguments)
+{
+    return with_job(arguments, move);
+}
+
+int command_job_cancel(const struct arguments *arguments)
+{
+    return with_job(arguments, cancel);
+}
+
+int command_job_delete(const struct arguments *arguments)
+{
+    struct queue queue;
+    if (arguments->words[1])
+        return with_job(arguments, delete_one);
+    const int code = queue_open(&queue, arguments->words[0], QUEUE_LOOK);
+    return code == EXIT_DONE ? remove_own_ended(&queue, arguments) : code;
 }

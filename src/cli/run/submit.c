@@ -264,41 +264,16 @@ static int follow(const struct queue *queue, const char *id, const struct argume
 
 /* --- the command --- */
 
-static int check_options(const struct arguments *arguments, bool serves)
-{
-    const char *wrong = serves
-                            ? " --on --near --needs --with --env --clean-env --memory --timeout "
-                              "--grace --buffer --detach "
-                            : " --allow --slots --idle --idle-after --busy-if --bind --lost-after ";
-    char spaced[32];
-    for (unsigned i = 0; i < arguments->given_count; i++) {
-        snprintf(spaced, sizeof spaced, " %s ", arguments->given[i].option->name);
-        if (strstr(wrong, spaced)) {
-            complain("the option%sis for %s; see: pactfs run --help", spaced,
-                     serves ? "jobs, not for --serve" : "workers, and needs --serve");
-            return EXIT_USAGE;
-        }
-    }
-    if (serves ? !arguments->rest && arguments->word_count == 1
-               : arguments->rest && arguments->rest[0] && arguments->word_count == 1)
-        return EXIT_DONE;
-    complain(serves ? "a worker takes a queue and no command: pactfs job serve QUEUE"
-                    : "the command comes after two dashes: pactfs run QUEUE -- COMMAND");
-    return EXIT_USAGE;
-}
-
 int command_run(const struct arguments *arguments)
 {
     struct queue queue;
     struct fields job = {0};
     char id[JOB_ID_LEN + 1];
-    bool serves = option_given(arguments, "--serve");
-    int code = check_options(arguments, serves);
-    if (code != EXIT_DONE)
-        return code;
-    if (serves)
-        return worker_serve(arguments);
-    code = queue_open(&queue, arguments->words[0], QUEUE_SUBMIT);
+    if (!arguments->rest || !arguments->rest[0] || arguments->word_count != 1) {
+        complain("the command comes after two dashes: pactfs run QUEUE -- COMMAND");
+        return EXIT_USAGE;
+    }
+    int code = queue_open(&queue, arguments->words[0], QUEUE_SUBMIT);
     if (code == EXIT_DONE)
         code = describe(&job, arguments, &queue);
     if (code == EXIT_DONE)

@@ -9,6 +9,7 @@
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "cli/cli.h"
 #include "cli/unsent/unsent.h"
 #include "io/nofollow.h"
 
@@ -120,7 +121,7 @@ static int take_out(const char *home, const char *file, const char *dir)
 
 static int settle(const struct arguments *arguments, const char *home, json_t *set)
 {
-    const char *dir = arguments->words[0];
+    const char *dir = arguments->words[1];
     const size_t count = json_array_size(json_object_get(set, "files"));
     if (is_in_state(set, "in-memory"))
         return complain("these changes are only in their mount's memory; free space in the home");
@@ -148,14 +149,20 @@ static int settle(const struct arguments *arguments, const char *home, json_t *s
     return code;
 }
 
-static int run(const struct arguments *arguments, const char *home, json_t *sets, const char *id)
+int command_unsent_settle(const struct arguments *arguments, const struct cell_home *home)
 {
-    for (size_t i = 0; id && i < json_array_size(sets); i++)
+    const char *id = arguments->words[0];
+    json_auto_t *sets = unsent_sets(home->path);
+    for (size_t i = 0; i < json_array_size(sets); i++)
         if (strcmp(answer_text(json_array_get(sets, i), "id"), id) == 0)
-            return settle(arguments, home, json_array_get(sets, i));
-    if (id)
-        return complain(
-            "there are no unsent changes with the ID '%s'; pactfs unsent list shows them", id);
+            return settle(arguments, home->path, json_array_get(sets, i));
+    return complain("there are no unsent changes with the ID '%s'; pactfs unsent list shows them",
+                    id);
+}
+
+int command_unsent_list(const struct arguments *arguments, const struct cell_home *home)
+{
+    json_auto_t *sets = unsent_sets(home->path);
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b, s:O}", "ok", 1, "unsent", sets));
     else if (json_array_size(sets))
@@ -163,23 +170,4 @@ static int run(const struct arguments *arguments, const char *home, json_t *sets
     else
         printf("no unsent changes are kept on this machine\n");
     return EXIT_DONE;
-}
-
-int command_unsent(const struct arguments *arguments)
-{
-    const char *recovered = option_value(arguments, "--recover");
-    const char *discarded = option_value(arguments, "--discard");
-    if ((recovered && discarded) || !recovered != !arguments->words[0]) {
-        complain("choose one of: pactfs unsent, pactfs unsent --recover ID DIR, pactfs unsent "
-                 "--discard ID");
-        return EXIT_USAGE;
-    }
-    struct cell_home *home = cell_home_find(arguments, NULL);
-    if (!home)
-        return EXIT_FAILED;
-    json_t *sets = unsent_sets(home->path);
-    int code = run(arguments, home->path, sets, recovered ? recovered : discarded);
-    json_decref(sets);
-    free(home);
-    return code;
 }

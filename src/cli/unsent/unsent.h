@@ -11,7 +11,6 @@
 #include "core/base/hash_table.h"
 #include "node/mount/unsent_file.h"
 
-int command_unsent(const struct arguments *arguments);
 /* The sets of a home: [{"id", "volume", "name", "state", "files": [{"path", "cause", ...}]}] */
 json_t *unsent_sets(const char *home);
 /* With the commands that recover them. `most` files of each are named. */
