@@ -31,15 +31,16 @@ class Upgrade(cell.Mounting):
         self.cell_of(3)
         self.volume('v')
         self.wait_for('three members', self.whole)
+        present = self.wire(self.nodes[0])['version']
         mount = self.mount(self.nodes[0])
         writer = cell.Writer(mount.where)
         writer.start()
         try:
             for count, node in enumerate(self.nodes, 1):
                 self.change(node, NEXT, writer)
-                self.assertEqual([self.wire(one)['version'] for one in self.nodes], [7] * count + [6] * (3 - count))
+                self.assertEqual([self.wire(one)['version'] for one in self.nodes], [present + 1] * count + [present] * (3 - count))
                 if count < 3:
-                    self.assertEqual([self.wire(one)['common'] for one in self.nodes], [6, 6, 6])
+                    self.assertEqual([self.wire(one)['common'] for one in self.nodes], [present] * 3)
                     self.assertEqual(sum(self.wire(one)['greetings'] for one in self.nodes), 0)
             self.wait_for('all say what is new', lambda: sum(self.wire(one)['greetings'] for one in self.nodes) >= 2)
             for node in self.nodes:

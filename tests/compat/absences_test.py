@@ -73,5 +73,9 @@ class Release05(Fixture, unittest.TestCase):
             machine.umount(mount)
 
 
+class Release06(Release05):
+    release = '0.6'
+
+
 if __name__ == '__main__':
     main()

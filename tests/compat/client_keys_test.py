@@ -36,5 +36,9 @@ class Release05(Fixture, unittest.TestCase):
         owner.umount(mount)
 
 
+class Release06(Release05):
+    release = '0.6'
+
+
 if __name__ == '__main__':
     main()

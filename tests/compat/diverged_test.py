@@ -75,6 +75,10 @@ class Release05(Release02):
     release = '0.5'
 
 
+class Release06(Release02):
+    release = '0.6'
+
+
 if __name__ == '__main__':
     if mm.why_not():
         print(f'skipped: {mm.why_not()}')

@@ -45,5 +45,9 @@ class Release05(Fixture, unittest.TestCase):
         self.waits_for_a_rescue('work')
 
 
+class Release06(Release05):
+    release = '0.6'
+
+
 if __name__ == '__main__':
     main()

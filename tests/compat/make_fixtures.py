@@ -15,11 +15,14 @@ import tempfile
 import time
 
 import absences
+import batches
 import client_keys
 import diverged
 import incarnations
+import long_backups
 import lost_snapshots
 import releases
+import rules
 import s3_backups
 import safeguards
 import standbys
@@ -183,7 +186,10 @@ def further_fixtures(release):
             ('incarnations', releases.since('0.5'), incarnations.make),
             ('client-keys', releases.since('0.5'), client_keys.make),
             ('absences', releases.since('0.5'), absences.make),
-            ('standbys', releases.since('0.5'), standbys.make))
+            ('standbys', releases.since('0.5'), standbys.make),
+            ('rules', ['0.2', *releases.since('0.6')], rules.make),
+            ('batches', releases.since('0.6'), batches.make),
+            ('long-backups', releases.since('0.6'), long_backups.make))
     return {name: make for name, having, make in rows if release in having}
 
 

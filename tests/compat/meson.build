@@ -7,8 +7,9 @@ if is_variable('pactfs')
     'stored_0.3': [files('stored_test.py'), 'Release03'],
     'stored_0.4': [files('stored_test.py'), 'Release04', 'LostSnapshots'],
     'stored_0.5': [files('stored_test.py'), 'Release05'],
+    'stored_0.6': [files('stored_test.py'), 'Release06'],
   }
-  foreach name : ['absences', 'client_keys', 'incarnations', 's3_backups', 'standbys']
+  foreach name : ['absences', 'batches', 'client_keys', 'incarnations', 'long_backups', 'rules', 's3_backups', 'standbys']
     stored_tests += {name: files(name + '_test.py')}
   endforeach
   foreach name, words : stored_tests

@@ -9,7 +9,7 @@ from harness import s3_server
 
 TARGETS = ('plain', 'encrypted')  # of the volume `work`
 LABEL = 'tier=gold'
-# Each frame of a backup holds the random block once. So the backup takes three objects, while the fixture holds the block once.
+# Each frame of a backup holds the random block once. So the backup takes several objects, while the fixture holds the block once.
 LONG = random.Random(5).randbytes(64 << 10) * 16 * 34
 
 
@@ -57,6 +57,6 @@ def make(machines):
         trees.write(f'{mount}/long', LONG)
         node.run('backup', 'create', local, *address('long', node, server), '--no-encryption')
         node.run('down', local)
-        assert any(key.endswith('/00000002') for key in server.objects)
+        assert sum(key.startswith('long/') and len(data) > 1 << 19 for key, data in server.objects.items()) > 1
         node.down()
     return [*storage.save_bucket(machines.top, server), 'key', 'keys', 'a/home']

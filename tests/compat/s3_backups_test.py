@@ -13,7 +13,7 @@ from stored_test import Fixture, main, renew
 
 
 class Release05(Fixture, unittest.TestCase):
-    release = '0.5'
+    release, names_history = '0.5', False
 
     def setUp(self):
         super().setUp()
@@ -63,7 +63,7 @@ class Release05(Fixture, unittest.TestCase):
         for name in s3_backups.TARGETS:
             with self.subTest(name):
                 added = s3_backups.back_up(node, 'work', name, self.server)
-                self.assertEqual((added['number'], added['whole']), (4, True))  # the release's backups name no history
+                self.assertEqual((added['number'], added['whole']), (4, not self.names_history))
                 self.restores(name, 4)
         for top in (self.reference, mount):
             trees.write(f'{top}/one more', b'another page')
@@ -85,6 +85,10 @@ class Release05(Fixture, unittest.TestCase):
         self.assertEqual(*({key: node.json('volume', 'show', name)[key] for key in ('contract', 'labels')} for name in ('again', 'work')))
         self.assertIn(s3_backups.LABEL, node.run('volume', 'label', 'again', '--home', node.home))
         node.umount(mount)
+
+
+class Release06(Release05):
+    release, names_history = '0.6', True
 
 
 if __name__ == '__main__':

@@ -93,5 +93,9 @@ class Release05(Fixture, unittest.TestCase):
         self.serves(lab, name, 'filled', 'cloud')
 
 
+class Release06(Release05):
+    release = '0.6'
+
+
 if __name__ == '__main__':
     main()

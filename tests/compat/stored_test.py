@@ -306,6 +306,10 @@ class Release05(Release04):
     release = '0.5'
 
 
+class Release06(Release04):
+    release, cell_formats = '0.6', {2, 3, 4, 8}
+
+
 class LostSnapshots(unittest.TestCase):
     def run_on_a(self, *words, code=0):
         return self.node.run(*words, '--home', self.node.home, code=code)
@@ -357,7 +361,7 @@ class LostSnapshots(unittest.TestCase):
 
 class Complete(unittest.TestCase):
     def test_each_release_is_tested(self):
-        self.assertEqual({case.release for case in (Release01, Release02, Release03, Release04, Release05)}, set(releases.COMMITS))
+        self.assertEqual({case.release for case in (Release01, Release02, Release03, Release04, Release05, Release06)}, set(releases.COMMITS))
 
     def test_meson_runs_each_class(self):
         classes = {name for name, one in globals().items() if isinstance(one, type) and issubclass(one, unittest.TestCase)}
