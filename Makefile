@@ -57,7 +57,7 @@ reconcile: all ## random commands on both sides of a partition, 2,000 histories 
 	@scripts/deps build test
 	@tests/chaos/reconcile.py --pactfs $(PACTFS) $(RECONCILE)
 
-upgrade: ## beside the released programs, built from git: mixed cells, and upgrades under load; UPGRADE=NAME runs one test
+upgrade: ## beside the previous release, built from git or named in PACTFS_RELEASED: mixed cells, and upgrades under load; UPGRADE=NAME runs one test
 	@scripts/deps build test all
 	@tests/compat/with_release.py --build
 	@scripts/test --only upgrade $(UPGRADE)

@@ -269,13 +269,11 @@ static json_t *ask_nearest(const struct cell_home *home, json_t *request,
 
 static json_t *too_old(const json_t *request, const struct request_spec *spec)
 {
-    bool dry = schema_is_dry_run(request);
     json_t *refusal =
         refusal_new(ERR_NOTSUP,
-                    "a node runs an older version of PactFS, and %s'%s' needs 0.%d or later. "
-                    "Nothing was changed. Upgrade the nodes; see: pactfs node list",
-                    dry ? "a dry run of " : "", spec->name,
-                    (int)(dry && spec->since < SINCE_0_4 ? SINCE_0_4 : spec->since));
+                    "a node runs an older version of PactFS, which does not know %s'%s'. Nothing "
+                    "was changed. Upgrade the nodes; see: pactfs node list",
+                    schema_is_dry_run(request) ? "a dry run of " : "", spec->name);
     json_object_set_new(refusal, "unknown", json_string("request"));
     return refusal;
 }
@@ -313,39 +311,6 @@ json_t *cell_request(const char *name, const char *key, const char *value)
                : json_pack("{s:s}", "request", name);
 }
 
-json_t *cell_ignored(const struct cell_home *home, enum wire_feature feature)
-{
-    json_t *answer = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
-    const json_t *nodes = json_object_get(answer, "nodes");
-    struct store_error why;
-    enum err err = OK;
-    if (!answer_ok(answer))
-        return answer;
-    for (size_t i = 0; i < json_array_size(nodes) && err == OK; i++) {
-        const json_t *node = json_array_get(nodes, i);
-        err = wire_require((uint32_t)answer_number(node, "wire_version"), feature,
-                           answer_text(node, "name"), &why);
-    }
-    json_decref(answer);
-    return err ? json_refusal(err, why.text)
-               : json_refusal(ERR_IO, "a node has ignored a part of the request; try again.");
-}
-
-/* A node of the first release gives all of them, wherever it is asked to begin: "NAME UUID". */
-static void add_volumes(json_t *all, const json_t *part, const char *after)
-{
-    char key[RECORD_NAME_MAX + 34];
-    size_t i;
-    json_t *volume;
-    json_array_foreach(part, i, volume)
-    {
-        snprintf(key, sizeof key, "%s %s", answer_text(volume, "name"),
-                 answer_text(volume, "uuid"));
-        if (strcmp(key, after) > 0)
-            json_array_append(all, volume);
-    }
-}
-
 static json_t *list_request(const char *after, const char *selector, bool health)
 {
     return json_pack("{s:s, s:s, s:s*, s:b}", "request", "volume-list", "after", after, "where",
@@ -356,14 +321,14 @@ static json_t *list_volumes(const struct cell_home *home, const char *selector, 
                             int timeout_ms)
 {
     json_t *all = cell_ask(home, list_request("", selector, health), timeout_ms);
-    const char *next; /* nodes of the first release tell everything at once */
+    const char *next;
     while (answer_ok(all) && (next = json_get_string(all, "next"))) {
         json_t *part = cell_ask(home, list_request(next, selector, health), timeout_ms);
-        if (!answer_ok(part) || (selector && !json_get_true(part, "selected"))) {
+        if (!answer_ok(part)) {
             json_decref(all);
             return part;
         }
-        add_volumes(json_object_get(all, "volumes"), json_object_get(part, "volumes"), next);
+        json_array_extend(json_object_get(all, "volumes"), json_object_get(part, "volumes"));
         json_object_del(all, "next");
         json_object_update_missing(all, part);
         json_decref(part);

@@ -10,7 +10,6 @@
 #define PACTFS_CLI_CELL_CLIENT_H
 
 #include "admin/admin.h"
-#include "core/wire/features.h"
 #include "io/control/refusal.h"
 #include "node/cell_file.h"
 #include "node/discovery/search.h"
@@ -68,10 +67,6 @@ json_t *cell_volumes(const struct cell_home *home, int timeout_ms);
 /* Likewise, with their health, those that match a label selector; NULL: all. The answer has
  * "selected", unless a node was too old to select. */
 json_t *cell_volumes_where(const struct cell_home *home, const char *selector, int timeout_ms);
-
-/* The refusal for a request that a node has accepted, but of which it has ignored the part that
- * needs this feature. It names a node that lacks the feature, if the cell has one. */
-json_t *cell_ignored(const struct cell_home *home, enum wire_feature feature);
 
 /* {"request": name, key: value} */
 json_t *cell_request(const char *name, const char *key, const char *value);

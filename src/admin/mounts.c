@@ -107,7 +107,6 @@ bool mounts_shows(const struct mount_entry *entry, const struct volume_id *volum
 struct noting {
     const char *home;
     const struct volume_id *volume;
-    bool refused;
 };
 
 static void note_seen(void *ctx, const struct mount_entry *entry)
@@ -117,22 +116,17 @@ static void note_seen(void *ctx, const struct mount_entry *entry)
     if (!entry->runs || entry->at[0] || !mounts_shows(entry, noting->volume) ||
         !mounts_open(noting->home, entry, &client))
         return;
-    json_t *answer = client_ask(&client, "note-seen", ANSWER_MS);
-    noting->refused |= answer && !answer_ok(answer);
-    json_decref(answer);
+    json_decref(client_ask(&client, "note-seen", ANSWER_MS));
     client_close(&client);
 }
 
 void mounts_note_seen(const char *home, const struct volume_id *volume)
 {
-    const uint32_t interval_ms = 1200; /* at which a mount of release 0.2 does it by itself */
-    struct noting noting = {home, volume, false};
+    struct noting noting = {home, volume};
     char folder[HOME_PATH_MAX + 8];
     snprintf(folder, sizeof folder, "%s/seen", home);
     if (access(folder, F_OK) == 0) /* else no multi-writer volume was ever used here */
         mounts_each(home, note_seen, &noting);
-    if (noting.refused)
-        wait_pause(interval_ms);
 }
 
 enum mount_state mounts_state(const char *home, const struct mount_entry *entry)

@@ -268,7 +268,7 @@ static struct cell_home *home_of_uuid(const struct resolving *r, const char *uui
         if (!home || count == 1)
             continue;
         json_t *answer = cell_ask(home, cell_request("labels", "volume", uuid), BRIEF_MS);
-        if (!answer_ok(answer) && !refusal_is_unknown(answer)) {
+        if (!answer_ok(answer)) {
             free(home);
             home = NULL;
         }

@@ -81,40 +81,12 @@ static void take(struct space_cell *cell, json_t *volumes)
     }
 }
 
-/* The answer to `names`, from that to `volume-list`; consumes it. */
-static json_t *brief(json_t *list)
-{
-    json_t *names = json_object(), *volume;
-    size_t i;
-    if (!answer_ok(list)) {
-        json_decref(names);
-        return list;
-    }
-    json_array_foreach(json_object_get(list, "volumes"), i, volume)
-    {
-        struct contract contract;
-        struct contract_fault fault;
-        struct bytes text = bytes_from(answer_text(volume, "contract"));
-        if (answer_number(volume, "deleted") == 0 &&
-            contract_parse(text, &contract, &fault) == OK && contract.mount != MOUNT_EXPLICIT)
-            json_object_set_new(names, answer_text(volume, "name"),
-                                json_string(contract_mount_name(contract.mount)));
-    }
-    json_decref(list);
-    return json_pack("{s:b, s:o}", "ok", 1, "volumes", names);
-}
-
-/* Its nodes may have moved since the last time: the home says where they are. Those of the first
- * release do not know the request `names`. */
+/* Its nodes may have moved since the last time: the home says where they are. */
 static json_t *ask(const struct space_cell *cell)
 {
     struct cell_home *home = cell_home_at(cell->home);
     json_t *answer = home ? cell_ask(home, cell_request("names", NULL, NULL), ASK_MS)
                           : json_refusal(ERR_NOENT, "its home is gone");
-    if (home && refusal_is_unknown(answer)) {
-        json_decref(answer);
-        answer = brief(cell_volumes(home, ASK_MS));
-    }
     free(home);
     return answer;
 }

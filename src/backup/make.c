@@ -732,29 +732,6 @@ static bool lacks_grant(const struct place *place)
     return place->of_cell && own_grants_refuse(place->home, place->volume, NEED_WHOLE_VOLUME);
 }
 
-/* Old and new PBFT replicas would keep different answers to the request that pins a state. */
-static enum err check_replica_versions(const struct place *place, struct source *source)
-{
-    struct cell_home *home = cell_home_at(place->home);
-    if (!home)
-        return err_say(&source->error, ERR_NOENT, "%.300s cannot be read.", place->home);
-    json_t *answer = cell_ask_patiently(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
-    const json_t *nodes = json_object_get(answer, "nodes");
-    enum err err = OK;
-    if (!answer_ok(answer))
-        err = err_say(&source->error, ERR_UNREACHABLE, "%s", answer_text(answer, "error"));
-    for (size_t i = 0; i < json_array_size(nodes) && err == OK; i++) {
-        const json_t *node = json_array_get(nodes, i);
-        if (charter_find(&source->connection.trusted.charter,
-                         (uint32_t)answer_number(node, "number")) != CHARTER_NOBODY)
-            err = wire_require((uint32_t)answer_number(node, "wire_version"),
-                               WIRE_FEATURE_BFT_BACKUP, answer_text(node, "name"), &source->error);
-    }
-    json_decref(answer);
-    free(home);
-    return err;
-}
-
 static bool refuses_snapshots(const struct making *m)
 {
     const char *why = !source_has_common_stamps(&m->source)
@@ -779,8 +756,6 @@ static int make(struct making *m)
         return found;
     backup_place_sync(place);
     enum err err = source_open(&m->source, place->home, place->of_cell ? &place->id : NULL);
-    if (err == OK && source_is_byzantine(&m->source))
-        err = check_replica_versions(place, &m->source);
     if (err != OK) {
         source_free(&m->source);
         return complain_error(&m->source.error, err);

@@ -222,11 +222,6 @@ void backup_place_record(const struct place *place, uint64_t age_s, uint64_t sta
     json_object_set_new(request, state_s ? "state_s" : "age_s",
                         json_number(state_s ? state_s : age_s));
     json_t *answer = cell_ask(home, request, CELL_ASK_MS);
-    if (refusal_is_unknown(answer) && !state_s) { /* release 0.5 records the present time */
-        json_decref(answer);
-        answer = cell_ask(home, cell_request("backup-done", "volume", volume_key(&place->id)),
-                          CELL_ASK_MS);
-    }
     if (!answer_ok(answer))
         fprintf(
             stderr,

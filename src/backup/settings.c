@@ -62,8 +62,6 @@ static json_t *collect_labels(const struct place *place, struct text *omitted)
         return json_object();
     json_t *answer = ask_cell(place, cell_request("labels", "volume", volume_key(&place->id)));
     json_t *labels = json_incref(json_object_get(answer, "labels"));
-    if (!labels && refusal_is_unknown(answer))
-        labels = json_object(); /* a release without labels */
     if (!labels)
         text_add(omitted, " It lacks the labels: %s", answer_text(answer, "error"));
     json_decref(answer);

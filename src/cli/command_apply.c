@@ -32,10 +32,6 @@ struct applying {
 
 static int say_fault(const struct applying *a, const char *text, uint64_t line)
 {
-    if (line && a->request.subset)
-        return complain("%s:%llu: %s; nothing was changed. '%s' runs only a subset of Lua until "
-                        "all nodes with its replicas are upgraded",
-                        a->file, (unsigned long long)line, text, a->volume.id.name);
     return line ? complain("%s:%llu: %s; nothing was changed", a->file, (unsigned long long)line,
                            text)
                 : complain("%s; nothing was changed", text);
@@ -94,10 +90,6 @@ static int find_dir(struct applying *a, const struct arguments *arguments)
 
 static int refused(const struct applying *a, enum err err)
 {
-    if (err == ERR_NOTSUP)
-        return complain(
-            "'%s' cannot run rules yet: a replica is on a node with an earlier version of PactFS",
-            a->volume.id.name);
     if (err == ERR_IO || err == ERR_TIMEOUT || err == ERR_UNSURE) {
         complain("it is not known whether the rule was applied: check %s", a->dir);
         return EXIT_UNKNOWN;
@@ -119,10 +111,6 @@ static enum err submit(struct applying *a, struct errand *errand)
 static int ask(struct applying *a, struct errand *errand, bool json)
 {
     enum err err = submit(a, errand);
-    if (err == ERR_INVAL) {
-        a->request.subset = true;
-        err = submit(a, errand);
-    }
     const struct fs_result *result = errand_result(errand);
     char answer[RULE_ANSWER_MAX + 1];
     size_t len = result->value.len < sizeof answer ? result->value.len : sizeof answer - 1;

@@ -628,12 +628,6 @@ int command_invite(const struct arguments *arguments)
     if (reusable)
         json_object_set_new(request, "reusable", json_true());
     json_t *answer = cell_ask(home, request, CELL_ASK_MS);
-    if (reusable && answer_ok(answer) && !json_get_true(answer, "reusable")) {
-        json_decref(answer);
-        answer = cell_ignored(home, WIRE_FEATURE_REUSABLE_INVITATIONS);
-    }
-    if (option_given(arguments, "--volume"))
-        answer = volume_checked_code(home, answer);
     free(home);
     if (option_given(arguments, "--volume"))
         return volume_print_code(arguments, answer);
@@ -685,10 +679,7 @@ static void print_nodes(const json_t *answer)
                        print_bytes(answer_number(node, "disk_total"), b, sizeof b));
         else
             table_cell(&table, "%s", "");
-        if (answer_text(node, "version")[0])
-            table_cell(&table, "%s", answer_text(node, "version"));
-        else /* a node before 0.4 has answered */
-            table_cell(&table, "0.%llu", answer_number(node, "wire_version"));
+        table_cell(&table, "%s", answer_text(node, "version"));
         if (labelled)
             table_cell(&table, "%s", labels_text(node, &labels));
     }

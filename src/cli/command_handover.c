@@ -78,10 +78,11 @@ static int replace(const struct handing *handing, const char *home, const struct
     if (!before)
         return complain("%s: the mount's process does not answer; pactfs status says more",
                         entry->dir);
-    if (!wire_has((uint32_t)answer_number(before, "wire_version"), WIRE_FEATURE_HANDOVER))
-        return complain("%s was mounted by release 0.3 or earlier, which cannot hand it over. "
-                        "Unmount it, and mount it again",
-                        entry->dir);
+    const uint64_t version = answer_number(before, "wire_version");
+    if (version < WIRE_OLDEST)
+        return complain("%s was mounted by a release before 0.%u, which cannot hand it over to "
+                        "this one. Unmount it, and mount it again",
+                        entry->dir, WIRE_OLDEST);
     const char *lost = option_given(arguments, "--force") ? NULL : lost_grant(home, entry);
     if (lost)
         return complain("%s keeps its process: %s", entry->dir, lost);

@@ -121,13 +121,6 @@ json_t *ask_mount(const struct arguments *arguments, struct client *client, cons
 {
     char flags[MOUNT_FLAGS_MAX];
     mount_flags_given(arguments, flags);
-    json_t *status = flags[0] ? client_ask(client, "status", ANSWER_MS) : NULL;
-    bool ignores_flags = answer_ok(status) && !json_object_get(status, "mount_state");
-    json_decref(status);
-    if (ignores_flags)
-        return json_refusal(ERR_NOTSUP,
-                            "the volume's process is of version 0.1, which has no mount "
-                            "flags; stop it with pactfs down, and start it again");
     json_t *question =
         json_pack("{s:s, s:s, s:b, s:s}", "request", "mount", "dir", dir, "allow_other",
                   option_given(arguments, "--allow-other"), "flags", flags);

@@ -297,7 +297,7 @@ static json_t *ask_create(const struct cell_home *home, const struct volume_wish
         }
         json_object_set_new(request, "replicas", numbers);
     }
-    if (volume_add_root_owner(home->path, wish->owner, request) != EXIT_DONE ||
+    if (volume_add_root_owner(wish->owner, request) != EXIT_DONE ||
         volume_add_owner(home->path, text, request) != EXIT_DONE) {
         json_decref(request);
         return NULL;

@@ -194,10 +194,7 @@ json_t *labels_selected(const struct cell_home *home, json_t *answer, const char
         !json_object_get(answer, "moved") &&
         json_array_size(volumes ? volumes : json_object_get(answer, "nodes")) == 0)
         warn_of_unknown_keys(home, selector, !volumes);
-    if (!selector[0] || !answer_ok(answer) || json_get_true(answer, "selected"))
-        return answer;
-    json_decref(answer);
-    return cell_ignored(home, WIRE_FEATURE_LABELS);
+    return answer;
 }
 
 bool labels_is_selector(const char *on)
@@ -205,7 +202,7 @@ bool labels_is_selector(const char *on)
     return on && on[strcspn(on, "=!")];
 }
 
-/* Older nodes refuse a string among the node numbers, but not with the cause: so ask first. */
+/* It asks first, for the warning about a mistyped key. */
 json_t *labels_on(const struct cell_home *home, const char *selector)
 {
     if (!check_selector("--on", selector))

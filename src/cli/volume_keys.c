@@ -145,7 +145,6 @@ int key_show(const struct arguments *arguments)
 
 /* --- what all changes do --- */
 
-/* The cell checks the versions again; this gives a dry run and an older node the right words. */
 static int begin_change(struct keys *keys)
 {
     struct store_error error = {""};
@@ -156,20 +155,9 @@ static int begin_change(struct keys *keys)
     if (charter->epoch == UINT32_MAX)
         return complain("'%s' can be amended no more; restore a backup into a new volume",
                         keys->trust.name);
-    json_t *answer =
-        cell_ask_patiently(keys->ref.cell, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
-    const json_t *nodes = json_object_get(answer, "nodes");
-    if (!answer_ok(answer))
-        err = err_say(&error, ERR_UNREACHABLE, "%s", answer_text(answer, "error"));
-    for (size_t i = 0; i < json_array_size(nodes) && err == OK; i++) {
-        const json_t *node = json_array_get(nodes, i);
-        err = wire_require((uint32_t)answer_number(node, "wire_version"), WIRE_FEATURE_BFT_KEYS,
-                           answer_text(node, "name"), &error);
-    }
-    json_decref(answer);
     charter->epoch++;
     charter->has_keys = true;
-    return err == OK ? EXIT_DONE : complain_error(&error, err);
+    return EXIT_DONE;
 }
 
 /* Lists the replicas that lack the amendment. True: one of them is reachable, so it soon has it. */

@@ -52,14 +52,6 @@ bool volume_is_code(const char *code)
                        sizeof MIGRATION_CODE_PREFIX - 1) == 0;
 }
 
-json_t *volume_checked_code(const struct cell_home *home, json_t *answer)
-{
-    if (!answer_ok(answer) || volume_is_code(answer_text(answer, "code")))
-        return answer;
-    json_decref(answer);
-    return cell_ignored(home, WIRE_FEATURE_MIGRATION);
-}
-
 int volume_print_code(const struct arguments *arguments, json_t *answer)
 {
     if (option_given(arguments, "--json") || !answer_ok(answer))
@@ -86,16 +78,7 @@ static json_t *read_code(struct moving *moving)
 
 /* --- asking the cells; both consume the request --- */
 
-static json_t *known(json_t *answer)
-{
-    if (!refusal_is_unknown(answer))
-        return answer;
-    json_decref(answer);
-    return json_refusal(ERR_NOTSUP, "A node runs an older version of PactFS. All nodes of both "
-                                    "cells need this version to move a volume.");
-}
-
-/* Returns `request`. Nodes before 0.5 ignore the member: see confirms_purpose. */
+/* Returns `request`. */
 static json_t *with_purpose(const struct moving *moving, json_t *request)
 {
     if (moving->purpose == MIGRATION_STANDBY)
@@ -107,7 +90,7 @@ static json_t *ask_source(const struct moving *moving, const char *name, json_t 
 {
     json_object_set_new(request, "request", json_string(name));
     json_object_set_new(request, "volume", json_string(moving->uuid ? moving->uuid : moving->name));
-    return known(cell_ask(moving->home, request, REQUEST_MS));
+    return cell_ask(moving->home, request, REQUEST_MS);
 }
 
 static json_t *ask_target(const struct moving *moving, json_t *request)
@@ -126,24 +109,13 @@ static json_t *ask_target(const struct moving *moving, json_t *request)
     memcpy(call.to.fingerprint, invitation->fingerprint, sizeof call.to.fingerprint);
     json_t *answer = ring_peer_ask(&call, &error);
     if (answer)
-        return known(answer);
+        return answer;
     err_say(&why, ERR_UNREACHABLE, "The %s cell does not answer: %.400s",
             moving->returns ? "old" : "new", error.text);
     return json_refusal(ERR_UNREACHABLE, why.text);
 }
 
 /* --- the beginning: each step returns NULL, or a refusal --- */
-
-/* An older node would move the volume instead of giving it a standby. */
-static json_t *confirms_purpose(const struct moving *moving, json_t *answer)
-{
-    if (!answer_ok(answer))
-        return json_incref(answer);
-    if (moving->purpose == MIGRATION_MOVE || json_get_true(answer, "standby"))
-        return NULL;
-    return json_refusal(ERR_NOTSUP, "A node runs an older version of PactFS. All nodes of both "
-                                    "cells need release 0.5 for a standby.");
-}
 
 /* It stands in for the code. No third cell may see its secret. */
 static json_t *take_way_back(struct moving *moving)
@@ -170,32 +142,14 @@ static json_t *take_way_back(struct moving *moving)
 static json_t *check_cells(struct moving *moving)
 {
     moving->offer = ask_source(moving, "migration-offer", with_purpose(moving, json_object()));
-    json_t *refusal = confirms_purpose(moving, moving->offer);
-    refusal = refusal ? refusal : take_way_back(moving);
+    json_t *refusal = answer_ok(moving->offer) ? take_way_back(moving) : json_incref(moving->offer);
     if (refusal)
         return refusal;
     moving->name = answer_text(moving->offer, "name");
     moving->uuid = answer_text(json_object_get(moving->offer, "source"), "volume");
     moving->place = ask_target(moving, json_pack("{s:b}", "check", 1));
     moving->cell = answer_text(json_object_get(moving->place, "target"), "name");
-    return confirms_purpose(moving, moving->place);
-}
-
-/* A primary of release 0.3 asks only the clients that have a session. */
-static json_t *check_sessionless(const struct moving *moving)
-{
-    struct contract contract;
-    json_t *volume = ask_source(moving, "volume-show", json_object());
-    if (!answer_ok(volume))
-        return volume;
-    bool known = volume_contract(volume, &contract) && contract.server == SERVER_STATEFUL &&
-                 contract.guests == GUESTS_NONE;
-    json_decref(volume);
-    return known ? NULL
-                 : json_refusal(ERR_NOTSUP,
-                                "The volume's primary runs release 0.3, which cannot list guests "
-                                "or the mounts of a stateless volume. Upgrade it; or unmount "
-                                "everywhere, and add --force.");
+    return answer_ok(moving->place) ? NULL : json_incref(moving->place);
 }
 
 static json_t *refuse_stranded(const struct moving *moving, json_t *stranded, bool unsafe)
@@ -227,8 +181,6 @@ static json_t *check_clients(const struct moving *moving)
         unsafe = unsafe || json_get_true(json_array_get(stranded, i), "unsafe");
     if (unsafe || (!force && json_array_size(stranded)))
         refusal = refuse_stranded(moving, stranded, unsafe);
-    else if (!force && !json_get_true(answer, "complete"))
-        refusal = check_sessionless(moving);
     json_decref(answer);
     return refusal;
 }

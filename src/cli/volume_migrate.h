@@ -16,9 +16,6 @@ int volume_migrate(const struct arguments *arguments, const struct cell_home *ho
 json_t *volume_begin_standby(const struct arguments *arguments, const struct cell_home *home,
                              const char *name);
 
-/* Consumes the answer to pactfs invite --volume, and returns it, or a refusal if it has another
- * kind of code. */
-json_t *volume_checked_code(const struct cell_home *home, json_t *answer);
 /* Prints the answer to pactfs invite --volume, and consumes it. */
 int volume_print_code(const struct arguments *arguments, json_t *answer);
 /* Is this a code of pactfs invite --volume? */

@@ -64,44 +64,14 @@ static int parse_owner(const char *text, struct owner *out)
     return code;
 }
 
-static bool is_unregistered(const struct node_report *node)
-{
-    return node->version && strcmp(node->version, "unknown") == 0;
-}
-
-/* A node that has not registered yet passes, because its wire version is only a placeholder. So
- * does a cell that does not answer: the request itself will fail. */
-static enum err check_nodes(const char *path, struct store_error *why)
-{
-    LOCAL_ARENA(arena);
-    struct cell_home *home = cell_home_at(path);
-    json_t *answer = home ? cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS) : NULL;
-    const struct nodes_report *report = REPORT_OF(nodes_report, answer, &arena);
-    enum err err = OK;
-    EACH_ROW (node, report->nodes)
-        if (err == OK && node->wire_version.n && !is_unregistered(node))
-            err = wire_require((uint32_t)node->wire_version.n, WIRE_FEATURE_ROOT_OWNER, node->name,
-                               why);
-    json_decref(answer);
-    free(home);
-    return err;
-}
-
-int volume_add_root_owner(const char *home, const char *owner, json_t *request)
+int volume_add_root_owner(const char *owner, json_t *request)
 {
     struct owner ids = {geteuid(), getegid()};
-    struct store_error why;
     if (owner && parse_owner(owner, &ids) != EXIT_DONE)
         return EXIT_FAILED;
     if (ids.uid == 0 && ids.gid == 0)
         return EXIT_DONE;
-    if (check_nodes(home, &why) == OK) {
-        json_object_set_new(request, "root_uid", json_integer(ids.uid));
-        json_object_set_new(request, "root_gid", json_integer(ids.gid));
-    } else if (owner) {
-        return complain("%s", why.text);
-    } else {
-        complain("warning: %s", why.text);
-    }
+    json_object_set_new(request, "root_uid", json_integer(ids.uid));
+    json_object_set_new(request, "root_gid", json_integer(ids.gid));
     return EXIT_DONE;
 }

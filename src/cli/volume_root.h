@@ -9,6 +9,6 @@
 
 /* Adds it to a "volume-create" request for the cell of `home`. `owner` is USER[:GROUP], by name or
  * number; NULL: the user who runs the command. Returns an exit code. */
-int volume_add_root_owner(const char *home, const char *owner, json_t *request);
+int volume_add_root_owner(const char *owner, json_t *request);
 
 #endif

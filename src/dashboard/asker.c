@@ -89,19 +89,13 @@ static json_t *ask(struct asker *asker, json_t *request)
         return refuse_homeless();
     }
     json_t *answer = ask_near(asker, home, request);
-    if (answer && !(refusal_is_unknown(answer) && home->file.node_count > 1)) {
+    if (answer) {
         json_decref(request);
     } else {
-        json_decref(answer);
         answer = cell_ask_others(home, request, FAR_MS);
     }
     free(home);
-    if (!refusal_is_unknown(answer))
-        return answer;
-    json_decref(answer);
-    return json_refusal(ERR_NOTSUP,
-                        "The node that answers runs an earlier version of PactFS, which the "
-                        "dashboard cannot ask. Restart it with this one.");
+    return answer;
 }
 
 static json_t *take_inventory(const struct asker *asker)

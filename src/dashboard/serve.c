@@ -269,9 +269,8 @@ static json_t *new_link(struct web *web)
 
 static void on_control(void *ctx, struct control_peer *peer, char *line, size_t len)
 {
-    static const struct request_spec specs[] = {
-        {"link", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
-        {"revoke", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS}};
+    static const struct request_spec specs[] = {{"link", REQUEST_REPEATABLE, NO_PARAMETERS},
+                                                {"revoke", REQUEST_REPEATABLE, NO_PARAMETERS}};
     struct web *web = ctx;
     json_t *question = json_loadb(line, len, 0, NULL);
     json_t *refusal = schema_check(SCHEMA_OF(specs), question);

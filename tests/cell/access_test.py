@@ -1,10 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """Restricted clients reach what they are granted and nothing else, by any way in. Requests that name inodes by number are in
-tests/unit/clients/confinement_test.c.
-
-The case with an older node runs if PACTFS_RELEASED names the program of a release.
-"""
+tests/unit/clients/confinement_test.c."""
 import errno
 import fcntl
 import json
@@ -14,7 +11,6 @@ import pathlib
 import shutil
 import signal
 import sys
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import harness
@@ -22,7 +18,6 @@ from harness import site
 from harness.cell import TOOL
 
 NOBODY, USER, GROUP = 65534, 4321, 4400
-RELEASED = os.environ.get('PACTFS_RELEASED')
 CONTRACTS = {name: [f'preset={name}'] for name in ('mirror', 'fast-read', 'config', 'offline', 'edge', 'calendar', 'vm', 'large')}
 CONTRACTS |= {'session': ['share=session'], 'optimistic': ['replicate=available-optimistic'],
               'whole-file': ['access=whole-file'], 'stateless': ['server=stateless', 'access=remote']}
@@ -513,24 +508,6 @@ class TwoNodes(Case):
         self.assertEqual(admin.json('grant', 'show', grant['id'])['grant'], grant)
         for listed in (admin.json('grant', 'list', 'work', '--machine', 'web'), self.web.json('grant', 'list')):
             self.assertEqual([one['directory'] for one in listed['grants']], ['projects/a', 'typo'])
-
-    @unittest.skipUnless(RELEASED, 'needs PACTFS_RELEASED')
-    def test_an_older_node_admits_none(self):
-        admin, late = self.admin, self.machine('late')
-        plain = self.machine('plain').join(admin, role='client')
-        code = admin.invite('--client', '--restricted')
-        admin.run('grant', 'create', 'work', '--machine', 'web')
-        admin.umount(str(self.work))
-        self.down(*self.nodes)
-        for node in self.nodes:
-            node.program = RELEASED
-        self.up(*self.nodes)
-        admin.program = self.program
-        admin.wait_healthy('work')
-        plain.run('volume', 'show', 'work')
-        self.assertIn('certificate', self.refused(self.web, 'volume', 'show', 'work'))
-        self.assertIn('The invitation is ', self.refused(late, 'join', code, late.home))
-        self.refused(admin, 'invite', '--client', '--restricted')
 
 
 class ThreeNodes(Case):

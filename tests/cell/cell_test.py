@@ -247,6 +247,12 @@ class Hostile(cell.Case):
         for what, uid in (('mkdir', 0), ('checked', 0), ('mkdir', os.geteuid()), ('checked', os.geteuid() + 1234)):
             self.assertEqual(self.send(what, uid), 'reply ACCES')
 
+    def test_an_old_release_is_refused_with_the_way_out(self):
+        self.client()
+        self.assertRegex(self.send('old'), 'This machine runs PactFS 0.5, .* Install 0.6 or later there')
+        self.assertGreaterEqual(self.refused('message'), 1)
+        self.wait_for('the log names it', lambda: 'runs PactFS 0.5' in self.nodes[0].log())
+
     def test_rubbish(self):
         self.client()
         self.assertEqual(self.send('rubbish'), 'lost')

@@ -1,21 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""cp and pactfs restore share chunks, on a real cell.
-
-PACTFS_RELEASED names the program of release 0.3, which is then tried as a replica and as the primary.
-"""
+"""cp and pactfs restore share chunks, on a real cell."""
 import errno
 import glob
 import os
 import signal
 import subprocess
-import unittest
 
 from harness import cell
 from chunk_repair_test import Repairing
 from chunks_test import MIB, piece, write
 
-RELEASED = os.environ.get('PACTFS_RELEASED', '')
 SIZE = 24  # MiB
 FORMAT_SHARED_CHUNKS = 7
 
@@ -90,29 +85,6 @@ class Sharing(Repairing):
         with open(path, 'rb') as source, open(f'{small}/copy', 'wb') as target, self.assertRaises(OSError) as raised:
             os.copy_file_range(source.fileno(), target.fileno(), 1 << 30)
         self.assertEqual(raised.exception.errno, errno.EDQUOT)
-
-    @unittest.skipUnless(RELEASED, 'PACTFS_RELEASED names release 0.3')
-    def test_beside_the_release(self):
-        path = self.filled()
-        top, old = os.path.dirname(path), self.nodes[2]
-        self.pactfs(self.nodes[0], 'snapshot', 'create', 'v', 'then')
-        old.end(signal.SIGTERM)
-        old.start(RELEASED)
-        for primary in self.nodes[0], old:
-            self.wait_for('three members', lambda: len(self.members('v')) == 3)
-            self.move('v', primary.number)
-            for source in path, f'{top}/.snapshots/then/file':
-                cp(source, f'{top}/copy')
-                self.assert_holds(f'{top}/copy', SIZE)
-            self.assertNotIn(FORMAT_SHARED_CHUNKS, map(store_format, self.nodes))
-        old.end(signal.SIGTERM)
-        old.start()
-        self.wait_for('three members', lambda: len(self.members('v')) == 3)
-        self.wait_for('a copy shares', lambda: cp(path, f'{top}/copy') or store_format(old) == FORMAT_SHARED_CHUNKS)
-        self.assert_holds(os.path.join(self.mount(self.nodes[0], program=RELEASED).where, 'copy'), SIZE)
-        old.end(signal.SIGTERM)
-        old.start(RELEASED)
-        self.wait_for('the release refuses the replica', lambda: 'newer version' in old.log())
 
 
 if __name__ == '__main__':

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """data = chunks on a real cell whose nodes have small disks.
 
-PACTFS_SOAK=1 adds a file that is larger than any disk. PACTFS_EARLIER names the program of release 0.2, whose mount is then tried too.
+PACTFS_SOAK=1 adds a file that is larger than any disk.
 """
 import errno
 import glob
@@ -17,7 +17,6 @@ from harness.cell import PACTFS, Mounting
 
 MIB = 1 << 20
 CONTRACT = 'preset = strong\nreplicas = 3\n'
-EARLIER = os.environ.get('PACTFS_EARLIER', PACTFS)
 NOISE = os.urandom(MIB + 4096)
 
 
@@ -87,7 +86,7 @@ class Chunks(OnDisks):
         self.wait_for('three members', lambda: len(self.members('v')) == 3)
         primary = self.primary(self.nodes[0])
         other = next(node for node in self.nodes if node is not primary)
-        path = os.path.join(self.mount(other, program=EARLIER).where, 'file')
+        path = os.path.join(self.mount(other).where, 'file')
         write(path, 0, 4)
         self.assertEqual(self.copies(), [])
         self.good(other, 'volume-set', volume='v', contract=CONTRACT + 'data = chunks\n')
@@ -100,12 +99,12 @@ class Chunks(OnDisks):
         self.assert_holds(f'{self.top}/restored/file', 40)
 
         primary.end(signal.SIGKILL)
-        second = os.path.join(self.mount(other, program=EARLIER).where, 'file')
+        second = os.path.join(self.mount(other).where, 'file')
         self.assert_holds(second, 40)
         primary.start()
         for copy in self.copies():
             os.truncate(copy, 100)
-        uncached = os.path.join(self.mount(other, program=EARLIER).where, 'file')
+        uncached = os.path.join(self.mount(other).where, 'file')
         with self.assertRaises(OSError) as raised:
             self.assert_holds(uncached, 40)
         self.assertEqual(raised.exception.errno, errno.EIO)
@@ -151,7 +150,7 @@ class Chunks(OnDisks):
         self.wait_for('three members', lambda: len(self.members('v')) == 3)
         primary = self.primary(self.nodes[0])
         other = next(node for node in self.nodes if node is not primary)
-        path = os.path.join(self.mount(other, program=EARLIER).where, 'file')
+        path = os.path.join(self.mount(other).where, 'file')
         write(path, 0, 700)
         print('MiB of chunks on each node:', [sum(map(os.path.getsize, self.copies(node))) // MIB for node in self.nodes])
         gone = max((node for node in self.nodes if node is not other), key=lambda node: len(self.copies(node)))

@@ -8,12 +8,10 @@ import shutil
 import signal
 import subprocess
 import time
-import unittest
 
 from harness import cell
 
 OPEN = 'least = 1\nguests = read\n'
-RELEASE = os.environ.get('PACTFS_RELEASE')  # the program of version 0.1 (commit bb7a7ef), where somebody has built it
 
 
 class Guests(cell.Mounting):
@@ -214,23 +212,6 @@ class Out(Guests):
         self.assertRegex(pactfs('certificate', 'list', *at), "talk +guests' code")
         self.assertIn('no cell', pactfs('mount', 'elsewhere/open', code=1))
         self.assertIn('leave one of', pactfs('invite', '--guest', '--client', *at, code=2))
-
-
-@unittest.skipUnless(RELEASE, 'PACTFS_RELEASE names no program of version 0.1')
-class Upgrading(Guests):
-    def test_released_nodes_refuse(self):
-        """In the middle of an upgrade a guest gets no more from an old node than from a new one: nothing."""
-        a, b = self.first(), self.join('b')
-        self.volume('open', OPEN, replicas=2)
-        self.invite_guests()
-        home = self.guest()
-        self.assertEqual(b.end(signal.SIGTERM), 0)
-        b.start(RELEASE)
-        self.wait_for('both run', lambda: self.alive(a) == 2)
-        said = self.tool('call', home, 'client', b.address, '{"request": "nodes"}', code=1)
-        self.assertIn('does not accept', said)
-        self.assertTrue(self.call(home, 'nodes')['ok'])
-        self.assertIn('older version', self.bad(a, 'volume-set', volume='open', contract=f'preset = strong\nreplicas = 2\nmount = auto\n{OPEN}')['error'])
 
 
 if __name__ == '__main__':

@@ -1,9 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""The key `lease`: the kernel keeps names through a pause, and a new primary waits for them.
-
-PACTFS_EARLIER names the program of release 0.2, whose mount is then tried too.
-"""
+"""The key `lease`: the kernel keeps names through a pause, and a new primary waits for them."""
 import os
 import signal
 import subprocess
@@ -62,11 +59,6 @@ class Lease(Mounting):
     def test_mirror(self):
         self.begin('mirror')
         self.wait_for('a name outlasts a pause', self.is_kept_through_a_pause)
-        self.fail_over()
-
-    @unittest.skipUnless(os.environ.get('PACTFS_EARLIER'), 'PACTFS_EARLIER')
-    def test_a_mount_of_the_last_release(self):
-        self.begin('strong', program=os.environ['PACTFS_EARLIER'])
         self.fail_over()
 
 

@@ -1,23 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""A planned move breaks no open file and no transaction, and a move to another cell strands no mount.
-
-With PACTFS_RELEASED, the program of release 0.3, its mounts are tried too.
-"""
+"""A planned move breaks no open file and no transaction, and a move to another cell strands no mount."""
 import json
 import os
 import pathlib
 import signal
 import subprocess
 import time
-import unittest
 
 from harness import cell
 from harness.cell import Mount
 from labels_test import ADMIN, BASE, PASSWORD, SLAPD, Directory
 from migration_test import Cells
 
-RELEASED = os.environ.get('PACTFS_RELEASED')
 OVERWRITTEN = 'overwritten since it was opened. Close the files'
 BLOCK, BLOCKS = os.urandom(1 << 20), 70  # more than a client keeps for a failover
 
@@ -255,12 +250,12 @@ class BetweenCells(Moves):
         self.wait_for('one replica copies', lambda: self.state(self.lab[0], name).get('heard') == 1)
         return child
 
-    def bound_mount(self, uid, program=cell.PACTFS):
+    def bound_mount(self, uid):
         self.create('work')
         owner = self.mounted(self.home, 'owner')
         os.chmod(owner.where, 0o1777)
         owner.end()
-        mount = Mount(self.join(self.lab, 'laptop', uid=uid), 'work', os.path.join(self.top, 'mnt'), program)
+        mount = Mount(self.join(self.lab, 'laptop', uid=uid), 'work', os.path.join(self.top, 'mnt'))
         self.mounts.append(mount)
         return mount
 
@@ -319,20 +314,6 @@ class BetweenCells(Moves):
         node.start(str(program))
         self.wait_for('the cell works again', lambda: node.ask('invite', role='client')['ok'] and
                       all(row['alive'] for row in self.good(node, 'nodes')['nodes']))
-
-    @unittest.skipUnless(RELEASED, 'set PACTFS_RELEASED')
-    def test_mounts_of_the_last_release(self):
-        bound = self.bound_mount(4001, RELEASED)
-        self.join(self.cloud, 'other', uid=4002)
-        self.refused('work', 'laptop: its mount is bound to a user and runs release 0.3', '--force')
-        bound.end()
-        self.create('plain', 'server=stateless')
-        mount = Mount(self.join(self.lab, 'desktop'), 'plain', os.path.join(self.top, 'plain'), RELEASED)
-        self.mounts.append(mount)
-        self.refused('plain', 'desktop: this machine has joined')
-        self.join(self.cloud, 'trusted')
-        self.migrate(self.lab, self.cloud, volume='plain')
-        self.write(mount, 'file', b'follows')
 
 
 if __name__ == '__main__':

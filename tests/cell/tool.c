@@ -144,6 +144,17 @@ static void send_raw(struct sender *sender)
     sender->net->ops->send(sender->net, sender->node, &piece, 1);
 }
 
+/* A call as release 0.5 sends it. */
+static void send_old_call(struct sender *sender)
+{
+    const struct message call = {
+        .kind = MESSAGE_CALL, .serial = 1, .call.text = bytes_from("{\"request\":\"nodes\"}")};
+    const struct bytes sent = wire_encode(&call, &sender->arena);
+    uint8_t *bytes = arena_copy(&sender->arena, sent.data, sent.len);
+    bytes[4] = WIRE_OLDEST - 1;
+    sender->net->ops->send(sender->net, sender->node, &(struct env_iov){bytes, sent.len}, 1);
+}
+
 static void begin(struct sender *sender)
 {
     static const struct {
@@ -172,6 +183,10 @@ static void begin(struct sender *sender)
             send_message(sender, &message);
             return;
         }
+    if (strcmp(sender->what, "old") == 0) {
+        send_old_call(sender);
+        return;
+    }
     if (strcmp(sender->what, "rubbish") == 0) {
         send_raw(sender);
         return;
@@ -227,6 +242,9 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
         request(sender);
     } else if (message.kind == MESSAGE_REPLY) {
         replied(sender, &message);
+    } else if (message.kind == MESSAGE_ANSWER) {
+        printf("%.*s\n", (int)message.call.text.len, (const char *)message.call.text.data);
+        finish(sender);
     } else {
         printf("%s\n", message_kind_name(message.kind));
         finish(sender);

@@ -28,21 +28,14 @@ if is_variable('pactfs')
   test('cell_etcd_upgrade', python, suite: ['cell', 'heavy'], args: files('etcd_upgrade_test.py'), depends: pactfs, env: compat_env,
     timeout: 600)
 
-  # Beside the programs of releases: make upgrade, and make soak.
-  beside_releases = {
-    'access': ['0.3', files('../cell/access_test.py'), 'TwoNodes.test_an_older_node_admits_none'],
-    'chunk_sharing': ['0.3', files('../cell/chunk_sharing_test.py'), 'Sharing.test_beside_the_release'],
-    'planned_move': ['0.3', files('../cell/planned_move_test.py'), 'BetweenCells.test_mounts_of_the_last_release'],
-    'stores': ['0.3', files('../s3/stores_test.py'), 'Stores.test_release_0_3_cannot_use_an_encrypted_store'],
-    'quorum': ['0.4', files('../cell/quorum_test.py'), 'Sessions'],
-    'absence': ['0.5', files('absence_test.py')],
-    'downgrade': ['0.5', files('downgrade_test.py')],
-    'upgrade_0.3': ['0.3', files('upgrade_test.py')],
-    'upgrade_0.4': ['0.4', files('upgrade_test.py')],
-    'upgrade_standby': ['0.5', files('upgrade_standby_test.py')],
-    'upgrade_0.5': ['0.5', files('upgrade_test.py')],
+  # Beside the program of the previous release: make upgrade, and make soak.
+  beside_release = {
+    'quorum': [files('../cell/quorum_test.py'), 'Sessions'],
+    'absence': files('absence_test.py'),
+    'upgrade_standby': files('upgrade_standby_test.py'),
+    'upgrade': files('upgrade_test.py'),
   }
-  foreach name, words : beside_releases
+  foreach name, words : beside_release
     test('released_' + name, python, suite: ['compat', 'heavy', 'releases'], args: [files('with_release.py'), words],
       depends: [pactfs, cell_tool], env: cell_env, timeout: name.startswith('upgrade') ? 3600 : 900)
   endforeach

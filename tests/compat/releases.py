@@ -4,7 +4,7 @@ import os
 import subprocess
 
 COMMITS = {'0.1': 'bb7a7ef', '0.2': '18b455ea', '0.3': 'c8ce26ec', '0.4': '872cdeca', '0.5': '0c4d0d6e', '0.6': '6b7d3fad'}  # the last one is the latest
-UPGRADED = [release for release in COMMITS if release not in ('0.1', '0.2')]  # while they run
+PREVIOUS = list(COMMITS)[-1]  # the only one that works beside this build
 PRINTED = {'0.3': '0.2'}  # where --version does not name the release
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Runs a test with a released program, which it names in PACTFS_RELEASED. The program is built from git once, in build-releases.
+"""Runs a test with the previous release's program, which it names in PACTFS_RELEASED. Unless that variable names one already, the program
+is built from git once, in build-releases.
 
-  with_release.py RELEASE TEST.py [ARGUMENT...]
-  with_release.py --build       only builds the releases that tests need
+  with_release.py TEST.py [ARGUMENT...]
+  with_release.py --build       only builds the release
 
 Exit code 77: this checkout lacks the history.
 """
@@ -11,6 +12,7 @@ import fcntl
 import os
 import pathlib
 import shutil
+import subprocess
 import sys
 
 import releases
@@ -36,17 +38,19 @@ def program_of(release: str) -> pathlib.Path:
 
 
 def main(words: list[str]) -> int | str:
+    release, given = releases.PREVIOUS, os.environ.get('PACTFS_RELEASED')
+    if not words:
+        return str(__doc__)
+    if not given and not releases.in_git(release):
+        print(f'skipped: this checkout lacks the commit of release {release}; run: git fetch --unshallow')
+        return 0 if words == ['--build'] else SKIPPED
+    program = os.path.abspath(given or program_of(release))
+    if not subprocess.check_output([program, '--version'], text=True).startswith(f'pactfs {release}.'):
+        return f'{program} is not release {release}'
     if words == ['--build']:
-        for release in filter(releases.in_git, releases.UPGRADED):
-            program_of(release)
         return 0
-    if len(words) < 2 or words[0] not in releases.COMMITS:
-        return f'{__doc__}\nThe releases are: {" ".join(releases.COMMITS)}'
-    if not releases.in_git(words[0]):
-        print(f'skipped: this checkout lacks the commit of release {words[0]}; run: git fetch --unshallow')
-        return SKIPPED
-    os.environ['PACTFS_RELEASED'] = str(program_of(words[0]))
-    os.execv(sys.executable, [sys.executable, *words[1:]])
+    os.environ['PACTFS_RELEASED'] = program
+    os.execv(sys.executable, [sys.executable, *words])
 
 
 if __name__ == '__main__':

@@ -112,7 +112,7 @@ static void try_message(struct bytes bytes, struct arena *arena)
     if (wire_decode(bytes, arena, &m) != OK)
         return;
     wire_head_of(&m, &head);
-    INVARIANT(m.version >= WIRE_OLDEST && (head.view.number == 0 || view_sound(&head.view)));
+    INVARIANT(m.version && (head.view.number == 0 || view_sound(&head.view)));
     sink = (m.kind == MESSAGE_REQUEST || m.kind == MESSAGE_WATCH ? look_at_op(&head) : 0) +
            (m.kind == MESSAGE_REPLY ? look_at_result(&head) : 0) + look_at_lists(&head);
     (void)sink;

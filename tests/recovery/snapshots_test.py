@@ -1,9 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Snapshots survive moves and repairs, however many versions of a block they hold; and their files take locks.
-
-PACTFS_RELEASED names the program of an earlier release, which is then tried on each side of a state transfer.
-"""
+"""Snapshots survive moves and repairs, however many versions of a block they hold; and their files take locks."""
 import contextlib
 import fcntl
 import os
@@ -11,14 +8,12 @@ import signal
 import sqlite3
 import struct
 import subprocess
-import unittest
 
 import harness
 import sectors
 from harness import site, until
 from harness.processes import PATIENCE_S, signal_all, text_of, wait_gone
 
-RELEASED = os.environ.get('PACTFS_RELEASED')
 FLOCK = struct.Struct('hhqqi4x')
 VERSIONS = {f's{number}': b''.join(sectors.page(f's{number}', page) for page in range(32)) for number in range(50)}  # three messages
 
@@ -40,24 +35,6 @@ class LongHistory(site.Case):
             os.mkdir(f'{where}/.snapshots/{name}')
         os.unlink(f'{where}/file')
         first.umount(where)
-
-    @unittest.skipUnless(RELEASED, 'needs PACTFS_RELEASED')
-    def test_a_transfer_waits_for_the_upgrade_of_either_side(self):
-        donor, joiner = nodes = self.cell(2)
-        self.fill(donor)
-        for old, new in (nodes, nodes[::-1]):
-            donor.run('volume', 'move', 'v', donor.name)
-            joiner.down()
-            donor.down()
-            os.rename(f'{joiner.home}/volumes', self.path(f'lost-{old.name}'))
-            old.program = RELEASED
-            self.up(*nodes)
-            until('the transfer waits', lambda new=new: 'state transfer waits' in new.log())
-            self.assertNotIn('healthy', donor.state('v'))
-            old.down()
-            old.program = new.program
-            old.up()
-            self.assert_served_by(joiner)
 
     def test_a_moved_and_then_damaged_replica_has_all(self):
         first, second, third = self.cell(3)

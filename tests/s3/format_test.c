@@ -68,8 +68,7 @@ static void no_nonce_is_used_twice(void **state)
             assert_memory_not_equal(stored[i], stored[j], S3_SEGMENT);
 }
 
-/* Release 0.3 reads a definition as s3_store_take does. */
-static void release_0_3_sees_only_its_own_stores(void **state)
+static void definitions_are_stored_plainly(void **state)
 {
     struct s3_store store = {"http://host", "b", .region = "r", .key_id = "id", .secret = "s"},
                     seen;
@@ -83,7 +82,7 @@ static void release_0_3_sees_only_its_own_stores(void **state)
         assert_string_equal(seen.endpoint, store.endpoint);
         assert_int_equal(seen.encrypted, store.encrypted);
         assert_int_equal(s3_store_take(json, &seen, NULL), OK);
-        assert_string_equal(seen.endpoint, kind ? "https://[0.4]" : store.endpoint);
+        assert_string_equal(seen.endpoint, store.endpoint);
         json_decref(json);
         free(text);
     }
@@ -141,7 +140,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_stored_segment_is_read_only_in_its_place),
                                        cmocka_unit_test(no_nonce_is_used_twice),
-                                       cmocka_unit_test(release_0_3_sees_only_its_own_stores),
+                                       cmocka_unit_test(definitions_are_stored_plainly),
                                        cmocka_unit_test(redirects_stay_with_the_provider)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Stores in a real cell: the life of an encryption key, session tokens, versioned buckets, and the metrics of the alerts.
-
-PACTFS_RELEASED names the program of release 0.3, and adds a cell that mixes both.
-"""
+"""Stores in a real cell: the life of an encryption key, session tokens, versioned buckets, and the metrics of the alerts."""
 import os
 import pathlib
 import re
 import shutil
-import unittest
 
 import harness
 from harness import s3_server, site, until
@@ -131,25 +127,6 @@ class Stores(site.Case):
         os.unlink(node.mount('v') + '/file')
         until('every version is deleted', lambda: all(key.endswith('/marker') for key in list(server.versions)))
         self.assertNotIn('-token', node.log())
-
-    @unittest.skipUnless(os.environ.get('PACTFS_RELEASED'), 'PACTFS_RELEASED=PROGRAM')
-    def test_release_0_3_cannot_use_an_encrypted_store(self):
-        node, old = self.cell(2)
-        node.add_store('far', self.server)
-        old.down()
-        old.program = os.environ['PACTFS_RELEASED']
-        old.up()
-        until('it is known as old', lambda: node.json('status')['wire']['common'] == 3)
-        until('it knows the store', lambda: 'needs-release-0.4' in old.run('s3', 'list', code=None).stdout)
-        self.server.requests.clear()
-        self.assertIn('exists', old.add_store('far', self.server, code=1).stderr)
-        self.assertIn('URL', old.run('s3', 'delete', 'far', code=1).stderr)
-        self.assertEqual(self.server.requests, [])
-        self.assertIn('Node n2', node.add_store('other', self.server, code=1).stderr)
-        node.add_store('plain', self.server, '--no-encryption')
-        until('it uses the unencrypted store', lambda: old.succeeds('s3', 'set', 'plain', '--region', s3_server.REGION))
-        old.program = node.program
-        self.assertIn('older version', old.add_store('other', self.server, code=1).stderr)
 
 
 if __name__ == '__main__':

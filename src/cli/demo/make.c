@@ -280,7 +280,7 @@ static int make_volume(const struct demo *demo, const struct contract *contract)
     contract_print_portable(contract, text, sizeof text);
     json_t *request = json_pack("{s:s, s:s, s:s}", "request", "volume-create", "name", DEMO_VOLUME,
                                 "contract", text);
-    int code = volume_add_root_owner(demo->nodes[0].home, NULL, request);
+    int code = volume_add_root_owner(NULL, request);
     if (code == EXIT_DONE)
         code = volume_add_owner(demo->nodes[0].home, text, request);
     json_t *answer = ask_patiently(demo, request);

@@ -152,15 +152,15 @@ enum err admit_volume(struct plane *plane, const struct applicant *applicant,
 
 /* --- nodes that are starting --- */
 
-/* A machine that has just joined counts as soon as the registry says that it runs, and which
- * version. So do the others when this node has just started, as after a power failure. */
-static bool some_start(const struct plane *plane, const struct contract *contract)
+/* A machine that has just joined counts as soon as the registry says that it runs.
+ * So do the others when this node has just started, as after a power failure. */
+static bool some_start(const struct plane *plane)
 {
     const struct catalog *catalog = &plane->catalog;
     bool started = plane_now(plane) - plane->started_ns < ADMIT_WAIT_NS;
     for (uint32_t i = 0; i < catalog->node_count; i++) {
         const struct record_node *node = &catalog->nodes[i].record;
-        bool ready = catalog_alive(catalog, node->number) && places_speaks(contract, node);
+        bool ready = catalog_alive(catalog, node->number);
         bool is_new = plane_wall(plane) - node->joined < (int64_t)ADMIT_WAIT_NS;
         if (!node->leaving && !ready && (started || is_new))
             return true;
@@ -180,5 +180,5 @@ static bool all_ready(const struct plane *plane, const struct contract *contract
 
 bool admit_should_wait(const struct plane *plane, const struct contract *contract, bool names_nodes)
 {
-    return some_start(plane, contract) && (names_nodes || !all_ready(plane, contract));
+    return some_start(plane) && (names_nodes || !all_ready(plane, contract));
 }

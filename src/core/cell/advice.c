@@ -145,13 +145,13 @@ bool advice_add_fewer(struct line *line, const char *name, const struct contract
 
 /* --- a node that cannot leave --- */
 
-static uint32_t count_holders(const struct catalog *catalog, const struct cell_volume *volume,
-                              const struct placement_on *on, uint32_t without)
+static uint32_t count_holders(const struct catalog *catalog, const struct placement_on *on,
+                              uint32_t without)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < catalog->node_count; i++) {
         const struct record_node *node = &catalog->nodes[i].record;
-        count += node->number != without && places_may_hold(&volume->contract, on, node);
+        count += node->number != without && places_may_hold(on, node);
     }
     return count;
 }
@@ -161,7 +161,7 @@ static uint32_t spare_for(const struct catalog *catalog, const struct cell_volum
     for (uint32_t i = 0; i < catalog->node_count; i++) {
         const struct record_node *node = &catalog->nodes[i].record;
         if (!volume_names(volume, node->number) && catalog_alive(catalog, node->number) &&
-            places_may_hold(&volume->contract, &(struct placement_on){0}, node))
+            places_may_hold(&(struct placement_on){0}, node))
             return node->number;
     }
     return 0;
@@ -191,7 +191,7 @@ enum err advice_refuse_leave(const struct catalog *catalog, const struct cell_vo
                              uint32_t node, struct store_error *why)
 {
     const char *name = volume->record.name, *leaver = catalog_node_name(catalog, node);
-    const uint32_t anywhere = count_holders(catalog, volume, &(struct placement_on){0}, node);
+    const uint32_t anywhere = count_holders(catalog, &(struct placement_on){0}, node);
     struct line line = {.buf = why->text, .size = sizeof why->text};
     INVARIANT(volume->sound && !volume->record.deleted);
     if (trusts_nobody(volume)) {
@@ -212,7 +212,7 @@ enum err advice_refuse_leave(const struct catalog *catalog, const struct cell_vo
                      ? " The registry would survive no failure either."
                      : "");
         if (advice_add_fewer(&line, name, &volume->contract, anywhere) &&
-            count_holders(catalog, volume, &volume->on, node) < anywhere)
+            count_holders(catalog, &volume->on, node) < anywhere)
             line_add(&line, " --on any");
     }
     return ERR_NO_VIEW;

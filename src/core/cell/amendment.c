@@ -106,7 +106,6 @@ enum err amendment_plan(struct amendment_plan *plan, const struct catalog *catal
 enum err amendment_check_members(struct amendment_plan *plan, const struct survey *survey)
 {
     INVARIANT(survey_row(survey, plan->goes) != NULL);
-    plan->has_timelines = true;
     for (const struct copy_row *row = survey->rows; row < survey->rows + survey->count; row++) {
         const char *name = survey_name(survey, row->node);
         if (row->node == plan->goes || MUTANT(amendment_beside_fault))
@@ -117,23 +116,17 @@ enum err amendment_check_members(struct amendment_plan *plan, const struct surve
                 "The replica on %s is %s. All that stay have to be up to date before one is "
                 "replaced.",
                 name, row->state == COPY_AWAY ? "unreachable" : "not complete yet");
-        if (wire_require(row->wire_version, WIRE_FEATURE_AMENDMENTS, name, &plan->why) != OK)
-            return ERR_NOTSUP;
-        plan->has_timelines &= wire_has(row->wire_version, WIRE_FEATURE_TIMELINES);
     }
     return OK;
 }
 
 enum err amendment_check_successor(struct amendment_plan *plan, const struct catalog *catalog,
-                                   uint32_t wire_version, bool has_replica)
+                                   bool has_replica)
 {
     const char *name = catalog_node_name(catalog, plan->comes);
     INVARIANT(plan->comes && plan->comes != plan->goes);
-    const enum wire_feature needed =
-        plan->has_timelines ? WIRE_FEATURE_TIMELINES : WIRE_FEATURE_AMENDMENTS;
-    enum err err = wire_require(wire_version, needed, name, &plan->why);
-    if (err != OK || !has_replica) /* AM2 */
-        return err;
+    if (!has_replica) /* AM2 */
+        return OK;
     return err_say(
         &plan->why, ERR_BUSY,
         "Node %s still has an earlier replica of this volume, which it removes within %u "
@@ -176,11 +169,8 @@ static enum err check_keys(struct amendment *amendment, const struct charter *be
     INVARIANT(next->epoch > before->epoch);
     if (!charter_succeeds(next, before)) /* AM3 */
         return err_say(&amendment->why, ERR_PERM,
-                       "The amendment is signed with a revoked key, or by a release that does not "
-                       "know the volume's keys. Make it in the owner's home, with this release.");
-    return next->has_keys ? places_all_have(&amendment->edit.plane->catalog, WIRE_FEATURE_BFT_KEYS,
-                                            &amendment->why) /* AM4 */
-                          : OK;
+                       "The amendment is signed with a revoked key. Make it in the owner's home.");
+    return OK;
 }
 
 enum err amendment_make(struct edit *edit)

@@ -10,7 +10,6 @@
  *   AM2  The successor begins with an empty store, on a node that stays and may have one more.
  *   AM3  The record's charter is authentic, and is replaced only by a successor of a later epoch.
  *        That may skip some: the owner remembers those that a restored registry has lost.
- *   AM4  A charter gets keys only when all nodes can read them.
  */
 #ifndef PACTFS_CORE_CELL_AMENDMENT_H
 #define PACTFS_CORE_CELL_AMENDMENT_H
@@ -29,7 +28,6 @@ enum err charter_admits(const struct record_volume *record, uint32_t node, struc
 
 struct amendment_plan {
     uint32_t goes, comes;
-    bool has_timelines; /* all replicas that stay can have begun one: pbft/timelines.c */
     struct store_error why;
 };
 
@@ -40,7 +38,7 @@ enum err amendment_plan(struct amendment_plan *plan, const struct catalog *catal
 enum err amendment_check_members(struct amendment_plan *plan, const struct survey *survey);
 /* With the answer of the node that comes. */
 enum err amendment_check_successor(struct amendment_plan *plan, const struct catalog *catalog,
-                                   uint32_t wire_version, bool has_replica);
+                                   bool has_replica);
 
 /* --- afterwards --- */
 

@@ -43,7 +43,7 @@ void chunk_policy(const struct catalog *catalog, const struct cell_volume *volum
     out->replace_ns = volume->contract.replace_ns;
     for (uint32_t i = 0; i < catalog->node_count; i++) {
         const struct record_node *node = &catalog->nodes[i].record;
-        if (!places_may_hold(&volume->contract, &volume->on, node))
+        if (!places_may_hold(&volume->on, node))
             continue;
         INVARIANT(!out->count || out->nodes[out->count - 1] < node->number);
         out->racks[out->count] = places_rack(catalog, &volume->contract, node->number);

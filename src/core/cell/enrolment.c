@@ -65,7 +65,7 @@ static void put_node(struct enrolment *e)
     const struct plane *plane = e->edit.plane;
     char next[12];
     struct record_node node = {
-        .number = e->number, .wire_version = WIRE_OLDEST, .joined = plane_wall(plane)};
+        .number = e->number, .wire_version = WIRE_UNREPORTED, .joined = plane_wall(plane)};
     INVARIANT(e->prepared && !catalog_node(&plane->catalog, e->number));
     INVARIANT(!catalog_node_named(&plane->catalog, e->name));
     memcpy(node.name, e->name, sizeof node.name);
@@ -77,7 +77,7 @@ static void put_node(struct enrolment *e)
 
 bool node_is_as_enrolled(const struct record_node *node)
 {
-    return !node->release[0] && node->wire_version == WIRE_OLDEST;
+    return !node->release[0] && node->wire_version == WIRE_UNREPORTED;
 }
 
 /* --- the verdict --- */

@@ -11,10 +11,9 @@
 
 /* --- failure domains --- */
 
-bool places_may_hold(const struct contract *contract, const struct placement_on *on,
-                     const struct record_node *node)
+bool places_may_hold(const struct placement_on *on, const struct record_node *node)
 {
-    return !node->leaving && places_speaks(contract, node) && placement_allows(on, node->number);
+    return !node->leaving && placement_allows(on, node->number);
 }
 
 uint64_t places_rack(const struct catalog *catalog, const struct contract *contract, uint32_t node)
@@ -36,7 +35,7 @@ uint32_t places_domains(const struct catalog *catalog, const struct contract *co
     for (uint32_t i = 0; i < catalog->node_count; i++) {
         const struct record_node *node = &catalog->nodes[i].record;
         uint32_t at = 0;
-        if (node->number == without || !places_may_hold(contract, on, node))
+        if (node->number == without || !places_may_hold(on, node))
             continue;
         racks[count] = places_rack(catalog, contract, node->number);
         while (at < count && (!racks[count] || racks[at] != racks[count]))
@@ -69,11 +68,6 @@ enum err places_all_have(const struct catalog *catalog, enum wire_feature featur
         err = wire_require(node->wire_version, feature, node->name, why);
     }
     return err;
-}
-
-bool places_speaks(const struct contract *contract, const struct record_node *node)
-{
-    return wire_has(node->wire_version, wire_record_feature(contract));
 }
 
 static const struct record_node *node_called(const struct catalog *catalog, const char *name)
@@ -113,23 +107,6 @@ static enum err check_name(const struct catalog *catalog, const char *key, const
     return OK;
 }
 
-static enum err check_version(const struct contract *contract, const struct record_node *node,
-                              struct store_error *why)
-{
-    return wire_require(node->wire_version, wire_record_feature(contract), node->name, why);
-}
-
-enum err places_read(const struct catalog *catalog, const struct contract *contract,
-                     const struct record_volume *record, struct store_error *why)
-{
-    enum err err = OK;
-    for (uint32_t i = 0; i < catalog->node_count && err == OK; i++)
-        for (uint32_t j = 0; j < record->replica_count && err == OK; j++)
-            if (record->replicas[j] == catalog->nodes[i].record.number)
-                err = check_version(contract, &catalog->nodes[i].record, why);
-    return err;
-}
-
 enum err places_sound(const struct catalog *catalog, const struct contract *contract,
                       const struct placement_on *on, struct store_error *why)
 {
@@ -138,13 +115,6 @@ enum err places_sound(const struct catalog *catalog, const struct contract *cont
         err = check_name(catalog, "votes", contract->votes[i].node, on, why);
     if (err == OK && contract->witness[0])
         err = check_name(catalog, "witness", contract->witness, on, why);
-    for (uint32_t i = 0; i < catalog->node_count && err == OK; i++) {
-        const struct record_node *node = &catalog->nodes[i].record;
-        bool named = contract_mentions(contract, node->name) ||
-                     (on->count && placement_allows(on, node->number));
-        if (named)
-            err = check_version(contract, node, why);
-    }
     return err;
 }
 
@@ -160,13 +130,11 @@ uint32_t places_nodes(const struct plane *plane, const struct contract *contract
                       struct placement_node nodes[CELL_NODES_MAX])
 {
     const struct catalog *catalog = &plane->catalog;
-    enum wire_feature needed = wire_record_feature(contract);
     for (uint32_t i = 0; i < catalog->node_count; i++) {
         const struct cell_node *node = &catalog->nodes[i];
         uint32_t replicas = catalog_load(catalog, node->record.number).replicas;
         nodes[i] = (struct placement_node){.number = node->record.number,
-                                           .alive = catalog_alive(catalog, node->record.number) &&
-                                                    wire_has(node->record.wire_version, needed),
+                                           .alive = catalog_alive(catalog, node->record.number),
                                            .leaving = node->record.leaving,
                                            .available = places_free_bytes(node),
                                            .replicas = replicas,

@@ -9,23 +9,17 @@
 #include "core/cell/plane.h"
 #include "core/wire/features.h"
 
-/* Can the node's version read such a contract? */
-bool places_speaks(const struct contract *contract, const struct record_node *node);
-/* Can all nodes that have a replica of the volume? Others would stop theirs. */
-enum err places_read(const struct catalog *catalog, const struct contract *contract,
-                     const struct record_volume *record, struct store_error *why);
 /* Have all nodes of the cell that feature? */
 enum err places_all_have(const struct catalog *catalog, enum wire_feature feature,
                          struct store_error *why);
-/* Has the cell the nodes that the contract names, new enough, and among those of `on`? */
+/* Has the cell the nodes that the contract names, and among those of `on`? */
 enum err places_sound(const struct catalog *catalog, const struct contract *contract,
                       const struct placement_on *on, struct store_error *why);
 /* The node that the contract names as its witness; 0: it names none that stays in the cell. */
 uint32_t places_named_witness(const struct catalog *catalog, const struct contract *contract);
 
-/* Does the node stay, and may it have data of such a volume? */
-bool places_may_hold(const struct contract *contract, const struct placement_on *on,
-                     const struct record_node *node);
+/* Does the node stay, and do the pins allow it? */
+bool places_may_hold(const struct placement_on *on, const struct record_node *node);
 /* Does it run with a writable disk, and does the contract give it data and a vote? */
 bool places_may_lead(const struct catalog *catalog, const struct contract *contract, uint32_t node);
 /* With domain = rack, a number for the node's label `rack`, or for the lack of one. Else 0. */

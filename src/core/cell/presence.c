@@ -266,7 +266,6 @@ enum err places_witness_may_move(struct plane *plane, const struct cell_volume *
     const uint32_t old = places_named_witness(catalog, &volume->contract);
     const uint32_t new = places_named_witness(catalog, after);
     struct places_view view;
-    enum err err = OK;
     places_look(plane, volume, &view);
     if (volume_names(volume, new) && !(places_knows(&view) && places_is_witness(&view, new)))
         return err_say(why, ERR_CONTRACT,
@@ -276,14 +275,5 @@ enum err places_witness_may_move(struct plane *plane, const struct cell_volume *
                        old || places_knows(&view)
                            ? ""
                            : ". If it is the witness already, run this on the primary's node");
-    if (!volume_names(volume, old) || !catalog_alive(catalog, old))
-        return OK;
-    /* A primary of release 0.2 would drop a replica with data instead of a witness that runs. */
-    for (uint32_t i = 0; err == OK && i < volume->record.replica_count; i++) {
-        const struct cell_node *row = catalog_node(catalog, volume->record.replicas[i]);
-        if (row)
-            err = wire_require(row->record.wire_version, WIRE_FEATURE_REPLICA_MOVE,
-                               row->record.name, why);
-    }
-    return err;
+    return OK;
 }

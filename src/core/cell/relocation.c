@@ -79,21 +79,6 @@ static enum err check_target(const struct plane *plane, const struct cell_volume
     return OK;
 }
 
-/* Any replica may become the primary during the move. */
-static enum err check_versions(const struct catalog *catalog, const struct cell_volume *volume,
-                               uint32_t to, struct store_error *why)
-{
-    for (uint32_t i = 0; i < catalog->node_count; i++) {
-        const struct record_node *node = &catalog->nodes[i].record;
-        if ((node->number == to || volume_names(volume, node->number)) &&
-            (wire_require(node->wire_version, WIRE_FEATURE_REPLICA_MOVE, node->name, why) != OK ||
-             wire_require(node->wire_version, wire_record_feature(&volume->contract), node->name,
-                          why) != OK))
-            return ERR_NOTSUP;
-    }
-    return OK;
-}
-
 static enum err check_count(const struct cell_volume *volume, struct store_error *why)
 {
     const struct record_volume *record = &volume->record;
@@ -145,8 +130,6 @@ static enum err check(struct cell_command *command, const struct cell_volume *vo
     enum err err = check_target(plane, volume, move->to, why);
     if (err == OK)
         err = check_source(plane, volume, move->from, why);
-    if (err == OK)
-        err = check_versions(&plane->catalog, volume, move->to, why);
     if (err == OK)
         err = check_count(volume, why);
     return err == OK ? check_space(command, volume) : err;

@@ -37,7 +37,6 @@ struct copy_row {
     bool serves, writes, joins;
     bool witness;      /* also when it is away */
     struct stamp last; /* when it is whole, or a witness */
-    uint32_t wire_version;
     char trouble[160];
 };
 

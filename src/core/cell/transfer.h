@@ -129,7 +129,7 @@ enum err transfer_check_volume(const struct cell_volume *volume, enum migration_
                                struct store_error *why);
 /* NULL: its chunks can move now. Otherwise the reason; static. */
 const char *transfer_chunks_obstacle(const struct cell_volume *volume,
-                                     const struct chunk_overview *chunks, bool has_old_mount);
+                                     const struct chunk_overview *chunks);
 enum err transfer_apply_begin(struct transfer_command *command);
 enum err transfer_apply_cancel(struct transfer_command *command);
 

@@ -45,7 +45,7 @@ enum err transfer_check_volume(const struct cell_volume *volume, enum migration_
 }
 
 const char *transfer_chunks_obstacle(const struct cell_volume *volume,
-                                     const struct chunk_overview *chunks, bool has_old_mount)
+                                     const struct chunk_overview *chunks)
 {
     INVARIANT(cell_has_chunks(volume));
     if (!chunks->counted)
@@ -54,8 +54,6 @@ const char *transfer_chunks_obstacle(const struct cell_volume *volume,
         return "some chunks have no readable copy. Start their nodes, or delete the files";
     if (chunks->counts.origin_bytes)
         return "its chunks are still arriving from its last cell. Wait for that";
-    if (has_old_mount)
-        return "a mount of release 0.3 could not follow its chunks. Upgrade or unmount it";
     if (volume->record.chunks_held)
         return "it was rescued, and unlisted chunks would stay behind. Release them first";
     return NULL;

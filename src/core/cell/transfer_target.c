@@ -66,10 +66,6 @@ static enum err check_offer(struct transfer_command *command, struct placement_o
                                         .needs_all_replicas = true};
     INVARIANT(command->kind == TRANSFER_ADMIT && !migration_refuses(&offer->contract));
     enum err err = check_history(&plane->catalog, &offer->volume, &command->why);
-    if (err == OK && offer->contract.data == DATA_CHUNKS)
-        err = places_all_have(&plane->catalog, WIRE_FEATURE_CHUNK_IMPORT, &command->why);
-    if (err == OK && standby)
-        err = places_all_have(&plane->catalog, WIRE_FEATURE_STANDBY, &command->why);
     return err == OK ? admit_volume(plane, &applicant, replicas, &command->why) : err;
 }
 

@@ -204,8 +204,8 @@ static enum err check_setting(struct setting *s, struct store_error *why)
 {
     const struct catalog *catalog = catalog_of(s->command);
     const struct contract *before = &s->volume->contract, *contract = &s->contract;
-    enum err err = places_read(catalog, contract, &s->volume->record, why);
-    if (err == OK && s->new_witness)
+    enum err err = OK;
+    if (s->new_witness)
         err = places_witness_may_move(s->command->edit.plane, s->volume, contract, why);
     if (err == OK)
         err = set_pins(s);
@@ -311,7 +311,7 @@ static enum err check_rename(const struct cell_command *command, const struct ce
                        "The volume '%s' is moving, so it cannot be renamed. Wait for the move, or "
                        "cancel it: pactfs volume move %s --cancel",
                        name, name);
-    return places_all_have(&plane->catalog, WIRE_FEATURE_RENAME, why);
+    return OK;
 }
 
 /* Everything but name/NAME refers to a volume by its UUID. */

@@ -142,10 +142,7 @@ enum err volume_rescue_choose(struct volume_rescue *rescue)
                        "No complete replica of '%s' is reachable. Start the nodes that have one.",
                        rescue->name);
     rescue->unfences = copy_waits(rescue->chosen->state) && rescue->chosen->state != COPY_DOUBTS;
-    if (!places_vote(volume))
-        return OK;
-    return wire_require(rescue->chosen->wire_version, WIRE_FEATURE_VOTE_RESCUE,
-                        survey_name(survey, rescue->chosen->node), &rescue->why);
+    return OK;
 }
 
 enum err volume_rescue_make(struct edit *edit)

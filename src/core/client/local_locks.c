@@ -43,7 +43,7 @@ bool local_locks_execute(struct local_locks *locks, struct request *request)
         request->err = OK;
         return true;
     }
-    if (!lock_has_room(locks->table, 0, &op->lock, 0, LOCKS_MAX_MANY)) {
+    if (!lock_has_room(locks->table, 0, &op->lock, 0)) {
         request->err = ERR_NOLCK;
         return true;
     }

@@ -46,7 +46,7 @@ void moment_free(struct moment *moment);
 
 /* The state at `wall_ns`, nanoseconds since 1970 by the primary's clock; 0: the earliest that is
  * kept. done(ctx, err) once, maybe before it returns. SNAPSHOT_GONE: that is not kept (any more);
- * LIMIT: too many are read; NOTSUP: the primary is of an earlier version. */
+ * LIMIT: too many are read. */
 void moment_begin(struct moment *moment, uint64_t wall_ns, void (*done)(void *ctx, enum err err),
                   void *ctx);
 /* The same of the state that the time of a stamp names. */

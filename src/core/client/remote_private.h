@@ -277,7 +277,7 @@ void syncs_tick(struct remote *remote, uint64_t now);
 /* Is a request, which is asked for now, to be answered only when it is on the disks? */
 bool syncs_wait(struct remote *remote, const struct request *request);
 /* The slot's request was answered. */
-void syncs_note(struct remote *remote, const struct slot *slot, const struct message *reply);
+void syncs_note(struct remote *remote, const struct slot *slot);
 
 /* --- session.c --- */
 

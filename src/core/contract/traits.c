@@ -202,13 +202,3 @@ void contract_for_guest(struct contract *contract, uint64_t expire_ns)
     contract->server = SERVER_STATEFUL;
     contract->durable = DURABLE_ANSWERED;
 }
-
-void contract_as_primary(struct contract *contract)
-{
-    contract->preset = PRESET_STRONG;
-    contract->replicate = REPLICATE_PRIMARY;
-    contract->read = READ_PRIMARY;
-    contract->write = WRITE_PRIMARY;
-    contract->read_votes = contract->write_votes = 0;
-    contract->page_cache = false;
-}

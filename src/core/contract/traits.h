@@ -54,15 +54,12 @@ static inline bool contract_scheme_is_original(const struct contract *contract)
 }
 
 /* OK, or NOTSUP with a sentence in `why` (which may be NULL) that names the volume, the cause and
- * the way out. OK says nothing about nodes of earlier versions. */
+ * the way out. */
 enum err contract_offers(const struct contract *contract, enum feature feature, const char *volume,
                          struct store_error *why);
 
 /* Changes a volume's contract into that of a guest's mount: it reads from any replica and caches
  * for `expire_ns`, so it needs no lease and no session. */
 void contract_for_guest(struct contract *contract, uint64_t expire_ns);
-
-/* Changes a contract with votes into the primary-backup one that looks the same to a mount. */
-void contract_as_primary(struct contract *contract);
 
 #endif

@@ -9,11 +9,10 @@
 
 struct digest {
     struct workspace *ws;
-    bool versioned;
     uint64_t sum; /* so the order of the inodes does not matter */
 };
 
-static uint64_t digest_of(const struct fs_attr *attr, bool versioned)
+static uint64_t digest_of(const struct fs_attr *attr)
 {
     uint8_t text[28] = {0};
     struct cursor cur = cursor_over(text, sizeof text);
@@ -22,7 +21,7 @@ static uint64_t digest_of(const struct fs_attr *attr, bool versioned)
     put_u32(&cur, attr->gid);
     if ((attr->mode & FS_TYPE) != FS_DIR) {
         put_u64(&cur, attr->size);
-        put_u64(&cur, (uint64_t)(versioned ? fs_version_tag(attr) : attr->ctime));
+        put_u64(&cur, (uint64_t)fs_version_tag(attr));
     }
     INVARIANT(!cur.bad);
     return checksum64(text, sizeof text, attr->ino);
@@ -37,18 +36,18 @@ static bool add_inode(void *ctx, const struct ws_found *object)
         inode_decode(&digest->ws->arena, object->key.ino, before.value, &inode) != OK)
         return true;
     const struct fs_attr attr = inode_attr(&inode);
-    digest->sum += digest_of(&attr, digest->versioned);
+    digest->sum += digest_of(&attr);
     return true;
 }
 
 uint64_t fs_precondition_of(const struct fs_attr *attr)
 {
-    return digest_of(attr, true);
+    return digest_of(attr);
 }
 
-uint64_t fs_precondition(struct workspace *ws, bool versioned)
+uint64_t fs_precondition(struct workspace *ws)
 {
-    struct digest digest = {.ws = ws, .versioned = versioned};
+    struct digest digest = {.ws = ws};
     ws_each_object(ws, true, add_inode, &digest);
     return digest.sum;
 }

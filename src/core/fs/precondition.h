@@ -9,10 +9,9 @@
 #include "core/fs/fs.h"
 
 /* Of the inodes that the workspace writes, as they were before. Reading a file does not alter it,
- * nor do other names that come and go in a directory. Part of the wire protocol. `versioned`:
- * both ends have WIRE_FEATURE_VERSIONS. It matters only where a clock was behind (version.h). */
-uint64_t fs_precondition(struct workspace *ws, bool versioned);
-/* The same, versioned, for a change that writes only the inode with these attributes. */
+ * nor do other names that come and go in a directory. Part of the wire protocol. */
+uint64_t fs_precondition(struct workspace *ws);
+/* The same for a change that writes only the inode with these attributes. */
 uint64_t fs_precondition_of(const struct fs_attr *attr);
 
 #endif

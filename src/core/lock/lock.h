@@ -12,9 +12,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LOCKS_MAX      8192u      /* held and waited for by one session, with any release */
-#define LOCKS_MAX_MANY 16384u     /* with WIRE_FEATURE_MANY_LOCKS: as many as a claim carries */
-#define LOCK_END       UINT64_MAX /* the last byte of the longest range */
+#define LOCKS_MAX 16384u     /* held and waited for by one session: as many as a claim carries */
+#define LOCK_END  UINT64_MAX /* the last byte of the longest range */
 /* A mount's own lock on the byte LOCK_END of SQLite's shared memory: io/fuse/shm.c. */
 #define LOCK_GUARD_OWNER UINT64_MAX
 

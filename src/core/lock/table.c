@@ -487,15 +487,14 @@ static bool is_full(const struct lock_table *table, const struct file *file,
 }
 
 bool lock_has_room(const struct lock_table *table, uint64_t session, const struct lock *lock,
-                   uint64_t number, uint32_t most)
+                   uint64_t number)
 {
     const struct party *party = party_find(table, session);
-    INVARIANT(most <= LOCKS_MAX_MANY);
     if (!party)
         return true;
     const struct process *process = hash_find(&party->processes, by_pid, &lock->pid);
     const uint32_t used = used_at_most(party), own = process ? process->held : 0;
-    if (used <= most && (most < LOCKS_MAX_MANY || own <= 2 * (most - used)))
+    if (used <= LOCKS_MAX && own <= 2 * (LOCKS_MAX - used))
         return true;
     const struct file *file = file_find(table, lock);
     const struct owner *owner = owner_find(table, session, lock->owner);
@@ -809,7 +808,7 @@ void lock_wait_again(struct lock_table *table, uint64_t session, const struct lo
 struct lock_table *lock_table_new(void)
 {
     struct lock_table *table = zalloc(sizeof *table);
-    table->most = LOCKS_MAX_MANY;
+    table->most = LOCKS_MAX;
     RB_INIT(&table->files);
     RB_INIT(&table->parties);
     TAILQ_INIT(&table->granted);

@@ -19,7 +19,7 @@ void lock_table_free(struct lock_table *table); /* NULL: nothing */
 
 /* Now or not: the owner has `lock` on its range, and what it had there is replaced; or (LOCK_NONE)
  * has nothing there. OK; HELD: another's lock is in the way, nothing has changed; NOLCK: the
- * session has LOCKS_MAX_MANY. */
+ * session has LOCKS_MAX. */
 enum err lock_take(struct lock_table *table, uint64_t session, const struct lock *lock);
 /* The same of what another table has granted: whoever seems to be in the way has given it back, and
  * the word of that is to come. OK or NOLCK. */
@@ -32,11 +32,11 @@ enum err lock_note(struct lock_table *table, uint64_t session, const struct lock
  * flock(2) does). */
 enum err lock_wait(struct lock_table *table, uint64_t session, const struct lock *lock,
                    uint64_t number);
-/* Before a program's lock_take or lock_wait (`number`; else 0): may it have more? With `most` below
- * LOCKS_MAX_MANY that is the session's limit. Otherwise each process may hold twice as many locks
- * as its session has left, so none takes the last (dynamic thresholds: Choudhury, Hahne 1998). */
+/* Before a program's lock_take or lock_wait (`number`; else 0): may it have more? Each process may
+ * hold twice as many locks as its session has left, so none takes the last (dynamic thresholds:
+ * Choudhury, Hahne 1998). */
 bool lock_has_room(const struct lock_table *table, uint64_t session, const struct lock *lock,
-                   uint64_t number, uint32_t most);
+                   uint64_t number);
 /* This wait of the lock's owner ends. False: there is none such; it may have been granted. */
 bool lock_cancel(struct lock_table *table, uint64_t session, const struct lock *lock,
                  uint64_t number);
@@ -75,7 +75,7 @@ void lock_each(const struct lock_table *table, uint64_t session,
  * Two tables that were asked the same, with the same places, hold and answer the same. One that was
  * made from what lock_each and lock_each_wait say goes on as the other does. */
 
-/* LOCKS_MAX_MANY otherwise: held and waited for by one session. */
+/* LOCKS_MAX otherwise: held and waited for by one session. */
 void lock_most(struct lock_table *table, uint32_t most);
 /* The waits that begin from now on stand behind all that began with a smaller place. */
 void lock_place(struct lock_table *table, uint64_t place);

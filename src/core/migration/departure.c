@@ -389,8 +389,6 @@ static void freeze(struct departure *d, struct replica_manager *rm, enum export_
         give_up(d, rm, "the promotion is no longer requested");
     else if (stage == EXPORT_BLOCKED)
         give_up(d, rm, "a transaction did not end in time");
-    else if (export_has_old_mount(rm))
-        give_up(d, rm, "a mount of release 0.3 cannot follow chunks; upgrade or unmount it");
     else if (stage == EXPORT_QUIESCING && waited > d->timing.failover)
         give_up(d, rm, "requests did not end in time");
     else if (stage == EXPORT_FROZEN && (all(d, has_voted) || MUTANT(move_without_votes)))

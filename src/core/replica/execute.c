@@ -236,8 +236,7 @@ static void end_share(struct request *request)
 static bool may_share(const struct request *request)
 {
     const struct replica *replica = request->replica;
-    return chunk_share_applies(replica_chunks(replica), &request->op) && !replica->asks &&
-           !(request->bars_sharing && request->bars_sharing(request));
+    return chunk_share_applies(replica_chunks(replica), &request->op) && !replica->asks;
 }
 
 /* A copy that cannot share chunks is an ordinary one. */

@@ -40,10 +40,6 @@ struct group_ops {
     bool (*has_room)(const struct group *group);
     /* Does this node's change go ahead of those that wait for has_room? NULL: none does. */
     bool (*goes_ahead)(struct group *group, uint32_t from, const struct fs_op *op);
-    /* Does every member know limits for users and directories? */
-    bool (*knows_limits)(const struct group *group);
-    /* Is a replica known to be too old for this? NULL where servers are stateless. */
-    bool (*lacks)(const struct group *group, enum wire_feature feature);
     /* Is every member, and every replica that joins, known to have it? NULL: no. */
     bool (*all_have)(const struct group *group, enum wire_feature feature);
     /* Into an answer: what can still be stored, where the least is left. */
@@ -56,9 +52,6 @@ struct group_ops {
     /* Nobody else can have committed anything until `since`: an answer that rests on what was read
      * then may go. False: clients_release runs when it is so. */
     bool (*confirms)(struct group *group, uint64_t since);
-    /* OK: all members keep what only snapshots need; NOTSUP: one would lose it; BUSY: not all have
-     * been heard of. */
-    enum err (*keeps_snapshots)(const struct group *group);
     /* A client misses a snapshot. True: it may be about to appear here. Or NULL. */
     bool (*expects_snapshot)(struct group *group);
     /* What an answer rests on, for its client to show to others; or NULL (the function). */

@@ -103,9 +103,7 @@ struct request {
     bool awaited;       /* something else may have run since the first answer to this attempt */
     bool entered;       /* a call into the store that may answer at once is under way */
     bool (*is_locked)(void *request, uint64_t ino); /* in: as that of struct apart; or NULL */
-    /* in: is a replica too old for FS_COPY_SHARE? NULL: none is */
-    bool (*bars_sharing)(const struct request *request);
-    struct chunk_share *share; /* of an attempt at such a copy; else NULL */
+    struct chunk_share *share;                      /* of an attempt at such a copy; else NULL */
 
     /* All above is zero after request_begin; what follows stays as it is. */
     void (*done)(struct request *request); /* in: runs once, unless the call answered true */

@@ -22,7 +22,7 @@ enum own_place {
     OWN_LINEAGE_PROGRESS = 513,
     OWN_STANDBY_PROVENANCE = 514,
     OWN_GUARD_PRESERVED = 515,
-    OWN_GOSSIP_CLAIMS = 768,
+    OWN_RETIRED = 768,     /* older gossip replicas have it; never reuse it */
     OWN_PBFT_AREAS = 1024, /* and all places behind it, except OWN_DEDUP */
 };
 #define OWN_DEDUP UINT64_MAX /* too large for an enum */

@@ -2,6 +2,7 @@
  *
  * decode.c: bytes into messages. The bytes may come from anybody: nothing here is an assertion.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "core/wire/private.h"
@@ -174,7 +175,7 @@ enum err wire_decode(struct bytes bytes, struct arena *arena, struct message *ou
         return ERR_DECODE;
     out->version = version;
     out->kind = (enum message_kind)kind;
-    if (version < WIRE_OLDEST || !wire_kind_of(kind))
+    if (!version || !wire_kind_of(kind))
         return ERR_NOTSUP;
     struct wire_budget budget = {arena, len + WIRE_MEMORY};
     ProtobufCAllocator allocator = wire_allocator(&budget);
@@ -190,4 +191,27 @@ enum err wire_decode(struct bytes bytes, struct arena *arena, struct message *ou
     if (!scopes_valid(out->scopes))
         return ERR_DECODE;
     return stray_payload || out->body.len > WIRE_BODY_MAX ? ERR_DECODE : OK;
+}
+
+struct bytes wire_refusal(uint32_t version, const char *who, struct arena *arena)
+{
+    struct store_error why;
+    const size_t room = sizeof why.text + 64;
+    char *text = arena_alloc(arena, room);
+    const enum err err = wire_admit(version, who, &why);
+    INVARIANT(err != OK);
+    snprintf(text, room, "{\"ok\":false,\"code\":\"%s\",\"error\":\"%s\"}", err_name(err),
+             why.text);
+    return bytes_from(text);
+}
+
+enum err wire_receive(struct bytes bytes, struct arena *arena, struct message *out)
+{
+    const enum err err = wire_decode(bytes, arena, out);
+    if (err != OK || out->version >= WIRE_OLDEST)
+        return err;
+    if (out->kind != MESSAGE_ANSWER)
+        return ERR_NOTSUP;
+    out->call.text = wire_refusal(out->version, "A node", arena);
+    return OK;
 }

@@ -196,7 +196,7 @@ struct message_numbers {
 struct message_space {
     uint64_t total, left; /* bytes for the volume; total 0: unknown */
     uint32_t state;       /* between replicas: enum store_space */
-    bool counts_quotas;   /* between replicas: the sender does */
+    bool counts_quotas;   /* always set: a primary of 0.6 asks for it */
     uint64_t near_quota;  /* to a client: a quota_bit for each account that is */
 };
 
@@ -478,7 +478,6 @@ struct message_pbft_state {
 
 /* --- gossip --- */
 
-/* All zero without WIRE_FEATURE_GOSSIP_REPAIR. */
 struct message_have {
     uint64_t incarnation, your_incarnation;
     uint64_t floor; /* the time up to which the sender trims its journal */

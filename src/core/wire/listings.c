@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * listings.c: see listings.h. These are the encodings of release 0.2.
+ * listings.c: see listings.h. These encodings are released, and never change.
  */
 #include "core/wire/listings.h"
 

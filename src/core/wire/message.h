@@ -118,9 +118,14 @@ void message_echo(struct message *answer, const struct message *question);
  * whose payload has to be op.value). */
 struct bytes wire_encode(const struct message *message, struct arena *arena);
 
-/* DECODE: not a message, or one that breaks a limit; NOTSUP: of a version older than WIRE_OLDEST,
- * or a kind that is not known (out->kind and out->version are set). */
+/* Of any version, because some messages are stored. DECODE: not a message, or one that breaks a
+ * limit; NOTSUP: of a kind that is not known (out->kind and out->version are set). */
 enum err wire_decode(struct bytes bytes, struct arena *arena, struct message *out);
+/* Likewise, for what has come over a connection: WF3 of features.h. From a sender before
+ * WIRE_OLDEST, an ANSWER becomes a refusal; any other message is decoded, but yields NOTSUP. */
+enum err wire_receive(struct bytes bytes, struct arena *arena, struct message *out);
+/* The text of an ANSWER with the refusal of wire_admit; in the arena. `who` has no quotes. */
+struct bytes wire_refusal(uint32_t version, const char *who, struct arena *arena);
 
 /* Encodes, and sends head and payload as one message. As net_ops.send. */
 enum err wire_send(struct net *net, uint32_t to, const struct message *message,

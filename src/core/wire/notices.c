@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * notices.c: see notices.h. These are the encodings of release 0.3.
+ * notices.c: see notices.h. These encodings are stored, and never change.
  */
 #include "core/wire/notices.h"
 
@@ -10,7 +10,7 @@
 #define EXPIRES  0x2u
 #define TAKES    0x100u
 #define DELETES  0x200u
-#define KEPT     0x400u /* from here on: WIRE_FEATURE_OMISSION */
+#define KEPT     0x400u
 #define MERGED   0x800u
 #define REROUTES 0x1000u
 #define COPIED   0x2000u /* since release 0.6 */

@@ -38,7 +38,7 @@ struct reroute_notice {
     bool replaces;     /* `to` takes the place of `from`, so all its writers follow */
 };
 
-/* A salvage has copied a version of its file `original`. Release 0.5 refuses this notice. */
+/* A salvage has copied a version of its file `original`. */
 #define COPY_CLOCK_MAX 255u
 struct copy_notice {
     uint64_t copy, original;

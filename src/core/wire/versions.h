@@ -3,7 +3,7 @@
  * versions.h: nodes of two versions in one cell: a net.h around another that hears which version
  * each node speaks, and sends nothing that an older one would not understand.
  *
- * A cell is upgraded node by node while it works, and may go back the same way. So a kind of
+ * A cell is upgraded node by node while it works. So a kind of
  * message that came with version v and has SCOPE_CELL is for a cell of which every node speaks v;
  * whoever wants to send it asks versions_common, or tries and is told NOTSUP.
  *
@@ -11,11 +11,11 @@
  *   V1  The common version is the least of what the nodes of the cell said last, this one's
  *       included; a node that never said any counts as WIRE_OLDEST.
  *   V2  A kind that came with version v goes to a node only while the common version is v or more,
- *       and that node has said v on the connection that stands: it may have come back as it was
- *       before.
+ *       and that node has said v on the connection that stands: it may have been restored from an
+ *       older image.
  *   V3  What the registry says of a node counts until the node says something itself.
  *   V4  Any other kind asks only of its receiver to be new, and of that what is known: the
- *       replicas of a volume have nothing older to say first, and who went back ignores it.
+ *       replicas of a volume have nothing older to say first.
  */
 #ifndef PACTFS_WIRE_VERSIONS_H
 #define PACTFS_WIRE_VERSIONS_H

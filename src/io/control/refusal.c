@@ -28,7 +28,6 @@ json_t *refusal_new(enum err code, const char *format, ...)
     return refusal;
 }
 
-/* Commands up to release 0.3 recognise this code and the sentence's first words. */
 json_t *refusal_unknown(const char *what, const char *name, const char *nearest)
 {
     json_t *refusal = nearest ? refusal_new(ERR_USAGE, "There is no %s '%.40s'; did you mean '%s'?",
@@ -51,14 +50,7 @@ enum err refusal_code(const json_t *answer)
 
 bool refusal_is_unknown(const json_t *answer)
 {
-    /* Up to release 0.3, nodes, mounts and local volumes say it only in words. */
-    static const char *const released[] = {"There is no request '", "A mount understands ",
-                                           "the request is not known;"};
-    const char *sentence = json_get_string(answer, "error");
-    for (size_t i = 0; sentence && i < sizeof released / sizeof *released; i++)
-        if (strncmp(sentence, released[i], strlen(released[i])) == 0)
-            return true;
-    return sentence && json_get_string(answer, "unknown");
+    return json_get_string(answer, "unknown") != NULL;
 }
 
 bool refusal_is_transient(const json_t *answer)

@@ -19,8 +19,7 @@ __attribute__((format(printf, 2, 3))) json_t *refusal_new(enum err code, const c
 /* For a "request" or "parameter" that this process does not know. `nearest` may be NULL. */
 json_t *refusal_unknown(const char *what, const char *name, const char *nearest);
 
-/* OK for a positive answer, UNREACHABLE for NULL, and IO for a code that is absent (up to release
- * 0.3) or unknown. */
+/* OK for a positive answer, UNREACHABLE for NULL, and IO for a code that is absent or unknown. */
 enum err refusal_code(const json_t *answer);
 /* Does the process that answered lack the request or a parameter? It has then done nothing. */
 bool refusal_is_unknown(const json_t *answer);

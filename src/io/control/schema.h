@@ -6,8 +6,7 @@
  * (refusal.h). Each process that answers requests has one table of them.
  *
  *   SC1  A handler sees only declared parameters of the declared types, and all required ones.
- *   SC2  A dry run has a name of its own, DRY_RUN_PREFIX NAME. Releases up to 0.3 ignore an unknown
- *        parameter, and would make the change; they refuse an unknown name.
+ *   SC2  A dry run has a name of its own, DRY_RUN_PREFIX NAME.
  */
 #ifndef PACTFS_IO_CONTROL_SCHEMA_H
 #define PACTFS_IO_CONTROL_SCHEMA_H
@@ -44,9 +43,6 @@ struct parameter {
 #define NO_PARAMETERS     {MAY(UNUSED, NULL)}
 /* clang-format on */
 
-/* The first release that answers a request. The value is its minor and its wire version. */
-enum request_since { SINCE_0_1 = 1, SINCE_0_2, SINCE_0_3, SINCE_0_4, SINCE_0_5, SINCE_0_6 };
-
 enum request_trait {
     REQUEST_ONCE = 0,
     REQUEST_REPEATABLE = 1, /* it may be sent again when its outcome is unknown */
@@ -57,7 +53,6 @@ enum request_trait {
 
 struct request_spec {
     const char *name;
-    enum request_since since;
     unsigned traits; /* enum request_trait */
     struct parameter parameters[PARAMETERS_MAX];
 };

@@ -162,20 +162,6 @@ void s3_store_set_folder(struct s3_store *store, const uint8_t cell[16], const c
 
 /* --- in the registry --- */
 
-bool s3_store_needs_0_4(const struct s3_store *store)
-{
-    return store->encrypted || store->keys_file[0];
-}
-
-/* Release 0.3 would let `s3 add` overwrite a definition that it cannot read. It accepts this one,
- * and libcurl rejects the endpoint as malformed, before any look-up or connection. */
-static json_t *wrapped_for_0_3(json_t *definition)
-{
-    return json_pack("{s:s, s:s, s:s, s:s, s:o}", "endpoint", "https://[0.4]", "bucket",
-                     "needs-release-0.4", "key_id", "none", "secret", "none", "definition",
-                     definition);
-}
-
 char *s3_store_encode(const struct s3_store *store)
 {
     char key[S3_KEY_TEXT];
@@ -183,13 +169,12 @@ char *s3_store_encode(const struct s3_store *store)
     if (store->encrypted)
         json_object_set_new(json, "encryption_key",
                             json_string(hex_print(store->encryption_key, S3_KEY_BYTES, key)));
-    if (s3_store_needs_0_4(store))
-        json = wrapped_for_0_3(json);
     char *text = allocated(json_dumps(json, JSON_COMPACT));
     json_decref(json);
     return text;
 }
 
+/* Releases 0.4 to 0.6 have wrapped some definitions in another. */
 bool s3_store_decode(struct bytes value, struct s3_store *out)
 {
     json_t *json = json_loadb((const char *)value.data, value.len, 0, NULL);

@@ -37,12 +37,9 @@ bool s3_region_sound(const char *region);
 enum err s3_store_take(const json_t *object, struct s3_store *store, struct store_error *error);
 /* Those members; never the encryption key. */
 json_t *s3_store_json(const struct s3_store *store, bool with_keys);
-/* Sets `folder` to that of a cell's store with this name. Encrypted objects have their own folder,
- * which release 0.3 cannot name. */
+/* Sets `folder` to that of a cell's store with this name. Encrypted objects have their own folder. */
 void s3_store_set_folder(struct s3_store *store, const uint8_t cell[16], const char *name);
 
-/* Would release 0.3 misuse this store? It then sees one to which it can send no request. */
-bool s3_store_needs_0_4(const struct s3_store *store);
 /* The value in the registry, with all keys; the caller frees it. */
 char *s3_store_encode(const struct s3_store *store);
 bool s3_store_decode(struct bytes value, struct s3_store *out);

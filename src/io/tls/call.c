@@ -177,7 +177,7 @@ static bool take_answer(struct attempt *attempt, struct bytes bytes)
 {
     struct asking *asking = attempt->asking;
     struct message message;
-    if (wire_decode(bytes, &asking->arena, &message) != OK || message.kind != MESSAGE_ANSWER ||
+    if (wire_receive(bytes, &asking->arena, &message) != OK || message.kind != MESSAGE_ANSWER ||
         message.serial != SERIAL)
         return true;
     asking->answer = allocated(malloc(message.call.text.len + 1));

@@ -48,7 +48,8 @@ struct maintenance;
 
 struct cell_refused {
     uint64_t malformed, kinds, rights, full;
-    uint64_t unknown; /* kinds that a newer version may know */
+    uint64_t unknown;     /* kinds that a newer version may know */
+    uint64_t tell_old_ns; /* from then on, a peer that is too old is logged again */
 };
 
 struct cell {

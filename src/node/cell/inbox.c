@@ -17,6 +17,8 @@
 #include "node/cell/volumes/chunks.h"
 #include "node/cell/volumes/loop.h"
 
+#define TELL_OLD_MS 60000u /* between two lines in the log about a peer that is too old */
+
 void cell_send(struct cell *cell, uint32_t to, const struct message *message)
 {
     arena_reset(&cell->out);
@@ -74,6 +76,25 @@ static void refuse(struct cell *cell, uint32_t from, const struct message *messa
     cell_send(cell, from, &reply);
 }
 
+/* Only a call is answered. To a mount's other messages this node seems unreachable, so the mount
+ * keeps its unsent changes for the next process. */
+static void refuse_old(struct cell *cell, uint32_t from, const struct message *message)
+{
+    const struct identity *identity = transport_who(cell->transport, from);
+    struct message answer = {.kind = MESSAGE_ANSWER, .serial = message->serial};
+    struct store_error why;
+    cell->refused.kinds++;
+    if (message->kind == MESSAGE_CALL) {
+        answer.call.text = wire_refusal(message->version, "This machine", &cell->in);
+        cell_send(cell, from, &answer);
+    }
+    if (!identity || !identity->role || cell_now(cell) < cell->refused.tell_old_ns)
+        return;
+    cell->refused.tell_old_ns = cell_now(cell) + TELL_OLD_MS * CELL_MS;
+    (void)wire_admit(message->version, identity->name, &why);
+    journal_error("%s", why.text);
+}
+
 /* A7: is what it is about there for a guest? */
 static bool is_open(const struct cell *cell, const struct message *message)
 {
@@ -106,9 +127,12 @@ void inbox_deliver(void *ctx, uint32_t from, struct bytes bytes)
     struct cell *cell = ctx;
     struct message message;
     arena_reset(&cell->in);
-    enum err err = wire_decode(bytes, &cell->in, &message);
+    enum err err = wire_receive(bytes, &cell->in, &message);
     if (err == ERR_NOTSUP) {
-        cell->refused.unknown++;
+        if (message.version < WIRE_OLDEST)
+            refuse_old(cell, from, &message);
+        else
+            cell->refused.unknown++;
         return;
     }
     if (err != OK) {

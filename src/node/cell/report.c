@@ -287,7 +287,7 @@ static void add_identity(json_t *line, const struct cell_volume *volume)
                                   "created", (json_int_t)identity->created));
 }
 
-/* From its simplified contract, a mount cannot tell whether offline = yes is possible. */
+/* A mount does not work that out itself, because nodes of 0.6 simplify its contract. */
 static void add_hoard_obstacle(json_t *line, const struct cell_volume *volume)
 {
     struct store_error why;
@@ -296,34 +296,13 @@ static void add_hoard_obstacle(json_t *line, const struct cell_volume *volume)
         json_object_set_new(line, "hoard_obstacle", json_string(why.text));
 }
 
-/* Machines of the first release mount only what they can read, and a mount needs neither how large
- * the volume may be nor who mounts it, nor whether guests may read it. */
-static void simplify(json_t *line, const struct cell_volume *volume)
+/* Without the comments of the stored text, which are not for guests. */
+static void add_contract(json_t *line, const struct cell_volume *volume)
 {
     char text[CONTRACT_PRINT_MAX];
-    struct contract plain = volume->contract;
     if (!volume->sound)
         return;
-    if (plain.preset == PRESET_VM) /* release 0.2 knows its keys, but not its name */
-        plain.preset = PRESET_STRONG;
-    plain.size_bytes = 0;
-    plain.data = DATA_LOG; /* the primary reads and writes the chunks */
-    plain.cold = (struct cold_policy){0};
-    plain.by_rack = false;
-    plain.repair_rate = 0;
-    if (plain.replicas == 1) /* mounts before 0.6 refuse that, and none needs the number */
-        plain.replicas = 2;
-    plain.grace = (struct contract_grace){0};
-    plain.mount = MOUNT_EXPLICIT;
-    plain.guests = GUESTS_NONE;
-    if (contract_is_lazy(&plain)) /* release 0.2 has none there */
-        memset(plain.snapshots, 0, sizeof plain.snapshots);
-    plain.apart = false; /* "apart" says so */
-    contract_print_portable(&plain, text, sizeof text);
-    if (contract_for_old_mount(&plain)) {
-        json_object_set_new(line, "exact_contract", json_string(text));
-        contract_print_portable(&plain, text, sizeof text);
-    }
+    contract_print_portable(&volume->contract, text, sizeof text);
     json_object_set_new(line, "contract", json_string(text));
 }
 
@@ -345,7 +324,7 @@ void request_resolve(struct ask *ask)
         return;
     }
     json_t *answer = report_volume_row(cell, volume), *nodes = json_array();
-    simplify(answer, volume);
+    add_contract(answer, volume);
     access_report(ask, volume, answer);
     if (volume->sound && volume->contract.apart && ask->role >= GATE_CLIENT)
         add_identity(answer, volume);

@@ -72,7 +72,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     struct connection *connection = ctx;
     struct message message;
     arena_reset(&connection->arena);
-    if (wire_decode(bytes, &connection->arena, &message) != OK)
+    if (wire_receive(bytes, &connection->arena, &message) != OK)
         return;
     struct arena answer = connection->arena; /* what is said meanwhile has memory of its own */
     arena_init(&connection->arena);

@@ -163,7 +163,7 @@ void location_explain(struct connection *connection)
 
 static bool take_contract(struct connection *connection, const json_t *answer)
 {
-    /* "contract" may be a stand-in for mounts of release 0.2. */
+    /* Nodes of 0.6 may send a simplified "contract". */
     const char *exact = json_get_string(answer, "exact_contract");
     const char *text = exact ? exact : json_get_string(answer, "contract");
     struct contract_fault fault;

@@ -178,11 +178,6 @@ static enum err judge(const struct connection *connection, const json_t *answer,
                        "it cannot connect to the cell '%s' (%.250s). Repair the network; or run "
                        "pactfs invite %s there, and here: pactfs join CODE NEW-HOME",
                        cell, proof->why.text, forward_invite_options(connection, options));
-    if (refusal_is_unknown(answer) && !json_is_object(user))
-        return OK; /* release 0.3 has accepted the certificate */
-    if (refusal_is_unknown(answer))
-        return err_say(why, ERR_NOTSUP,
-                       "the cell '%s' cannot tell the groups of user %lld. Upgrade it", cell, uid);
     if (!json_get_true(answer, "ok"))
         return err_say(why, ERR_PERM, "the cell '%s' refuses it: %.400s", cell, error ? error : "");
     if (json_is_object(user) && !json_equal(user, json_object_get(answer, "user")))

@@ -2,21 +2,14 @@
  *
  * way_cell.c: a machine without a way out asks a node of another cell that it has joined. That node
  * asks DNS and its own network, and remembers the answer for all who ask (locate.c).
- *
- * Nodes of an older version do not know the question. A note in the home of their cell says so, and
- * for a day nobody asks them.
  */
-#include <fcntl.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
-#include "io/control/refusal.h"
 #include "io/json.h"
 #include "node/discovery/homes.h"
 #include "node/discovery/search.h"
@@ -24,7 +17,6 @@
 #define CELLS_ASKED 3u
 #define ASKED_AT    4u
 #define EACH_MS     (WAY_MS + 500u)
-#define OLD_S       86400 /* before nodes that did not know the question are asked again */
 
 static const char *certificate(const char *tls)
 {
@@ -61,42 +53,6 @@ static enum err ask(const struct way_question *question, const struct joined_cel
     return err;
 }
 
-/* --- nodes of an older version --- */
-
-static const char *note_path(const struct joined_cell *cell, char path[HOME_PATH_MAX + 16])
-{
-    snprintf(path, HOME_PATH_MAX + 16, "%s/no-locate", cell->home);
-    return path;
-}
-
-static bool too_old(const struct joined_cell *cell)
-{
-    char path[HOME_PATH_MAX + 16];
-    struct stat note;
-    time_t now = time(NULL);
-    return stat(note_path(cell, path), &note) == 0 && note.st_mtime <= now &&
-           now - note.st_mtime < OLD_S;
-}
-
-/* A home that others may only read has no note, and its nodes are asked in each search. */
-static void learn(const struct joined_cell *cell, const json_t *answer)
-{
-    char path[HOME_PATH_MAX + 16];
-    note_path(cell, path);
-    if (json_get_true(answer, "ok"))
-        unlink(path);
-    if (!refusal_is_unknown(answer))
-        return;
-    int fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0)
-        return;
-    futimens(fd, NULL);
-    close(fd);
-}
-
-/* --- --- */
-
-/* True: it knew addresses. */
 static bool take(const json_t *answer, struct way_answers *answers)
 {
     const json_t *all = json_object_get(answer, "addresses");
@@ -123,7 +79,6 @@ static bool ask_one(const struct way_question *question, const struct joined_cel
     char whom[RECORD_NAME_MAX + 32];
     json_t *answer;
     ask(question, cell, &answer, &error);
-    learn(cell, answer);
     bool found = take(answer, answers);
     const char *refusal = json_get_string(answer, "error");
     snprintf(whom, sizeof whom, "%sa node of %s",
@@ -136,22 +91,16 @@ static bool ask_one(const struct way_question *question, const struct joined_cel
 void way_cell(const struct way_question *question, struct way_answers *answers)
 {
     struct joined_cell *cells;
-    uint32_t count = homes_list(NULL, &cells), asked = 0, old = 0;
+    uint32_t count = homes_list(NULL, &cells), asked = 0;
     bool found = false;
     for (uint32_t i = 0; i < count && asked < CELLS_ASKED && !found; i++) {
         if (strcmp(cells[i].name, question->cell) == 0 ||
             (question->uuid && memcmp(cells[i].uuid, question->uuid, 16) == 0))
             continue;
-        if (too_old(&cells[i])) {
-            old++;
-            continue;
-        }
         asked++;
         found = ask_one(question, &cells[i], answers);
     }
     free(cells);
     if (!asked)
-        way_asked(answers, "other cells",
-                  old ? "their nodes are of an older version, which cannot look for others"
-                      : "this machine has joined no other");
+        way_asked(answers, "other cells", "this machine has joined no other");
 }

@@ -9,21 +9,21 @@
 
 /* clang-format off */
 static const struct request_spec specs[ORDER_COUNT] = {
-    [ORDER_STATUS] = {"status", SINCE_0_1, REQUEST_REPEATABLE, NO_PARAMETERS},
-    [ORDER_EXPLAIN] = {"explain", SINCE_0_1, REQUEST_REPEATABLE, {MAY(FLAG, "brief")}},
-    [ORDER_MOUNT] = {"mount", SINCE_0_1, REQUEST_ONCE,
+    [ORDER_STATUS] = {"status", REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_EXPLAIN] = {"explain", REQUEST_REPEATABLE, {MAY(FLAG, "brief")}},
+    [ORDER_MOUNT] = {"mount", REQUEST_ONCE,
       {NEEDS(TEXT, "dir"), MAY(FLAG, "allow_other"), MAY(TEXT, "source"), MAY(TEXT, "flags"),
        MAY(FLAG, "ends")}},
-    [ORDER_UMOUNT] = {"umount", SINCE_0_1, REQUEST_ONCE, {MAY(FLAG, "force")}},
-    [ORDER_SYNC] = {"sync", SINCE_0_1, REQUEST_REPEATABLE, NO_PARAMETERS},
-    [ORDER_CLEAN] = {"clean", SINCE_0_1, REQUEST_REPEATABLE, NO_PARAMETERS},
-    [ORDER_CHECKPOINT] = {"checkpoint", SINCE_0_1, REQUEST_REPEATABLE, NO_PARAMETERS},
-    [ORDER_SCRUB] = {"scrub", SINCE_0_1, REQUEST_REPEATABLE, NO_PARAMETERS},
-    [ORDER_READ] = {"read", SINCE_0_2, REQUEST_ONCE, {NEEDS(TEXT, "message")}},
-    [ORDER_STOP] = {"stop", SINCE_0_1, REQUEST_REPEATABLE, {MAY(FLAG, "force")}},
-    [ORDER_METRICS] = {"metrics", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
-    [ORDER_TOP] = {"top", SINCE_0_2, REQUEST_REPEATABLE, NO_PARAMETERS},
-    [ORDER_LOG] = {"log", SINCE_0_2, REQUEST_REPEATABLE, {MAY(TEXT, "level"), MAY(TEXT, "slow")}},
+    [ORDER_UMOUNT] = {"umount", REQUEST_ONCE, {MAY(FLAG, "force")}},
+    [ORDER_SYNC] = {"sync", REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_CLEAN] = {"clean", REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_CHECKPOINT] = {"checkpoint", REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_SCRUB] = {"scrub", REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_READ] = {"read", REQUEST_ONCE, {NEEDS(TEXT, "message")}},
+    [ORDER_STOP] = {"stop", REQUEST_REPEATABLE, {MAY(FLAG, "force")}},
+    [ORDER_METRICS] = {"metrics", REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_TOP] = {"top", REQUEST_REPEATABLE, NO_PARAMETERS},
+    [ORDER_LOG] = {"log", REQUEST_REPEATABLE, {MAY(TEXT, "level"), MAY(TEXT, "slow")}},
 };
 /* clang-format on */
 

@@ -167,7 +167,6 @@ static const struct cell_volume *take_survey(struct cluster_rescues *r)
             continue;
         rm_status(node_of(r, row->node)->base.manager, &status);
         status.serves &= status.leads; /* only the leader reports it */
-        row->wire_version = wire_version();
         survey_note(row, &status);
     }
     return volume;

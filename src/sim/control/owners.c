@@ -94,14 +94,12 @@ static bool make_plan(struct owners *owners, struct plane *plane, const struct c
         return false;
     survey_init(&survey, plane, volume);
     for (struct copy_row *row = survey.rows; row < survey.rows + survey.count; row++) {
-        row->wire_version = wire_version();
         if (store_is_open(machine_with(plane, row->node), uuid))
             survey_note(row, &(struct rm_status){.part = "backup", .whole = true});
     }
     const struct machine *successor = machine_with(plane, plan->comes);
     return amendment_check_members(plan, &survey) == OK && machine_runs(successor) &&
-           amendment_check_successor(plan, &plane->catalog, wire_version(),
-                                     store_is_open(successor, uuid)) == OK;
+           amendment_check_successor(plan, &plane->catalog, store_is_open(successor, uuid)) == OK;
 }
 
 static void sign(struct owners *owners, struct plane *plane, const struct cell_volume *volume,

@@ -163,8 +163,7 @@ static void begin_move(struct storage *s, const struct stored *v, struct plane *
 {
     const struct chunk_overview chunks = stored_overview(s, v);
     if (transfer_check_volume(volume, MIGRATION_MOVE, NULL) != OK ||
-        (cell_has_chunks(volume) &&
-         transfer_chunks_obstacle(volume, &chunks, !storage_draw(s, 16))))
+        (cell_has_chunks(volume) && transfer_chunks_obstacle(volume, &chunks)))
         return;
     if (stored_is_current(s, v, plane) && v->had_chunks &&
         (v->unimported || volume->record.chunks_held))

@@ -10,7 +10,6 @@
 #include <cmocka.h>
 
 #include "core/contract/contract.h"
-#include "core/wire/features.h"
 
 static enum err compose(const char *word, struct contract *c, struct contract_fault *fault)
 {
@@ -33,7 +32,6 @@ static void it_implies_session_semantics(void **state)
         struct contract_fault fault;
         char text[CONTRACT_PRINT_MAX];
         assert_int_equal(compose(cases[i].word, &c, &fault), OK);
-        assert_int_equal(wire_since(wire_contract_feature(&c)), 3);
         contract_print(&c, text, sizeof text);
         assert_int_equal(contract_parse(bytes_from(text), &again, &fault), OK);
         assert_int_equal(again.access, ACCESS_WHOLE_FILE);

@@ -30,29 +30,6 @@ static bool take(struct cell_file *file, const char *answer)
     return taken;
 }
 
-static const char old_answer[] =
-    "{\"nodes\": [{\"number\": 1, \"name\": \"alpha\", \"address\": \"127.0.0.1:4701\", "
-    "\"registry\": true},"
-    "{\"number\": 2, \"name\": \"beta\", \"address\": \"127.0.0.1:4711\", \"registry\": true},"
-    "{\"number\": 3, \"name\": \"gamma\", \"address\": \"127.0.0.1:4721\"}]}";
-
-/* A guess may be wrong: members of the registry use other ports when theirs are taken. What was
- * known stays, however often somebody guesses. */
-static void guesses_replace_nothing(void **state)
-{
-    struct cell_file file = alpha();
-    (void)state;
-    for (int i = 0; i < 3; i++) {
-        assert_true(take(&file, old_answer));
-        assert_int_equal(file.node_count, 3);
-        assert_int_equal(file.url_count, 3);
-        assert_string_equal(file.urls[0], "https://127.0.0.1:30359");
-        assert_string_equal(file.urls[1], "https://127.0.0.1:4702");
-        assert_string_equal(file.urls[2], "https://127.0.0.1:4712");
-        assert_int_equal(file.client_port, 30359);
-    }
-}
-
 static void what_others_know_replaces_all(void **state)
 {
     struct cell_file file = alpha();
@@ -78,7 +55,6 @@ static void nonsense_changes_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(guesses_replace_nothing),
         cmocka_unit_test(what_others_know_replaces_all),
         cmocka_unit_test(nonsense_changes_nothing),
     };

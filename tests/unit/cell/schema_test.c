@@ -14,8 +14,8 @@
 #include "node/cell/requests.h"
 
 static const struct request_spec specs[] = {
-    {"drop", SINCE_0_4, REQUEST_DRY_RUN, {NEEDS(NODE, "node"), MAY(FLAG, "force")}},
-    {"stop", SINCE_0_1, REQUEST_ONCE, NO_PARAMETERS}};
+    {"drop", REQUEST_DRY_RUN, {NEEDS(NODE, "node"), MAY(FLAG, "force")}},
+    {"stop", REQUEST_ONCE, NO_PARAMETERS}};
 
 /* With ' for ". */
 static json_t *parse(const char *text)
@@ -78,22 +78,9 @@ static void test_requests_of_released_programs(void **state)
     }
 }
 
-static void test_refusals_of_released_programs(void **state)
-{
-    json_t *node = json_refusal(ERR_USAGE, "There is no request 'ring-show'.");
-    json_t *mount = parse("{'ok':false,'error':'It is being unmounted.'}");
-    (void)state;
-    assert_true(refusal_is_unknown(node));
-    assert_int_equal(refusal_code(mount), ERR_IO);
-    assert_false(refusal_is_unknown(mount) || refusal_is_transient(mount));
-    json_decref(node);
-    json_decref(mount);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_validation),
-                                       cmocka_unit_test(test_requests_of_released_programs),
-                                       cmocka_unit_test(test_refusals_of_released_programs)};
+                                       cmocka_unit_test(test_requests_of_released_programs)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

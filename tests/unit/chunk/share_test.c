@@ -211,11 +211,6 @@ static void many_pages_of_the_log_take_several_calls(void **state)
 
 /* --- what falls back --- */
 
-static bool always(const struct request *request)
-{
-    return request != NULL;
-}
-
 static void done(struct request *request)
 {
     request->ctx = request;
@@ -226,12 +221,11 @@ static bool is_done(void *request)
     return ((struct request *)request)->ctx != NULL;
 }
 
-static void begin(struct request *request, struct fs_op op, bool old_replica)
+static void begin(struct request *request, struct fs_op op)
 {
     *request = (struct request){.done = done};
     request_begin(request);
     request->op = op;
-    request->bars_sharing = old_replica ? always : NULL;
     if (replica_execute(w->replica, request))
         done(request);
 }
@@ -243,17 +237,13 @@ static enum err finish(struct request *request)
     return request->err;
 }
 
-static void nothing_is_shared_unless_all_can_read_it(void **state)
+static void what_cannot_be_shared_is_refused_or_copied(void **state)
 {
     struct request request;
     struct fs_op op = whole_copy(), earlier = copy_from_snapshot();
     (void)state;
-    begin(&request, op, true);
-    assert_int_equal(finish(&request), OK);
-    begin(&request, earlier, true);
-    assert_int_equal(finish(&request), ERR_NOTSUP);
     earlier.cred.checked = false; /* nobody has checked its path in the snapshot */
-    begin(&request, earlier, false);
+    begin(&request, earlier);
     assert_int_equal(finish(&request), ERR_NOTSUP);
     w->logs = true;
     sim_advance(w->sim, FAILOVER);
@@ -282,7 +272,7 @@ static void a_change_of_the_source_comes_before_the_whole_copy(void **state)
     struct fs_op op = whole_copy();
     (void)state;
     op.length = SIZE - 100;
-    begin(&request, op, false);
+    begin(&request, op);
     assert_false(is_done(&request));
     world_write(w, source, 0, (struct bytes){data + PAGE, SIZE});
     assert_int_equal(finish(&request), OK);
@@ -297,7 +287,7 @@ static void a_snapshot_that_is_deleted_meanwhile_gives_nothing(void **state)
     (void)state;
     world_truncate(w, source, 0);
     op.length = SIZE - 100;
-    begin(&request, op, false);
+    begin(&request, op);
     assert_false(is_done(&request));
     snapshot(FS_RMDIR);
     assert_int_equal(finish(&request), ERR_SNAPSHOT_GONE);
@@ -316,7 +306,7 @@ int main(void)
         TEST(a_sparse_chunk_is_compacted_for_each_sharer),
         TEST(many_extents_take_several_calls),
         TEST(many_pages_of_the_log_take_several_calls),
-        TEST(nothing_is_shared_unless_all_can_read_it),
+        TEST(what_cannot_be_shared_is_refused_or_copied),
         TEST(the_count_of_references_does_not_overflow),
         TEST(a_change_of_the_source_comes_before_the_whole_copy),
         TEST(a_snapshot_that_is_deleted_meanwhile_gives_nothing),

@@ -72,7 +72,6 @@ static void arrive(struct env_timer *timer)
         wire_decode((struct bytes){letter->bytes, letter->len}, &distant.primary.arena, &message),
         OK);
     if (letter->to == SELF) {
-        message.version = distant.version ? distant.version : message.version;
         if (!is_stalled(&message))
             rm_deliver(distant.primary.manager, letter->from, &message);
     } else if (letter->to >= FIRST_CLIENT) {

@@ -24,7 +24,6 @@ extern struct distant {
     struct manager primary;
     struct client clients[CLIENTS];
     uint64_t round_trip_ns;
-    uint32_t version;      /* that the clients claim; 0: their own */
     bool unreliable;       /* messages are reordered, duplicated and lost */
     uint32_t direct_least; /* that the primary seems to offer, as with data = chunks */
     uint64_t stalled;      /* changes of this inode do not reach the primary; 0: none */

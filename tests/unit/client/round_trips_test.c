@@ -214,15 +214,6 @@ static void other_orders_and_other_readers(void **state)
     count_run(A, RSYNC, "rsync", 38);
 }
 
-static void old_clients_get_no_prefetch(void **state)
-{
-    (void)state;
-    distant.version = wire_since(WIRE_FEATURE_PREFETCH) - 1;
-    unpack(A, "tree");
-    count_run(B, FIND, "first walk of an old client", 160);
-    assert_int_equal(B->prefetched, 0);
-}
-
 static void prefetching_is_bounded(void **state)
 {
     char names[LISTED][NAME_BYTES];
@@ -634,7 +625,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_tree_passes_between_two_clients),
         TEST(other_orders_and_other_readers),
-        TEST(old_clients_get_no_prefetch),
         TEST(prefetching_is_bounded),
         TEST(random_lookups_in_large_directories_prefetch_nothing),
         TEST(two_clients_fill_one_directory),

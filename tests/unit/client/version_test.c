@@ -152,7 +152,7 @@ static struct outcome truncated(int64_t version, bool versioned)
     assert_int_equal(result.attr.version != 0, versioned);
     assert_int_equal(ws_get(&ws, key_inode(2), &stored), OK);
     assert_int_equal(inode_decode(&ws.arena, 2, stored.value, &out.inode), OK);
-    out.precondition = fs_precondition(&ws, versioned);
+    out.precondition = fs_precondition(&ws);
     ws_free(&ws);
     return out;
 }
@@ -164,12 +164,11 @@ static void a_late_change_notices_another_of_the_same_time(void **state)
 }
 
 /* A counter that equals its time takes no bytes. */
-static void older_peers_get_their_bytes_and_digests(void **state)
+static void a_volume_that_does_not_count_stores_no_lead(void **state)
 {
     (void)state;
     const struct outcome old = truncated(105, false);
     assert_true(old.inode.version == old.inode.ctime && old.inode.data_version == old.inode.mtime);
-    assert_int_equal(old.precondition, truncated(100, true).precondition);
     assert_int_equal(truncated(105, true).inode.data_version, 106);
 }
 
@@ -183,7 +182,7 @@ int main(int argc, char **argv)
         TEST(the_cache_counts_as_the_primary_does),
         TEST(no_clock_exhausts_the_counter),
         cmocka_unit_test(a_late_change_notices_another_of_the_same_time),
-        cmocka_unit_test(older_peers_get_their_bytes_and_digests),
+        cmocka_unit_test(a_volume_that_does_not_count_stores_no_lead),
     };
     if (!mutant_options(argc, argv))
         return 2;

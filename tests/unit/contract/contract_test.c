@@ -18,7 +18,6 @@
 #include "core/contract/nearest.h"
 #include "core/contract/size.h"
 #include "core/membership/view.h"
-#include "core/wire/features.h"
 
 static enum err parse(const char *text, struct contract_fault *fault)
 {
@@ -318,13 +317,10 @@ static void mounts(void **state)
     char text[CONTRACT_TEXT_MAX];
     contract_print(&c, text, sizeof text);
     assert_non_null(strstr(text, "\nmount = explicit\n"));
-    assert_int_equal(wire_since(wire_contract_feature(&c)), 1);
     c.mount = MOUNT_AUTO;
     comes_back(&c);
-    assert_int_equal(wire_since(wire_contract_feature(&c)), 2);
     c.mount = MOUNT_BOOT;
     comes_back(&c);
-    assert_int_equal(wire_since(wire_contract_feature(&c)), 2);
     assert_int_equal(parse("preset = local\nmount = auto", &fault), ERR_CONTRACT);
 }
 
@@ -341,7 +337,6 @@ static void guests(void **state)
         assert_null(strstr(text, "guests"));
         c.guests = GUESTS_READ;
         comes_back(&c);
-        assert_int_equal(wire_since(wire_contract_feature(&c)), cells[i] == PRESET_MIRROR ? 3 : 2);
     }
     assert_int_equal(parse("preset = strong\nguests = write", &fault), ERR_CONTRACT);
     assert_int_equal(parse("preset = local\nguests = read", &fault), ERR_CONTRACT);
@@ -382,7 +377,6 @@ static void apart(void **state)
     char text[CONTRACT_TEXT_MAX];
     struct contract c = contract_of(PRESET_OFFLINE), before = contract_of(PRESET_STRONG);
     comes_back(&c);
-    assert_int_equal(wire_since(wire_contract_feature(&c)), 2);
     c.apart = false;
     c.away_ns = 0;
     comes_back(&c);

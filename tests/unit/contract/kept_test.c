@@ -15,7 +15,6 @@
 #include "core/contract/contract.h"
 #include "core/contract/duration.h"
 #include "core/contract/kept.h"
-#include "core/wire/features.h"
 
 static void schedules(void **state)
 {
@@ -84,20 +83,6 @@ static void numbers(void **state)
         }
 }
 
-/* Nodes of the first release do not know numbers of versions, and would lose them. */
-static void old_nodes(void **state)
-{
-    (void)state;
-    struct contract c = contract_of(PRESET_STRONG);
-    c.versions = VERSIONS_WRITE;
-    assert_int_equal(wire_since(wire_contract_feature(&c)), 1);
-    c.versions = VERSIONS_CLOSE;
-    assert_int_equal(wire_since(wire_contract_feature(&c)), 2);
-    c.versions = VERSIONS_NONE;
-    c.conflict = CONFLICT_SERIAL;
-    assert_int_equal(wire_since(wire_contract_feature(&c)), 2);
-}
-
 static enum err read_versions(const char *value, struct contract *out)
 {
     struct contract_fault fault;
@@ -133,8 +118,10 @@ static void last_versions(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(schedules), cmocka_unit_test(names),         cmocka_unit_test(numbers),
-        cmocka_unit_test(old_nodes), cmocka_unit_test(last_versions),
+        cmocka_unit_test(schedules),
+        cmocka_unit_test(names),
+        cmocka_unit_test(numbers),
+        cmocka_unit_test(last_versions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

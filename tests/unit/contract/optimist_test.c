@@ -14,7 +14,6 @@
 
 #include "core/contract/contract.h"
 #include "core/contract/explain.h"
-#include "core/wire/features.h"
 
 static enum err parse(const char *text, struct contract *c, struct contract_fault *fault)
 {
@@ -31,8 +30,7 @@ static struct contract legal(const char *text)
     return c;
 }
 
-#define STRONG     "preset = strong\nreplicate = available-optimistic\n"
-#define SINCE_VOTE 2 /* programs of the first release refuse it */
+#define STRONG "preset = strong\nreplicate = available-optimistic\n"
 
 static void can_be_chosen(void **state)
 {
@@ -53,7 +51,6 @@ static void can_be_chosen(void **state)
         assert_int_equal(c.replicate, REPLICATE_OPTIMIST);
         assert_int_equal(c.replicas, cases[i].replicas);
         assert_int_equal(c.least, 1);
-        assert_int_equal(wire_since(wire_contract_feature(&c)), SINCE_VOTE);
         assert_true(contract_is_lazy(&c) && contract_certifies(&c));
         assert_false(contract_reads_any(&c) || contract_reads_here(&c) || contract_reads_alone(&c));
         assert_string_equal(contract_name(&c), "available-optimistic");

@@ -15,7 +15,6 @@
 #include "core/contract/contract.h"
 #include "core/contract/explain.h"
 #include "core/contract/traits.h"
-#include "core/wire/features.h"
 
 static enum err parse(const char *text, struct contract *c, struct contract_fault *fault)
 {
@@ -79,27 +78,10 @@ static void released_mirror_stays_as_it_is(void **state)
         "read = quorum(2)\nwrite = quorum(2)\nshare = unix\naccess = remote\nfailover = 500ms\n"
         "replace = 10m\nversions = none\nserver = stateless\nmount = explicit\ndurable = "
         "answered\n";
-    struct contract old = legal(stored), new = contract_of(PRESET_MIRROR);
+    struct contract old = legal(stored);
     char text[CONTRACT_PRINT_MAX];
     contract_print(&old, text, sizeof text);
     assert_string_equal(text, stored);
-    assert_int_equal(wire_since(wire_contract_feature(&old)), 2);
-    assert_int_equal(wire_since(wire_contract_feature(&new)), 3);
-}
-
-static void old_mounts_get_what_they_can_read(void **state)
-{
-    (void)state;
-    struct contract old = legal("preset = mirror\nserver = stateless");
-    struct contract c = legal("preset = mirror\nwitness = gamma\nvotes = a:2\ncache = write-back");
-    char text[CONTRACT_PRINT_MAX];
-    assert_false(contract_for_old_mount(&old));
-    assert_true(contract_for_old_mount(&c));
-    contract_print(&c, text, sizeof text);
-    c = legal(text);
-    assert_int_equal(wire_since(wire_contract_feature(&c)), 1);
-    assert_int_equal(c.cache, CACHE_WRITE_BACK);
-    assert_int_equal(c.failover_ns, old.failover_ns);
 }
 
 static void write_back_is_asked_for(void **state)
@@ -305,7 +287,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(votes_give_the_rest),
         cmocka_unit_test(released_mirror_stays_as_it_is),
-        cmocka_unit_test(old_mounts_get_what_they_can_read),
         cmocka_unit_test(write_back_is_asked_for),
         cmocka_unit_test(names_votes),
         cmocka_unit_test(refuses),

@@ -17,7 +17,6 @@
 #include "core/contract/rules.h"
 #include "core/contract/sessions.h"
 #include "core/contract/traits.h"
-#include "core/wire/features.h"
 
 static bool compose(const char *text, const char *word, struct contract *out)
 {
@@ -144,7 +143,6 @@ static void preset_vm(void **state)
     (void)state;
     assert_true(compose("preset = vm", NULL, &c));
     assert_true(c.cache == CACHE_INVALIDATE && c.durable == DURABLE_SYNCED);
-    assert_int_equal(wire_since(wire_contract_feature(&c)), 3);
 }
 
 static void chunks_are_refused_where_they_would_be_wrong(void **state)
@@ -156,9 +154,8 @@ static void chunks_are_refused_where_they_would_be_wrong(void **state)
     struct contract log, chunks;
     struct contract_fault fault;
     (void)state;
-    assert_true(compose("", "data=log", &log) && wire_since(wire_contract_feature(&log)) == 1);
-    assert_true(compose("", "data=chunks", &chunks) &&
-                wire_since(wire_contract_feature(&chunks)) == 3);
+    assert_true(compose("", "data=log", &log));
+    assert_true(compose("", "data=chunks", &chunks));
     for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++) {
         struct contract c;
         assert_true(compose(obstacles[i], "guests=none", &c));
@@ -176,8 +173,7 @@ static void chunks_are_refused_where_they_would_be_wrong(void **state)
     assert_int_equal(contract_change_legal(&log, &chunks, &fault), OK);
     assert_int_equal(contract_change_legal(&chunks, &log, &fault), OK);
     assert_int_equal(contract_offers(&chunks, FEATURE_RESCUE, "v", NULL), OK);
-    assert_true(compose("", "domain=rack", &log) && log.by_rack &&
-                wire_since(wire_contract_feature(&log)) == 3);
+    assert_true(compose("", "domain=rack", &log) && log.by_rack);
     assert_false(compose("preset = edge", "domain=rack", &log));
 }
 
@@ -219,7 +215,7 @@ static void page_cache_needs_leases_and_one_version(void **state)
     struct contract c;
     (void)state;
     assert_true(compose("preset = vm", "page-cache=on", &c) && c.page_cache);
-    assert_true(compose("", "page-cache=on", &c) && wire_since(wire_contract_feature(&c)) == 3);
+    assert_true(compose("", "page-cache=on", &c));
     for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++) {
         assert_true(compose(obstacles[i], NULL, &c));
         assert_false(compose(obstacles[i], "page-cache=on", &c));
@@ -235,8 +231,7 @@ static void page_cache_is_a_comment_to_older_programs(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof presets / sizeof *presets; i++) {
         assert_true(compose(presets[i], NULL, &c) && !c.page_cache); /* a stored contract */
-        assert_true(compose(presets[i], "page-cache=on", &c) &&
-                    wire_since(wire_record_feature(&c)) <= 2);
+        assert_true(compose(presets[i], "page-cache=on", &c));
         contract_print_portable(&c, text, sizeof text);
         assert_null(strstr(text, "\npage-cache"));
         assert_true(compose(text, NULL, &c) && c.page_cache);
@@ -260,11 +255,10 @@ static void long_leases_need_a_primary_that_grants_them(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof legal / sizeof *legal; i++) {
         assert_true(compose(legal[i], "lease=auto", &usual) && usual.lease_ns == 0);
-        assert_true(compose(legal[i], "lease=30s", &c) && wire_since(wire_record_feature(&c)) == 3);
+        assert_true(compose(legal[i], "lease=30s", &c));
         assert_int_equal(contract_session_timing(&c).lease, UINT64_C(30000000000));
         assert_int_equal(contract_change_legal(&usual, &c, &fault), ERR_CONTRACT);
         assert_int_equal(contract_change_legal(&c, &usual, &fault), ERR_CONTRACT);
-        assert_true(contract_for_old_mount(&c) && wire_since(wire_record_feature(&c)) <= 2);
     }
     for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++)
         assert_true(compose(obstacles[i], NULL, &c) && !compose(obstacles[i], "lease=30s", &c));
@@ -278,9 +272,9 @@ static void grace_is_stored_only_when_it_is_set(void **state)
     struct contract_fault fault;
     char text[CONTRACT_PRINT_MAX];
     (void)state;
-    assert_true(compose("", "grace=60s", &usual) && wire_since(wire_record_feature(&usual)) < 5);
+    assert_true(compose("", "grace=60s", &usual));
     assert_int_equal(contract_grace_ns(&usual), UINT64_C(60000000000));
-    assert_true(compose("", "grace=0", &c) && wire_since(wire_record_feature(&c)) == 5);
+    assert_true(compose("", "grace=0", &c));
     assert_int_equal(contract_change_legal(&usual, &c, &fault), OK);
     contract_print(&c, text, sizeof text);
     assert_true(compose(text, NULL, &again) && contract_grace_ns(&again) == 0);

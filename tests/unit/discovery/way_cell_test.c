@@ -21,8 +21,8 @@
 #include "node/discovery/homes.h"
 #include "node/discovery/search.h"
 
-#define OLD "{\"ok\":false,\"code\":\"USAGE\",\"error\":\"There is no request 'locate'.\"}"
-#define NEW "{\"ok\":true,\"addresses\":[{\"address\":\"10.0.0.7:4700\",\"ttl\":60}]}"
+#define REFUSES "{\"ok\":false,\"code\":\"USAGE\",\"error\":\"There is no request 'locate'.\"}"
+#define KNOWS   "{\"ok\":true,\"addresses\":[{\"address\":\"10.0.0.7:4700\",\"ttl\":60}]}"
 
 static struct {
     char home[TEST_PATH_MAX], cells[TEST_PATH_MAX], found[64];
@@ -91,24 +91,18 @@ static void join(void)
     assert_true(homes_joined(t.home, &file));
 }
 
-static void older_nodes(void **state)
+static void a_refusal_is_not_remembered(void **state)
 {
-    char path[TEST_PATH_MAX + 16];
-    const struct timespec long_ago[2] = {{.tv_sec = 1}, {.tv_sec = 1}};
     (void)state;
     ends_open(0, "node-1", 1);
     ends.end[0].net->ops->listen(ends.end[0].net, on_call, &ends.end[0]);
     join();
-    t.answer = NEW;
+    t.answer = KNOWS;
     look("10.0.0.7:4700", 1);
-    t.answer = OLD;
+    t.answer = REFUSES;
     look("", 2);
-    look("", 2);
-    t.answer = NEW; /* they were renewed */
-    snprintf(path, sizeof path, "%s/no-locate", t.home);
-    assert_int_equal(utimensat(AT_FDCWD, path, long_ago, 0), 0);
+    t.answer = KNOWS;
     look("10.0.0.7:4700", 3);
-    assert_int_equal(access(path, F_OK), -1);
 }
 
 static int begin(void **state)
@@ -128,6 +122,7 @@ static int end(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test_setup_teardown(older_nodes, begin, end)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_refusal_is_not_remembered, begin, end)};
     return cmocka_run_group_tests_name("way_cell", tests, NULL, NULL);
 }

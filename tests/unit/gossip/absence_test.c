@@ -524,22 +524,6 @@ static void sets_and_databases_stay_whole(void **state)
 
 /* --- space --- */
 
-/* RT3 */
-static void an_older_release_is_waited_for(void **state)
-{
-    (void)state;
-    begin(PRESET_EDGE, SIZE);
-    isolate(c, true);
-    rounds(2);
-    for (uint32_t i = 0; i < 2; i++)
-        neighbour_find(OWNER(cell.sites[i].manager, struct lazy, face), c->node)->version =
-            wire_since(WIRE_FEATURE_OMISSION) - 1;
-    write_pieces(a, must(a, FS_MKNOD, FS_ROOT_INO, "churn"), 3, 0);
-    rounds(LONG);
-    assert_false(has_omitted(a) || has_omitted(b));
-    end();
-}
-
 static void space_returns_while_sites_are_away(void **state)
 {
     (void)state;
@@ -740,7 +724,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(the_clock_covers_salvaged_changes_once_they_are_there),
         cmocka_unit_test(open_files_keep_their_version),
         cmocka_unit_test(an_open_file_is_not_written_into_a_removed_version),
-        cmocka_unit_test(an_older_release_is_waited_for),
         cmocka_unit_test(sets_and_databases_stay_whole),
         cmocka_unit_test(space_returns_while_sites_are_away),
         cmocka_unit_test(space_returns_while_a_rebuilt_site_cannot_vote),

@@ -131,12 +131,6 @@ static void move_something(struct replica *r, const struct place *from)
     replica_do(r, &op);
 }
 
-static void rule_of_any_release(struct replica *r, uint64_t dir)
-{
-    journal_limit_rules(r->journal, false);
-    rule_something(r, dir);
-}
-
 static void do_something(struct replica *r)
 {
     struct place place = find_place(r);
@@ -146,7 +140,7 @@ static void do_something(struct replica *r)
         .code = dir ? FS_RMDIR : FS_UNLINK, .ino = place.dir, .name = text(place.name)};
     remove.flags = some_level(r);
     if (!r->plain && !r->w->judges && draw(r->w, 12) == 0)
-        rule_of_any_release(r, place.dir);
+        rule_something(r, place.dir);
     else if (!place.ino)
         make_something(r, &place);
     else if (what < 2)
@@ -235,7 +229,6 @@ static bool try_seed(uint64_t seed, bool judged)
     for (uint32_t i = 20 + draw(&w, 60); i > 0; i--) {
         struct replica *r = &w.replicas[draw(&w, w.count)];
         uint32_t what = draw(&w, 20);
-        journal_limit_rules(r->journal, seed % 5 == 0 && i % 32 < 24); /* updates as of 0.2 */
         if (what == 0)
             replica_restart(r);
         else if (draw(&w, 30) == 0)
@@ -757,7 +750,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_rule_that_fails_later_is_undone_whole),
         cmocka_unit_test(a_rule_finds_no_removed_directory),
         cmocka_unit_test(who_asked_may_forget),
-        cmocka_unit_test(a_rule_stays_in_its_interpreter),
         cmocka_unit_test(what_others_wrote_is_not_lost),
         cmocka_unit_test(a_rule_replaces_nothing_unseen),
         cmocka_unit_test(verdicts_by_example),

@@ -173,30 +173,6 @@ void a_rule_that_fails_later_is_undone_whole(void **state)
     }
 }
 
-/* Beside a replica of release 0.2 only the subset is accepted. Such an update stays in the subset
- * when it runs again: here it then meets a fraction, and fails on every replica. */
-void a_rule_stays_in_its_interpreter(void **state)
-{
-    static const char add[] = "write('sum', tonumber(read('n') or 0) + 1)";
-    static struct world w;
-    const struct rule_request old = {.text = text(add), .subset = true};
-    (void)state;
-    world_begin(&w, 1, 2);
-    struct replica *first = &w.replicas[0], *second = &w.replicas[1];
-    journal_limit_rules(second->journal, true);
-    assert_int_equal(rule_do(second, FS_ROOT_INO, add, ""), ERR_INVAL);
-    assert_int_equal(submit(second, 0, FS_ROOT_INO, &old), OK);
-    assert_int_equal(second->result.offset, 0);
-    assert_int_equal(rule_do(first, FS_ROOT_INO, "write('n', 3 / 2)", ""), OK);
-    world_converge(&w);
-    all_is(first, "1.5;");
-    assert_int_equal(rule_do(first, FS_ROOT_INO, add, ""), OK);
-    all_is(first, "1.5;2.5;");
-    world_converge(&w);
-    assert_true(world_is_one(&w));
-    world_end(&w);
-}
-
 /* Nothing of a rule that fails is left, and whoever asks hears why. */
 void a_rule_that_fails_does_nothing(void **state)
 {

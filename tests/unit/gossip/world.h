@@ -91,7 +91,6 @@ void a_rule_replaces_nothing_unseen(void **state);
 void a_rule_that_fails_does_nothing(void **state);
 void a_rule_that_fails_later_is_undone_whole(void **state);
 void a_rule_finds_no_removed_directory(void **state);
-void a_rule_stays_in_its_interpreter(void **state);
 void who_asked_may_forget(void **state);
 /* All have the same tree, byte for byte. */
 bool world_is_one(struct world *w);

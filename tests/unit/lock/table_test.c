@@ -276,7 +276,7 @@ static void there_is_a_limit(void **state)
         err = lock_take(table, 1, &lock);
     }
     assert_int_equal(err, ERR_NOLCK);
-    assert_in_range(lock_count(table, 1), LOCKS_MAX_MANY - 2, LOCKS_MAX_MANY);
+    assert_in_range(lock_count(table, 1), LOCKS_MAX - 2, LOCKS_MAX);
     lock.type = LOCK_SHARED;
     assert_int_equal(lock_wait(table, 1, &lock, 1), ERR_NOLCK);
     lock.ino = 2;
@@ -288,13 +288,13 @@ static void there_is_a_limit(void **state)
 }
 
 /* Each lock has its own owner and file, as with flock. Returns how many the process got. */
-static uint32_t take_all(struct lock_table *table, uint32_t pid, uint32_t most)
+static uint32_t take_all(struct lock_table *table, uint32_t pid)
 {
     for (uint32_t count = 0;; count++) {
         const uint64_t number = (uint64_t)pid << 32 | count;
         struct lock lock = lock_on(number, number, 0, 0, LOCK_EXCLUSIVE);
         lock.pid = pid;
-        if (!lock_has_room(table, 1, &lock, 0, most))
+        if (!lock_has_room(table, 1, &lock, 0))
             return count;
         assert_int_equal(lock_take(table, 1, &lock), OK);
     }
@@ -306,13 +306,11 @@ static void no_process_takes_the_last_locks(void **state)
     const uint64_t number = UINT64_C(1) << 32;
     struct lock first = lock_on(number, number, 0, 0, LOCK_NONE);
     (void)state;
-    assert_in_range(take_all(table, 1, LOCKS_MAX), 8190, 8192);
-    lock_drop_session(table, 1);
-    assert_in_range(take_all(table, 1, LOCKS_MAX_MANY), 10900, 11000);
-    assert_in_range(take_all(table, 2, LOCKS_MAX_MANY), 3600, 3700);
-    assert_in_range(take_all(table, 3, LOCKS_MAX_MANY), 1200, 1250);
+    assert_in_range(take_all(table, 1), 10900, 11000);
+    assert_in_range(take_all(table, 2), 3600, 3700);
+    assert_in_range(take_all(table, 3), 1200, 1250);
     first.pid = 1;
-    assert_true(lock_has_room(table, 1, &first, 0, LOCKS_MAX_MANY));
+    assert_true(lock_has_room(table, 1, &first, 0));
     lock_table_free(table);
 }
 

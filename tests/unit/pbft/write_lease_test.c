@@ -58,7 +58,6 @@ static struct {
     struct member members[MEMBERS];
     struct client clients[2];
     struct arena arena;
-    uint32_t old_member; /* its answers have the version of release 0.5; 0: none has */
     uint32_t proposals;  /* that the second member has got */
     struct fs_attr attr; /* of the last result */
     uint64_t held_ms;    /* the most that the second member has reported during a call */
@@ -87,7 +86,6 @@ static void to_member(void *ctx, uint32_t from, struct bytes bytes)
 static void to_client(void *ctx, uint32_t from, struct bytes bytes)
 {
     struct message m = decode(bytes);
-    m.version = from == w.old_member ? 5 : m.version;
     stack_deliver(&((struct client *)ctx)->stack, from, &m);
 }
 
@@ -351,15 +349,6 @@ static void many_changes_take_few_agreements(void **state)
     assert_int_equal(size_for(bob, "file499"), 1);
 }
 
-static void no_lease_is_taken_beside_a_replica_of_an_older_release(void **state)
-{
-    (void)state;
-    w.old_member = 3;
-    assert_int_equal(named(ann, FS_LOOKUP, FS_ROOT_INO, "dir"), ERR_NOENT);
-    sim_advance(w.sim, SECOND);
-    assert_true(proposals_for_files(20) >= 40);
-}
-
 static void another_client_sees_what_was_acknowledged(void **state)
 {
     (void)state;
@@ -537,7 +526,6 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         TEST(many_changes_take_few_agreements),
-        TEST(no_lease_is_taken_beside_a_replica_of_an_older_release),
         TEST(another_client_sees_what_was_acknowledged),
         TEST(one_client_wins_a_name),
         TEST(a_read_waits_for_the_clients_own_changes),

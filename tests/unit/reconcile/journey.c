@@ -92,22 +92,6 @@ static struct store *open_store(struct env *env, const struct store_options *opt
     return store;
 }
 
-/* Does it say more than a node of an earlier version understands? */
-static bool says_more(struct node *node, const struct fs_op *op)
-{
-    struct batch batch;
-    struct apart_change change;
-    if (op->code != FS_WRITE || !(op->flags & FS_WRITE_CHANGES))
-        return false;
-    assert_int_equal(batch_decode(op->value, &node->arena, &batch), OK);
-    bool more = batch.tells;
-    for (uint32_t i = 0; i < batch.count; i++) {
-        assert_int_equal(change_decode(batch.changes[i].bytes, &node->arena, &change), OK);
-        more |= change.set || change.op.code == FS_TMPFILE;
-    }
-    return more;
-}
-
 static void node_deliver(void *ctx, uint32_t from, struct bytes bytes)
 {
     struct node *node = ctx;
@@ -116,10 +100,6 @@ static void node_deliver(void *ctx, uint32_t from, struct bytes bytes)
     assert_int_equal(wire_decode(bytes, &node->arena, &message), OK);
     if (message.kind == MESSAGE_REQUEST)
         message.request.op.cred.checked = true;
-    if (node->j->earlier && message.kind == MESSAGE_FETCH)
-        message.fetch.bare = false; /* they give the bytes all the same */
-    if (node->j->earlier && message.kind == MESSAGE_REQUEST && says_more(node, &message.request.op))
-        message.request.op.value = bytes_from("?"); /* to which it says the same */
     rm_deliver(node->manager, from, &message);
 }
 

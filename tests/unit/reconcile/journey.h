@@ -132,7 +132,6 @@ struct journey {
     bool full;                         /* disks were */
     bool behind;                       /* cache = write-back */
     bool forgets;                      /* machines do, now and then, what they have sent */
-    bool earlier;                      /* nodes take only what earlier versions do */
     bool parts;                        /* machines have the contents of some files only */
     bool talks;
     uint64_t seed;
@@ -227,7 +226,6 @@ void saved_in_its_place(void **state);
 void full_disk_lets_go(void **state);
 void sets_in_part(void **state);
 void answered_early_in_part(void **state);
-void part_from_earlier_versions(void **state);
 
 /* --- journey_fetch.c: contents come apart from the log --- */
 

@@ -388,25 +388,3 @@ void answered_early_in_part(void **state)
     machine_expect(other, note, "BY others");
     journey_over(j);
 }
-
-/* Nodes of earlier versions give the bytes of all files: they are left out here. */
-void part_from_earlier_versions(void **state)
-{
-    struct journey *j = journey_in_part(25);
-    struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
-    uint64_t note = machine_make(other, "note");
-    (void)state;
-    machine_put(other, note, 0, "by others");
-    j->earlier = true;
-    machine_kill(m, false);
-    sim_disk_free(m->disk);
-    m->disk = sim_disk_new();
-    m->formatted = false;
-    machine_turn_on(m);
-    assert_true(follower_lacks(m->follower, note)); /* there is no copy yet */
-    journey_wait(j, all_together, "it has another copy");
-    cut_until_alone(j, 0);
-    assert_int_equal(read_some(m, note), ERR_ELSEWHERE);
-    machine_cut(m, false);
-    journey_over(j);
-}

@@ -361,72 +361,6 @@ static void removed_sets_stay_whole(void **state)
     journey_over(j);
 }
 
-/* How many conflicts somebody has settled by giving a version another name. */
-static uint32_t settled(struct machine *m)
-{
-    struct request request = {0};
-    const struct fs_op op = {.code = FS_READDIR, .ino = FS_TOLD_INO, .length = 100};
-    uint32_t count = 0;
-    assert_int_equal(machine_ask(m, &request, &op), OK);
-    for (uint32_t i = 0; i < request.result.entry_count; i++)
-        count += request.result.entries[i].attr.flags & 1;
-    request_end(&request);
-    request_free(&request);
-    return count;
-}
-
-/* The version that lies beside a file gets its name, as with mv. */
-static void take_beside(struct machine *m, const char *name)
-{
-    struct request list = {0}, request = {0};
-    const struct fs_op told = {.code = FS_READDIR, .ino = FS_TOLD_INO, .length = 100};
-    assert_int_equal(machine_ask(m, &list, &told), OK);
-    assert_int_equal(list.result.entry_count, 1);
-    const struct fs_op op = {.code = FS_RENAME,
-                             .ino = FS_ROOT_INO,
-                             .name = list.result.entries[0].name,
-                             .ino2 = FS_ROOT_INO,
-                             .name2 = bytes_from(name)};
-    assert_int_equal(machine_ask(m, &request, &op), OK);
-    request_end(&list);
-    request_free(&list);
-    request_end(&request);
-    request_free(&request);
-}
-
-/* Of the nodes, and then of the machine: files are taken one by one, and nothing is lost. */
-static void sets_of_earlier_versions(void **state)
-{
-    struct journey *j = journey_begun(29);
-    struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
-    uint64_t git = make_in(other, FS_ROOT_INO, FS_MKDIR, ".git");
-    uint64_t head = make_file(other, git, "HEAD", "base"),
-             base = make_file(other, FS_ROOT_INO, "db", "base");
-    (void)state;
-    rest(j);
-    j->earlier = true;
-    machine_cut(m, true);
-    machine_put(m, head, 0, "mine");
-    machine_cut(m, false);
-    journey_wait(j, all_together, "it is back");
-    machine_expect(other, head, "mine");
-    j->earlier = false;
-    machine_cut(m, true);
-    machine_put(m, base, 0, "mine");
-    m->apart->plain = true;
-    make_file(other, FS_ROOT_INO, "db-wal", "theirs");
-    machine_put(other, base, 0, "last");
-    machine_cut(m, false);
-    journey_wait(j, all_together, "it is back");
-    machine_expect(other, base, "last");
-    machine_expect(other, find_in(other, FS_ROOT_INO, "db.", 3), "mine");
-    assert_int_equal(settled(other), 0);
-    take_beside(other, "db");
-    expect_in(other, FS_ROOT_INO, "db", "mine");
-    assert_int_equal(settled(other), 1);
-    journey_over(j);
-}
-
 int run_sets_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -437,7 +371,6 @@ int run_sets_tests(void)
         cmocka_unit_test(databases_move_and_go_whole),
         cmocka_unit_test(databases_of_one_name),
         cmocka_unit_test(removed_sets_stay_whole),
-        cmocka_unit_test(sets_of_earlier_versions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -774,7 +774,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(full_disk_lets_go),
         cmocka_unit_test(sets_in_part),
         cmocka_unit_test(answered_early_in_part),
-        cmocka_unit_test(part_from_earlier_versions),
         cmocka_unit_test(saves_overtake_contents),
         cmocka_unit_test(reads_overtake_names),
         cmocka_unit_test(unkept_contents_are_not_sent),

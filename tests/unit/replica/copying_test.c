@@ -179,27 +179,6 @@ static void one_that_lacks_as_much_gives_no_copy(void **state)
     assert_true(compares(m, STAMP_ZERO));
 }
 
-/* As a donor of 0.4 answers for a long history. */
-static void an_answer_without_some_snapshots_is_refused(void **state)
-{
-    struct manager *m = *state;
-    struct message_name name = {.key = {OBJECT_BLOCK, 77, 0}, .stamp = at};
-    struct rm_status status;
-    come_back(m);
-    struct message objects = {
-        .kind = MESSAGE_OBJECTS,
-        .serial = asks_for(m, name.key)->serial,
-        .objects = {
-            .at = at, .left_out = {.time = 7}, .taken = 1, .names = &name, .name_count = 1}};
-    for (int complete = 0; complete < 2; complete++) {
-        manager_give(m, DONOR, &objects);
-        manager_pass(m, FAILOVER);
-        rm_status(m->manager, &status);
-        assert_int_equal(status.whole, complete);
-        objects.objects.left_out = STAMP_ZERO;
-    }
-}
-
 /* A donor of 0.4 has left it out. Only a scrub asks again. */
 static void what_cannot_be_given_is_asked_for_once(void **state)
 {
@@ -267,8 +246,6 @@ int copying_run(void)
         cmocka_unit_test_setup_teardown(a_snapshot_gets_nothing_of_a_history_that_was_given_up,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_cannot_be_given_is_asked_for_once, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(an_answer_without_some_snapshots_is_refused, set_up,
-                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -60,9 +60,7 @@ static void attend(struct manager *m, uint32_t who, uint32_t failovers, uint64_t
     range_set_free(&set);
     for (uint32_t i = 0; i < 10 * failovers; i++) {
         manager_forget(m);
-        manager_give(
-            m, who,
-            &(struct message){.kind = MESSAGE_RENEW, .session = session, .version = WIRE_CURRENT});
+        manager_give(m, who, &(struct message){.kind = MESSAGE_RENEW, .session = session});
         manager_pass(m, FAILOVER / 10);
         const struct message *holds = manager_got(m, who, MESSAGE_HOLDS);
         if (!holds)

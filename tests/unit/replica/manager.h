@@ -148,7 +148,6 @@ int stopping_run(void);
 int voting_run(void);
 int reader_run(void);
 int guests_run(void);
-int mixed_run(void);
 int keeping_run(void);
 int hosted_run(void);
 int closed_run(void);

@@ -799,7 +799,7 @@ int main(int argc, char **argv)
         return 2;
     return cmocka_run_group_tests(tests, NULL, NULL) + transactions_run() + copying_run() +
            memory_run() + pasts_run() + stateless_run() + removing_run() + stopping_run() +
-           voting_run() + reader_run() + guests_run() + mixed_run() + keeping_run() + hosted_run() +
+           voting_run() + reader_run() + guests_run() + keeping_run() + hosted_run() +
            closed_run() + turns_run() + told_run() + sick_member_run() + starvation_run() +
            fence_run() + outbid_run() + holdings_run();
 }

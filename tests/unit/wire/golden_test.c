@@ -290,8 +290,8 @@ static bool lacks(const char *manual, const char *row)
 static void describe_kind(uint32_t number, const struct wire_kind *kind, struct line *row)
 {
     static const char *const senders[] = {"anybody", "guest", "machine", "node"};
-    line_add(row, "| %u | %s%s | %s | %u |", number, kind->name, kind->control ? "*" : "",
-             senders[kind->sender], wire_since(kind->feature));
+    line_add(row, "| %u | %s%s | %s |", number, kind->name, kind->control ? "*" : "",
+             senders[kind->sender]);
     for (uint32_t earlier = 1; earlier < number; earlier++)
         if (wire_kind_of(earlier) && wire_kind_of(earlier)->fields == kind->fields) {
             line_add(row, " as %u |", earlier);
@@ -329,23 +329,27 @@ static void the_manual_has_each_kind(void **state)
 static void old_peers_are_refused_by_their_version(void **state)
 {
     (void)state;
-    const struct fs_op changes = {.code = FS_SEEK, .flags = FS_SEEK_CHANGES};
-    struct store_error why;
-    assert_false(wire_has(0, WIRE_FEATURE_BASE));
-    assert_int_equal(wire_require(3, WIRE_FEATURE_REPLICA_MOVE, "n2", &why), OK);
-    assert_int_equal(wire_require(2, WIRE_FEATURE_REPLICA_MOVE, "n2", &why), ERR_NOTSUP);
-    assert_non_null(strstr(why.text, "n2 runs an older version of PactFS, which cannot move a"));
-    assert_int_equal(wire_op_error(1, &changes, ERR_STALE), ERR_NOTSUP);
-    assert_int_equal(wire_op_error(2, &changes, ERR_STALE), ERR_STALE);
-    const struct fs_op trash = {.code = FS_READDIR, .ino = FS_TRASH_INO};
-    assert_int_equal(wire_op_error(1, &trash, ERR_STALE), ERR_NOTSUP);
-    assert_int_equal(wire_op_error(2, &trash, ERR_STALE), ERR_STALE);
-    const struct fs_op snapshot = {.code = FS_MKDIR, .ino = FS_SNAPSHOTS_INO};
-    assert_int_equal(wire_op_error(1, &snapshot, ERR_STALE), ERR_NOTSUP);
-    assert_int_equal(wire_op_error(2, &snapshot, ERR_STALE), ERR_STALE);
-    const struct fs_op copy = {.code = FS_COPY, .ino = FS_SNAPSHOTS_INO};
-    assert_int_equal(wire_op_error(3, &copy, ERR_PERM), ERR_NOTSUP);
-    assert_int_equal(wire_op_error(4, &copy, ERR_PERM), ERR_PERM);
+    struct arena arena;
+    struct message m;
+    arena_init(&arena);
+    for (uint32_t kind = MESSAGE_CALL; kind <= MESSAGE_ANSWER; kind++) {
+        const struct bytes sent = wire_encode(
+            &(struct message){.kind = kind, .serial = 9, .call.text = bytes_from("{}")}, &arena);
+        uint8_t *bytes = arena_copy(&arena, sent.data, sent.len);
+        bytes[4] = WIRE_OLDEST;
+        assert_int_equal(wire_receive((struct bytes){bytes, sent.len}, &arena, &m), OK);
+        assert_int_equal(m.call.text.len, 2);
+        bytes[4] = WIRE_OLDEST - 1;
+        assert_int_equal(wire_receive((struct bytes){bytes, sent.len}, &arena, &m),
+                         kind == MESSAGE_CALL ? ERR_NOTSUP : OK);
+        assert_int_equal(m.serial, 9);
+    }
+    assert_string_equal(
+        (const char *)m.call.text.data,
+        "{\"ok\":false,\"code\":\"NOTSUP\",\"error\":\"A node runs PactFS 0.5, which "
+        "cannot work with releases after 0.6. Install 0.6 or later there, and "
+        "restart the node and the mounts.\"}");
+    arena_free(&arena);
 }
 
 /* Numbers that are on the wire or in logs: they stay what they are. */

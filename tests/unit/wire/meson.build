@@ -7,9 +7,9 @@ endforeach
 
 test('wire_upgrade', executable('wire_upgrade_test', 'upgrade_test.c', dependencies: [core_dep, cmocka]), suite: 'unit')
 
-# All versions of the codec in one program, each in a library that hides it from the others.
+# The previous, the present and the next codec in one program, each in a library that hides it from the others.
 wire_codecs = []
-foreach version : ['1', '2', '3', '4', '5', '6', '7', '8']
+foreach version : ['6', '7', '8']
   wire_codecs += shared_library('wire_codec_' + version, 'version.c', 'samples.c', wire_sources,
     c_args: [f'-DWIRE_VERSION=@version@u', f'-DCODEC=codec_@version@'],
     gnu_symbol_visibility: 'hidden', link_args: '-Wl,--exclude-libs,ALL', dependencies: core_dep)

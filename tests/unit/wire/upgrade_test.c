@@ -43,7 +43,7 @@ static int begin(void **state)
     wire = (struct wire){.net = {.ops = &ops, .self = 1}};
     versions_open(&versions, &wire.net, NEXT);
     for (uint32_t node = 1; node <= 3; node++)
-        versions_recorded(&versions, node, 1);
+        versions_recorded(&versions, node, WIRE_OLDEST);
     return 0;
 }
 
@@ -77,16 +77,16 @@ static bool says(uint32_t to, enum message_kind kind)
 static void nothing_new_until_all_are_newer(void **state)
 {
     (void)state;
-    assert_int_equal(versions_common(&versions), 1);
+    assert_int_equal(versions_common(&versions), WIRE_OLDEST);
     hear(2, NEXT);
     assert_false(says(2, MESSAGE_GREETING)); /* 3 has said nothing */
-    hear(3, 1);
+    hear(3, WIRE_OLDEST);
     assert_false(says(2, MESSAGE_GREETING));
     assert_true(says(2, MESSAGE_HEARTBEAT) && says(3, MESSAGE_HEARTBEAT));
     hear(3, NEXT);
     assert_int_equal(versions_common(&versions), NEXT);
     assert_true(says(2, MESSAGE_GREETING) && says(3, MESSAGE_GREETING));
-    hear(3, 1); /* it went back */
+    hear(3, WIRE_OLDEST); /* it was restored from an older image */
     assert_false(says(2, MESSAGE_GREETING));
 }
 
@@ -110,10 +110,10 @@ static void the_registry_counts_until_a_node_speaks(void **state)
     versions_recorded(&versions, 3, NEXT);
     assert_int_equal(versions_common(&versions), NEXT);
     assert_false(says(3, MESSAGE_GREETING)); /* not by itself yet */
-    hear(3, 1);
+    hear(3, WIRE_OLDEST);
     versions_recorded(&versions, 3, NEXT); /* from before */
-    assert_int_equal(versions_common(&versions), 1);
-    versions_recorded(&versions, 1, 1); /* this node knows better */
+    assert_int_equal(versions_common(&versions), WIRE_OLDEST);
+    versions_recorded(&versions, 1, WIRE_OLDEST); /* this node knows better */
     versions_left(&versions, 3);
     assert_int_equal(versions_common(&versions), NEXT);
 }
@@ -132,32 +132,22 @@ static void guests_and_too_many(void **state)
     (void)state;
     hear(2, NEXT);
     hear(3, NEXT);
-    hear(70000, 1); /* no node */
+    hear(70000, WIRE_OLDEST); /* no node */
     assert_int_equal(versions_common(&versions), NEXT);
     assert_false(says(70000, MESSAGE_GREETING));
     assert_true(says(70000, MESSAGE_ANSWER));
     for (uint32_t node = 4; node < 4 + VERSIONS_NODES; node++)
         versions_recorded(&versions, node, NEXT);
-    assert_int_equal(versions_common(&versions), 1);
+    assert_int_equal(versions_common(&versions), WIRE_OLDEST);
     assert_true(says(3 + VERSIONS_NODES, MESSAGE_WITNESS)); /* of whom nothing is known */
 }
 
-/* V4: they have nothing else to say first, and others do not matter. */
-static void schemes_ask_only_for_their_receiver(void **state)
+static void a_node_that_has_not_reported_gets_the_oldest_kinds(void **state)
 {
     (void)state;
-    assert_int_equal(wire_since(message_kind_feature(MESSAGE_WITNESS)), 2);
-    assert_false(says(2, MESSAGE_WITNESS));
-    assert_true(says(1, MESSAGE_WITNESS)); /* itself */
-    versions_recorded(&versions, 2, 2);
-    assert_int_equal(versions_common(&versions), 1);
-    assert_true(says(2, MESSAGE_WITNESS) && says(2, (enum message_kind)(MESSAGE_CALL - 1)));
-    assert_false(says(3, MESSAGE_WITNESS));
-    assert_true(says(70000, MESSAGE_WITNESS)); /* no node: it has asked in such a kind */
-    versions_lost(&versions, 2);
-    assert_true(says(2, MESSAGE_WITNESS));
-    hear(2, 1); /* it went back */
-    assert_false(says(2, MESSAGE_WITNESS));
+    versions_recorded(&versions, 2, WIRE_UNREPORTED);
+    assert_int_equal(versions_common(&versions), WIRE_OLDEST);
+    assert_true(says(2, MESSAGE_WITNESS) && says(2, MESSAGE_CHUNK_LOAN));
 }
 
 int main(void)
@@ -168,7 +158,7 @@ int main(void)
         cmocka_unit_test_setup(the_registry_counts_until_a_node_speaks, begin),
         cmocka_unit_test_setup(newer_than_this_one, begin),
         cmocka_unit_test_setup(guests_and_too_many, begin),
-        cmocka_unit_test_setup(schemes_ask_only_for_their_receiver, begin),
+        cmocka_unit_test_setup(a_node_that_has_not_reported_gets_the_oldest_kinds, begin),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * version.c: built with -DWIRE_VERSION=1u -DCODEC=codec_1 and so on, each in a library that shows
+ * version.c: built with -DWIRE_VERSION=6u -DCODEC=codec_6 and so on, each in a library that shows
  * nothing but its struct codec.
  */
 #include "version.h"

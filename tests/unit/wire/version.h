@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * version.h: the codec of one version. All of them, built from the same sources, meet in
- * versions_test.c: the released ones, that of the product, and the next.
+ * versions_test.c: that of the previous release, that of the product, and the next.
  */
 #ifndef PACTFS_TESTS_WIRE_VERSION_H
 #define PACTFS_TESTS_WIRE_VERSION_H
@@ -27,6 +27,6 @@ struct codec {
     struct bytes (*greet)(struct arena *arena);
 };
 
-extern const struct codec codec_1, codec_2, codec_3, codec_4, codec_5, codec_6, codec_7, codec_8;
+extern const struct codec codec_6, codec_7, codec_8;
 
 #endif

@@ -14,8 +14,9 @@
 
 #define NEXT (WIRE_CURRENT + 1)
 
-static const struct codec *const codecs[NEXT] = {&codec_1, &codec_2, &codec_3, &codec_4,
-                                                 &codec_5, &codec_6, &codec_7, &codec_8};
+#define CODECS (NEXT - WIRE_OLDEST + 1)
+
+static const struct codec *const codecs[CODECS] = {&codec_6, &codec_7, &codec_8};
 
 /* What the older does not know, it says so of. */
 static void all_samples_pass(const struct codec *from, const struct codec *to)
@@ -32,7 +33,7 @@ static void all_samples_pass(const struct codec *from, const struct codec *to)
         assert_int_equal(view.same, known);
         assert_int_equal(view.newest, from->version == NEXT && to->version == NEXT ? NEXT : 0);
     }
-    assert_true(n > (from->version == 1 ? 30 : 62)); /* with those of schemes */
+    assert_true(n > 62);
     arena_free(&arena);
 }
 
@@ -40,21 +41,21 @@ static void only_the_next_adds_a_field(void **state)
 {
     (void)state;
     struct arena arena;
-    struct bytes bytes[NEXT];
+    struct bytes bytes[CODECS];
     arena_init(&arena);
-    for (uint32_t i = 0; i < NEXT; i++) {
-        assert_int_equal(codecs[i]->version, i + 1);
+    for (uint32_t i = 0; i < CODECS; i++) {
+        assert_int_equal(codecs[i]->version, WIRE_OLDEST + i);
         assert_true(codecs[i]->encode(0, &arena, &bytes[i]));
     }
-    assert_true(bytes[NEXT - 2].len == bytes[0].len && bytes[NEXT - 1].len > bytes[0].len);
+    assert_true(bytes[CODECS - 2].len == bytes[0].len && bytes[CODECS - 1].len > bytes[0].len);
     arena_free(&arena);
 }
 
 static void each_reads_all(void **state)
 {
     (void)state;
-    for (uint32_t from = 0; from < NEXT; from++)
-        for (uint32_t to = 0; to < NEXT; to++)
+    for (uint32_t from = 0; from < CODECS; from++)
+        for (uint32_t to = 0; to < CODECS; to++)
             all_samples_pass(codecs[from], codecs[to]);
 }
 
@@ -64,12 +65,12 @@ static void the_older_counts_what_it_does_not_know(void **state)
     struct arena arena;
     arena_init(&arena);
     struct bytes greeting = codec_8.greet(&arena);
-    for (uint32_t to = 0; to < NEXT; to++) {
+    for (uint32_t to = 0; to < CODECS; to++) {
         struct codec_view view = codecs[to]->decode(0, greeting, &arena);
-        assert_int_equal(view.err, to < NEXT - 1 ? ERR_NOTSUP : OK);
+        assert_int_equal(view.err, to < CODECS - 1 ? ERR_NOTSUP : OK);
         assert_int_equal(view.version, NEXT);
         assert_int_equal(view.kind, MESSAGE_GREETING);
-        assert_int_equal(view.newest, to < NEXT - 1 ? 0 : NEXT);
+        assert_int_equal(view.newest, to < CODECS - 1 ? 0 : NEXT);
     }
     arena_free(&arena);
 }

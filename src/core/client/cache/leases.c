@@ -390,8 +390,7 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
     }
     if (lease->object_count || lease->prefetch)
         leases->volume.salt = lease->salt;
-    leases->volume.versioned = !remote->options.lazy && !remote->options.leased &&
-                               wire_has(message->version, WIRE_FEATURE_VERSIONS);
+    leases->volume.versioned = !remote->options.lazy && !remote->options.leased;
     for (uint32_t i = 0; i < message->reply.ino_count && !slot->read; i++)
         cache_drop(&leases->cache, message->reply.inos[i], remote->order);
     bool all = take_objects(remote, slot, lease) && message->reply.ino_count == 0;

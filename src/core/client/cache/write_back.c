@@ -289,13 +289,12 @@ static void record(struct remote *remote, struct owed *owed, struct request *req
     const struct bytes data = data_of(owed);
     if (!remote->journal.file)
         return;
-    struct unsent_change change = {
-        .sequence = owed->sequence,
-        .precondition = owed->entry
-                            ? owed->entry->kept.change.precondition
-                            : fs_precondition(&request->ws, remote->leases.volume.versioned),
-        .subject = request->result.attr.ino,
-        .size_after = request->result.attr.size};
+    struct unsent_change change = {.sequence = owed->sequence,
+                                   .precondition = owed->entry
+                                                       ? owed->entry->kept.change.precondition
+                                                       : fs_precondition(&request->ws),
+                                   .subject = request->result.attr.ino,
+                                   .size_after = request->result.attr.size};
     memcpy(change.touched, owed->touched, sizeof change.touched);
     unsent_change_pack(&change, &owed->request.op, data);
     owed->entry = recording_answered(remote, request, &change, data, owed->entry);

@@ -153,10 +153,9 @@ bool replay_renewed(struct remote *remote, const struct message *renewed)
     if (!remote->journal.file || renewed->err != OK)
         return true;
     const bool suspended = renewed->terms.resume.generation > remote->journal.generation;
-    /* A hoard merges what a replay would refuse; and an older primary would ignore the rules. */
+    /* A hoard merges what a replay would refuse; and a Byzantine volume knows no replay rules. */
     const bool ends = suspended ? remote->write_back.heir.loses && !remote_is_recovering(remote)
-                                : !wire_has(renewed->version, WIRE_FEATURE_SUSPENSION) &&
-                                      replay_is_pending(remote);
+                                : remote->options.only_session && replay_is_pending(remote);
     if (ends) {
         session_close(remote);
         session_lost(remote);

@@ -235,7 +235,6 @@ void apart_part(struct apart_agent *a)
         a->kept.seen = last.time;
     a->kept.last = a->kept.done = log_last(a);
     a->kept.round_end = 0;
-    a->plain = false;
     fork_note_position(a);
     fork_include(a);
     log_keep(a);

@@ -86,7 +86,6 @@ void number_ask(struct apart_agent *a)
 
 /* --- what it has seen --- */
 
-/* Nodes of an earlier version refuse it, and remember more. */
 static void heard(struct request *request)
 {
     struct apart_agent *a = request->ctx;

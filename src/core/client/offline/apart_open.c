@@ -28,7 +28,7 @@ static bool go_on(struct question *q)
         request->op.ino = q->request.result.version_ino;
     request_free(&q->request);
     free(q);
-    if (!apart_unanswered(err)) /* also without WIRE_FEATURE_OPEN_VERSIONS */
+    if (!apart_unanswered(err))
         return executor->ops->execute(executor, request);
     request->err = err;
     return true;

@@ -108,7 +108,6 @@ struct apart_agent {
     struct stamp answered;
     bool silent; /* nothing was answered since it is back */
     bool unsaid; /* P6: kept.next_id was made since it was cut off, and nothing was sent with it */
-    bool plain;  /* the primary is of an earlier version: it takes changes alone, and no sets */
     struct env_timer tick;
     struct request probe, numbering;
     bool probing, asks_number;

@@ -46,8 +46,7 @@ static void synced(struct store_sync *sync, enum err err)
 void return_named(struct apart_agent *a)
 {
     if (!a->stopped && a->state != APART_ALONE) {
-        if (!a->plain)
-            sets_find(a);
+        sets_find(a);
         go_on(a);
     } else if (a->round.active)
         end_round(a);
@@ -192,16 +191,12 @@ static void send_again(struct apart_round *round, uint32_t most)
     round->part = (struct apart_part){0};
 }
 
-/* P6. A node of an earlier version refuses what is more than changes: the round begins anew. When
- * it does not know the number, the volume has the next one already, and the answer was lost. */
+/* P6 */
 static void learn_id(struct apart_agent *a, enum err said)
 {
-    bool has_next = a->plain ? said == ERR_EXIST : said == OK;
-    a->plain |= said == ERR_INVAL;
-    if (!a->kept.next_id || (said != OK && !has_next))
+    if (!a->kept.next_id || said != OK)
         return;
-    if (has_next)
-        a->kept.id = a->kept.next_id;
+    a->kept.id = a->kept.next_id;
     a->kept.next_id = 0;
     log_keep(a);
 }
@@ -239,8 +234,8 @@ static void send_batch(struct apart_agent *a)
                           .name = bytes_from(a->name),
                           .count = round->batch_count,
                           .changes = round->batch,
-                          .tells = !a->plain,
-                          .next = a->plain || MUTANT(clone_unnoticed) ? 0 : a->kept.next_id};
+                          .tells = true,
+                          .next = MUTANT(clone_unnoticed) ? 0 : a->kept.next_id};
     round->busy = true;
     a->unsaid &= !batch.next;
     round->send.done = sent;
@@ -426,8 +421,7 @@ static void go_on(struct apart_agent *a)
     struct apart_round *round = &a->round;
     while (round->at < round->count && (!round->batch_count || !is_full(round))) {
         const struct entry *entry = &round->entries[round->at];
-        bool unknown = a->plain && entry->change.op.code == FS_TMPFILE;
-        if (entry->dropped || unknown || number_at(round) <= a->taken) {
+        if (entry->dropped || number_at(round) <= a->taken) {
             next_entry(round);
         } else if (entry->source) {
             if (!read_part(a) || !take_part(a))

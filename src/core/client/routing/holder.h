@@ -7,7 +7,7 @@
  *     IDLE -> OPEN -> ENDING -> IDLE, with a new term
  *
  * Invariants
- *   HD1  A term opens in a burst of changes, and only if every replica has write leases. It ends
+ *   HD1  A term opens in a burst of changes, unless the client's key is revoked. It ends
  *        when the changes pause, or a quorum does not promise.
  *   HD2  One bundle is under way at a time, and begins with the first change that is not made.
  *   HD3  Any other request goes to the replicas behind the changes that were acknowledged before

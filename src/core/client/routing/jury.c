@@ -114,7 +114,6 @@ struct jury {
     bool answered;     /* the replicas have seen a signed letter of this process */
     struct quorum_cache cache;
     struct holder *holder;
-    uint32_t with_leases; /* bits: members whose last answer had WIRE_FEATURE_BFT_WRITE_LEASES */
     struct jury_status status;
 };
 
@@ -648,9 +647,6 @@ void jury_deliver(struct jury *jury, uint32_t from, const struct message *messag
     if (member != CHARTER_NOBODY) {
         jury->totals[member] = message->pbft_answer.space.total;
         jury->lefts[member] = message->pbft_answer.space.left;
-        jury->with_leases &= ~(1u << member);
-        jury->with_leases |= (uint32_t)wire_has(message->version, WIRE_FEATURE_BFT_WRITE_LEASES)
-                             << member;
     }
     while (q < jury->questions + QUESTIONS && (!q->busy || q->number != message->serial))
         q++;
@@ -791,8 +787,7 @@ static enum err take(struct net *net, uint32_t to, const struct env_iov *pieces,
     arena_init(&memory);
     enum err err = wire_decode((struct bytes){bytes, len}, &memory, &message);
     INVARIANT(err == OK); /* the agent made it */
-    holder_hears(jury->holder, &message,
-                 !jury->revoked && jury->with_leases == (1u << jury->charter.count) - 1);
+    holder_hears(jury->holder, &message, !jury->revoked);
     if (message.kind == MESSAGE_REQUEST) {
         take_request(jury, &(struct taken_request){message, {bytes, len}, memory});
         return OK;
@@ -874,7 +869,6 @@ static const struct holder_ops holder_ops = {.tell = tell_session,
 static void forget_member(struct jury *jury, uint32_t member)
 {
     jury->totals[member] = jury->lefts[member] = jury->status.differed[member] = 0;
-    jury->with_leases &= ~(1u << member);
     for (uint32_t i = 0; i < GRANTS; i++)
         jury->grants[i].members &= ~(1u << member);
 }

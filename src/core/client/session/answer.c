@@ -50,7 +50,7 @@ static bool take_data(struct request *request, struct bytes payload)
 void answer_take(struct request *request, const struct message *message)
 {
     struct arena *arena = &request->ws.arena;
-    request->err = wire_op_error(message->version, &request->op, message->err);
+    request->err = message->err;
     request->stamp = message->reply.stamp;
     request->parted = message->reply.parted;
     request->seen = stamp_compare(message->reply.stamp, message->reply.seen) > 0

@@ -71,10 +71,6 @@ void closes_flush(struct remote *remote)
     struct text body = {0};
     if (closes->sent == closes->count)
         return;
-    if (remote->primary_version && !wire_has(remote->primary_version, WIRE_FEATURE_FEED)) {
-        forget(closes, closes->count); /* nobody can watch there */
-        return;
-    }
     struct message m = remote_message(remote, MESSAGE_CLOSES);
     for (uint32_t i = closes->sent; i < closes->count; i++)
         close_notice_add(&body, &closes->notices[i]);

@@ -30,7 +30,7 @@
 
 #define REQUEST_AT 4u /* acquisitions, each within F/2 of the last */
 /* Below this, a return cannot exceed the session's limit at the primary. */
-#define LOCKS_DELEGABLE (LOCKS_MAX / 2)
+#define LOCKS_DELEGABLE (LOCKS_MAX / 4)
 
 static bool is_idle(const struct remote *remote, const struct delegation *file, uint64_t now)
 {

@@ -66,17 +66,10 @@ struct message_seen position_to_tell(const struct remote *remote)
 
 /* --- unknown positions ---
  *
- * Nodes and journals of release 0.5 and earlier name no timelines, and an ancestry forgets its
- * oldest ones. All that is left then is a view's `lapse`. It does not show what was lost, nor does
+ * Journals and volumes that release 0.5 or an earlier one has left name no timelines, and an
+ * ancestry forgets its oldest ones. All that is left then is a view's `lapse`. It does not show what was lost, nor does
  * it show restored images, and a power failure sets it too.
  */
-
-static struct message_seen position_in(const struct message *reply)
-{
-    if (wire_has(reply->version, WIRE_FEATURE_TIMELINES))
-        return reply->reply.position;
-    return (struct message_seen){.offset = reply->reply.stamp.time};
-}
 
 static void forget_timelines(struct position *p)
 {
@@ -136,7 +129,7 @@ static bool has_seen(const struct position *p, struct message_seen told)
 bool position_takes_reply(struct remote *remote, const struct message *reply)
 {
     struct position *p = &remote->position;
-    const struct message_seen told = position_in(reply);
+    const struct message_seen told = reply->reply.position;
     if (!applies(remote))
         return true;
     if (reply->number && reply->number < p->lost_in)

@@ -155,7 +155,7 @@ struct bytes remote_seen(const struct remote *remote);
 uint64_t remote_silent(const struct remote *remote);
 
 /* What the disks of the volume have left: as of the last few seconds, when it is asked for now and
- * then. False: nothing was said of it (yet, or by nodes of an older version). */
+ * then. False: nothing was said of it yet. */
 bool remote_space(struct remote *remote, struct env_space *out);
 
 /* By which the replicas know a request that has been sent. */

@@ -13,8 +13,7 @@
 static bool is_possible(const struct remote *remote)
 {
     return remote->route.ops == &route_primary && remote->policy == &policy_primary &&
-           wire_has(remote->primary_version, WIRE_FEATURE_RESTING) && remote->session &&
-           remote->route.serves;
+           remote->primary_version && remote->session && remote->route.serves;
 }
 
 static bool holds_nothing(const struct remote *remote)

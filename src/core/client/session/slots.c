@@ -596,7 +596,7 @@ void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
         try_send(remote, slot, remote_now(remote));
         return;
     }
-    syncs_note(remote, slot, message);
+    syncs_note(remote, slot);
     others_may |= replay_answered(remote, slot);
     finish(remote, slot);
     if (others_may)

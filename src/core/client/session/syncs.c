@@ -80,7 +80,7 @@ static bool end_sync(struct remote *remote, struct request *request)
     return false;
 }
 
-void syncs_note(struct remote *remote, const struct slot *slot, const struct message *reply)
+void syncs_note(struct remote *remote, const struct slot *slot)
 {
     const bool durable = slot->asked.durable;
     if (!remote->options.synced || slot->asked.request->err != OK ||
@@ -95,7 +95,7 @@ void syncs_note(struct remote *remote, const struct slot *slot, const struct mes
         INVARIANT(slot->asked.covers <= remote->changes);
         remote->synced = slot->asked.covers;
     }
-    unstable_answered(remote, slot, reply);
+    unstable_answered(remote, slot);
 }
 
 bool syncs_begin(struct executor *executor, struct request *request)

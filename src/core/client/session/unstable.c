@@ -238,7 +238,7 @@ bool unstable_asked(struct remote *remote, const struct request *request)
 }
 
 /* US1. An access time may be lost in silence. */
-void unstable_answered(struct remote *remote, const struct slot *slot, const struct message *reply)
+void unstable_answered(struct remote *remote, const struct slot *slot)
 {
     struct unstable *all = &remote->unstable;
     const struct request *request = slot->asked.request;
@@ -249,8 +249,7 @@ void unstable_answered(struct remote *remote, const struct slot *slot, const str
         if (changes && file && request->result.attr.ino == file->ino)
             advance_base(all, file, request->result.attr);
         drop_synced(remote);
-    } else if (changes && file && file->base.ino && is_repeatable(&request->op) &&
-               wire_has(reply->version, WIRE_FEATURE_VERSIONS)) {
+    } else if (changes && file && file->base.ino && is_repeatable(&request->op)) {
         keep(remote, file, request);
     } else if (changes) {
         all->last_unkept = remote->changes;
@@ -382,9 +381,6 @@ void unstable_describe(const struct remote *remote, const struct slot *slot,
 
 bool unstable_takes_refusal(struct remote *remote, struct slot *slot, const struct message *reply)
 {
-    const bool obeys_rules = wire_has(reply->version, WIRE_FEATURE_VERSIONS);
-    if (remote->unstable.resending && !obeys_rules) /* a primary of release 0.4 */
-        unstable_unlocked(remote, slot->asked.request->op.ino);
     if (!slot->probes || reply->err != ERR_LOCK_LOST)
         return false;
     slots_take_back(remote, slot);

@@ -34,7 +34,7 @@ struct unstable {
 /* A request begins. True: it must be answered from the disks. */
 bool unstable_asked(struct remote *remote, const struct request *request);
 /* The slot's request has succeeded, and syncs_note has counted it. */
-void unstable_answered(struct remote *remote, const struct slot *slot, const struct message *reply);
+void unstable_answered(struct remote *remote, const struct slot *slot);
 /* A program here gives back or weakens a lock on the file / has lost one to another client. */
 void unstable_unlocked(struct remote *remote, uint64_t ino);
 void unstable_fenced(struct remote *remote, uint64_t ino);

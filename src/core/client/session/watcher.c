@@ -35,7 +35,7 @@ static void send_question(struct watcher *watcher)
     struct text body = {0};
     watcher->view = remote->route.view.number;
     watcher->sent_ns = remote_now(remote);
-    if (!wire_has(remote->primary_version, WIRE_FEATURE_FEED) || !watcher->view)
+    if (!remote->primary_version || !watcher->view)
         return;
     question_add(&body, &(struct watch_question){watcher->id, watcher->at, !watcher->serial});
     m.session = remote->session;
@@ -79,12 +79,6 @@ static void tick(struct env_timer *timer)
     struct remote *remote = watcher->remote;
     if (has_ended(watcher))
         return;
-    if (watcher->state == ERR_AGAIN && remote->primary_version &&
-        !wire_has(remote->primary_version, WIRE_FEATURE_FEED)) {
-        watcher->state = ERR_NOTSUP;
-        watcher->options.ready(watcher->options.ctx);
-        return;
-    }
     if (is_due(watcher))
         send_question(watcher);
     if (watcher_silence(watcher) > remote->timing.failover)

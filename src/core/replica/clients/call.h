@@ -127,13 +127,11 @@ struct call {
     uint32_t followers;              /* of its batch, once that is committed: batch.h */
     enum replay_rule replay;         /* these two as in message_resume */
     uint64_t precondition;
-    bool versioned; /* as fs_precondition takes it */
-    bool revoked;   /* its session has been suspended since it came */
+    bool revoked; /* its session has been suspended since it came */
     struct granted *wants[CALL_WANTS];
     uint32_t want_count;
     uint64_t missing_ino;       /* it waits because a MISSING session may have changed this; or 0 */
     uint32_t lease_waits;       /* how often it has waited for recalls */
-    bool takes_prefetch;        /* its sender knows message_prefetch */
     uint64_t round_trip_ns;     /* as in message_behind */
     struct message_lease lease; /* goes with the answer, as do `inos` */
     uint64_t *inos;

@@ -273,15 +273,6 @@ bool clients_have_prepared(const struct clients *c)
     return c->preparations.first != NULL;
 }
 
-void clients_each_peer(struct clients *c, void (*each)(void *ctx, uint32_t peer, uint32_t version),
-                       void *ctx)
-{
-    struct session *session;
-    RB_FOREACH(session, sessions, &c->sessions)
-    if (session->from)
-        each(ctx, session->from, session->version);
-}
-
 bool clients_calls(const struct clients *c)
 {
     return c->call_count > c->guests.count; /* guests put nobody off */

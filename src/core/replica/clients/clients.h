@@ -94,9 +94,6 @@ bool clients_author(struct clients *c, struct author *out);
 
 /* A transaction is prepared, or its commit is remembered for other volumes. */
 bool clients_have_prepared(const struct clients *c);
-/* Where the answers of each session go. */
-void clients_each_peer(struct clients *c, void (*each)(void *ctx, uint32_t peer, uint32_t version),
-                       void *ctx);
 struct clients_latency {
     uint64_t calls, total_ns; /* of those that were answered since the start */
     bool waiting;             /* another is under way */

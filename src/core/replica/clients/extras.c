@@ -23,7 +23,8 @@
 bool extras_allowed(const struct call *call)
 {
     const struct fs_op *op = &call->request.op;
-    return call->takes_prefetch && !op->cred.walks && !op->cred.bound && !call_is_confined(call) &&
+    return call->kind == CALL_LEADER && call->clients->server == &server_stateful &&
+           !op->cred.walks && !op->cred.bound && !call_is_confined(call) &&
            op->ino < FS_VERSIONS_INO && !contract_reads_any(&call->clients->contract);
 }
 

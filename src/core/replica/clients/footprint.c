@@ -115,8 +115,7 @@ static void shrink(struct clients *c, struct session *session)
 static bool should_keep(const struct clients *c, const struct session *session)
 {
     const bool known = session->write_back.presence == PRESENT && !locks_unclaimed(session);
-    return grace_period_of(c, session) && (session->footprint.is_kept || known) &&
-           !c->group->ops->lacks(c->group, WIRE_FEATURE_GRACE);
+    return grace_period_of(c, session) && (session->footprint.is_kept || known);
 }
 
 static struct write put(const struct session *session, uint64_t slot, struct bytes value)

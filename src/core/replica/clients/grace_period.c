@@ -57,7 +57,7 @@ static bool responds(const struct clients *c, const struct session *session)
 static bool is_over(const struct clients *c, const struct session *session)
 {
     return session->exclusive_count && !time_left(c, session) &&
-           now_ns(c) >= session->promised_until && suspension_is_possible(c, session);
+           now_ns(c) >= session->promised_until && suspension_is_possible(session);
 }
 
 void grace_tick(struct clients *c)

@@ -68,12 +68,12 @@ static bool has_calls(const struct session *session)
     return false;
 }
 
-/* HG2. An older primary would not withdraw it. True: a commit was tried. */
+/* HG2. True: a commit was tried. */
 static bool record(struct clients *c, struct session *session)
 {
     struct holdings *holdings = &session->holdings;
     if (holdings->state != HOLDINGS_COMPLETE || !is_absent(c, session) || has_calls(session) ||
-        !store_has_room(c->store) || c->group->ops->lacks(c->group, WIRE_FEATURE_HOLDINGS))
+        !store_has_room(c->store))
         return false;
     uint8_t bytes[RANGE_SET_BYTES];
     const struct bytes value = range_set_encode(&holdings->inodes, bytes);
@@ -178,8 +178,7 @@ void holdings_note_reply(const struct call *call, const struct message *reply)
 /* Not while the client may still open a file under a lease of an earlier primary. */
 static void ask(struct clients *c, struct session *session, uint64_t now)
 {
-    if (now < session->holdings.ask_at || now < c->leases.inherited_until ||
-        !wire_has(session->version, WIRE_FEATURE_HOLDINGS) || is_absent(c, session))
+    if (now < session->holdings.ask_at || now < c->leases.inherited_until || is_absent(c, session))
         return;
     struct message m = message_new(c->group, MESSAGE_HOLDS);
     m.session = session->id;

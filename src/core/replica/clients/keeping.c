@@ -128,7 +128,7 @@ void keeping_tick(struct clients *c)
 {
     uint64_t now = now_ns(c), wall_ns = c->env->ops->wall_ns(c->env);
     if (now < c->keeping.next || !serves(c) || !has_least(c) || c->group->yields ||
-        !store_has_room(c->store) || c->group->ops->keeps_snapshots(c->group) != OK)
+        !store_has_room(c->store))
         return;
     uint64_t left = DURATION_H - wall_ns % DURATION_H; /* what is due next begins with an hour */
     c->keeping.next = now + (left < LOOK_NS ? left : LOOK_NS);

@@ -20,7 +20,7 @@ void lock_takeover(struct clients *c, struct session *holder, const struct taken
     if (!may_lose(c, holder))
         return;
     MARK(lock_holder_silent);
-    if (!suspension_is_possible(c, holder)) {
+    if (!suspension_is_possible(holder)) {
         tell(c->group, "a client that holds locks is silent: its session ends");
         session_end(c, holder->id);
     } else if (suspension_take_lock(c, holder, lock)) { /* TV2 */

@@ -191,8 +191,7 @@ void locks_claimed(struct clients *c, uint32_t from, const struct message *m)
         return;
     if (suspension_in_force(session)) /* JP4 of core/client/journal/replay.c */
         return;
-    if (wire_has(m->version, WIRE_FEATURE_TAKEN_LOCKS) &&
-        m->claim.generation != session->suspension.generation)
+    if (m->claim.generation != session->suspension.generation)
         return; /* it may list locks that were taken since */
     session_heard(c, session, from, m);
     session->lock_number = m->claim.lock_number;
@@ -329,23 +328,13 @@ static enum err test(struct clients *c, struct call *call)
     return OK;
 }
 
-/* The client has to remember them all, and any next primary to take its claim. */
-static uint32_t most_locks(const struct clients *c, const struct session *session)
-{
-    const struct group *group = c->group;
-    return wire_has(session->version, WIRE_FEATURE_MANY_LOCKS) && group->ops->lacks &&
-                   !group->ops->lacks(group, WIRE_FEATURE_MANY_LOCKS)
-               ? LOCKS_MAX_MANY
-               : LOCKS_MAX;
-}
-
-static enum err change(struct clients *c, struct call *call, const struct session *session)
+static enum err change(struct clients *c, struct call *call)
 {
     const struct fs_op *op = &call->request.op;
     const bool waits = (op->flags & FS_LOCK_WAIT) && op->wait && op->lock.type != LOCK_NONE;
     if (op->wait && !waits)
         lock_cancel(c->locks.table, call->session, &op->lock, op->wait);
-    if (!lock_has_room(c->locks.table, call->session, &op->lock, op->wait, most_locks(c, session)))
+    if (!lock_has_room(c->locks.table, call->session, &op->lock, op->wait))
         return ERR_NOLCK;
     if (waits)
         return lock_wait(c->locks.table, call->session, &op->lock, op->wait);
@@ -395,7 +384,7 @@ static struct stamp execute(struct call *call, struct stamp need)
     }
     *err = gives_back ? OK : footprint_add_lock(c, session, op->lock.ino, &need);
     if (*err == OK)
-        *err = change(c, call, session);
+        *err = change(c, call);
     if (*err == OK && !gives_back) {
         *err = mark(c, session, &need);
         if (*err != OK)

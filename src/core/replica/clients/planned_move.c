@@ -54,7 +54,7 @@ static void found(struct search *search, enum blocker_kind kind, uint64_t id, ui
     if (began < search->oldest)
         search->oldest = began;
     if (search->each)
-        search->each(search->ctx, &(struct move_blocker){kind, session->from, session->version});
+        search->each(search->ctx, &(struct move_blocker){kind, session->from});
 }
 
 static bool successor_can_read(const struct clients *c, const struct snapshot_read *read)

@@ -40,13 +40,13 @@ struct planned_move {
 
 struct move_blocker {
     enum blocker_kind {
-        BLOCKER_TRANSACTION, /* or any open file of a client before release 0.4 */
+        BLOCKER_TRANSACTION,
         BLOCKER_LARGE_WRITE, /* an open file with more unpublished changes than the client keeps */
         BLOCKER_OVERWRITTEN, /* an open file that another client has changed */
         BLOCKER_EARLIER_STATE,
         BLOCKER_KINDS
     } kind;
-    uint32_t peer, version; /* of the client */
+    uint32_t peer; /* of the client */
 };
 
 /* False: not now. Otherwise the caller yields, and calls planned_move_end in the end. */

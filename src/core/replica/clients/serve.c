@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "core/base/shared_copy.h"
+#include "core/contract/traits.h"
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/budget.h"
@@ -618,14 +619,6 @@ void call_answer_now(struct call *call, enum err err)
     call_executed(call);
 }
 
-/* Also one that is away: it could not come back (primary_backup/join.c). */
-static bool bars_sharing(const struct request *request)
-{
-    const struct group *group = ((const struct call *)request->ctx)->clients->group;
-    return !group->ops->all_have || !group->ops->all_have(group, WIRE_FEATURE_SHARED_CHUNKS) ||
-           group->ops->lacks(group, WIRE_FEATURE_SHARED_CHUNKS);
-}
-
 static void execution_done(struct request *request)
 {
     struct call *call = (struct call *)(void *)request;
@@ -662,7 +655,6 @@ void call_execute(struct call *call)
     request->done = execution_done;
     request->ctx = call;
     request->is_locked = locks_of_others;
-    request->bars_sharing = bars_sharing;
     if (request->op.ino >= FS_VERSIONS_INO &&
         (trash_takes(call) || conflicts_takes(call) || closed_list_takes(call)))
         return;
@@ -777,7 +769,7 @@ void serve_request(struct clients *c, uint32_t from, const struct message *m)
         return;
     if (kept == OK && m->request.op.code == FS_MKDIR && m->request.op.ino == FS_SNAPSHOTS_INO &&
         leads(c))
-        kept = c->group->ops->keeps_snapshots(c->group);
+        kept = contract_traits(&c->contract)->lacks[FEATURE_SNAPSHOTS] ? ERR_NOTSUP : OK;
     if (kept != OK) {
         c->refused++;
         serve_refuse(c, from, m, kept);
@@ -794,8 +786,8 @@ void serve_request(struct clients *c, uint32_t from, const struct message *m)
         return;
     }
     if (m->request.op.code == FS_SETXATTR && quota_is_attribute(m->request.op.name) &&
-        !c->group->ops->knows_limits(c->group)) {
-        serve_refuse(c, from, m, ERR_NOTSUP); /* one that does not count may be the next primary */
+        contract_traits(&c->contract)->lacks[FEATURE_QUOTAS]) {
+        serve_refuse(c, from, m, ERR_NOTSUP);
         return;
     }
     if (is_draining(c)) /* the move may fail, and a dropped write is resent late */

@@ -133,7 +133,7 @@ static void end(struct clients *c, struct session *session)
 /* False: it holds nothing that its client could come back for. */
 static bool suspend_expired(struct clients *c, struct session *session)
 {
-    return session->write_back.ahead && suspension_is_possible(c, session) &&
+    return session->write_back.ahead && suspension_is_possible(session) &&
            suspension_begin(c, session, REVOKE_LOCKS_TOO);
 }
 
@@ -248,9 +248,7 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     call->followed = m->request.behind.followed;
     call->lacks_blocks = m->request.behind.lacks_blocks;
     call->round_trip_ns = m->request.behind.round_trip_ns;
-    call->takes_prefetch = wire_has(m->version, WIRE_FEATURE_PREFETCH);
     call->replay = m->request.resume.replay;
-    call->versioned = wire_has(m->version, WIRE_FEATURE_VERSIONS);
     call->precondition = m->request.resume.precondition;
     call->caches &= call->replay == REPLAY_NONE;
     serve_new(call, slot, m);

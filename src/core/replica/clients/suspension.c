@@ -9,7 +9,7 @@
  *   SN1  A suspension is a record that begins the session's next generation. No request of an
  *        earlier generation is executed behind it, by any primary.
  *   SN2  It revokes all leases. It revokes the locks that others want (lock_takeover.h), and lists
- *        them until the client is back. Release 0.4 cannot read that list, and takes all for lost.
+ *        them until the client is back.
  *   SN3  The client learns the generation when the record is committed and revoked locks are gone.
  *   SN4  A change that was answered in an earlier generation is committed only if its precondition
  *        holds, and no other session has removed one of its names (removed_names.h). It waits for
@@ -25,8 +25,8 @@
 #include "core/replica/clients/private.h"
 
 #define SUSPENSION_MARKS UINT64_C(0xfffffffc) /* this slot, and the next */
-#define OLD_MARK_BYTES   17u                  /* that release 0.4 reads */
-#define MARK_BYTES       (OLD_MARK_BYTES + 8 + TAKEN_MAX * TAKEN_BYTES)
+#define SHORT_MARK_BYTES 17u                  /* without taken locks */
+#define MARK_BYTES       (SHORT_MARK_BYTES + 8 + TAKEN_MAX * TAKEN_BYTES)
 
 STATIC_ASSERT(MARK_BYTES <= OBJECT_VALUE_MAX, "the list of taken locks fits into an object");
 
@@ -43,7 +43,7 @@ static struct bytes encode(const struct suspension *suspension, uint8_t mark[MAR
     put_u8(&cur, suspension->state == SUSPENSION_IN_FORCE);
     put_u64(&cur, suspension->generation);
     if (suspension->taken.len)
-        put_u64(&cur, suspension->generation); /* SN2: where release 0.4 has locks_lost */
+        put_u64(&cur, suspension->generation); /* filler: the list has a fixed place */
     put_u64(&cur, suspension->locks_lost);
     if (suspension->taken.len)
         put_bytes(&cur, suspension->taken.data, suspension->taken.len);
@@ -70,7 +70,7 @@ void suspension_load(struct session *session, uint64_t slot, const struct object
 {
     struct cursor cur = cursor_over(version->value.data, version->value.len);
     struct suspension stored = {.recorded = version->stamp};
-    if ((slot != slot_of(0) && slot != slot_of(1)) || version->value.len < OLD_MARK_BYTES)
+    if ((slot != slot_of(0) && slot != slot_of(1)) || version->value.len < SHORT_MARK_BYTES)
         return;
     stored.state = get_u8(&cur) ? SUSPENSION_IN_FORCE : SUSPENSION_POSSIBLE;
     stored.generation = get_u64(&cur);
@@ -141,10 +141,9 @@ static bool record_suspension(struct clients *c, struct session *session, enum r
 
 /* --- suspending --- */
 
-bool suspension_is_possible(const struct clients *c, const struct session *session)
+bool suspension_is_possible(const struct session *session)
 {
-    return session->suspension.state != SUSPENSION_IMPOSSIBLE &&
-           !c->group->ops->lacks(c->group, WIRE_FEATURE_SUSPENSION);
+    return session->suspension.state != SUSPENSION_IMPOSSIBLE;
 }
 
 bool suspension_in_force(const struct session *session)
@@ -228,19 +227,13 @@ bool suspension_take_lock(struct clients *c, struct session *session, const stru
     if (before.len)
         put_bytes(&cur, before.data, before.len);
     taken_put(&cur, lock);
-    if (!cur.bad && !c->group->ops->lacks(c->group, WIRE_FEATURE_TAKEN_LOCKS))
+    if (!cur.bad)
         return suspend(c, session, REVOKE_LEASES, (struct bytes){list, before.len + TAKEN_BYTES});
     suspension_begin(c, session, REVOKE_LOCKS_TOO);
     return false;
 }
 
 /* --- resuming --- */
-
-/* SN2 */
-static bool misses_list(const struct session *session)
-{
-    return session->suspension.taken.len && !wire_has(session->version, WIRE_FEATURE_TAKEN_LOCKS);
-}
 
 /* What only the last process knew of ends, and recalls that it missed are repeated. */
 static void note_restart(struct clients *c, struct session *session)
@@ -259,8 +252,6 @@ bool suspension_hears(struct clients *c, struct session *session, const struct m
             note_restart(c, session);
         suspension->incarnation = said->incarnation;
     }
-    if (misses_list(session) && clients_may_record(c))
-        suspension_begin(c, session, REVOKE_LOCKS_TOO);
     if (said->generation != suspension->generation) /* SN1 */
         return false;
     if (suspension_in_force(session) && clients_may_record(c) && record_possible(c, session))
@@ -276,7 +267,7 @@ bool suspension_tell(const struct clients *c, const struct session *session,
     out->generation = suspension->generation;
     out->locks_lost = suspension->locks_lost;
     out->taken = suspension->taken;
-    return !stamp_less(c->group->committed, suspension->recorded) && !misses_list(session) &&
+    return !stamp_less(c->group->committed, suspension->recorded) &&
            !(locks_held_by(c, session->id) && suspension_took_locks(session));
 }
 
@@ -289,6 +280,6 @@ enum err suspension_permits(struct call *call)
     if (call->replay == REPLAY_NONE || call->stepped)
         return OK;
     INVARIANT(!call->caches);
-    const bool holds = fs_precondition(&call->request.ws, call->versioned) == call->precondition;
+    const bool holds = fs_precondition(&call->request.ws) == call->precondition;
     return holds && !removed_names_conflict(call) ? OK : ERR_ABORTED;
 }

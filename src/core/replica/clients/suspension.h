@@ -35,7 +35,7 @@ enum revocation { REVOKE_LEASES, REVOKE_LOCKS_TOO };
 void suspension_load(struct session *session, uint64_t slot, const struct object_version *version);
 /* The session is about to get something that may have to be revoked. */
 void suspension_prepare(struct clients *c, struct session *session);
-bool suspension_is_possible(const struct clients *c, const struct session *session);
+bool suspension_is_possible(const struct session *session);
 /* It must be possible. False: not now. */
 bool suspension_begin(struct clients *c, struct session *session, enum revocation what);
 /* Likewise, for its leases and this lock, which the caller then drops. False: not now, or all its

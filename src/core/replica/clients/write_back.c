@@ -97,7 +97,7 @@ struct bytes write_back_mark(const struct write_back *w, uint8_t mark[WRITE_BACK
     return (struct bytes){mark, w->able ? WRITE_BACK_MARK : 1};
 }
 
-/* Release 0.3 reads only the first object, and takes each loan for a counted one. */
+/* A loan without the second object is a counted one. */
 enum err write_back_open(struct clients *c, uint64_t id, bool wanted, struct write_back *out)
 {
     uint8_t mark[WRITE_BACK_MARK], from[8] = {0};
@@ -168,7 +168,7 @@ bool write_back_end(struct clients *c, struct session *session)
         lessee_revoke(c, session);
         return true;
     }
-    if (!session->write_back.cut_off && suspension_is_possible(c, session))
+    if (!session->write_back.cut_off && suspension_is_possible(session))
         return suspension_begin(c, session, REVOKE_LEASES);
     if (!session->write_back.cut_off)
         tell(c->group,

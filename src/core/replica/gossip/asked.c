@@ -93,11 +93,6 @@ static bool confirms(struct group *group, uint64_t since)
     return true;
 }
 
-static enum err keeps_snapshots(const struct group *group)
-{
-    return lazy_snapshots_allowed(seen(group));
-}
-
 static bool expects_snapshot(struct group *group)
 {
     return lazy_snapshots_hasten(lazy_of(group));
@@ -146,14 +141,12 @@ const struct group_ops lazy_group = {
     .serves_for = serves_for,
     .answers_reads = never,
     .knows_leader = knows_leader,
-    .knows_limits = never,
     .has_room = has_room,
     .goes_ahead = goes_ahead,
     .tell_room = tell_room,
     .recorded = recorded,
     .awaits = awaits,
     .confirms = confirms,
-    .keeps_snapshots = keeps_snapshots,
     .expects_snapshot = expects_snapshot,
     .past = past,
     .merges = merges,

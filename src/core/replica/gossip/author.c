@@ -607,8 +607,8 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
     ws_rollback(ws, mark);
     if (!told)
         return OK;
-    change.op.flags |= (describes_versions(j) ? copy : 0) | salvaged;
-    err = describes_versions(j) ? describe_versions(j, ws, &change) : OK;
+    change.op.flags |= copy | salvaged;
+    err = describe_versions(j, ws, &change);
     if (err == OK)
         err = make_known(j, ws, &change, again ? NULL : call, result);
     j->deviated |= err == OK && written_checksum(ws) != foreseen;

@@ -324,7 +324,7 @@ static void advance_run(struct comparison *c)
 static void choose_run(struct comparison *c)
 {
     const struct lazy *l = c->l;
-    bool possible = l->neighbour_count && !l->leaves && !gossip_has_old_peer(l);
+    bool possible = l->neighbour_count && !l->leaves;
     if (c->verified && (!possible || !l->serves || rebuild_isolates(l)))
         end_scrub(c, possible ? ERR_BUSY : ERR_NOTSUP, 0);
     if (!causal_cut_may_start(l))

@@ -32,7 +32,7 @@ void comparison_tick(struct comparison *c);
 void comparison_hear(struct comparison *c, uint32_t from, const struct message *m);
 bool comparison_holds_back(const struct comparison *c); /* CP1 */
 
-/* As rm_ops.scrub. compare_err NOTSUP: there is no other replica, or one of release 0.2. */
+/* As rm_ops.scrub. compare_err NOTSUP: there is no other replica. */
 void comparison_scrub(struct comparison *c, struct rm_scrub *scrub);
 /* As lazy_compare and lazy_digest of lazy.h. */
 void comparison_request(struct comparison *c, uint64_t run);

@@ -26,16 +26,6 @@ const char *journal_machine(const struct journal *j)
     return j->machine;
 }
 
-void journal_limit_merges(struct journal *j, bool unrevised)
-{
-    j->options.unrevised = unrevised;
-}
-
-bool describes_versions(const struct journal *j)
-{
-    return !j->options.subset_only; /* LG5: the same release has brought both */
-}
-
 /* --- looking --- */
 
 struct author {
@@ -259,7 +249,7 @@ struct apart_versions *describe_machine(const struct journal *j, struct arena *a
 {
     struct apart_versions *versions = ARENA_NEW(arena, struct apart_versions);
     versions->machine = bytes_from(j->machine);
-    versions->revised = !j->options.unrevised;
+    versions->revised = true;
     return versions;
 }
 

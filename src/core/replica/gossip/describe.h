@@ -12,8 +12,6 @@
 /* A trace, as TRACE_REROUTED of no author: a salvage has put `ino` in the place of this file. */
 #define TRACE_SUCCESSOR TRACE_REROUTED
 
-/* May updates be made that release 0.2 refuses? */
-bool describes_versions(const struct journal *j);
 /* Says nothing but who the author is; in the arena. */
 struct apart_versions *describe_machine(const struct journal *j, struct arena *arena);
 /* Of a change that has yet to take effect in `ws`. */

@@ -13,9 +13,6 @@
  *        yet: nobody says that it makes nothing earlier.
  *   LG4  Who lacks something that the others have forgotten is rebuilt (rebuild/rebuild.h). Each
  *        replica reports the newest floor that it knows of, so the first peer tells a stale one.
- *   LG5  A replica that release 0.2 has changed, or that has heard one of that release, accepts
- *        rules only in 0.2's subset of Lua until every other replica has said that it has more.
- *        This outlasts a restart, so a partition does not change it.
  *   LG6  A replica that has heard no majority for twice `failover` numbers its updates after those
  *        of the majority. So they are replayed last, as an offline client's are, and as Bayou
  *        commits them. An orderer does so as soon as it answers without a majority.
@@ -35,11 +32,9 @@
 #include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/omitted.h"
 #include "core/replica/gossip/optimistic/orderer.h"
-#include "core/store/own.h"
 #include "core/store/replicate.h"
 
-/* Release 0.3 needs HAVE_LUA to see WIRE_FEATURE_LUA. */
-enum { HAVE_ASKS = 1, HAVE_WHOLE = 2, HAVE_LUA = 4 };
+enum { HAVE_ASKS = 1, HAVE_WHOLE = 2 };
 
 struct bytes have_encode(const struct have *have, struct arena *arena)
 {
@@ -49,7 +44,7 @@ struct bytes have_encode(const struct have *have, struct arena *arena)
     INVARIANT(have->retention.present || !have->discarded.until);
     struct cursor c = cursor_over(arena_alloc(arena, room), room);
     struct bytes bytes = {c.at, room};
-    put_u8(&c, (uint8_t)((have->asks ? HAVE_ASKS : 0) | (have->whole ? HAVE_WHOLE : 0) | HAVE_LUA));
+    put_u8(&c, (uint8_t)((have->asks ? HAVE_ASKS : 0) | (have->whole ? HAVE_WHOLE : 0)));
     put_u64(&c, have->time);
     put_past(&c, &have->past);
     put_u64(&c, have->numbered);
@@ -121,7 +116,6 @@ static const struct discarded *newest_discarded(const struct lazy *l, const stru
     return newest;
 }
 
-/* Release 0.2 refuses a longer body, and ignores these fields of the message. */
 static void add_fields(const struct lazy *l, const struct neighbour *to, struct message *m)
 {
     m->have.incarnation = l->incarnation;
@@ -155,7 +149,7 @@ void gossip_tell(struct lazy *l, uint32_t to, bool asks)
         have.past = l->durable_past;
         have.numbered = l->durable_numbered;
         have.retention = retention_report(l, n);
-        if (n && n->known && wire_has(n->version, WIRE_FEATURE_TIMELINES))
+        if (n && n->known)
             have.discarded = *newest_discarded(l, n);
     }
     have.nodes[have.count++] = l->group.net->self;
@@ -186,30 +180,19 @@ static void note_neighbour(struct lazy *l, struct neighbour *n, const struct hav
 /* What add_fields has said. */
 static void note_fields(struct lazy *l, struct neighbour *n, const struct message *m)
 {
-    bool repairs = wire_has(m->version, WIRE_FEATURE_GOSSIP_REPAIR);
-    bool news = repairs && m->have.incarnation != n->incarnation;
-    n->version = m->version;
+    bool news = m->have.incarnation != n->incarnation;
     n->incarnation = m->have.incarnation;
     n->full = m->have.space_state != 0;
     n->rebuilding = m->have.rebuilding;
-    n->echoes = !repairs || m->have.your_incarnation == l->incarnation;
+    n->echoes = m->have.your_incarnation == l->incarnation;
     n->retention.refused &= !news;
     if (!l->serves)
         return;
     if (m->have.rebuilding) /* its clients have seen that time, and will come here */
         journal_stop_before(l->journal, m->have.seen_time);
-    rebuild_heard(l, n, repairs ? m->have.floor : n->has.floor, n->echoes);
+    rebuild_heard(l, n, m->have.floor, n->echoes);
     if (news && !n->wants)
         gossip_tell(l, n->node, false);
-}
-
-bool gossip_has_old_peer(const struct lazy *l)
-{
-    for (uint32_t i = 0; i < l->neighbour_count; i++)
-        if (l->neighbours[i].known &&
-            !wire_has(l->neighbours[i].version, WIRE_FEATURE_GOSSIP_REPAIR))
-            return true;
-    return false;
 }
 
 /* One that has no copy: it asks one of the others at a time. */
@@ -423,61 +406,6 @@ static void ask_for_copy(struct lazy *l, uint64_t now)
     repair_copy_tick(l->repair);
 }
 
-/* What all the others have: the sandbox; that and the revised merges; those and omission. */
-enum { NOTED_LUA = 'L', NOTED_REVISED = 'R', NOTED_OMISSION = 'O' };
-
-/* `before`: the answer for those that have not been heard. */
-static bool anybody_lacks(const struct lazy *l, enum wire_feature feature, bool before)
-{
-    bool lacks = before && !l->neighbour_count;
-    for (uint32_t i = 0; i < l->neighbour_count; i++)
-        lacks |= l->neighbours[i].known ? !wire_has(l->neighbours[i].version, feature) : before;
-    return lacks;
-}
-
-/* LG5. The second byte of the store's note says what the others have; release 0.2 reads
- * only the first. A note that cannot be written now is tried again at the next tick. */
-static void check_releases(struct lazy *l)
-{
-    struct bytes note = store_note(l->store);
-    if (!l->loaded || l->broken)
-        return;
-    uint8_t noted = note.len > 1 ? note.data[1] : 0;
-    bool before = l->releases_checked ? l->subset_only : !noted && journal_time(l->journal);
-    l->releases_checked = true;
-    for (uint32_t i = 0; i < l->neighbour_count; i++)
-        before &= !l->neighbours[i].retention.allowed;
-    l->subset_only = anybody_lacks(l, WIRE_FEATURE_LUA, before);
-    bool omits = noted == NOTED_OMISSION;
-    for (uint32_t i = 0; i < l->neighbour_count; i++) /* it has heard those that this one has not */
-        omits |= l->neighbours[i].retention.allowed;
-    bool unrevised =
-        anybody_lacks(l, WIRE_FEATURE_REVISED_MERGES, !omits && noted != NOTED_REVISED);
-    l->retention.allowed = !l->subset_only && !anybody_lacks(l, WIRE_FEATURE_OMISSION, !omits);
-    uint8_t now = l->subset_only          ? 0
-                  : unrevised             ? NOTED_LUA
-                  : !l->retention.allowed ? NOTED_REVISED
-                                          : NOTED_OMISSION;
-    journal_limit_merges(l->journal, unrevised);
-    journal_limit_rules(l->journal, l->subset_only);
-    if (!l->serves || l->stopped || !note.len || noted == now)
-        return;
-    uint8_t changed[STORE_NOTE_MAX];
-    memcpy(changed, note.data, note.len);
-    changed[1] = now;
-    (void)store_set_note(l->store, (struct bytes){changed, note.len > 1 ? note.len : 2});
-}
-
-/* SA2 of rebuild/appends.h. As LG5, this outlasts a restart. */
-static void check_claims(struct lazy *l)
-{
-    const uint8_t enforced = !anybody_lacks(l, WIRE_FEATURE_TIMELINES, !l->rebuild.claims_enforced);
-    if (!l->serves || l->stopped || l->broken || enforced == l->rebuild.claims_enforced)
-        return;
-    if (store_set_own(l->store, OWN_GOSSIP_CLAIMS, (struct bytes){&enforced, 1}) == OK || !enforced)
-        l->rebuild.claims_enforced = enforced;
-}
-
 static void call_one(struct lazy *l)
 {
     uint32_t one = (uint32_t)(l->env->ops->random(l->env) % l->neighbour_count);
@@ -551,8 +479,6 @@ void gossip_find_side(struct lazy *l)
 void gossip_tick(struct lazy *l)
 {
     uint64_t now = now_ns(l);
-    check_releases(l);
-    check_claims(l);
     if (now < l->next_round)
         return;
     l->next_round = now + l->timing.heartbeat;

@@ -40,7 +40,7 @@ struct have {
     uint64_t numbered;                /* so many decisions have taken effect there */
     uint32_t count, nodes[GROUP_MAX]; /* that have replicas, as far as it knows */
     struct retention_report retention;
-    struct discarded discarded; /* only after `retention`, with WIRE_FEATURE_TIMELINES */
+    struct discarded discarded; /* only after `retention` */
 };
 struct bytes have_encode(const struct have *have, struct arena *arena);
 enum err have_decode(struct bytes bytes, struct arena *arena, struct have *out);
@@ -48,7 +48,6 @@ enum err have_decode(struct bytes bytes, struct arena *arena, struct have *out);
 struct neighbour {
     uint32_t node;
     bool whole, known;    /* known: what follows was said by it */
-    uint32_t version;     /* of the wire */
     bool owed;            /* it has told something, and is to hear when that is on the disk */
     bool redundant;       /* it has told nothing new, and hears so in the next round: LG7 */
     bool confirms;        /* RB2 of rebuild.h */
@@ -123,10 +122,9 @@ struct lazy {
     uint64_t next_round, round;
     uint64_t next_idle_round; /* LG8 */
     struct spread spread;
-    bool interested;                    /* in what was heard last */
-    bool leaves;                        /* the node shall have no replica any more */
-    bool subset_only, releases_checked; /* LG5 */
-    enum err refused;                   /* why updates could not be taken last; OK: they could */
+    bool interested;  /* in what was heard last */
+    bool leaves;      /* the node shall have no replica any more */
+    enum err refused; /* why updates could not be taken last; OK: they could */
 
     struct store_sync sync;
     bool syncing;
@@ -206,7 +204,6 @@ void gossip_find_side(struct lazy *l); /* LG6: majority or minority */
 void gossip_tick(struct lazy *l);
 /* Up to its time every replica that is not excused has all, and has said so in what is here. */
 struct journal_floor gossip_floor(const struct lazy *l);
-bool gossip_has_old_peer(const struct lazy *l); /* of release 0.2 */
 /* It is to tell what is missing here. */
 void gossip_ask(struct lazy *l, struct neighbour *n);
 /* Updates of this replica (when it leaves: all that are here) that nobody else is known to have;

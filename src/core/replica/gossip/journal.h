@@ -61,8 +61,6 @@ struct journal_options {
     uint64_t most_bytes; /* that one commit changes, about */
     bool commits;        /* the order is committed: LZ7 */
     bool judges;         /* there are transactions: replica/gossip/optimistic/verdict.h */
-    bool subset_only;    /* see journal_limit_rules */
-    bool unrevised;      /* see journal_limit_merges */
     uint64_t (*random)(void *ctx);
     uint64_t (*wall_ns)(void *ctx);
     /* Supplies what the workspace needs, if it is at hand. False: NEED is answered. May be NULL. */
@@ -173,9 +171,6 @@ uint32_t journal_author(const struct journal *j);         /* this life of the re
 void journal_share(struct journal *j, uint32_t replicas); /* the volume has so many now */
 /* The nodes whose replicas a floor waits for: DU3 of discarded.h. */
 void journal_set_members(struct journal *j, const struct node_list *members);
-/* While another replica may have only release 0.2's subset of Lua, no rule for the sandbox is
- * accepted here. Those that others have accepted still take effect. */
-void journal_limit_rules(struct journal *j, bool subset_only);
 /* So many more lives of this replica may change something. */
 uint32_t journal_lives_left(const struct journal *j);
 bool journal_may_author(const struct journal *j); /* this one may, as the plan has it */

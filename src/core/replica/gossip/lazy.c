@@ -54,15 +54,13 @@ void past_copy(struct past *to, const struct past *from)
         memcpy(to->last, from->last, from->count * sizeof *to->last);
 }
 
-/* Release 0.2 writes and reads only the first byte. The second is for LG5 of gossip.c. The length
- * tells what follows. */
+/* The second byte means nothing any more. The length tells what follows it. */
 enum err lazy_write_note(struct lazy *l)
 {
     uint8_t note[NOTE_BYTES] = {0};
-    struct bytes old = store_note(l->store);
     struct cursor c = cursor_over(note, sizeof note);
     put_u8(&c, l->group.whole ? 'W' : 'T');
-    put_u8(&c, old.len > 1 ? old.data[1] : 0);
+    put_u8(&c, 0);
     if (l->rebuild.noted)
         put_u64(&c, l->rebuild.horizon);
     else if (!l->group.whole && l->rebuild.stage == REBUILD_DISCARDS)
@@ -82,8 +80,6 @@ static void read_note(struct lazy *l)
     }
     l->rebuild.noted = cursor_left(&c) >= sizeof l->rebuild.horizon;
     l->rebuild.horizon = l->rebuild.noted ? get_u64(&c) : 0;
-    l->rebuild.claims_enforced =
-        store_get_own(l->store, OWN_GOSSIP_CLAIMS, &note) == OK && note.len && note.data[0];
 }
 
 void lazy_set_whole(struct lazy *l, bool whole)

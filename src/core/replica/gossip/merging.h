@@ -11,11 +11,7 @@
 void journal_set_machine(struct journal *j, const char *name);
 const char *journal_machine(const struct journal *j);
 
-/* While it is set, updates that are made here do without WIRE_FEATURE_REVISED_MERGES. */
-void journal_limit_merges(struct journal *j, bool unrevised);
-
-/* A flag of FS_RENAME and FS_MKDIR: the new name is a conflict copy, and is listed as one. Release
- * 0.2 refuses it. */
+/* A flag of FS_RENAME and FS_MKDIR: the new name is a conflict copy, and is listed as one. */
 #define FS_NAME_COPY (UINT32_C(1) << 29)
 
 /* A flag of FS_WRITE: a salvage appends these bytes for another replica (SV8 of rebuild/salvage.h).
@@ -23,7 +19,7 @@ void journal_limit_merges(struct journal *j, bool unrevised);
 #define FS_WRITE_SALVAGED (UINT32_C(1) << 27)
 
 /* A flag of FS_RENAME and FS_UNLINK: the operation fails with EXIST unless the file that loses its
- * name has op.offset as its ctime. Needs WIRE_FEATURE_OMISSION, as does the next. */
+ * name has op.offset as its ctime. */
 #define FS_NAME_UNCHANGED (UINT32_C(1) << 28)
 /* Does the operation read this attribute? */
 bool asks_for(const struct fs_op *op, const char *name);

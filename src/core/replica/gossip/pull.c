@@ -21,7 +21,7 @@
 
 static bool can_pull(const struct lazy *l, const struct neighbour *n)
 {
-    return !l->orderer && wire_has(n->version, WIRE_FEATURE_PULLS) && !MUTANT(gossip_pushes_all);
+    return !l->orderer && n->known && !MUTANT(gossip_pushes_all);
 }
 
 /* LP6 */

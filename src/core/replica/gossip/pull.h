@@ -20,7 +20,7 @@
  *   LP6  Updates of others are offered only after a round, in which their author usually sends
  *        them; but at once if they came from afar, or the peer has lagged for long.
  *
- * Replicas of release 0.5 and those with an orderer push everything.
+ * Replicas with an orderer push everything.
  *
  * Source: Leitao, Pereira and Rodrigues, "Epidemic broadcast trees" (2007), for lazy push.
  */

@@ -26,7 +26,7 @@ void put_retention_report(struct cursor *c, const struct retention_report *repor
 {
     put_u8(c, (uint8_t)((report->parted ? REPORT_PARTED : 0) |
                         (report->majority ? REPORT_MAJORITY : 0) |
-                        (report->allowed ? REPORT_ALLOWED : 0) |
+                        REPORT_ALLOWED /* release 0.6 omits nothing without it */ |
                         (report->abstains ? REPORT_ABSTAINS : 0)));
     put_u64(c, report->time);
     put_u64(c, report->decided);
@@ -42,7 +42,6 @@ struct retention_report get_retention_report(struct cursor *c, struct arena *are
     struct retention_report report = {.present = true,
                                       .parted = flags & REPORT_PARTED,
                                       .majority = flags & REPORT_MAJORITY,
-                                      .allowed = flags & REPORT_ALLOWED,
                                       .abstains = flags & REPORT_ABSTAINS};
     report.time = get_u64(c);
     report.decided = get_u64(c);
@@ -123,7 +122,7 @@ bool retention_needs_transfer(const struct lazy *l, const struct neighbour *n)
 bool retention_is_bounded(const struct lazy *l)
 {
     /* A salvage merges file by file, so it could neither keep nor undo a transaction whole. */
-    return l->retention.allowed && !l->orderer && !MUTANT(lazy_retains_all);
+    return !l->orderer && !MUTANT(lazy_retains_all);
 }
 
 static bool exceeds_bound(struct lazy *l)
@@ -203,10 +202,6 @@ void retention_tick(struct lazy *l)
         withdraw_unused_snapshots(l);
     for (uint32_t i = 0; i < l->neighbour_count && retention_is_bounded(l); i++)
         consider(l, &l->neighbours[i], exceeds);
-    if (exceeds && !r->allowed && !r->told)
-        tell(&l->group, "the updates for an absent replica take much space. They are all kept, "
-                        "because a replica may run an older release: upgrade all nodes");
-    r->told |= exceeds;
 }
 
 void retention_scope(const struct lazy *l, struct journal_floor *floor)
@@ -239,12 +234,9 @@ uint64_t retention_time(const struct lazy *l)
 struct retention_report retention_report(const struct lazy *l, const struct neighbour *to)
 {
     const struct omitted *omitted = journal_omitted(l->journal);
-    bool understands =
-        to && to->known ? wire_has(to->version, WIRE_FEATURE_OMISSION) : omitted->clock.count > 0;
-    return (struct retention_report){.present = understands,
+    return (struct retention_report){.present = true,
                                      .parted = to && to->retention.cannot_follow,
                                      .majority = has_majority(l, has_this_state),
-                                     .allowed = l->retention.allowed,
                                      .abstains = abstains(l),
                                      .time = retention_time(l),
                                      .decided = journal_decided(l->journal),
@@ -315,7 +307,6 @@ void retention_heard(struct lazy *l, struct neighbour *n, const struct have *hav
     const struct retention_report *report = &have->retention;
     const struct past *past = journal_past(l->journal);
     bool followed = !peer->cannot_follow;
-    peer->allowed = report->allowed;
     peer->abstains = report->abstains;
     peer->time = report->time;
     peer->absent = report->absent;

@@ -16,7 +16,6 @@
  *        or its free space, or changes wait for space. It stays excused while it is absent,
  *        as it needs a transfer anyway.
  *   RT2  A peer that is heard and can take updates is never excused.
- *   RT3  No peer is excused while a replica may run a release that cannot yield.
  *   RT4  Parted replicas exchange no updates. With the same knowledge of each other, exactly one
  *        of them yields, and never the one that knows a later decision.
  *   RT5  A replica takes one salvage at a time, and does not yield meanwhile. So changes that
@@ -36,13 +35,12 @@ struct lazy;
 struct neighbour;
 struct have;
 
-/* What a replica adds to its anti-entropy messages, with WIRE_FEATURE_OMISSION. */
+/* What a replica adds to its anti-entropy messages. */
 struct retention_report {
     bool present;
     bool parted;   /* it cannot follow the receiver */
     bool majority; /* it has one: RT6 */
-    bool allowed;  /* RT3 */
-    bool abstains; /* RT7; releases up to 0.5 neither send nor read it */
+    bool abstains; /* RT7 */
     uint64_t time; /* as have.time, but also while its start is unconfirmed */
     uint64_t decided;
     uint32_t guest; /* the node that may salvage to it, or 0 */
@@ -58,7 +56,7 @@ struct retention_peer {
     bool refused;       /* an update that this incarnation has sent */
     bool cannot_follow; /* this replica cannot follow the peer */
     bool refuses;       /* this replica's updates, whoever sends them: OM1 of omitted.h */
-    bool parted, excused, allowed, abstains;
+    bool parted, excused, abstains;
     bool told; /* the log says that it is excused */
     uint64_t time;
     uint32_t guest;
@@ -67,8 +65,6 @@ struct retention_peer {
 
 struct retention {
     uint64_t given_time; /* as in journal_floor */
-    bool allowed;        /* RT3 */
-    bool told;           /* that RT3 keeps it from omitting */
     struct node_list absent;
     uint32_t guest;    /* RT5 */
     uint64_t since_ns; /* it serves */

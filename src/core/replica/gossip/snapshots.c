@@ -217,13 +217,6 @@ enum err lazy_snapshots_apply(struct lazy *l, struct request *request,
     return err;
 }
 
-enum err lazy_snapshots_allowed(const struct lazy *l)
-{
-    if (contract_traits(&l->contract)->lacks[FEATURE_SNAPSHOTS])
-        return ERR_NOTSUP;
-    return gossip_has_old_peer(l) ? ERR_NOTSUP : OK;
-}
-
 /* --- what other replicas have asked for --- */
 
 struct order_read {

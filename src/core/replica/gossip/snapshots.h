@@ -42,8 +42,6 @@ void lazy_snapshots_tick(struct lazy *l);
 bool lazy_snapshots_pending(struct lazy *l);
 /* LS4. True: some are pending, and are now kept without waiting for further updates. */
 bool lazy_snapshots_hasten(struct lazy *l);
-/* NOTSUP: the scheme has none, or a replica runs release 0.2, which would not keep them. */
-enum err lazy_snapshots_allowed(const struct lazy *l);
 /* As journal_apply, for an operation on FS_SNAPSHOTS_INO. */
 enum err lazy_snapshots_apply(struct lazy *l, struct request *request,
                               const struct update_call *call);

@@ -43,7 +43,6 @@ struct fetcher {
     struct congestion congestion;     /* FT3 */
     uint64_t answered_ns, timeout_ns; /* of the last reply; and see is_overdue */
     bool runs, lacks_space;
-    bool gets_whole_blocks; /* a primary of 0.5 ignores which pages are asked for */
     struct env_timer timer;
 };
 
@@ -170,7 +169,7 @@ static bool ask(struct fetcher *f, struct object_key block, uint32_t pages)
         return false;
     *fetch = (struct fetch){.state = FETCH_SENT,
                             .block = block,
-                            .pages = f->gets_whole_blocks ? pages : first_pages(pages, left),
+                            .pages = first_pages(pages, left),
                             .serial = ++f->serial,
                             .sent_ns = now_ns(f),
                             .progressed_ns = now_ns(f)};
@@ -259,7 +258,6 @@ void fetcher_deliver(struct fetcher *f, uint32_t from, const struct message *m)
         return;
     const enum err err = fill(f, fetch, m);
     note_reply(f, fetch);
-    f->gets_whole_blocks |= m->payload.len > (size_t)page_count(fetch->pages) * PAGE_BYTES;
     fetch->state = err == OK ? FETCH_FREE : err == ERR_AGAIN ? FETCH_OUTDATED : FETCH_FAILED;
     go_on(f);
     if (err == ERR_FAILED || err == ERR_IO)
@@ -312,7 +310,6 @@ void fetcher_tick(struct fetcher *f)
     }
     f->congestion = (struct congestion){0}; /* the next fetch may find another link */
     f->timeout_ns = 0;
-    f->gets_whole_blocks = false;
 }
 
 void fetcher_pause(struct fetcher *f)

@@ -88,7 +88,6 @@ struct heard {
     struct vote refused;   /* and the last that this replica did not support */
     struct sheet *carried; /* with the CHANGE: what it has prepared, */
     struct certificate proof;
-    uint32_t version;       /* of the wire; 0: it was not heard of */
     bool is_short;          /* its disk is full, it says */
     uint64_t height, at_ns; /* how far it says that it is; when it was last heard of */
     uint64_t first;         /* how far it was when it was first heard of */

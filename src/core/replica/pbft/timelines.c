@@ -8,8 +8,6 @@
  *        same process has made. So the first new batch after such a restore begins one.
  *   BY2  The batch's digest is the identifier, and its first record writes the ancestry. So all
  *        replicas have the same.
- *   BY3  Releases before 0.6 cannot read such a batch. The first timeline waits until all members
- *        have been heard with a later one.
  */
 #include "core/replica/pbft/private.h"
 #include "core/wire/features.h"
@@ -33,12 +31,8 @@ uint64_t timelines_id(const struct sheet *sheet)
 bool timelines_due(struct byzantine *b)
 {
     struct ancestry ancestry;
-    if (timelines_load(b, &ancestry) == OK && ancestry.count)
-        return ancestry.timelines[0].id != b->own_timeline;
-    for (uint32_t i = 0; i < b->charter.count; i++)
-        if (i != b->self && !wire_has(b->heard[i].version, WIRE_FEATURE_TIMELINES)) /* BY3 */
-            return false;
-    return true;
+    return timelines_load(b, &ancestry) != OK || !ancestry.count ||
+           ancestry.timelines[0].id != b->own_timeline;
 }
 
 enum err timelines_record(struct byzantine *b, struct workspace *ws)

@@ -63,11 +63,6 @@ static void tell_room(struct group *group, struct message *m)
     m->terms.space.left = space.available;
 }
 
-static bool knows_limits(const struct group *group)
-{
-    return room_knows_limits(seen(group));
-}
-
 static void recorded(struct group *group)
 {
     durability_recorded(of(group));
@@ -85,30 +80,6 @@ static void awaits(struct group *group, struct stamp need, bool durable, bool to
 static bool confirms(struct group *group, uint64_t since)
 {
     return of(group)->agreement->confirms(of(group), since);
-}
-
-static enum err keeps_snapshots(const struct group *group)
-{
-    const struct primary *p = seen(group);
-    enum err err = OK;
-    for (uint32_t i = 0; i < p->peer_count; i++) {
-        const struct peer *peer = &p->peers[i];
-        if ((!peer->member && !peer->joining) || wire_has(peer->version, WIRE_FEATURE_SNAPSHOTS))
-            continue;
-        if (peer->version)
-            return ERR_NOTSUP;
-        err = ERR_BUSY;
-    }
-    return err;
-}
-
-static bool lacks(const struct group *group, enum wire_feature feature)
-{
-    const struct primary *p = seen(group);
-    for (uint32_t i = 0; i < p->peer_count; i++)
-        if (p->peers[i].version && !wire_has(p->peers[i].version, feature))
-            return true;
-    return false;
 }
 
 static bool all_have(const struct group *group, enum wire_feature feature)
@@ -141,15 +112,12 @@ const struct group_ops primary_group = {
     .serves_for = serves_for,
     .answers_reads = answers_reads,
     .knows_leader = knows_leader,
-    .knows_limits = knows_limits,
-    .lacks = lacks,
     .all_have = all_have,
     .has_room = has_room,
     .tell_room = tell_room,
     .recorded = recorded,
     .awaits = awaits,
     .confirms = confirms,
-    .keeps_snapshots = keeps_snapshots,
     .grace = grace,
     .broke = store_broke,
     .resign = give_up,
@@ -202,12 +170,6 @@ static bool replays_log(const struct group *group, uint32_t node)
     return !follows_along(seen(group), node);
 }
 
-/* During a move to another cell, any of them may be its destination. */
-static bool is_hoard(const struct group *group, uint32_t node)
-{
-    return follows_along(seen(group), node) && !group->exports;
-}
-
 static void gave(struct group *group, uint32_t node, uint64_t bytes, uint32_t objects)
 {
     struct peer *peer = peer_find(of(group), node);
@@ -247,7 +209,6 @@ const struct repair_ops primary_repair = {
     .sent_all = sent_all,
     .gives_log = gives_log,
     .replays_log = replays_log,
-    .is_hoard = is_hoard,
     .gave = gave,
     .adopted = adopted,
     .set_whole = now_whole,

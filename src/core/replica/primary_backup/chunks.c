@@ -16,23 +16,11 @@ static uint64_t reign(void *ctx)
     return p->part == PART_PRIMARY && !p->group.stopping && !p->broken ? p->group.reign : 0;
 }
 
-/* A replica of an older version would take the pages of an extent for holes. */
-static bool all_know_chunks(const struct primary *p)
-{
-    for (uint32_t i = 0; i < p->peer_count; i++) {
-        const struct peer *peer = &p->peers[i];
-        if ((peer->member || peer->joining) && !wire_has(peer->version, WIRE_FEATURE_CHUNKS))
-            return false;
-    }
-    return true;
-}
-
 static bool may_commit(void *ctx)
 {
     const struct primary *p = ctx;
     return p->agreement->serves(p) && p->group.view.count >= p->contract.least &&
-           !p->group.yields && store_has_room(p->store) && p->agreement->has_room(p) &&
-           all_know_chunks(p);
+           !p->group.yields && store_has_room(p->store) && p->agreement->has_room(p);
 }
 
 static enum err commit(void *ctx, const struct write_set *writes)

@@ -160,25 +160,3 @@ void export_founded(struct replica_manager *rm, uint64_t view)
     INVARIANT(p->part == PART_LOOKING);
     p->export.founded = view;
 }
-
-void export_clients(struct replica_manager *rm,
-                    void (*each)(void *ctx, uint32_t peer, uint32_t version), void *ctx)
-{
-    clients_each_peer(exporter(rm)->clients, each, ctx);
-}
-
-static void note_old_mount(void *ctx, uint32_t peer, uint32_t version)
-{
-    (void)peer;
-    *(bool *)ctx |=
-        wire_has(version, WIRE_FEATURE_CHUNKS) && !wire_has(version, WIRE_FEATURE_CHUNK_IMPORT);
-}
-
-bool export_has_old_mount(struct replica_manager *rm)
-{
-    const struct primary *p = exporter(rm);
-    bool found = false;
-    if (p->contract.data == DATA_CHUNKS || store_has_chunks(p->store))
-        export_clients(rm, note_old_mount, &found);
-    return found;
-}

@@ -72,12 +72,6 @@ void export_abandon(struct replica_manager *rm);
 /* Right after rm_new, in the new cell: this process has just made that view, from a synced store.
  * So it has forgotten nothing, and no client has a lease. */
 void export_founded(struct replica_manager *rm, uint64_t view);
-/* The peers that have a session here. */
-void export_clients(struct replica_manager *rm,
-                    void (*each)(void *ctx, uint32_t peer, uint32_t version), void *ctx);
-/* Is one of release 0.3, and may use direct I/O? It would follow, and go on using the old cell's
- * transport for chunks. */
-bool export_has_old_mount(struct replica_manager *rm);
 
 /* For the primary's other files: its view or its part has changed (EX2). */
 void export_reset(struct primary *p);

@@ -4,7 +4,6 @@
  * still in the log is sent what follows; another copies a snapshot first.
  */
 #include "core/replica/primary_backup/private.h"
-#include "core/store/chunked.h"
 
 static void offer_snapshot(struct primary *p, struct peer *peer)
 {
@@ -24,28 +23,6 @@ static void begin_joining(struct primary *p, struct peer *peer)
     peer->joining = true;
 }
 
-/* Of a volume that has snapshots, limits or shared chunks: it comes when its node has been
- * upgraded. */
-static bool is_outdated(struct primary *p, struct peer *peer, const struct message *m)
-{
-    bool known = peer->outdated;
-    peer->version = m->version;
-    bool loses = !wire_has(m->version, WIRE_FEATURE_SNAPSHOTS) &&
-                 (store_has_snapshots(p->store) || replica_has_limits(p->replica));
-    peer->outdated = loses || (!wire_has(m->version, WIRE_FEATURE_SHARED_CHUNKS) &&
-                               store_shares_chunks(p->store));
-    if (!peer->outdated)
-        return false;
-    if (!known)
-        tell(&p->group,
-             "node %u has an earlier version of PactFS, which %s: it has no replica until it is "
-             "upgraded",
-             peer->node,
-             loses ? "would lose the volume's snapshots and quotas"
-                   : "cannot read chunks that files share");
-    return true;
-}
-
 void join_asked(struct primary *p, uint32_t from, const struct message *m)
 {
     if (p->part != PART_PRIMARY) {
@@ -55,8 +32,9 @@ void join_asked(struct primary *p, uint32_t from, const struct message *m)
     }
     bool comes = follows_along(p, from) || is_assigned(p, from);
     struct peer *peer = comes ? peer_need(p, from) : NULL;
-    if (!peer || !durability_believes(p, peer, m) || is_outdated(p, peer, m))
+    if (!peer || !durability_believes(p, peer, m))
         return;
+    peer->version = m->version;
     peer->heard = now_ns(p);
     peer->lost = 0;
     if (view_has(&p->group.view, from) && !p->agreement->stays) {

@@ -6,7 +6,7 @@
  *   E1  A member says that it is short of room while it can still take UNACKED_BYTES: what was
  *       committed before the primary knew.
  *   E2  Changes that take space wait, or are refused, while a member is short: as for the disk here
- *       (replica/starved.c). A member of an older version says nothing, and has room.
+ *       (replica/starved.c).
  *   E3  Who waits for its cleaner is not taken for a slow disk (lease.c).
  *   E4  A replica is full when other data has filled its disk, until SPARE_BYTES are free again. A
  *       full member leaves the view if `least` members have that much, and joins when it is no
@@ -196,18 +196,6 @@ void room_heard(struct primary *p, struct peer *peer, const struct message *m)
     if (m->kind != MESSAGE_JOIN) /* which says nothing of it */
         note_space(p, peer, &m->position.space);
     room_judge(p);
-}
-
-bool room_knows_limits(const struct primary *p)
-{
-    for (uint32_t i = 0; i < p->peer_count; i++) {
-        const struct peer *peer = &p->peers[i];
-        bool knows =
-            peer->member ? peer->space.counts_quotas : wire_has(peer->version, WIRE_FEATURE_QUOTAS);
-        if ((peer->member || peer->joining) && !peer->witness && !knows)
-            return false;
-    }
-    return true;
 }
 
 void room_least(struct primary *p, struct message *m)

@@ -33,7 +33,5 @@ void room_tell(const struct primary *p, struct message *heartbeat);
 uint32_t room_full_nodes(const struct primary *p, uint32_t nodes[GROUP_MAX]);
 /* What can still be stored: where the least is left. For df(1). */
 void room_least(struct primary *p, struct message *m);
-/* As group_ops: one of a version before them says nothing. */
-bool room_knows_limits(const struct primary *p);
 
 #endif

@@ -63,7 +63,6 @@ struct link_watch {
 struct peer {
     uint32_t node;
     uint32_t version;   /* of the wire, that it spoke last */
-    bool outdated;      /* it has no replica until its node speaks a later one */
     bool member;        /* of the view, or of a proposed one: it has to have everything */
     bool joining;       /* it asked to join */
     bool resigned;      /* it said so */

@@ -136,7 +136,7 @@ void compare_leaf(struct repair *r, uint32_t from, const struct message *m)
     if (!expects(r, from, false, &m->leaves.from) || m->leaves.count != 1 ||
         !as_of_same_record(r, m))
         return;
-    c->lacked = wire_has(m->version, WIRE_FEATURE_LONG_HISTORIES) ? m->leaves.left_out : STAMP_MAX;
+    c->lacked = m->leaves.left_out;
     const struct message_leaf *leaf = &m->leaves.items[0];
     struct store_digest digest = {.walk = {.from = c->from, .at = STAMP_MAX, .most = UINT32_MAX},
                                   .contents = !MUTANT(compare_by_stamps),

@@ -10,8 +10,7 @@
  *       the snapshot's stamp as its last.
  *   P3  Work is in proportion to what differs, but for one look at each index. Of a block that
  *       is here in an older version, only the changed pages are sent (store/delta.h).
- *   P4  A replica ends with every snapshot that its donor has. A donor of 0.4 leaves out a part of
- *       a long history; unless that was missing here before, the copy waits for another donor.
+ *   P4  A replica ends with every snapshot that its donor has.
  *   P5  A deleted object that is not compared keeps no old contents. Its deletion may belong to a
  *       history that the volume has given up, and be later than a snapshot that is not listed here
  *       yet. That snapshot would then have the object on this replica alone.
@@ -107,7 +106,6 @@ void copy_snapshot(struct repair *r, uint32_t from, const struct message *m)
     copy->leaf_from = (struct object_key){0};
     copy->objects = copy->bytes = 0;
     copy->left_out = copy->lacked = m->snapshot.left_out;
-    copy->refused = false;
     copy->began = now_ns(r);
     tell(r->group, "state transfer: comparing this replica with a snapshot of node %u", from);
     pump(r);
@@ -446,22 +444,6 @@ static bool is_answer(const struct fetch_slot *fetch, const struct message *m)
     return true;
 }
 
-/* P4 */
-static bool drops_snapshots(struct repair *r, const struct message *m)
-{
-    struct copy *copy = &r->copy;
-    if (r->hoards || !stamp_less(copy->lacked, m->objects.left_out) ||
-        !stamp_less(store_snapshots_lack(r->store), m->objects.left_out))
-        return false;
-    if (!copy->refused)
-        tell(r->group,
-             "state transfer waits: node %u has an earlier version of PactFS, which cannot send "
-             "all snapshots. Upgrade it, or delete the oldest snapshots",
-             copy->donor);
-    copy->refused = true;
-    return true;
-}
-
 static enum err adopt(struct repair *r, struct fetch_slot *fetch,
                       const struct message_objects *objects, const struct store_shipped *shipped)
 {
@@ -557,7 +539,7 @@ void copy_objects(struct repair *r, uint32_t from, const struct message *m)
     for (uint32_t i = 0; i < FETCHES; i++)
         if (copy->fetches[i].busy && copy->fetches[i].serial == m->serial)
             fetch = &copy->fetches[i];
-    if (!fetch || fetch->completing.repair || !is_answer(fetch, m) || drops_snapshots(r, m))
+    if (!fetch || fetch->completing.repair || !is_answer(fetch, m))
         return; /* it is asked again */
     if (m->objects.omitted.bytes)
         complete(r, fetch, m);
@@ -569,7 +551,7 @@ void copy_objects(struct repair *r, uint32_t from, const struct message *m)
 /* While answers are arriving, the missing one is likely to be behind them. */
 static bool is_overdue(const struct repair *r, uint64_t asked)
 {
-    uint64_t timeout = r->copy.refused ? 2 * r->timing.failover : r->timing.retry;
+    uint64_t timeout = r->timing.retry;
     return now_ns(r) - (asked > r->copy.progressed ? asked : r->copy.progressed) > timeout;
 }
 

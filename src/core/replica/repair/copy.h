@@ -38,7 +38,6 @@ struct donor {
     struct answer answers[2 * FETCHES]; /* the last ones, as a ring */
     uint32_t next_answer;
     uint32_t node;
-    bool refused; /* it cannot take an object, and the log has said so */
     struct donor *next;
 };
 
@@ -83,7 +82,6 @@ struct copy {
     uint64_t serial, objects, bytes, began;
     struct stamp left_out; /* of snapshots up to this one something did not come, */
     struct stamp lacked;   /* and up to this one the donor does not have all */
-    bool refused;          /* P4 holds it up, and the log has said so */
     uint64_t declined;     /* when a donor last had nothing to give */
     struct store_sync sync;
     uint64_t unsynced; /* bytes that came since the last sync began */

@@ -377,16 +377,6 @@ static bool gives_the_rest(struct repair *r, const struct giving *giving)
     return true;
 }
 
-static void refuse(struct repair *r, struct donor *donor)
-{
-    if (!donor->refused)
-        tell(r->group,
-             "state transfer waits: node %u has an earlier version of PactFS, which cannot receive "
-             "all snapshots. Upgrade it, or delete the oldest snapshots",
-             donor->node);
-    donor->refused = true;
-}
-
 /* A hoard's copy is no repair, and its user waits for it. */
 static struct rate_limit *rate_for(const struct repair *r, uint32_t node)
 {
@@ -429,8 +419,6 @@ static void answer_fetch(struct store_export *export)
         note_answer(r, donor, giving);
     if (export->err == ERR_CORRUPT && snapshot)
         heal(r, giving);
-    else if (export->err == ERR_LIMIT && donor)
-        refuse(r, donor);
     giving_free(giving);
     pace_end(r, m.objects.head.len + payload.len + m.objects.omitted.bytes +
                     (uint64_t)m.objects.taken * OBJECT_BYTES);
@@ -516,18 +504,6 @@ static void rested(struct env_timer *timer)
     give_next(pace_rested(timer));
 }
 
-/* Release 0.4 names none. Its replicas are refused, but a client's hoard needs no snapshots; nor
- * does a client that fills in the present contents of a file. */
-static enum export_overflow overflow_for(const struct repair *r, uint32_t from,
-                                         const struct message *m)
-{
-    if (m->fetch.overflow == OVERFLOW_CONTINUES || m->fetch.overflow == OVERFLOW_OMITS)
-        return (enum export_overflow)m->fetch.overflow;
-    bool fills = from > RECORD_NODE_LAST && stamp_equal(m->fetch.at, STAMP_ZERO);
-    return fills || (r->ops->is_hoard && r->ops->is_hoard(r->group, from)) ? OVERFLOW_OMITS
-                                                                           : OVERFLOW_REFUSES;
-}
-
 void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
 {
     bool now = stamp_equal(m->fetch.at, STAMP_ZERO);
@@ -542,12 +518,13 @@ void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
     INVARIANT(giving != NULL);
     giving->repair = r;
     giving->node = from;
-    giving->takes_lost = from <= RECORD_NODE_LAST && wire_has(m->version, WIRE_FEATURE_LOST_PAGES);
+    giving->takes_lost = from <= RECORD_NODE_LAST;
     giving->serial = m->serial;
     giving->bare = m->fetch.bare;
     giving->pages = m->fetch.pages;
     giving->asked = m->fetch.at;
-    giving->overflow = overflow_for(r, from, m);
+    giving->overflow =
+        m->fetch.overflow == OVERFLOW_CONTINUES ? OVERFLOW_CONTINUES : OVERFLOW_OMITS;
     giving->after = m->fetch.after;
     giving->keys = calloc(m->fetch.name_count, sizeof *giving->keys);
     giving->names = calloc(m->fetch.name_count, sizeof *giving->names);

@@ -181,9 +181,6 @@ static bool may_take(struct repair *r, const struct message *m)
     const struct message_objects *objects = &m->objects;
     if (is_patch(r, objects) ? objects->name_count != 1 : is_unfinished(objects))
         return false;
-    if (r->mending.from && objects->left_out.time &&
-        !wire_has(m->version, WIRE_FEATURE_LONG_HISTORIES))
-        return false; /* no state transfer would bring the rest */
     for (uint32_t i = 0; i < objects->name_count; i++)
         if (!object_key_equal(&objects->names[i].key, &r->mending.keys[i]) ||
             (i < objects->taken && !acceptable(r, &objects->names[i], objects->last)))

@@ -32,8 +32,6 @@ struct repair_ops {
     bool (*gives_log)(const struct group *group); /* to a replica that has been away */
     /* Will this node apply the records behind a snapshot before it uses its copy? NULL: no. */
     bool (*replays_log)(const struct group *group, uint32_t node);
-    /* Is it an offline client, whose copy never becomes a replica? NULL: no. */
-    bool (*is_hoard)(const struct group *group, uint32_t node);
     /* It asked for something, and was given so much; 0: nothing yet. */
     void (*gave)(struct group *group, uint32_t node, uint64_t bytes, uint32_t objects);
     void (*adopted)(struct group *group); /* something came from others: it is to be durable */

@@ -13,8 +13,7 @@
  * Invariants
  *   AC1  A restricted client reaches only what a grant gives it. A record that is missing or
  *        unreadable gives nothing.
- *   AC2  Its certificate says that it is restricted, in a form that older nodes refuse. They cannot
- *        read its invitation either.
+ *   AC2  Its certificate says that it is restricted.
  *   AC3  A grant names a volume by UUID and a machine by number, so a namesake inherits nothing.
  *   AC4  Only administrators set a machine's labels.
  *   AC5  Each message is judged by the grants that the node knows when it arrives. Without the
@@ -48,8 +47,6 @@ void access_report(const struct ask *ask, const struct cell_volume *volume, json
 
 /* --- machines.c --- */
 
-/* NOTSUP, with a sentence: a node is too old for restricted clients. */
-enum err access_check_nodes(const struct cell *cell, struct store_error *why);
 /* Writes the name under which a restricted client can join: `wanted`, or with `numbers` a variant
  * that is free. EXIST, REGISTRY, LIMIT: with a sentence. */
 enum err access_choose_name(struct cell *cell, const char *wanted, bool numbers,

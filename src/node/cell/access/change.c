@@ -87,8 +87,6 @@ static void confirm(struct access_change *change)
     struct call_set nodes = {0};
     for (uint32_t i = 0; !change->edit.dry_run && i < cell->catalog->node_count; i++) {
         const struct record_node *node = &cell->catalog->nodes[i].record;
-        if (node->number != cell->file.node && !wire_has(node->wire_version, WIRE_FEATURE_GRANTS))
-            continue; /* it admits no restricted client */
         if (node_alive(cell, node->number))
             call_set_add(&nodes, node->number, CONFIRM_MS);
         else

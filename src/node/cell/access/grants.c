@@ -239,8 +239,6 @@ void request_grant_create(struct ask *ask)
     if (!volume)
         return;
     enum err err = check_target(volume, json_get_string(ask->json, "directory"), &why);
-    if (err == OK)
-        err = access_check_nodes(ask->cell, &why);
     if (err != OK) {
         ask_fail(ask, err, "%s", why.text);
         return;

@@ -11,17 +11,6 @@
 
 #define ISSUED_KEYS "issued/"
 
-enum err access_check_nodes(const struct cell *cell, struct store_error *why)
-{
-    enum err err = OK;
-    for (const struct cell_node *n = cell->catalog->nodes;
-         !err && n < cell->catalog->nodes + cell->catalog->node_count; n++)
-        if (n->record.number != cell->file.node)
-            err = wire_require(versions_of(&cell->versions, n->record.number), WIRE_FEATURE_GRANTS,
-                               n->record.name, why);
-    return err;
-}
-
 /* --- joining --- */
 
 enum err access_choose_name(struct cell *cell, const char *wanted, bool numbers,

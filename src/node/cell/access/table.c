@@ -156,22 +156,6 @@ static bool can_be_granted(const struct cell_volume *volume)
            !contract_traits(&volume->contract)->byzantine;
 }
 
-static bool is_old(const struct cell *cell, uint32_t node)
-{
-    const uint32_t version = node == cell->file.node ? 0 : versions_of(&cell->versions, node);
-    return version && !wire_has(version, WIRE_FEATURE_GRANTS);
-}
-
-/* AC2. A replica may relay a request to the primary, and an older one would ignore its scopes. It
- * relays only to a node that it has heard, whose version is therefore known. */
-static bool has_old_replica(const struct cell *cell, const struct cell_volume *volume)
-{
-    bool found = is_old(cell, volume->view.primary);
-    for (uint32_t i = 0; i < volume->record.replica_count; i++)
-        found = found || is_old(cell, volume->record.replicas[i]);
-    return found;
-}
-
 struct bytes access_scopes(struct cell *cell, const struct identity *client,
                            const struct cell_volume *volume)
 {
@@ -189,10 +173,7 @@ struct bytes access_scopes(struct cell *cell, const struct identity *client,
         scopes = collect_scopes(access->grants, machine, uuid);
         INVARIANT(json_object_set_new(access->scopes, key, scopes) == 0);
     }
-    const struct bytes list = {(const uint8_t *)json_string_value(scopes),
-                               json_string_length(scopes)};
-    return scopes_unlimited(list) || !has_old_replica(cell, volume) ? list
-                                                                    : (struct bytes){NULL, 0};
+    return (struct bytes){(const uint8_t *)json_string_value(scopes), json_string_length(scopes)};
 }
 
 bool access_granted(struct cell *cell, const struct identity *client, const uint8_t uuid[16])

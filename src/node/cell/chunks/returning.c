@@ -148,11 +148,6 @@ void cell_return_check(struct ask *ask, void (*then)(struct ask *ask))
         then(ask);
         return;
     }
-    struct store_error why;
-    if (places_all_have(cell->catalog, WIRE_FEATURE_RETURN_TO_LOG, &why) != OK) {
-        ask_fail(ask, ERR_NOTSUP, "%s", why.text);
-        return;
-    }
     if (volume->view.number && volume->view.primary != cell->file.node) {
         ask_forward(ask, volume->view.primary, FORWARD_MS);
         return;

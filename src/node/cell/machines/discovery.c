@@ -27,35 +27,6 @@
 
 /* --- the answer --- */
 
-static void add_url(struct cell_file *file, const char *url)
-{
-    uint32_t i = 0;
-    while (i < file->url_count && strcmp(file->urls[i], url) != 0)
-        i++;
-    if (i == file->url_count && i < CELL_URLS_MAX)
-        snprintf(file->urls[file->url_count++], CELL_URL_MAX, "%s", url);
-}
-
-/* Nodes of version 0.1 do not say where the registry is: behind their own ports, as a rule. But it
- * may still be where it was before, on ports that were free. */
-static void guess_urls(const json_t *nodes, struct cell_file *file)
-{
-    size_t i;
-    json_t *node;
-    json_array_foreach((json_t *)(uintptr_t)nodes, i, node)
-    {
-        char host[RECORD_ADDR_MAX], url[CELL_URL_MAX];
-        const char *address = json_get_string(node, "address");
-        const char *colon = address ? strrchr(address, ':') : NULL;
-        unsigned long port = colon ? strtoul(colon + 1, NULL, 10) : 0;
-        if (!json_get_true(node, "registry") || port == 0 || port >= 65535)
-            continue;
-        snprintf(host, sizeof host, "%.*s", (int)(colon - address), address);
-        snprintf(url, sizeof url, "https://%s:%lu", host, port + 1);
-        add_url(file, url);
-    }
-}
-
 bool discovery_take(const json_t *answer, struct cell_file *file)
 {
     const json_t *nodes = json_object_get(answer, "nodes");
@@ -64,8 +35,6 @@ bool discovery_take(const json_t *answer, struct cell_file *file)
     *fresh = *file;
     bool good = cell_nodes_read(nodes, fresh) && fresh->node_count > 0 &&
                 (!registry || cell_registry_read(registry, fresh));
-    if (good && !registry && fresh->registry == CELL_REGISTRY_ETCD)
-        guess_urls(nodes, fresh);
     if (good && fresh->url_count == 0) { /* one's own way to it is better than none */
         fresh->url_count = file->url_count;
         memcpy(fresh->urls, file->urls, sizeof fresh->urls);

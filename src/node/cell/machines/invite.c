@@ -141,9 +141,7 @@ static enum err restrict_invitation(const struct ask *ask, struct record_invite 
         return OK;
     if (record->role != ROLE_CLIENT)
         return err_say(why, ERR_USAGE, "Only a client can be restricted.");
-    enum err err = access_check_nodes(ask->cell, why);
-    if (err == OK)
-        err = access_change_labels(&labels, json_object_get(ask->json, "labels"), why);
+    enum err err = access_change_labels(&labels, json_object_get(ask->json, "labels"), why);
     snprintf(record->labels, sizeof record->labels, "%s", text_string(&labels));
     text_free(&labels);
     return err;
@@ -189,8 +187,6 @@ void request_invite(struct ask *ask)
                                .reusable = reusable};
     struct store_error why = {""};
     enum err err = restrict_invitation(ask, &inviting->record, &why);
-    if (err == OK && reusable)
-        err = places_all_have(cell->catalog, WIRE_FEATURE_REUSABLE_INVITATIONS, &why);
     if (err != OK) {
         ask_fail(ask, err, "%s", why.text);
         free(inviting);

@@ -173,7 +173,7 @@ static void restore_node(void *ctx, const struct registry_item *item)
         return;
     if (!own && !node->record.address[0]) {
         memcpy(node->record.name, saved.name, sizeof saved.name);
-        versions_recorded(&cell->versions, saved.number, WIRE_OLDEST);
+        versions_recorded(&cell->versions, saved.number, WIRE_UNREPORTED);
         nodes_learn_address(cell, saved.number, saved.address);
     }
     node->record.wire_version = saved.wire_version;
@@ -194,8 +194,8 @@ void nodes_learn(struct cell *cell, const struct cell_file *found)
         memcpy(node->record.name, known->name, sizeof known->name);
         memcpy(node->record.address, known->address, sizeof known->address);
         if (!node->record.wire_version) {
-            node->record.wire_version = WIRE_OLDEST;
-            versions_recorded(&cell->versions, known->number, WIRE_OLDEST);
+            node->record.wire_version = WIRE_UNREPORTED;
+            versions_recorded(&cell->versions, known->number, WIRE_UNREPORTED);
         }
         place(cell, node);
     }
@@ -208,8 +208,8 @@ void nodes_begin(struct cell *cell)
         struct cell_node *node = catalog_node_row(cell->catalog, known->number);
         memcpy(node->record.name, known->name, sizeof known->name);
         memcpy(node->record.address, known->address, sizeof known->address);
-        node->record.wire_version = WIRE_OLDEST;
-        versions_recorded(&cell->versions, known->number, WIRE_OLDEST);
+        node->record.wire_version = WIRE_UNREPORTED;
+        versions_recorded(&cell->versions, known->number, WIRE_UNREPORTED);
         if (known->number != cell->file.node)
             transport_place(cell->transport, known->number, known->address);
     }

@@ -205,7 +205,7 @@ static enum err write_first(struct first *first, const struct making *making,
     const struct cell_file *file = making->file;
     struct arena arena;
     int64_t created = (int64_t)clock_ns(CLOCK_REALTIME);
-    struct record_cell cell = {.wire_version = 1, .created = created};
+    struct record_cell cell = {.wire_version = WIRE_UNREPORTED, .created = created};
     struct record_node node = {.number = 1, .wire_version = wire_version(), .joined = created};
     memcpy(cell.uuid, file->uuid, sizeof cell.uuid);
     memcpy(cell.name, file->name, sizeof cell.name);

@@ -116,7 +116,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     const struct partition *partition = &link->move->cell->partition;
     struct message message;
     arena_reset(&link->arena);
-    if (!link->arrival || partition->deaf || wire_decode(bytes, &link->arena, &message) != OK)
+    if (!link->arrival || partition->deaf || wire_receive(bytes, &link->arena, &message) != OK)
         return;
     bool ours = memcmp(message.volume, link->move->uuid, sizeof message.volume) == 0;
     note_heard(link, from);

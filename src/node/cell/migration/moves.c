@@ -163,16 +163,7 @@ bool move_possible(struct ask *ask)
                  cell->file.name);
         return false;
     }
-    return move_nodes_have(ask, WIRE_FEATURE_MIGRATION);
-}
-
-bool move_nodes_have(struct ask *ask, enum wire_feature feature)
-{
-    struct store_error why;
-    if (places_all_have(ask->cell->catalog, feature, &why) == OK)
-        return true;
-    ask_fail(ask, ERR_NOTSUP, "In the cell '%s': %s", ask->cell->file.name, why.text);
-    return false;
+    return true;
 }
 
 /* --- the source --- */

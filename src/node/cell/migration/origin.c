@@ -25,11 +25,8 @@ bool origin_offer(struct ask *ask, const struct cell_volume *volume, struct chun
     *out = chunks.counts;
     if (!cell_has_chunks(volume))
         return true;
-    if (!move_nodes_have(ask, WIRE_FEATURE_CHUNK_IMPORT))
-        return false;
     (void)chunks_overview(volume, &chunks); /* else they are not counted */
-    const char *why = transfer_chunks_obstacle(
-        volume, &chunks, chunks.counted && export_has_old_mount(host_manager(volume)));
+    const char *why = transfer_chunks_obstacle(volume, &chunks);
     if (why)
         ask_fail(ask, ERR_BUSY, "The volume '%s' cannot move now: %s; see: pactfs volume show %s",
                  name, why, name);

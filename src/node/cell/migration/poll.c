@@ -21,7 +21,7 @@
 /* --- who uses which volume --- */
 
 struct volume_client {
-    uint32_t peer, version;
+    uint32_t peer;
     uint8_t uuid[16];
 };
 
@@ -42,7 +42,6 @@ void poll_note_client(struct cell *cell, uint32_t from, const struct identity *i
     if (identity->machine && !access_scopes(cell, identity, volume_of(cell, message->volume)).len)
         return;
     struct volume_client *client = hash_add(&cell->migration->clients, shape, &from, &fresh);
-    client->version = message->version;
     memcpy(client->uuid, message->volume, sizeof client->uuid);
     struct move *move = fresh ? move_of(cell, message->volume) : NULL;
     if (move)
@@ -169,26 +168,12 @@ static void send_question(struct poll *poll, const struct volume_client *client,
     json_decref(question);
 }
 
-/* Release 0.3 follows with whatever user the new cell's certificate names. */
 static void examine(struct poll *poll, const struct volume_client *client)
 {
     const struct identity *who = transport_who(poll->ask->cell->transport, client->peer);
-    bool follows = wire_has(client->version, WIRE_FEATURE_MIGRATION);
-    if (!who)
+    if (!who || json_get_true(poll->ask->json, "force"))
         return;
-    if (follows && is_bound(who) && !wire_has(client->version, WIRE_FEATURE_PLANNED_MOVES))
-        add_stranded(poll, client->peer,
-                     "its mount is bound to a user and runs release 0.3, which could continue as "
-                     "another user. Upgrade PactFS there, or unmount",
-                     true);
-    else if (json_get_true(poll->ask->json, "force"))
-        return;
-    else if (!follows)
-        add_stranded(poll, client->peer,
-                     "it runs an older version of PactFS, which cannot follow. Upgrade it, or "
-                     "unmount there",
-                     false);
-    else if (who->role == ROLE_GUEST)
+    if (who->role == ROLE_GUEST)
         add_stranded(poll, client->peer,
                      "it is a guest, and guests do not follow. Unmount there, and after the move "
                      "join with a code of the new cell: pactfs invite --guest",

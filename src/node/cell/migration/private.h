@@ -91,7 +91,6 @@ void move_answer(const struct move *move, uint32_t to, uint64_t serial, json_t *
 bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *out);
 /* False: a node is too old, or the records are not known yet; the request has been failed. */
 bool move_possible(struct ask *ask);
-bool move_nodes_have(struct ask *ask, enum wire_feature feature); /* likewise */
 
 /* link.c. NULL: not now; the reason is logged. */
 struct link *link_open(struct move *move);

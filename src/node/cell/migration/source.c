@@ -31,7 +31,7 @@ static struct cell_volume *movable(struct ask *ask)
 {
     struct cell_volume *volume = move_possible(ask) ? ask_volume(ask) : NULL;
     const enum migration_purpose purpose = move_purpose(ask->json);
-    if (!volume || (purpose == MIGRATION_STANDBY && !move_nodes_have(ask, WIRE_FEATURE_STANDBY)))
+    if (!volume)
         return NULL;
     struct store_error why;
     enum err err = transfer_check_volume(volume, purpose, &why);

@@ -95,7 +95,7 @@ static const struct record_node *nodes_of(const struct cell_file *file, struct a
     struct record_node *nodes = ARENA_ARRAY(arena, struct record_node, file->node_count + 1);
     for (uint32_t i = 0; i < file->node_count; i++) {
         nodes[i] =
-            (struct record_node){.number = file->nodes[i].number, .wire_version = WIRE_OLDEST};
+            (struct record_node){.number = file->nodes[i].number, .wire_version = WIRE_UNREPORTED};
         memcpy(nodes[i].name, file->nodes[i].name, sizeof nodes[i].name);
         memcpy(nodes[i].address, file->nodes[i].address, sizeof nodes[i].address);
     }
@@ -109,7 +109,7 @@ enum err refill_write(struct refill *refill)
     struct refill_facts facts = {.source = &refill->saved,
                                  .base = raise_base(&batch),
                                  .member = file->registry == CELL_REGISTRY_ETCD ? file->node : 0,
-                                 .cell.wire_version = WIRE_OLDEST,
+                                 .cell.wire_version = WIRE_UNREPORTED,
                                  .nodes = nodes_of(file, refill->arena),
                                  .node_count = file->node_count};
     INVARIANT(uv_random(NULL, NULL, &facts.timeline, sizeof facts.timeline, 0, NULL) == 0);

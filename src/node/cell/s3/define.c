@@ -28,7 +28,6 @@ enum step {
     LIST_ALL,
     DELETE_MARKER,
     CHOOSE_KEY,
-    CHECK_NODES,
     COMPARE,
     COMMIT
 };
@@ -51,10 +50,10 @@ struct defining {
     bool is_new, removes;
     struct s3_store store;
     enum s3_key_source key_source;
-    bool needed_0_4, has_objects; /* before this change */
-    struct store_error hides;     /* why the bucket keeps the versions of deleted objects */
-    struct bucket_call call;      /* has the store's name */
-    uint64_t revision;            /* that the change replaces */
+    bool has_objects;         /* before this change */
+    struct store_error hides; /* why the bucket keeps the versions of deleted objects */
+    struct bucket_call call;  /* has the store's name */
+    uint64_t revision;        /* that the change replaces */
     struct store_error error;
     struct env_timer timer;
     uint64_t until_ns;
@@ -149,27 +148,8 @@ static bool is_skipped(const struct defining *d)
         return json_get_true(d->ask->json, "force") || !moves(d);
     if (*d->step == CHOOSE_KEY)
         return !d->is_new && !d->store.encrypted;
-    /* A store that is in use must be definable again while a lost node's version is unknown. */
-    if (*d->step == CHECK_NODES)
-        return !s3_store_needs_0_4(&d->store) || d->needed_0_4 ||
-               (d->store.encrypted && d->has_objects);
     return d->ask->dry_run && (*d->step == PUT_MARKER || *d->step == PUT_PROBE ||
                                *d->step == DELETE_PROBE || *d->step == DELETE_MARKER);
-}
-
-static enum err check_nodes(struct defining *d)
-{
-    const struct cell *cell = d->edit.cell;
-    struct store_error why;
-    for (const struct cell_node *n = cell->catalog->nodes;
-         n < cell->catalog->nodes + cell->catalog->node_count; n++)
-        if (n->record.number != cell->file.node &&
-            wire_require(versions_of(&cell->versions, n->record.number), WIRE_FEATURE_S3_SECRETS,
-                         n->record.name, &why) != OK)
-            return err_say(&d->error, ERR_NOTSUP,
-                           "%.400s Or add the store with --no-encryption and long-term keys.",
-                           why.text);
-    return OK;
 }
 
 static void call_store(struct defining *d)
@@ -195,8 +175,6 @@ static void go_on(struct defining *d)
         s3_choose_key(&(struct s3_key_choice){d->edit.cell, d->call.store, &d->store, d->key_source,
                                               d->is_new, &d->has_objects, &d->error, step_ended,
                                               d});
-    else if (*d->step == CHECK_NODES)
-        step_ended(d, check_nodes(d));
     else if (*d->step == COMPARE)
         s3_check_complete(&(struct s3_comparison){d->edit.cell, d->call.store, &d->store, &d->error,
                                                   step_ended, d});
@@ -276,7 +254,6 @@ static enum err take_parts(struct defining *d)
         return err_say(&d->error, ERR_ACCES,
                        "The nodes read keys with a session token from their own disks. Run the "
                        "command on a node.");
-    d->needed_0_4 = s3_store_needs_0_4(&d->store);
     enum err err = s3_store_take(d->ask->json, &d->store, &d->error);
     return err == OK ? take_encryption(d) : err;
 }
@@ -324,15 +301,15 @@ static void define(struct ask *ask, const enum step *plan, bool is_new, bool rem
 
 void request_s3_add(struct ask *ask)
 {
-    static const enum step plan[] = {CHOOSE_KEY,  CHECK_NODES, PUT_MARKER,   GET_MARKER,
-                                     LIST_MARKER, PUT_PROBE,   DELETE_PROBE, COMMIT};
+    static const enum step plan[] = {CHOOSE_KEY, PUT_MARKER,   GET_MARKER, LIST_MARKER,
+                                     PUT_PROBE,  DELETE_PROBE, COMMIT};
     define(ask, plan, true, false);
 }
 
 void request_s3_set(struct ask *ask)
 {
-    static const enum step plan[] = {GET_MARKER, CHOOSE_KEY,   CHECK_NODES, PUT_MARKER, LIST_MARKER,
-                                     PUT_PROBE,  DELETE_PROBE, COMPARE,     COMMIT};
+    static const enum step plan[] = {GET_MARKER, CHOOSE_KEY,   PUT_MARKER, LIST_MARKER,
+                                     PUT_PROBE,  DELETE_PROBE, COMPARE,    COMMIT};
     define(ask, plan, false, false);
 }
 

@@ -49,7 +49,7 @@ struct meeting {
     enum agree_step step;
     uint32_t count, waiting;
     bool lazy;
-    bool by_files;  /* the scheme needs that digest, and every replica has it */
+    bool by_files;  /* the scheme needs that digest */
     uint32_t first; /* the first node that has answered */
     struct part parts[ORAL_MOST];
 };
@@ -176,11 +176,6 @@ static void take_report(struct part *part, const json_t *answer)
         give_up(part, "its report is invalid");
 }
 
-static bool has(const struct part *part, enum wire_feature feature)
-{
-    return wire_has(versions_of(&part->meeting->ask->cell->versions, part->node), feature);
-}
-
 static void part_answered(void *ctx, enum err err, json_t *answer)
 {
     struct part *part = ctx;
@@ -199,12 +194,6 @@ static void part_answered(void *ctx, enum err err, json_t *answer)
         give_up(part, why ? why : "it refused");
         return;
     }
-    if (m->lazy && !has(part, WIRE_FEATURE_GOSSIP_REPAIR)) {
-        give_up(part, "it runs an earlier release");
-        return;
-    }
-    if (m->step == AGREE_HOLD && !has(part, WIRE_FEATURE_FILE_DIGESTS))
-        m->by_files = false;
     m->first = m->first ? m->first : part->node;
     part->ready = json_get_true(answer, "ready");
     if (json_object_get(answer, "objects"))

@@ -25,9 +25,6 @@ static const char *cause_of(const struct move_blocker *blocker)
         [BLOCKER_OVERWRITTEN] = "an open file has been overwritten since it was opened",
         [BLOCKER_EARLIER_STATE] = "a backup or a mount reads an earlier state of the volume"};
     INVARIANT(blocker->kind < BLOCKER_KINDS);
-    if (blocker->kind == BLOCKER_TRANSACTION &&
-        !wire_has(blocker->version, WIRE_FEATURE_PLANNED_MOVES))
-        return "a transaction or a file is open";
     return causes[blocker->kind];
 }
 

@@ -155,7 +155,7 @@ void request_replica_lineage(struct ask *ask)
 static void answered(void *ctx, enum err err, json_t *answer)
 {
     uint8_t bytes[LINEAGE_BYTES];
-    bool whole = err == OK && (json_get_true(answer, "whole") || refusal_is_unknown(answer));
+    bool whole = err == OK && json_get_true(answer, "whole");
     const char *text = whole ? json_get_string(answer, "lineage") : NULL;
     size_t len = text ? strlen(text) / 2 : 0;
     if (len > sizeof bytes || (len && !hex_read(text, bytes, len)))
@@ -198,7 +198,6 @@ static void recall(void *ctx)
     host_recall(ctx);
 }
 
-/* Release 0.4 knows only the first flag. */
 static bool keep_fenced(void *ctx, enum fence_cause cause)
 {
     return replica_flag_set(ctx, FLAG_FENCED, cause != FENCE_NONE) == OK &&

@@ -47,7 +47,6 @@ static void key_answered(void *ctx, enum err err, json_t *answer)
                       "Node %s does not report its key. Start it, or name another.", name);
     else
         err = amendment_check_successor(&plan->core, cell->catalog,
-                                        versions_of(&cell->versions, comes),
                                         json_get_true(answer, "has_replica"));
     if (fails(plan, err))
         return;

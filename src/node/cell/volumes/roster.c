@@ -28,10 +28,9 @@ static void forget(struct roster_entry *entry)
 static void ask_one(struct cell *cell, struct roster_entry *entry)
 {
     entry->asked_ns = cell_now(cell);
-    if (wire_has(entry->version, WIRE_FEATURE_USAGE))
-        cell_send(cell, entry->peer,
-                  &(struct message){.kind = MESSAGE_CALL,
-                                    .call.text = bytes_from("{\"describe\":true}")});
+    cell_send(
+        cell, entry->peer,
+        &(struct message){.kind = MESSAGE_CALL, .call.text = bytes_from("{\"describe\":true}")});
 }
 
 void roster_note(struct cell *cell, uint32_t from, const struct identity *identity,
@@ -105,8 +104,7 @@ bool roster_awaits(const struct cell *cell, const uint8_t volume[16], uint64_t s
     const struct roster_entry *entries = cell->roster.connected.entries;
     for (uint32_t i = 0; i < cell->roster.connected.count; i++)
         if (memcmp(entries[i].volume, volume, sizeof entries[i].volume) == 0 &&
-            wire_has(entries[i].version, WIRE_FEATURE_USAGE) && entries[i].asked_ns >= since_ns &&
-            entries[i].described_ns < since_ns)
+            entries[i].asked_ns >= since_ns && entries[i].described_ns < since_ns)
             return true;
     return false;
 }

@@ -427,24 +427,14 @@ static uint32_t count_of(const struct scrubbing *scrubbing, const char *flag)
     return count;
 }
 
-static bool all_have(const struct scrubbing *scrubbing, enum wire_feature feature)
-{
-    const struct versions *versions = &scrubbing->ask->cell->versions;
-    for (uint32_t i = 0; i < scrubbing->count; i++)
-        if (!wire_has(versions_of(versions, scrubbing->parts[i].node), feature))
-            return false;
-    return true;
-}
-
 /* Why there is nothing to compare; NULL: there is. */
-static const char *incomparable(const struct scrubbing *scrubbing, bool done)
+static const char *incomparable(const struct scrubbing *scrubbing)
 {
     if (scrubbing->partial)
         return "only one node was asked for";
     if (scrubbing->count - count_of(scrubbing, "witness") < 2)
         return "there is only one";
-    const bool too_old = scrubbing->lazy && !all_have(scrubbing, WIRE_FEATURE_GOSSIP_REPAIR);
-    return too_old && done ? "a node runs an earlier release" : NULL;
+    return NULL;
 }
 
 static json_t *undone_list(const struct scrubbing *scrubbing)
@@ -468,7 +458,7 @@ static void finish_well(struct scrubbing *scrubbing)
     uint32_t equal = count_of(scrubbing, "compared");
     bool done = json_array_size(left_undone) == 0;
     bool compared = done && equal > 0 && equal + 1 >= copies;
-    const char *needless = compared ? NULL : incomparable(scrubbing, done);
+    const char *needless = compared ? NULL : incomparable(scrubbing);
     json_t *answer =
         json_pack("{s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:b, s:o, s:s*}", "ok",
                   1, "compared", compared, "bytes", sum(scrubbing, "bytes_done"), "records",

@@ -58,7 +58,6 @@ static void answered(void *ctx, const struct call_set *all)
     for (const struct gathered *one = all->of; one < all->of + all->count; one++) {
         while (row->node != one->node) /* they are in the same order */
             row++;
-        row->wire_version = versions_of(&call->cell->versions, row->node);
         if (one->answer)
             read_row(row, one->answer);
         else if (call->silent_count < SURVEY_ROWS)

@@ -144,11 +144,8 @@ static const char *excuse_of(struct cell *cell, const struct gathered *one, stru
     const char *name = node ? node->record.name : "a former node";
     if (one->err != OK)
         return report_text(arena, "%s does not answer", name);
-    return refusal_is_unknown(one->answer)
-               ? report_text(arena, "%s runs an older version of PactFS, which cannot list them",
-                             name)
-               : report_text(arena, "%s refuses: %.200s", name,
-                             or_empty(json_get_string(one->answer, "error")));
+    return report_text(arena, "%s refuses: %.200s", name,
+                       or_empty(json_get_string(one->answer, "error")));
 }
 
 static void gathered(void *ctx, const struct call_set *set)

@@ -56,8 +56,7 @@ static struct client_report describe(struct survey_here *s, const struct roster_
 {
     const struct client_report *said = REPORT_OF(client_report, entry->client, &s->arena);
     const bool is_fresh = entry->described_ns >= s->began_ns;
-    const bool was_asked =
-        wire_has(entry->version, WIRE_FEATURE_USAGE) && entry->asked_ns >= s->began_ns;
+    const bool was_asked = entry->asked_ns >= s->began_ns;
     return (struct client_report){
         .known = true,
         .machine = copy(s, entry->machine),

@@ -17,7 +17,7 @@
 #include "core/replica/reconcile/log.h"
 #include "core/rule/request.h"
 
-#define RULED_FORM 0x52u /* no form of a change: earlier versions refuse it */
+#define RULED_FORM 0x52u /* no form of a change */
 
 bool rule_is_asked(const struct fs_op *op)
 {
@@ -249,11 +249,6 @@ enum err ruled_try(struct journal *j, struct workspace *ws, const struct apart_c
     return err;
 }
 
-void journal_limit_rules(struct journal *j, bool subset_only)
-{
-    j->options.subset_only = subset_only;
-}
-
 enum err ruled_ask(struct journal *j, struct workspace *ws, struct apart_change *change,
                    struct fs_result *result)
 {
@@ -262,8 +257,6 @@ enum err ruled_ask(struct journal *j, struct workspace *ws, struct apart_change 
     struct rule_outcome outcome;
     if (rule_unpack(change->op.value, &request) != OK)
         return ERR_INVAL;
-    if (!request.subset && j->options.subset_only)
-        return ERR_INVAL; /* as release 0.2 itself answers */
     ws_reset(&j->lab);
     enum err err = run(&u, &request, &outcome);
     if (err != OK)

@@ -75,7 +75,7 @@ static enum err take_changes(struct journal *j, struct workspace *ws, struct byt
         one.data = get_bytes(&c, one.len);
         err = c.bad || change_decode(one, &ws->arena, &change) != OK ? ERR_INVAL : OK;
         change.when = out->when;
-        change.versions = describes_versions(j) ? describe_machine(j, &ws->arena) : NULL;
+        change.versions = describe_machine(j, &ws->arena);
         if (err == OK)
             err = draw_number(j, ws, &change.spare);
         change.spare++;

@@ -112,7 +112,7 @@ enum appends_verdict appends_verdict(const struct lazy *l, const struct neighbou
     struct stamp room[PAST_MOST];
     const struct past *own = journal_past(l->journal), claim = claim_of(l, shared, room);
     /* A peer that would take the updates from a third replica is not parted from it needlessly. */
-    const bool asks_all = !l->rebuild.claims_enforced || !peer->retention.refuses;
+    const bool asks_all = !peer->retention.refuses;
     enum appends_verdict verdict = APPENDS_ALLOWED;
     INVARIANT(rebuild_is_frozen(l));
     if (!is_sole_author(l, shared))

@@ -20,7 +20,7 @@
  *   SA1  Only the author of all unshared updates appends. So two replicas that have the same lines
  *        do not both append them.
  *   SA2  A replica does not append if another one has reported an unshared update, or the marker of
- *        another attempt. It asks all others, unless they all enforce SA3.
+ *        another attempt. It asks all others, unless the peer refuses its updates.
  *   SA3  A claim is a cause of its attempt's appends. No journal takes both a claim and an update
  *        or marker of that node that the claim does not cover, unless the update knows the claim.
  *        Replicas that have one each are parted (retention.h), and one yields without appending.

@@ -174,17 +174,16 @@ static struct fs_op rename_op(uint64_t dir, struct bytes name, uint64_t to, stru
                           .flags = FS_RENAME_NOREPLACE};
 }
 
-void salvage_only_if_unchanged(const struct salvage *v, struct fs_op *op, int64_t ctime)
+void salvage_only_if_unchanged(struct fs_op *op, int64_t ctime)
 {
-    op->flags |= v->revised ? FS_NAME_UNCHANGED : 0;
-    op->offset = v->revised ? (uint64_t)ctime : 0;
+    op->flags |= FS_NAME_UNCHANGED;
+    op->offset = (uint64_t)ctime;
 }
 
 void salvage_list_kept(struct salvage *v, uint64_t dir, struct bytes name, uint64_t ino)
 {
-    if (v->revised)
-        script_do(v->script, SIDE_THEIRS,
-                  kept_notice_encode(&(struct kept_notice){dir, ino, name}, &v->scratch));
+    script_do(v->script, SIDE_THEIRS,
+              kept_notice_encode(&(struct kept_notice){dir, ino, name}, &v->scratch));
 }
 
 /* Where one of this replica's files goes at the peer. */
@@ -208,7 +207,7 @@ static bool park(struct salvage *v, const struct spot *spot, const struct fs_att
     bool stays = stat_at(v, SIDE_MINE, theirs->ino).ino || type_of(theirs) == FS_DIR;
     struct name aside = conflict_name(v, name, theirs, 1);
     struct fs_op op = rename_op(spot->dir, name, spot->dir, bytes_of(&aside));
-    op.flags |= v->copy_flag;
+    op.flags |= FS_NAME_COPY;
     if (!stays && !salvage_is_unchanged(v, theirs))
         return false;
     salvage_note_edit(v, theirs);
@@ -278,10 +277,10 @@ static enum err rename_to(struct salvage *v, uint64_t dir, struct bytes name,
     struct fs_op op = rename_op(dir, name, spot->dir, bytes_of(&spot->name));
     if (spot->replaces) {
         op.flags = 0;
-        salvage_only_if_unchanged(v, &op, spot->ctime);
+        salvage_only_if_unchanged(&op, spot->ctime);
     }
     if (spot->conflicts) {
-        op.flags |= v->copy_flag;
+        op.flags |= FS_NAME_COPY;
         v->effects.conflict = spot->name;
     }
     return script_try(v->script, SIDE_THEIRS, op, NULL);
@@ -297,7 +296,7 @@ static uint64_t put_directory(struct salvage *v, const struct spot *spot,
     const struct fs_op op = {.code = FS_MKDIR,
                              .ino = spot->dir,
                              .name = bytes_of(&spot->name),
-                             .flags = spot->conflicts ? v->copy_flag : 0};
+                             .flags = spot->conflicts ? FS_NAME_COPY : 0};
     const struct item made = {.mine = *mine,
                               .theirs = spot->found ? stat_at(v, SIDE_THEIRS, spot->found)
                                                     : script_do(v->script, SIDE_THEIRS, op).attr};
@@ -388,7 +387,7 @@ static void send_reroute(struct salvage *v, struct reroute_notice notice)
 /* SV6. A notice leaves a trace for good, so there is none for a file that can only become stale. */
 static void reroute(struct salvage *v, const struct fs_attr *mine, uint64_t copy, bool replaces)
 {
-    if (!v->revised || !v->base || type_of(mine) != FS_REG || mine->ino == copy ||
+    if (!v->base || type_of(mine) != FS_REG || mine->ino == copy ||
         (mine->ctime < v->recent && !stat_at(v, SIDE_BASE, mine->ino).ino))
         return;
     send_reroute(
@@ -398,7 +397,7 @@ static void reroute(struct salvage *v, const struct fs_attr *mine, uint64_t copy
 /* SV6. The peer has the file under an earlier number, as it has missed a salvage of it. */
 static void reroute_holder(struct salvage *v, const struct spot *spot, uint64_t mine, uint64_t copy)
 {
-    if (v->revised && spot->replaces && salvage_succeeds(v, mine, spot->holder))
+    if (spot->replaces && salvage_succeeds(v, mine, spot->holder))
         send_reroute(v, (struct reroute_notice){spot->holder, copy,
                                                 head_of(v, SIDE_THEIRS, spot->holder), 0, true});
 }
@@ -423,7 +422,7 @@ static void name_original(struct salvage *v, const struct spot *spot, uint64_t o
     const struct value clock = get_xattr(v, SIDE_MINE, original, bytes_from(INODE_CLOCK_ATTRIBUTE));
     const struct bytes name = bytes_of(&spot->name);
     const struct copy_notice notice = {copy, original, trace_linked(&name, spot->dir), clock.bytes};
-    if (v->revised && clock.err == OK && clock.bytes.len <= COPY_CLOCK_MAX)
+    if (clock.err == OK && clock.bytes.len <= COPY_CLOCK_MAX)
         script_try(v->script, SIDE_THEIRS, copy_notice_encode(&notice, &v->scratch), NULL);
 }
 
@@ -513,7 +512,7 @@ static void move_or_link(struct salvage *v, const struct item *item)
 /* Appended bytes are kept together with whatever the peer has written. */
 static bool append(struct salvage *v, const struct item *item)
 {
-    if (!v->appends || !v->revised || !is_appended(item))
+    if (!v->appends || !is_appended(item))
         return false;
     const struct fs_op claim = appends_claim(v->l, &v->shared, v->appends, &v->scratch);
     return script_try(v->script, SIDE_THEIRS, claim, NULL) == OK &&

@@ -4,7 +4,7 @@
  * and the last changes of its name, contents, permissions and extended attributes. The entries of a
  * directory and the times do not count. A replica that covers the clock has seen this version.
  *
- * A salvage reads it as an attribute, of its own inodes and of the peer's. Release 0.5 has none.
+ * A salvage reads it as an attribute, of its own inodes and of the peer's. Older inodes have none.
  */
 #ifndef PACTFS_REPLICA_GOSSIP_INODE_CLOCK_H
 #define PACTFS_REPLICA_GOSSIP_INODE_CLOCK_H

@@ -334,8 +334,7 @@ bool rebuild_busy(const struct lazy *l)
  * leaves. */
 bool rebuild_awaits(const struct lazy *l, const struct neighbour *n)
 {
-    bool lists = wire_has(n->version, WIRE_FEATURE_TIMELINES) && !l->leaves;
-    return l->rebuild.unconfirmed && (!n->known || (lists && !n->confirms));
+    return l->rebuild.unconfirmed && (!n->known || (!l->leaves && !n->confirms));
 }
 
 bool rebuild_isolates(const struct lazy *l)

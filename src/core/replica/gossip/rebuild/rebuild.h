@@ -49,7 +49,6 @@ struct rebuild {
     uint64_t horizon;
     uint32_t peer, failures;
     uint64_t frozen_ns, next_ns;
-    bool claims_enforced; /* by all replicas: SA3 of appends.h. In OWN_GOSSIP_CLAIMS too */
     struct salvage *salvage;
     struct store_sync sync;
     bool syncing;

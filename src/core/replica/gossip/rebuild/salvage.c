@@ -85,7 +85,7 @@ static void visit(struct salvage *v, const struct fs_entry *entry)
     const struct frame top = v->frames[level];
     struct item item = {.name = entry->name, .mine = entry->attr, .change = BASE_REWRITTEN};
     bool is_dir = type_of(&item.mine) == FS_DIR;
-    bool is_set = is_dir && v->revised && v->base && !top.in_set &&
+    bool is_set = is_dir && v->base && !top.in_set &&
                   salvage_set_has_changed(v, SIDE_MINE, item.mine.ino, &v->shared);
     if (!top.all_new) {
         item.change = base_change_of(v->base, item.mine.ino);
@@ -162,7 +162,7 @@ static bool remove_name(struct salvage *v, const struct old_name *old)
                salvage_is_like_one_left_out(v, old->name, &theirs)) {
         return true;
     } else {
-        salvage_only_if_unchanged(v, &op, theirs.ctime);
+        salvage_only_if_unchanged(&op, theirs.ctime);
     }
     salvage_note_edit(v, &theirs);
     enum err err = script_try(v->script, SIDE_THEIRS, op, NULL);
@@ -275,8 +275,6 @@ struct salvage *salvage_new(const struct salvage_options *options)
     v->absorbs = options->absorbs;
     v->appends = options->appends;
     v->recent = (int64_t)l->env->ops->wall_ns(l->env) - RECENT_NS;
-    v->revised = options->absorbs || l->retention.allowed;
-    v->copy_flag = gossip_has_old_peer(l) ? 0 : FS_NAME_COPY;
     v->shared.last = v->shared_room;
     arena_init(&v->scratch);
     if (options->shared) {

@@ -33,9 +33,6 @@
  *        A conflict copy does not: the file that has the name may replace the original there.
  *   SV12 A replica that has absorbed a file has it under another inode. So the peer's file is not
  *        removed if it may be the twin of one that SV9 or SV11 has left out.
- *
- * SV4 to SV6 need WIRE_FEATURE_OMISSION on all replicas, and so does SV2 for a file that is changed
- * there during the salvage.
  */
 #ifndef PACTFS_REPLICA_GOSSIP_SALVAGE_H
 #define PACTFS_REPLICA_GOSSIP_SALVAGE_H

@@ -62,8 +62,6 @@ struct salvage {
     bool absorbs;
     uint64_t appends;
     int64_t recent;       /* a new file that was not written since is taken to be closed */
-    bool revised;         /* all replicas have WIRE_FEATURE_OMISSION */
-    uint32_t copy_flag;   /* FS_NAME_COPY, if the peer knows it */
     struct arena scratch; /* of one run of a step */
     enum { STAGE_LOAD, STAGE_RECALL, STAGE_WALK, STAGE_REMOVE, STAGE_UNMARK, STAGE_END } stage;
     struct frame *frames;
@@ -162,7 +160,7 @@ static inline struct fs_op next_entry_op(uint64_t dir, uint64_t cookie)
 struct fs_attr salvage_look_up(struct salvage *v, uint64_t dir, struct bytes name);
 void salvage_note_edit(struct salvage *v, const struct fs_attr *theirs);
 /* SV2, also if the file is changed before the operation arrives. */
-void salvage_only_if_unchanged(const struct salvage *v, struct fs_op *op, int64_t ctime);
+void salvage_only_if_unchanged(struct fs_op *op, int64_t ctime);
 /* SV4 */
 void salvage_list_kept(struct salvage *v, uint64_t dir, struct bytes name, uint64_t ino);
 /* In the root, where the next salvage finds what an interrupted one has left. */
