@@ -70,8 +70,7 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
     if (number >= 2 * count)
         return 0;
     struct rule_request request = {.text = bytes_from(seeds[number % count]),
-                                   .words = {bytes_from("w")},
-                                   .subset = number % 4 != 1};
+                                   .words = {bytes_from("w")}};
     struct arena arena;
     arena_init(&arena);
     request.count = 1;

@@ -1,3 +1,2 @@
-core_sources += files('request.c', 'rule.c',
-  'subset/lex.c', 'subset/library.c', 'subset/parse.c', 'subset/run.c', 'subset/strings.c', 'subset/table.c', 'subset/value.c')
+core_sources += files('request.c', 'rule.c')
 subdir('sandbox')

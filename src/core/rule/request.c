@@ -5,6 +5,7 @@
 #include "core/rule/request.h"
 #include "core/base/assert.h"
 
+/* Stored rules in the first form were written for a subset of Lua, and run like the others. */
 enum { FORM_SUBSET = 1, FORM_LUA };
 
 static void put_text(struct cursor *c, struct bytes text)
@@ -20,7 +21,7 @@ struct bytes rule_pack(const struct rule_request *request, struct arena *arena)
         room += 4 + request->words[i].len;
     struct cursor c = cursor_over(arena_alloc(arena, room), room);
     const uint8_t *start = c.at;
-    put_u8(&c, request->subset ? FORM_SUBSET : FORM_LUA);
+    put_u8(&c, FORM_LUA);
     put_text(&c, request->text);
     put_text(&c, request->told);
     put_u32(&c, request->count);
@@ -43,7 +44,7 @@ enum err rule_unpack(struct bytes bytes, struct rule_request *out)
     struct cursor c = cursor_over(bytes.data, bytes.len);
     uint8_t form = get_u8(&c);
     size_t all = 0;
-    *out = (struct rule_request){.text = get_text(&c), .subset = form == FORM_SUBSET};
+    *out = (struct rule_request){.text = get_text(&c)};
     out->told = get_text(&c);
     out->count = get_u32(&c);
     if (c.bad || out->count > RULE_WORDS_MAX)
@@ -62,9 +63,5 @@ enum err rule_execute(const struct rule_request *request, struct rule_files *fil
                       struct arena *arena, struct rule_outcome *out)
 {
     const struct rule_call call = {request->words, request->count, files};
-    if (!request->subset)
-        return rule_run_lua(request->text, &call, arena, out);
-    *out = (struct rule_outcome){.failed = true};
-    const struct rule *rule = rule_parse(request->text, arena, &out->fault);
-    return rule ? rule_run(rule, &call, arena, out) : OK;
+    return rule_run_lua(request->text, &call, arena, out);
 }

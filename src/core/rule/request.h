@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: MIT
  *
  * request.h: a rule as somebody asks for it: FS_SETXATTR on the directory that it is about, with
- * the name RULE_ATTRIBUTE, which is in no name space of attributes. So volumes that have no rules,
- * and earlier versions, answer NOTSUP.
+ * the name RULE_ATTRIBUTE, which is in no name space of attributes. So volumes that have no rules
+ * answer NOTSUP.
  *
  * The answer's `value` is what the rule has returned; or why nothing has happened: then `offset` is
- * 1, and `length` the line. INVAL: the replica that was asked, or another of the volume, has only
- * the subset.
+ * 1, and `length` the line.
  */
 #ifndef PACTFS_RULE_REQUEST_H
 #define PACTFS_RULE_REQUEST_H
@@ -21,14 +20,13 @@ struct rule_request {
     struct bytes told; /* in an update: what the rule had returned when it was asked for */
     struct bytes words[RULE_WORDS_MAX];
     uint32_t count;
-    bool subset; /* it is for the interpreter of release 0.2 */
 };
 
 /* Bytes in the arena. */
 struct bytes rule_pack(const struct rule_request *request, struct arena *arena);
 /* DECODE: it is none. It points into the bytes. */
 enum err rule_unpack(struct bytes bytes, struct rule_request *out);
-/* Runs it in the interpreter that it is for. OK: *out says what became of it. */
+/* OK: *out says what became of it. */
 enum err rule_execute(const struct rule_request *request, struct rule_files *files,
                       struct arena *arena, struct rule_outcome *out);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * rule.c: what both interpreters have in common.
+ * rule.c: names and their order.
  */
 #include "core/rule/rule.h"
 

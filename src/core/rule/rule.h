@@ -3,8 +3,7 @@
  * rule.h: small Lua programs that travel with an update and say what it does.
  *
  * Each replica runs them when the update takes effect there (replica/gossip/bayou/ruled.c), maybe
- * several times, and all have to get the same result. sandbox/ runs Lua 5.4 on liblua. subset/ is
- * the interpreter of release 0.2, for its updates and for the volumes that it still serves.
+ * several times, and all have to get the same result. sandbox/ runs Lua 5.4 on liblua.
  *
  * Invariants
  *   RU1  What a rule does follows from its text, its words, and what the files hold. There is no
@@ -37,7 +36,7 @@ struct rule_fault {
 };
 
 /* The files that a rule may use: those of one directory. What POSIX calls an error ends the rule,
- * and is its fault; of any other it does not know, and rule_run returns that. */
+ * and is its fault; of any other it does not know, and rule_run_lua returns that. */
 struct rule_files {
     enum err (*read)(struct rule_files *files, struct bytes name, struct bytes *out);
     /* `known`: the rule has looked at what is there. Else EXIST, if there is something (RU5).
@@ -63,18 +62,6 @@ struct rule_outcome {
 /* OK: *out says what became of it; the answer is in the arena. `call` NULL: it is only compiled. */
 enum err rule_run_lua(struct bytes text, const struct rule_call *call, struct arena *arena,
                       struct rule_outcome *out);
-
-/* --- the subset of release 0.2 --- */
-
-struct rule; /* its text, parsed */
-
-/* NULL: it is none, and the fault says why. It points into the text, and the arena. */
-const struct rule *rule_parse(struct bytes text, struct arena *arena, struct rule_fault *fault);
-/* OK: *out says what became of it. */
-enum err rule_run(const struct rule *rule, const struct rule_call *call, struct arena *arena,
-                  struct rule_outcome *out);
-
-/* --- for both --- */
 
 /* As memcmp; a prefix comes first. */
 int rule_text_order(struct bytes a, struct bytes b);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * rule_test.c: the subset of release 0.2 does what Lua 5.4 does; the rest is refused, and so is
- * what takes too long. What works in it gives the same answer in the sandbox.
+ * rule_test.c: rules do what Lua 5.4 does, also those that were stored for a subset of it.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,17 +16,19 @@ struct sample {
     const char *rule, *end;
 };
 
-/* Its answer; or why it has failed. */
-static bool try_in(bool subset, const char *text, char out[256])
+/* Its answer; or why it has failed. It is read in the first stored form. */
+static bool try_rule(const char *text, char out[256])
 {
-    const struct rule_request request = {.text = bytes_from(text),
-                                         .words = {bytes_from("one"), bytes_from("two")},
-                                         .count = 2,
-                                         .subset = subset};
+    struct rule_request request = {
+        .text = bytes_from(text), .words = {bytes_from("one"), bytes_from("two")}, .count = 2};
     struct arena arena;
     struct files files;
     struct rule_outcome outcome = {.failed = true};
     arena_init(&arena);
+    const struct bytes packed = rule_pack(&request, &arena);
+    uint8_t *stored = arena_copy(&arena, packed.data, packed.len);
+    stored[0] = 1;
+    assert_int_equal(rule_unpack((struct bytes){stored, packed.len}, &request), OK);
     files_begin(&files, &arena);
     assert_int_equal(rule_execute(&request, &files.face, &arena, &outcome), OK);
     if (outcome.failed)
@@ -38,21 +39,12 @@ static bool try_in(bool subset, const char *text, char out[256])
     return !outcome.failed;
 }
 
-static bool try_rule(const char *text, char out[256])
-{
-    char again[256];
-    bool worked = try_in(true, text, out);
-    if (worked && (!try_in(false, text, again) || strcmp(out, again) != 0))
-        fail_msg("%s\n  ended in the sandbox with: %s", text, again);
-    return worked;
-}
-
-static void try_samples(const struct sample *samples, size_t count, bool work)
+static void try_samples(const struct sample *samples, size_t count)
 {
     char end[256];
     for (size_t i = 0; i < count; i++) {
         bool worked = try_rule(samples[i].rule, end);
-        if (worked != work || strcmp(end, samples[i].end) != 0)
+        if (!worked || strcmp(end, samples[i].end) != 0)
             fail_msg("%s\n  ended with: %s\n  and not with: %s", samples[i].rule, end,
                      samples[i].end);
     }
@@ -189,102 +181,13 @@ static const struct sample lua[] = {
 static void rules_are_lua(void **state)
 {
     (void)state;
-    try_samples(lua, sizeof lua / sizeof *lua, true);
-}
-
-static const struct sample refused[] = {
-    {"return 2^2", "rules have no '^'"},
-    {"return 1 / 2", "rules have no '/'"},
-    {"return 1.5", "'1.5' is no whole number below 2^63, and rules have no others"},
-    {"return 1e3", "'1e3' is no whole number below 2^63, and rules have no others"},
-    {"return \"10\" + 1", "nothing can be calculated with a string"},
-    {"return {} < {}", "a table and a table have no order"},
-    {"return 1 < \"2\"", "a number and a string have no order"},
-    {"return nil .. \"x\"", "'..' takes a text or a number, and no nil"},
-    {"return #5", "a number has no length"},
-    {"local t = nil return t.x", "a nil has no fields"},
-    {"return undefined()", "there is no function 'undefined'"},
-    {"error(\"no room\")", "no room"},
-    {"assert(false, \"no room\")", "no room"},
-    {"assert(nil)", "assertion failed!"},
-    {"return 1 // 0", "a division by 0"},
-    {"return 1 % 0", "a division by 0"},
-    {"for i = 1, 10, 0 do end", "a loop goes from one number to another, in steps other than 0"},
-    {"local t = {} t[nil] = 1", "the keys of a table are numbers, and texts of up to 255 bytes"},
-    {"return tostring({}) ~= nil", "'tostring' takes a text or a number, and no table"},
-    {"goto x", "'goto' does not fit here"},
-    {"return 1 return 2", "'return' is the last of its block"},
-    {"break", "'break' stands in no loop"},
-    {"local x <const> = 1 return x", "'<' does not fit here"},
-    {"local function f(...) return ... end return f(1)", "here should be a name"},
-    {"return (\"x\"):foo()", "a nil is no function that could be called"},
-    {"return table.concat({1, 2}, \", \", 1)",
-     "'table.concat' takes a table, and perhaps what stands between"},
-    {"write('a/b', 1)", "a file is named by a name in the directory, without '/'"},
-    {"write('..', 1)", "a file is named by a name in the directory, without '/'"},
-    {"remove('a')", "the rule has not read a before it removes it"},
-    {"read('a') remove('a')", "a: no such file or directory"},
-    {"write(1, ('x'):rep(65537))", "a file of a rule has at most 65536 bytes"},
-    {"return ('x'):rep(201)", "the answer has more than 200 bytes"},
-};
-
-static void the_rest_is_refused(void **state)
-{
-    (void)state;
-    try_samples(refused, sizeof refused / sizeof *refused, false);
-}
-
-/* Whatever somebody writes, it ends soon, and alike everywhere. */
-static void rules_have_limits(void **state)
-{
-    static const struct sample samples[] = {
-        {"while true do end", "the rule takes too long: more than 100000 steps"},
-        {"local s = 'x' while true do s = s .. s end",
-         "the rule takes too much memory: more than 8 MiB"},
-        {"local t = {} for i = 1, 30000 do t[i] = {i} end",
-         "the rule takes too much memory: more than 8 MiB"},
-        {"return ('x'):rep(4000000000)", "the rule takes too much memory: more than 8 MiB"},
-        {"return ('xx'):rep(9223372036854775807)", "the text would be too long"},
-        {"local t = {} for i = 1, 90000 do t[-i] = i end",
-         "the rule takes too long: more than 100000 steps"},
-        {"local function f() return f() + 1 end f()", "the rule calls itself too deeply"},
-        {"for i = 1, 1000 do read(i) end", "the rule takes too long: more than 100000 steps"},
-    };
-    static char deep[4096];
-    char end[256];
-    (void)state;
-    try_samples(samples, sizeof samples / sizeof *samples, false);
-    memset(deep, '(', sizeof deep - 1);
-    assert_false(try_rule(deep, end));
-    assert_string_equal(end, "this is nested too deeply");
-    static char large[RULE_TEXT_MAX + 2];
-    memset(large, ' ', sizeof large - 1);
-    assert_false(try_rule(large, end));
-}
-
-/* These count no steps, and would each read 4 GB if a long text were scanned anew. */
-static void long_texts_are_scanned_once(void **state)
-{
-#define LONG(c) "local s = ('" c "'):rep(1000):rep(1000) "
-    static const char *const rules[] = {
-        LONG(" ") "s = s .. 7 local n for i = 1, 4000 do n = tonumber(s) end return n",
-        LONG("x") "for i = 1, 4000 do ('a'):find(s) end return 7",
-        LONG("0") "s = '%' .. s .. 'd' for i = 1, 4000 do s:format(7) end return s:format(7)"};
-    char end[256];
-    (void)state;
-    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
-        assert_int_equal(try_in(true, rules[i], end), true);
-        assert_string_equal(end, "7");
-    }
+    try_samples(lua, sizeof lua / sizeof *lua);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rules_are_lua),
-        cmocka_unit_test(the_rest_is_refused),
-        cmocka_unit_test(rules_have_limits),
-        cmocka_unit_test(long_texts_are_scanned_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
