@@ -145,9 +145,6 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
         return complain("the volume's snapshots cannot be ordered before its present state, so the "
                         "backup was not made; "
                         "upgrade all nodes, or leave out --snapshots");
-    case ERR_NOTSUP:
-        return complain("the volume is served by an earlier version of PactFS, which cannot say "
-                        "what has changed; upgrade that node first");
     case ERR_UNREACHABLE:
     case ERR_TIMEOUT:
     case ERR_SESSION:
@@ -470,7 +467,7 @@ static enum err write_whole(struct making *m, bool *same, struct store_error *er
 
 /* Forgets the saved snapshots that the volume no longer has. *next is the oldest one that is not
  * saved, or NULL; the caller's. */
-static enum err find_unsaved(struct making *m, json_t **next, struct store_error *error)
+static enum err find_unsaved(struct making *m, json_t **next)
 {
     json_t *present;
     enum err err = snapshots_of_source(&m->source, &present);
@@ -482,10 +479,6 @@ static enum err find_unsaved(struct making *m, json_t **next, struct store_error
         if (!snapshots_entry(m->snapshots, json_array_get(present, i)))
             *next = json_incref(json_array_get(present, i));
     json_decref(present);
-    if (err == ERR_SNAPSHOT_GONE)
-        return err_say(error, ERR_USAGE,
-                       "an older release serves the volume, and cannot read its snapshots for a "
-                       "backup; restart it");
     return err;
 }
 
@@ -518,7 +511,7 @@ static enum err write_snapshots(struct making *m, struct store_error *error)
     uint64_t gone = 0; /* it may have been deleted meanwhile, so only a second failure counts */
     json_t *next;
     enum err err = OK;
-    while (err == OK && (err = find_unsaved(m, &next, error)) == OK && next) {
+    while (err == OK && (err = find_unsaved(m, &next)) == OK && next) {
         if (snapshot_state(next) == gone)
             err = err_say(
                 error, ERR_USAGE,

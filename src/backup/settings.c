@@ -109,10 +109,9 @@ static json_t *collect_quotas(struct source *source, struct text *omitted, bool 
     if (err == OK || err == ERR_NOTSUP)
         return quotas;
     text_add(omitted, " It lacks the quotas: %s.",
-             err == ERR_PERM ? "only root and the owner of the volume's root may read them"
-             : err == ERR_SNAPSHOT_GONE ? "an older release serves the volume; restart it"
-             : err == ERR_LIMIT         ? "there are too many; save the output of pactfs quota show"
-                                        : err_text(err));
+             err == ERR_PERM    ? "only root and the owner of the volume's root may read them"
+             : err == ERR_LIMIT ? "there are too many; save the output of pactfs quota show"
+                                : err_text(err));
     json_decref(quotas);
     return NULL;
 }

@@ -135,14 +135,10 @@ static int add_encryption_key(const struct arguments *arguments, json_t *request
     return add_text(request, "encryption_key", hex_print(key, sizeof key, text));
 }
 
-/* Release 0.3 knows only the older names, so these stay wherever they mean the same. */
-static void name_request(const struct arguments *arguments, enum verb verb, json_t *request)
+static void add_encryption(const struct arguments *arguments, enum verb verb, json_t *request)
 {
     bool plain = option_given(arguments, "--no-encryption");
     bool encrypts = (verb == ADD && !plain) || option_given(arguments, "--encryption-key");
-    if (!encrypts && !(verb == SET && plain) && !json_object_get(request, "keys_file"))
-        return;
-    json_object_set_new(request, "request", json_string(verb == ADD ? "s3-create" : "s3-change"));
     if (encrypts || plain)
         json_object_set_new(request, "encrypt", json_boolean(encrypts));
 }
@@ -229,14 +225,15 @@ static void print_result(enum verb verb, const json_t *answer)
 
 static int ask(const struct arguments *arguments, const struct cell_home *home, enum verb verb)
 {
-    static const char *const requests[] = {"s3-add", "s3-set", "s3-list", "s3-remove", "s3-key"};
+    static const char *const requests[] = {"s3-create", "s3-change", "s3-list", "s3-remove",
+                                           "s3-key"};
     json_t *request = cell_request(requests[verb], NULL, NULL);
     int code = fill_request(arguments, request);
     if (code != EXIT_DONE) {
         json_decref(request);
         return code;
     }
-    name_request(arguments, verb, request);
+    add_encryption(arguments, verb, request);
     json_t *answer = cell_ask(home, dry_run_request(arguments, request),
                               verb == LIST || verb == KEY ? CELL_ASK_MS : CHANGE_MS);
     if (dry_run(arguments))

@@ -74,14 +74,8 @@ static int refused(struct errand *errand, const char *volume, const char *name, 
         return complain("the volume '%s' has %u snapshots, and can have no more; delete one with: "
                         "pactfs snapshot delete %s NAME",
                         volume, FS_SNAPSHOTS_MAX, volume);
-    case ERR_NOTSUP:
-        return complain(
-            "'%s' takes no snapshots: a replica is on a node with an earlier version of "
-            "PactFS, which would lose them. Upgrade it first; see: pactfs node list",
-            volume);
     case ERR_BUSY:
-        return complain("'%s' is busy: a large transaction is committing, or a replica has not "
-                        "reported yet; try again shortly",
+        return complain("'%s' is busy: a large transaction is committing; try again shortly",
                         volume);
     case ERR_NOSPC:
         return complain("the volume '%s' is full, and a snapshot needs space for old versions. "
@@ -264,9 +258,7 @@ static int say_setting(const struct arguments *arguments, const char *volume, co
     if (err == ERR_FAILED)
         return EXIT_FAILED;
     if (err == ERR_NOTSUP)
-        return complain("'%s' does not have this setting: its contract does not allow it, or an "
-                        "earlier version of PactFS serves it; upgrade that first",
-                        volume);
+        return complain("'%s' does not have this setting: its contract does not allow it", volume);
     if (err == ERR_PERM)
         return complain("only root and the owner of the root directory of '%s' may change this",
                         volume);

@@ -252,11 +252,7 @@ static int list_trash(const struct arguments *arguments, const struct volume_ref
     if (err != OK && trash.lack.text[0])
         code = complain("%s", trash.lack.text);
     else if (err != OK)
-        code = err == ERR_NOTSUP
-                   ? complain("the primary of '%s' is on a node with an earlier version of PactFS, "
-                              "which has no trash. Upgrade it; see: pactfs node list",
-                              volume)
-                   : complain("cannot list the trash of '%s': %s", volume, err_text(err));
+        code = complain("cannot list the trash of '%s': %s", volume, err_text(err));
     if (code == EXIT_DONE)
         name_paths(&trash, ref);
     errand_close(trash.paths.errand);

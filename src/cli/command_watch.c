@@ -72,10 +72,6 @@ static int explain_end(const struct watching *watching, enum err err)
     const char *volume = errand_volume(watching->errand);
     if (err == ERR_STALE)
         return complain("%s has been removed", watching->word);
-    if (err == ERR_NOTSUP)
-        return complain("the primary of '%s' runs an older version, which has no change feed. "
-                        "Upgrade its node",
-                        volume);
     if (err == ERR_LIMIT)
         return complain("'%s' has too many watchers. End another pactfs watch, or a mount with "
                         "--notify",

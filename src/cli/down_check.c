@@ -61,9 +61,7 @@ static void find_impact(struct impact *impact, const struct cell_home *home, str
     json_auto_t *status = client_ask(client, "status", LOOK_MS);
     const struct registry_report *registry = &REPORT_OF(status_report, status, &arena)->registry;
     if (!registry->quorum.known) {
-        text_add(&impact->doubt, "%s",
-                 answer_ok(status) ? "the running node is of an earlier release"
-                                   : "the node does not answer");
+        text_add(&impact->doubt, "the node does not answer");
         return;
     }
     json_auto_t *answer = ask_volumes(home, client, registry->reachable.yes);

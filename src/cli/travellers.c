@@ -95,9 +95,7 @@ static bool begin(const struct arguments *arguments, struct travellers *t)
     if (err != OK && errand_refuses(t->errand, FEATURE_OFFLINE))
         return false;
     if (err == ERR_NOTSUP)
-        complain("machines cannot hoard '%s': its contract does not say offline = yes, or its "
-                 "primary is on a node with an earlier version of PactFS",
-                 volume);
+        complain("machines cannot hoard '%s': its contract does not say offline = yes", volume);
     else if (err != OK)
         complain("the request to the volume '%s' failed: %s. See: pactfs status", volume,
                  err_text(err));

@@ -79,7 +79,7 @@ static int report(const struct arguments *arguments, const struct trust *trust, 
     json_decref(answer);
     printf("%s replaces %s, and copies '%s' from the other replicas.\n",
            answer_text(plan, "comes_name"), answer_text(plan, "goes_name"), trust->name);
-    printf("Mounts follow by themselves; remount those of release 0.4 or earlier.\n");
+    printf("Mounts follow by themselves.\n");
     return EXIT_DONE;
 }
 

@@ -7,7 +7,7 @@
 
 #include "admin/cell_client.h"
 
-/* Adds it to a "volume-create" request for the cell of `home`. `owner` is USER[:GROUP], by name or
+/* Adds it to a "volume-create" request. `owner` is USER[:GROUP], by name or
  * number; NULL: the user who runs the command. Returns an exit code. */
 int volume_add_root_owner(const char *owner, json_t *request);
 

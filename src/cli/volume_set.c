@@ -106,8 +106,7 @@ static int compose(struct change *c)
 
 /* --- its costs --- */
 
-/* What the change deletes, each behind "; ". Nodes up to release 0.5 answer without "before" and
- * "after". */
+/* What the change deletes, each behind "; ". */
 static void add_deletions(struct text *costs, const json_t *answer, const struct change *c)
 {
     const json_t *was = json_object_get(answer, "before"), *is = json_object_get(answer, "after");
@@ -122,8 +121,7 @@ static void add_deletions(struct text *costs, const json_t *answer, const struct
         text_add(costs, "; delete versions beyond the new retention");
     if (snapshots)
         text_add(costs, "; delete scheduled snapshots beyond the new number");
-    if (was ? answer_number(is, "replicas") < answer_number(was, "replicas")
-            : after->replicas < before->replicas)
+    if (answer_number(is, "replicas") < answer_number(was, "replicas"))
         text_add(costs, "; remove replicas");
 }
 

@@ -113,10 +113,10 @@ bool claim_list(struct rpc *call, const char *selector, struct claim **out, size
     *count = 0;
     if (!answer)
         return false;
-    if (!json_get_true(answer, "selected") || json_is_false(json_object_get(answer, "current")))
+    if (json_is_false(json_object_get(answer, "current")))
         return rpc_fail(call, GRPC_UNAVAILABLE,
                         "the list of volumes may be incomplete, because the registry is "
-                        "unreachable or a node is older than release 0.3; see: pactfs status");
+                        "unreachable; see: pactfs status");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         if (!answer_number(row, "deleted") && !take_report(call, row, &(*out)[(*count)++]))

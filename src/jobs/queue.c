@@ -91,8 +91,8 @@ int queue_open(struct queue *queue, const char *name, enum queue_access access)
     if (err != OK)
         return complain_error(&error, err);
     if (!volume_holding(queue->path, &queue->volume))
-        return complain("%s is not in a mounted volume. Name a directory in one; a snapshot, a "
-                        "transaction or a mount of release 0.2 cannot hold a queue",
+        return complain("%s is not in a mounted volume. Name a directory in one; a snapshot or a "
+                        "transaction cannot hold a queue",
                         name);
     bool created = access == QUEUE_SERVE && mkdir(queue->path, 0777) == 0;
     if (access == QUEUE_SERVE && !created && errno != EEXIST)

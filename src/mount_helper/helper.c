@@ -240,13 +240,9 @@ static bool find_node(struct asked *asked, const char *home, struct client *clie
 static json_t *ask_node(struct client *client, const char *dir, json_t *how)
 {
     json_t *status = client_ask(client, "status", ANSWER_MS), *answer = NULL;
-    const char *mounted = json_get_string(status, "mount"), *flags = json_get_string(how, "flags");
+    const char *mounted = json_get_string(status, "mount");
     if (mounted && strcmp(mounted, dir) == 0)
         answer = json_pack("{s:b}", "ok", 1);
-    else if (answer_ok(status) && flags && flags[0] && !json_object_get(status, "mount_state"))
-        answer = json_refusal(ERR_NOTSUP, "the volume's process is of an older version, which does "
-                                          "not know options such as ro; stop it with pactfs down, "
-                                          "and mount the volume again");
     else if (answer_ok(status) && client_send(client, json_incref(how)))
         answer = client_read(client, ANSWER_MS);
     json_decref(status);

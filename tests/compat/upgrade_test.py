@@ -57,8 +57,7 @@ def upgrade(old, case):
     with deployments.running(preset, RECOVERY_S) as deployment:
         chores, known = features.usable(deployment), {'barriers'}
         during = Round(deployment, Upgrade(deployment, 'upgrade', 'all', OPTIONS), preset)
-        # A node of 0.3 can crash when it is stopped during a scrub (docs/operate/upgrade.md). The later rounds scrub.
-        during.run([name for name in chores if name not in ('move', 'scrub')], known)
+        during.run([name for name in chores if name != 'move'], known)
         yield from during.findings
         if during.findings:
             if logs := os.environ.get('PACTFS_TEST_LOGS'):

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# upgrade.sh PACKAGES OLD: a cell of three nodes of an older version, whose files lie in the folder OLD as `make install DESTDIR=OLD`
-# puts them there, is upgraded to the packages in PACKAGES node by node, while programs write on two mounts; then one node goes back.
+# upgrade.sh PACKAGES OLD: a cell of three nodes of the previous release, whose files lie in the folder OLD as `make install DESTDIR=OLD`
+# puts them there, is upgraded to the packages in PACKAGES node by node, while programs write on two mounts.
 # For a Debian that may be thrown away:
 #   make deb && cp -r deb packages && scripts/bare tests/packages/upgrade.sh packages old
 set -eu -o pipefail
@@ -87,9 +87,6 @@ hash -r
 new=/usr/bin/pactfs
 [ "$("$new" --version)" != "$("$first" --version)" ] || fail "both are the same version"
 for node in alpha beta gamma; do restart $new $node; done
-echo "== one goes back, and comes again"
-restart "$first" gamma
-restart $new gamma
 
 touch /tmp/enough
 for writer in "${writers[@]}"; do wait "$writer" || fail "a write failed"; done

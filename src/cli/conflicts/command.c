@@ -70,9 +70,7 @@ static bool lacks_grant(const struct volume_ref *volume, enum err err)
 static int refused(const char *volume, enum err err)
 {
     if (err == ERR_NOTSUP)
-        return complain("'%s' lists no conflicts: this machine is a guest, or the volume is on a "
-                        "node with an earlier version of PactFS",
-                        volume);
+        return complain("'%s' lists no conflicts to a guest", volume);
     if (err == ERR_PERM || err == ERR_ACCES)
         return complain("that conflict concerns other users' files; root can forget it");
     return complain("the request to the volume '%s' failed: %s. See: pactfs status", volume,

@@ -245,16 +245,6 @@ static void add_warning(json_t *json, const char *text)
     json_array_append_new(json_object_get(json, "warnings"), json_name(text));
 }
 
-static void add_worker_warning(const struct job *job, const struct fields *status,
-                               struct fields *notes)
-{
-    if (fields_get(status, "exit")[0] && !fields_number(status, "version") &&
-        fields_get(&job->fields, "program")[0])
-        fields_add(
-            notes, "warning",
-            "the worker has an older release, which does not check that it runs your program");
-}
-
 /* The result's own files have their place in the JSON. */
 static void report_as_json(const struct job *job, const struct fields *status, json_t *json,
                            struct fields *notes)
@@ -290,7 +280,6 @@ static int report(struct waiter *waiter)
                : ran              ? (int)answer_number(json, "exit_code")
                                   : EXIT_NO_RESULT;
     job_status(job, JOB_RESULT, &status);
-    add_worker_warning(job, &status, &notes);
     if (waiter->how.json) {
         json_object_set_new(json, "ok", json_boolean(code == 0));
         report_as_json(job, &status, json, &notes);

@@ -100,8 +100,6 @@ static void say_rest(struct speaker *s, const struct contract *c)
     say(s, "Tested in simulated cells of three and five replicas that are partitioned, crash and "
            "lose messages. The clients' histories are checked against these guarantees. pactfs sim "
            "repeats it: scenarios gossip-* and bayou-*.");
-    say(s, "Known faults: while a replica runs release 0.2, merges can lose or mix versions. See "
-           "CHANGELOG.md.");
     say(s, "Experimental: real networks and disks of several machines. Choosing the later of two "
            "versions assumes clocks that are right to a few seconds.");
 }

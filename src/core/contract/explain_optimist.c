@@ -84,8 +84,6 @@ static void say_past(struct speaker *s)
     say(s, "Tested in simulated cells of three replicas that are partitioned, crash and lose "
            "messages. The clients' histories are checked against these guarantees. pactfs sim "
            "repeats it: scenarios optimist-*.");
-    say(s, "Known faults: while a replica runs release 0.2, merges can lose or mix versions. See "
-           "CHANGELOG.md.");
     say(s, "Experimental: everything else. Choosing the later of two versions assumes clocks that "
            "are right to a few seconds.");
 }

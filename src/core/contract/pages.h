@@ -7,13 +7,12 @@
 
 #include "core/contract/contract.h"
 
-/* The key concerns only each mount's own kernel, so a program that does not know it may ignore it.
- * Release 0.2 refuses unknown keys, but takes this line for a comment. It turns the key on unless
- * the key is named, or something is in its way. */
+/* A default in a stored text: it turns the key on unless the key is named, or something is in its
+ * way. So a later change of another key can turn it off without a refusal. */
 #define PAGES_LINE "#! page-cache = on"
 
-/* Likewise for Byzantine volumes, where release 0.5 refuses the key and writes through. So do the
- * volumes that it has made, whose texts lack this line. */
+/* Likewise for Byzantine volumes. Those that were made before release 0.6 lack this line, and write
+ * through. */
 #define WRITE_BACK_LINE "#! cache = write-back"
 
 /* Why the contract cannot have the key on, without a full stop; static. NULL: it can. */

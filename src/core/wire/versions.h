@@ -3,9 +3,9 @@
  * versions.h: nodes of two versions in one cell: a net.h around another that hears which version
  * each node speaks, and sends nothing that an older one would not understand.
  *
- * A cell is upgraded node by node while it works. So a kind of
- * message that came with version v and has SCOPE_CELL is for a cell of which every node speaks v;
- * whoever wants to send it asks versions_common, or tries and is told NOTSUP.
+ * A cell is upgraded node by node while it works. So a kind of message that came with version v and
+ * has SCOPE_CELL is for a cell of which every node speaks v; whoever wants to send it asks
+ * versions_common, or tries and is told NOTSUP.
  *
  * Law
  *   V1  The common version is the least of what the nodes of the cell said last, this one's

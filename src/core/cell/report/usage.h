@@ -14,7 +14,7 @@
 
 /* clang-format off */
 
-/* `state`: "active", it has just described itself; "connected", it is too old for that; "silent",
+/* `state`: "active", it has just described itself; "connected", it was not asked yet; "silent",
  * it does not answer; "disconnected", only its session is left. `mounted` is false for a command or
  * a program with libpactfs. `idle_ms` counts from its programs' last call, `heard_ms` from its last
  * message. `unlisted_locks`: it may hold locks that it has not reported since a failover.

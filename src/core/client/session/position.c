@@ -67,8 +67,8 @@ struct message_seen position_to_tell(const struct remote *remote)
 /* --- unknown positions ---
  *
  * Journals and volumes that release 0.5 or an earlier one has left name no timelines, and an
- * ancestry forgets its oldest ones. All that is left then is a view's `lapse`. It does not show what was lost, nor does
- * it show restored images, and a power failure sets it too.
+ * ancestry forgets its oldest ones. All that is left then is a view's `lapse`. It does not show
+ * what was lost, nor does it show restored images, and a power failure sets it too.
  */
 
 static void forget_timelines(struct position *p)

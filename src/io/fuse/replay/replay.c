@@ -43,8 +43,6 @@ const char *mount_notify_problem(const struct mount *mount)
     switch (mount->replay->complained) {
     case ESRCH:
         return "the mount's process cannot recognise its replayer's requests";
-    case ENOTSUP:
-        return "the volume's primary runs an older version, which has no change feed";
     case EROFS:
         return "the file system has been remounted read-only";
     case ENOBUFS:

@@ -89,7 +89,7 @@ uint32_t move_running_replica(const struct move *move); /* of `in`; any, if none
 void move_answer(const struct move *move, uint32_t to, uint64_t serial, json_t *json);
 /* This cell, for the volume. False: the request has been failed. */
 bool move_here(struct ask *ask, const uint8_t uuid[16], struct ring_location *out);
-/* False: a node is too old, or the records are not known yet; the request has been failed. */
+/* False: the records are not known yet; the request has been failed. */
 bool move_possible(struct ask *ask);
 
 /* link.c. NULL: not now; the reason is logged. */

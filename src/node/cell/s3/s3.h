@@ -52,8 +52,8 @@ void request_objects_discard(struct ask *ask);
 void request_s3_list(struct ask *ask);
 /* "s3-key" {name} -> {key, fingerprint}; of a removed store its last one. */
 void request_s3_key(struct ask *ask);
-/* Also "s3-create" and "s3-change", which add {encrypt, encryption_key, keys_file}. Release 0.3
- * would ignore these parameters, and refuses the names. */
+/* Also "s3-create" and "s3-change", which add {encrypt, encryption_key, keys_file}. Commands of
+ * release 0.6 still send the requests without them. */
 void request_s3_add(struct ask *ask);
 void request_s3_set(struct ask *ask);
 void request_s3_remove(struct ask *ask);

@@ -48,7 +48,7 @@ static enum err read_contract(struct order *order, struct contract *contract)
         return err_say(why, ERR_CONTRACT,
                        "preset local is for a single machine (pactfs up); in a cell, use another "
                        "one, such as preset strong.");
-    char printed[CONTRACT_PRINT_MAX]; /* which nodes of release 0.2 can read: see PAGES_LINE */
+    char printed[CONTRACT_PRINT_MAX]; /* see PAGES_LINE */
     contract_print_portable(contract, printed, sizeof printed);
     order->command.contract = order->text =
         allocated(strdup(contract->page_cache ? printed : text));
