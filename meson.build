@@ -36,6 +36,7 @@ libcurl = dependency('libcurl', version: '>=7.87')
 openssl = dependency('openssl', version: '>=3.0')
 libsodium = dependency('libsodium', version: '>=1.0.18')
 libidn2 = dependency('libidn2')
+unistring = cc.find_library('unistring', has_headers: 'unistr.h') # it has no file for pkg-config
 zstd = dependency('libzstd', version: '>=1.4')
 libcares = dependency('libcares')
 libmicrohttpd = dependency('libmicrohttpd', version: '>=0.9.75')

@@ -23,7 +23,7 @@ behind a mount.
 
 *preset* must be the first key. Without it, the contract of a cell's volume is *strong*. Each key occurs once. Blank lines
 and everything after *#* are ignored, but a file without any key is refused. Case and quotes do not matter. A file may be
-UTF-8 or UTF-16, with any line endings. Durations are whole numbers with a unit: *500ms*, *2s*, *10m*, *1h*, *7d*.
+UTF-8 or UTF-16 with a byte-order mark, with any line endings. Durations are whole numbers with a unit: *500ms*, *2s*, *10m*, *1h*, *7d*.
 
 The contract of a local volume is the file *HOME/contract*, which is read at the start. Without that file it is *local*,
 where only *size* can be chosen.

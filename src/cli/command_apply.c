@@ -44,7 +44,7 @@ static int read_rule(struct applying *a)
     char *raw = whole_file_read(a->file, &len);
     if (!raw)
         return complain("%s cannot be read: %s", a->file, strerror(errno));
-    bool whole = saved_text_exact((struct bytes){(const uint8_t *)raw, len}, &a->text);
+    bool whole = saved_text((struct bytes){(const uint8_t *)raw, len}, &a->text);
     free(raw);
     if (!whole)
         return complain("%s ends in the middle of a character", a->file);

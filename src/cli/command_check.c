@@ -100,9 +100,11 @@ static int read_history(struct check *check, bool progress)
         fputs("\r\033[K", stdout);
     if (err == OK)
         return EXIT_DONE;
-    if (fault.line)
+    if (fault.column)
         return complain("%s:%llu:%llu: %s", name, (unsigned long long)fault.line,
                         (unsigned long long)fault.column, fault.text);
+    if (fault.line)
+        return complain("%s:%llu: %s", name, (unsigned long long)fault.line, fault.text);
     return complain("%s: %s", name, fault.text);
 }
 

@@ -199,7 +199,7 @@ class History(volume.Case):
         self.bad('check', self.write(GOOD), '--promise', 'serializable', code=2, says=['serialisable'])
         self.bad('check', self.write(''), says=['no history'])
         twice = self.write(HEAD + begin(3, ['read', 'x']) + begin(3, ['read', 'x']))
-        self.bad('check', twice, says=[f'{twice}:3:13: process 3 begins while its operation of line 2'])
+        self.bad('check', twice, says=[f'{twice}:3: process 3 begins while its operation of line 2'])
 
     def test_anomalies_of_the_documentation(self):
         names = {a['name'] for a in json.loads(self.good('check', '--promises', '--json'))['anomalies']}

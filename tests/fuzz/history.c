@@ -42,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (history_file_decode((struct bytes){data, size}, &file, &fault) != OK) {
         INVARIANT(fault.text[0] && memchr(fault.text, 0, sizeof fault.text));
-        INVARIANT(fault.line > 0 && fault.column > 0 && fault.column <= 2 * size + 1);
+        INVARIANT(fault.line > 0 && fault.column <= 2 * size + 1);
         return 0;
     }
     write_and_read(&file);

@@ -12,52 +12,19 @@
 #include "core/base/settings.h"
 #include "fuzz.h"
 
-/* A "\r\n" that was divided leaves no blank before the end of the line. */
-static size_t without_blanks(uint8_t *text, size_t len)
-{
-    size_t to = 0;
-    for (size_t i = 0; i < len; i++) {
-        while (text[i] == '\n' && to && text[to - 1] == ' ')
-            to--;
-        text[to++] = text[i];
-    }
-    return to;
-}
-
-static void in_pieces(struct bytes raw, size_t size, struct text *whole)
+static void in_pieces(struct bytes raw, size_t size, const struct text *whole)
 {
     struct saved saved = {.form = SAVED_NEW};
-    uint8_t *buf = malloc(SAVED_ROOM(raw.len) + SAVED_ROOM(size));
-    size_t len = 0, n;
-    INVARIANT(buf != NULL);
-    for (size_t from = 0; from < raw.len; from += n) {
-        n = size < raw.len - from ? size : raw.len - from;
-        uint8_t *at = buf + len + saved_ahead(&saved, n);
-        memcpy(at, raw.data + from, n);
-        len += saved_decode(&saved, at, n, buf + len);
-    }
-    len = without_blanks(buf, len);
-    INVARIANT(len == without_blanks((uint8_t *)whole->data, whole->len));
-    INVARIANT(memcmp(buf, whole->data, len) == 0);
-    free(buf);
-}
-
-/* With `exact`, the pieces make no difference at all. */
-static void exactly(struct bytes raw, size_t size)
-{
-    struct saved saved = {.returns = SAVED_RETURNS_DROPPED};
-    struct text whole = {0};
-    uint8_t piece[SAVED_ROOM(32)];
     size_t done = 0;
-    saved_text_exact(raw, &whole);
     for (size_t from = 0; from < raw.len; from += size) {
         size_t len = size < raw.len - from ? size : raw.len - from;
+        uint8_t *piece = allocated(malloc(SAVED_ROOM(len)));
         len = saved_decode(&saved, raw.data + from, len, piece);
-        INVARIANT(len <= whole.len - done && memcmp(piece, whole.data + done, len) == 0);
+        INVARIANT(len <= whole->len - done && memcmp(piece, whole->data + done, len) == 0);
         done += len;
+        free(piece);
     }
-    INVARIANT(done == whole.len && !memchr(whole.data, '\r', done));
-    text_free(&whole);
+    INVARIANT(done == whole->len && !memchr(whole->data, '\r', done));
 }
 
 static bool is_ascii(const struct text *text)
@@ -77,7 +44,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     saved_text(raw, &whole);
     in_pieces(raw, 4 + data[0] % 16, &whole);
-    exactly(raw, 4 + data[0] % 16);
     settings_plain(raw, &once);
     if (is_ascii(&once)) {
         INVARIANT(settings_plain((struct bytes){(uint8_t *)once.data, once.len}, &twice));

@@ -6,7 +6,7 @@
 
 Four checks. Undefined symbols of each library, less those the libraries define themselves, are all in ALLOW. No object lies
 in a writable section (.data, .bss, thread-local): tables of constants may need relocation, so .data.rel.ro is fine. The
-sources under SOURCES/core and SOURCES/sim include only headers of the C library, protobuf-c, xxHash, ISA-L and the core itself.
+sources under SOURCES/core and SOURCES/sim include only the HEADERS, and those of the core itself.
 Nothing of the instrumentation for tests (marks and mutants, core/base/mark.h) is in the libraries.
 """
 import os
@@ -21,7 +21,7 @@ HEADERS = {
     'bsd/sys/tree.h',  # macros only
     'bsd/sys/queue.h',
     'lua.h', 'lauxlib.h', 'lualib.h', 'math.h',  # allow.txt says which functions
-    'isa-l/erasure_code.h',  # likewise
+    'isa-l/erasure_code.h', 'unistr.h', 'sodium/utils.h', 'openssl/crypto.h',  # likewise
     'sys/stat.h', 'sys/types.h',  # S_IF* and types; a call would show in the symbols
 }
 INSTRUMENT = re.compile(r'^(mark_counts|mutant_on|marks?_.*|mutants?_.*)$')

@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: MIT */
 #include "core/base/date.h"
 
+#include <openssl/crypto.h>
 #include <stdio.h>
 
-/* Hinnant, "chrono-Compatible Low-Level Date Algorithms", civil_from_days. */
+#include "core/base/assert.h"
+
+#define LAST_DAY 2932896u /* 9999-12-31 */
+
+/* Unlike gmtime_r, this reads no time zone: replicas put these dates into the names of files. */
 struct date date_of(uint64_t days)
 {
-    uint64_t shifted = days + 719468, era = shifted / 146097;
-    uint64_t day_of_era = shifted - era * 146097;
-    uint64_t year_of_era =
-        (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
-    uint64_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    unsigned place = (unsigned)((5 * day_of_year + 2) / 153); /* of the month, from March on */
-    unsigned month = place < 10 ? place + 3 : place - 9;
-    return (struct date){.year = year_of_era + era * 400 + (month <= 2),
-                         .month = month,
-                         .day = (unsigned)day_of_year - (153 * place + 2) / 5 + 1};
+    struct tm tm = {.tm_year = 70, .tm_mday = 1};
+    const int done = OPENSSL_gmtime_adj(&tm, (int)(days < LAST_DAY ? days : LAST_DAY), 0);
+    INVARIANT(done);
+    return (struct date){.year = (uint64_t)tm.tm_year + 1900,
+                         .month = (unsigned)tm.tm_mon + 1,
+                         .day = (unsigned)tm.tm_mday};
 }
 
 const char *date_time_print(uint64_t seconds, char buf[DATE_TIME_MAX])

@@ -13,7 +13,7 @@ struct date {
     unsigned month, day; /* from 1 on */
 };
 
-/* Of a day since 1970. */
+/* Of a day since 1970. The calendar ends with the year 9999. */
 struct date date_of(uint64_t days);
 
 /* "2026-12-21T09.35.46Z", as in names of files; returns buf. */

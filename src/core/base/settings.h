@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
- * settings.h: texts of KEY = VALUE lines as people write, paste and save them, made plain. None of
- * their words has a capital letter, a quote or a letter beyond ASCII. So capitals become small
- * letters; quotes of all kinds, and blanks that only look like one, become blanks; dashes of all
- * kinds a '-'; what nobody sees is left out. All else is for whoever reads the text to refuse.
+ * settings.h: texts of KEY = VALUE lines as people write and save them, made plain. None of their
+ * words has a capital letter, a quote or a character beyond ASCII. So capitals become small
+ * letters, and quotes blanks. All else is for whoever reads the text to refuse.
  *
  * Law
  *   T1  What comes out as ASCII goes in again without a change.

@@ -19,9 +19,6 @@ size_t utf8_expected(uint8_t lead);
 size_t utf8_decode(const void *at, size_t left, uint32_t *code);
 /* Likewise, but also 0 for a control character (C0, DEL, C1), which a terminal would obey. */
 size_t utf8_printable(const void *at, size_t left);
-/* Writes a code point of at most U+10FFFF and returns its length. A surrogate is written as three
- * bytes that utf8_decode rejects. */
-size_t utf8_encode(uint32_t code, uint8_t *out);
 /* The characters of a string; each invalid byte counts as one. */
 size_t utf8_count(const char *text);
 /* Whether the whole string is UTF-8, as JSON requires. */

@@ -11,7 +11,9 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/base/saved.h"
 #include "core/base/settings.h"
+#include "core/base/utf8.h"
 #include "core/contract/chunks.h"
 #include "core/contract/duration.h"
 #include "core/contract/grace.h"
@@ -571,17 +573,29 @@ static bool copy_word(char *out, size_t size, struct bytes word)
     return true;
 }
 
+/* Word processors put in dashes, quotes and spaces that look like those of ASCII. */
+static enum err refuse_character(struct reading *r, struct bytes text, size_t at)
+{
+    const int shown = (int)(at < WORD_MAX ? at : WORD_MAX);
+    uint32_t code = 0;
+    if (!text.data[at])
+        return contract_refuse(r, "the line has a zero byte; " SAVED_ZERO_ADVICE);
+    if (!utf8_decode(text.data + at, text.len - at, &code))
+        return contract_refuse(r,
+                               "after '%.*s' comes a byte (0x%02x) that is not printable ASCII; "
+                               "is this a contract, saved as text?",
+                               shown, (const char *)text.data, text.data[at]);
+    return contract_refuse(r,
+                           "after '%.*s' comes the character U+%04X, which is not printable "
+                           "ASCII; retype it, with plain quotes, dashes and spaces",
+                           shown, (const char *)text.data, code);
+}
+
 static enum err split(struct reading *r, struct bytes text, struct line *out)
 {
     for (size_t i = 0; i < text.len; i++)
         if ((text.data[i] < 0x20 && text.data[i] != '\t') || text.data[i] > 0x7e)
-            return contract_refuse(
-                r,
-                i == 0 ? "the line%.*s begins with a byte (0x%02x) that is not printable "
-                         "ASCII; is this a contract, saved as text?"
-                       : "after '%.*s' comes a byte (0x%02x) that is not printable ASCII; retype "
-                         "that word",
-                (int)(i < WORD_MAX ? i : WORD_MAX), (const char *)text.data, text.data[i]);
+            return refuse_character(r, text, i);
     const uint8_t *equals = memchr(text.data, '=', text.len);
     if (!equals)
         return contract_refuse(r, "the line is not of the form KEY = VALUE; write, for example, "

@@ -136,6 +136,8 @@ static bool read_row(struct import *im, struct csv_row *row)
         size_t good = export_text_length((struct bytes){text.data, row->len});
         im->row_line = im->line;
         pass(im, good);
+        if (good < row->len && result != CSV_MORE && !text.data[good])
+            return fail(im, im->line, "there is a zero byte; " SAVED_ZERO_ADVICE);
         if (good < row->len && result != CSV_MORE)
             return fail(im, im->line,
                         "byte 0x%02x is not UTF-8 or UTF-16 text; save the table as UTF-8, or "
@@ -371,7 +373,7 @@ struct import *import_new(const struct import_options *options)
     struct import *im = allocated(malloc(sizeof *im));
     memset(im, 0, offsetof(struct import, raw));
     im->options = *options;
-    im->saved.returns = SAVED_RETURNS_KEPT;
+    im->saved.keeps_returns = true;
     im->window = WINDOW;
     im->line = 1;
     return im;

@@ -3,8 +3,7 @@
  * ldif.c: see ldif.h.
  */
 #include "core/labels/ldif.h"
-
-static const char base64[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+#include "core/base/base64.h"
 
 static int folded(char letter)
 {
@@ -28,19 +27,6 @@ static bool is_safe(struct bytes value)
     return value.len == 0 || (!strchr(" :<", value.data[0]) && value.data[value.len - 1] != ' ');
 }
 
-static void add_base64(struct text *ldif, struct bytes value)
-{
-    for (size_t at = 0; at < value.len; at += 3) {
-        char group[4];
-        uint32_t bits = 0;
-        for (size_t i = 0; i < 3; i++)
-            bits = bits << 8 | (at + i < value.len ? value.data[at + i] : 0u);
-        for (size_t i = 0; i < 4; i++)
-            group[i] = (char)(at + i <= value.len ? base64[bits >> (18 - 6 * i) & 63] : '=');
-        text_add_bytes(ldif, group, sizeof group);
-    }
-}
-
 void ldif_add(struct text *ldif, const char *name, const char *value)
 {
     if (is_safe(bytes_from(value))) {
@@ -48,7 +34,7 @@ void ldif_add(struct text *ldif, const char *name, const char *value)
         return;
     }
     text_add(ldif, "%s:: ", name);
-    add_base64(ldif, bytes_from(value));
+    base64_add(ldif, value, strlen(value));
     text_add(ldif, "\n");
 }
 
@@ -68,19 +54,14 @@ static void take_line(struct bytes *rest, struct text *line)
 
 static bool take_base64(const char *text, struct text *value)
 {
-    uint32_t bits = 0, held = 0;
-    for (; *text && *text != '='; text++) {
-        const char *digit = strchr(base64, *text);
-        if (!digit)
-            return false;
-        bits = (bits << 6 | (uint32_t)(digit - base64)) & 0xffff;
-        held += 6;
-        if (held >= 8) {
-            held -= 8;
-            text_add_bytes(value, &(uint8_t){(uint8_t)(bits >> held)}, 1);
-        }
-    }
-    return true;
+    struct bytes decoded;
+    struct arena arena;
+    arena_init(&arena);
+    const bool valid = base64_read(text, strlen(text), &arena, &decoded);
+    if (valid)
+        text_add_bytes(value, decoded.data, decoded.len);
+    arena_free(&arena);
+    return valid;
 }
 
 static bool take_attribute(const char *line, struct ldif_reader *reader)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/base/base64.h"
 #include "io/etcd/json.h"
 #include "io/registry/copy.h"
 

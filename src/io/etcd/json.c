@@ -9,58 +9,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-
-static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-/* --- base64 --- */
-
-void base64_add(struct text *out, const void *data, size_t len)
-{
-    const uint8_t *bytes = data;
-    for (size_t i = 0; i < len; i += 3) {
-        uint32_t left = (uint32_t)(len - i), v = (uint32_t)bytes[i] << 16;
-        v |= left > 1 ? (uint32_t)bytes[i + 1] << 8 : 0;
-        v |= left > 2 ? (uint32_t)bytes[i + 2] : 0;
-        char four[4] = {digits[v >> 18], digits[v >> 12 & 63], digits[v >> 6 & 63], digits[v & 63]};
-        if (left < 3)
-            four[3] = '=';
-        if (left < 2)
-            four[2] = '=';
-        text_add_bytes(out, four, 4);
-    }
-}
-
-static int digit_of(char letter)
-{
-    const char *at = letter ? strchr(digits, letter) : NULL;
-    return at ? (int)(at - digits) : -1;
-}
-
-bool base64_read(const char *text, size_t len, struct arena *arena, struct bytes *out)
-{
-    size_t padding = 0, used = 0;
-    if (len % 4)
-        return false;
-    while (padding < 2 && padding < len && text[len - 1 - padding] == '=')
-        padding++;
-    uint8_t *bytes = arena_alloc(arena, len / 4 * 3 + 1);
-    for (size_t i = 0; i < len; i += 4) {
-        uint32_t v = 0;
-        for (size_t k = i; k < i + 4; k++) {
-            int digit = k >= len - padding ? 0 : digit_of(text[k]);
-            if (digit < 0)
-                return false;
-            v = v << 6 | (uint32_t)digit;
-        }
-        bytes[used++] = (uint8_t)(v >> 16);
-        bytes[used++] = (uint8_t)(v >> 8);
-        bytes[used++] = (uint8_t)v;
-    }
-    used -= padding;
-    bytes[used] = 0;
-    *out = (struct bytes){bytes, used};
-    return true;
-}
+#include "core/base/base64.h"
 
 /* --- parts --- */
 

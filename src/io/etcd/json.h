@@ -66,10 +66,4 @@ struct etcd_answer {
 enum err etcd_answer_read(const char *text, size_t len, const char *prefix, struct arena *arena,
                           struct etcd_answer *out);
 
-/* --- base64 (RFC 4648, with padding) --- */
-
-void base64_add(struct text *out, const void *data, size_t len);
-/* False: not base64. Bytes in arena memory, with a NUL behind them. */
-bool base64_read(const char *text, size_t len, struct arena *arena, struct bytes *out);
-
 #endif

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/base/base64.h"
 #include "io/etcd/json.h"
 #include "io/uv/thread.h"
 

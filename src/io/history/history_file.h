@@ -27,8 +27,9 @@ struct history_file {
 };
 
 struct history_fault {
-    uint64_t line, column; /* from 1; line 0: of the file as a whole */
-    char text[512];        /* a sentence without full stop */
+    uint64_t line;   /* from 1; 0: of the file as a whole */
+    uint64_t column; /* from 1, where the line is not JSON; otherwise 0 */
+    char text[512];  /* a sentence without full stop */
 };
 
 /* How far a reading is, called now and then. */

@@ -26,7 +26,7 @@ static enum err reader_end(struct reader *reader, enum err err)
 {
     struct history_file *file = reader->file;
     if (err == OK && !reader->has_header) {
-        *reader->fault = (struct history_fault){.line = 1, .column = 1};
+        *reader->fault = (struct history_fault){.line = 1};
         snprintf(reader->fault->text, sizeof reader->fault->text,
                  "this is no history: the first line is a header, such as {\"pactfs-history\":1}");
         err = ERR_DECODE;
@@ -34,7 +34,6 @@ static enum err reader_end(struct reader *reader, enum err err)
     if (reader->ends && !reader->ended)
         file->history->cut_off = true;
     file->lines = reader->line;
-    scan_free(&reader->scan);
     free(reader->processes);
     free(reader->keys);
     free(reader->declared);
@@ -47,7 +46,7 @@ static enum err reader_end(struct reader *reader, enum err err)
 
 static enum err too_long(struct reader *reader)
 {
-    *reader->fault = (struct history_fault){.line = reader->line + 1, .column = 1};
+    *reader->fault = (struct history_fault){.line = reader->line + 1};
     snprintf(reader->fault->text, sizeof reader->fault->text,
              "the line is longer than %u MiB, the most that is read", HISTORY_LINE_MAX >> 20);
     return ERR_LIMIT;
@@ -91,6 +90,7 @@ struct window {
     size_t len, room;
     uint64_t total; /* bytes of the file */
     struct saved saved;
+    uint8_t *raw; /* CHUNK bytes */
 };
 
 /* As read(2), but the first piece has 4 bytes if the file has (saved_decode). */
@@ -107,13 +107,11 @@ static ssize_t read_piece(int fd, uint8_t *at, bool first)
 /* Reads more; *more is false at the end of the file. */
 static enum err fill(struct reader *reader, int fd, struct window *window, bool *more)
 {
-    size_t ahead = saved_ahead(&window->saved, CHUNK);
-    if (window->room - window->len < CHUNK + ahead) {
-        window->room = window->room * 2 + CHUNK + ahead;
+    if (window->room - window->len < SAVED_ROOM(CHUNK)) {
+        window->room = window->room * 2 + SAVED_ROOM(CHUNK);
         window->data = allocated(realloc(window->data, window->room));
     }
-    uint8_t *end = window->data + window->len;
-    ssize_t n = read_piece(fd, end + ahead, window->total == 0);
+    ssize_t n = read_piece(fd, window->raw, window->total == 0);
     if (n < 0) {
         int number = errno;
         *reader->fault = (struct history_fault){0};
@@ -121,7 +119,7 @@ static enum err fill(struct reader *reader, int fd, struct window *window, bool 
                  strerror(number));
         return err_from_errno(number);
     }
-    window->len += saved_decode(&window->saved, end + ahead, (size_t)n, end);
+    window->len += saved_decode(&window->saved, window->raw, (size_t)n, window->data + window->len);
     window->total += (uint64_t)n;
     *more = n > 0;
     return OK;
@@ -131,7 +129,7 @@ enum err history_file_read(int fd, const struct history_progress *progress,
                            struct history_file *file, struct history_fault *fault)
 {
     struct reader reader;
-    struct window window = {0};
+    struct window window = {.raw = allocated(malloc(CHUNK))};
     bool more = true;
     enum err err = OK;
     reader_begin(&reader, file, fault);
@@ -152,6 +150,7 @@ enum err history_file_read(int fd, const struct history_progress *progress,
     if (err == OK && !saved_whole(&window.saved))
         file->history->cut_off = true;
     free(window.data);
+    free(window.raw);
     return reader_end(&reader, err);
 }
 

@@ -63,24 +63,27 @@ static uint32_t number_value(struct reader *reader, int64_t number)
     return *value;
 }
 
-enum err reader_value(struct reader *reader, bool may_be_null, uint32_t *value)
+bool reader_whole(const json_t *json, int64_t *number)
 {
-    struct scan *scan = &reader->scan;
-    enum scan_kind kind = scan_kind(scan);
-    struct bytes text;
+    const double real = json_real_value(json), exact = 0x1p53;
+    const bool is_exact = json_is_real(json) && real > -exact && real < exact;
+    *number = is_exact ? (int64_t)real : json_integer_value(json);
+    return json_is_integer(json) || (is_exact && (double)*number == real);
+}
+
+enum err reader_value(struct reader *reader, const json_t *json, bool may_be_null, uint32_t *value)
+{
     int64_t number;
     *value = VALUE_NONE;
-    if (kind == SCAN_NUMBER && scan_integer(scan, &number))
+    if (reader_whole(json, &number))
         *value = number_value(reader, number);
-    else if (kind == SCAN_STRING && scan_string(scan, &text))
-        *value = history_value(reader->history, (const char *)text.data, text.len);
-    else if (kind == SCAN_NULL && may_be_null)
-        scan_null(scan);
-    else
-        scan_problem(scan, scan->at,
-                     kind == SCAN_NULL ? "here a value is due, not null"
-                                       : "here a value is due: a whole number or a string");
-    return scan->problem ? reader_scan_fault(reader) : OK;
+    else if (json_is_string(json))
+        *value = history_value(reader->history, json_string_value(json), json_string_length(json));
+    else if (!json_is_null(json))
+        return reader_fault(reader, "a value is a whole number or a string");
+    else if (!may_be_null)
+        return reader_fault(reader, "a value is needed, not null");
+    return OK;
 }
 
 static enum err check_room(struct reader *reader)
@@ -90,7 +93,7 @@ static enum err check_room(struct reader *reader)
         h->pool_count + (uint64_t)reader->value_count < HISTORY_COUNT_MAX &&
         history_values(h) < HISTORY_COUNT_MAX)
         return OK;
-    reader_fault(reader, reader->scan.start,
+    reader_fault(reader,
                  "the history is too large: more than %u transactions, acts, values or elements of "
                  "answers",
                  HISTORY_COUNT_MAX);
@@ -99,56 +102,44 @@ static enum err check_room(struct reader *reader)
 
 /* --- acts --- */
 
-static enum err act_args(struct reader *reader, struct history_act *act, bool *first)
+/* They begin at the element `first`. */
+static enum err act_args(struct reader *reader, const json_t *json, size_t first,
+                         struct history_act *act)
 {
     const struct form *form = &forms[act->code];
-    struct scan *scan = &reader->scan;
-    const uint8_t *at = scan->at;
-    unsigned count = 0;
-    while (scan_more(scan, ']', first)) {
-        if (count == form->most)
-            return reader_fault(reader, scan->at, "too many arguments: %s is written as %s",
-                                act_word(act->code), form->example);
-        enum err err = reader_value(reader, form->nullable >> count & 1, &act->args[count]);
-        if (err != OK)
-            return err;
-        count++;
-    }
-    if (scan->problem)
-        return reader_scan_fault(reader);
-    if (count < form->least)
-        return reader_fault(reader, at, "something is missing: %s is written as %s",
+    const size_t count = json_array_size(json) - first;
+    enum err err = OK;
+    if (count < form->least || count > form->most)
+        return reader_fault(reader, "%s: %s is written as %s",
+                            count > form->most ? "too many arguments" : "something is missing",
                             act_word(act->code), form->example);
-    return OK;
+    for (size_t i = 0; i < count && err == OK; i++)
+        err = reader_value(reader, json_array_get(json, first + i), form->nullable >> i & 1,
+                           &act->args[i]);
+    return err;
 }
 
-static enum err check_act(struct reader *reader, const struct history_act *act, const uint8_t *at)
+static enum err check_act(struct reader *reader, const struct history_act *act)
 {
     int64_t number;
     if (act->code == ACT_INCREMENT && !history_integer(reader->history, act->args[0], &number))
-        return reader_fault(reader, at, "an increment is by a number");
+        return reader_fault(reader, "an increment is by a number");
     if (act->code == ACT_RENAME) {
         const char *how = history_text(reader->history, act->args[4]);
         if (strcmp(how, "replace") != 0 && strcmp(how, "new") != 0 && strcmp(how, "exchange") != 0)
-            return reader_fault(reader, at,
-                                "a rename ends with \"replace\", \"new\" or \"exchange\"");
+            return reader_fault(reader, "a rename ends with \"replace\", \"new\" or \"exchange\"");
     }
     return OK;
 }
 
 /* The word at the beginning, as a code. */
-static enum err act_code(struct reader *reader, uint8_t *code)
+static enum err act_code(struct reader *reader, const json_t *text, uint8_t *code)
 {
     char word[16];
-    struct bytes text;
     enum act_code found;
-    scan_kind(&reader->scan);
-    const uint8_t *at = reader->scan.at;
-    if (!scan_string(&reader->scan, &text))
-        return reader_scan_fault(reader);
     reader_word(text, word, sizeof word);
     if (!act_of_word(word, &found))
-        return reader_fault(reader, at,
+        return reader_fault(reader,
                             "there is no act '%s'; there are read, write, cas, append, add, "
                             "increment, sync, acquire, share, release and those of a tree (mkdir, "
                             "create, link, unlink, rmdir, rename, lookup, list, put, get, links)",
@@ -157,32 +148,22 @@ static enum err act_code(struct reader *reader, uint8_t *code)
     return OK;
 }
 
-static enum err one_act(struct reader *reader, uint32_t volume)
+static enum err one_act(struct reader *reader, const json_t *json, uint32_t volume)
 {
-    struct scan *scan = &reader->scan;
     struct history_act act = {0};
-    bool first = true;
-    scan_kind(scan);
-    const uint8_t *at = scan->at;
-    if (!scan_open(scan, '['))
-        return reader_scan_fault(reader);
-    if (!scan_more(scan, ']', &first))
-        return scan->problem ? reader_scan_fault(reader)
-                             : reader_fault(reader, at, "an act is written as [\"read\",\"x\"]");
-    enum err err = act_code(reader, &act.code);
-    if (err == OK && act.code != ACT_SYNC) {
-        if (!scan_more(scan, ']', &first))
-            return scan->problem ? reader_scan_fault(reader)
-                                 : reader_fault(reader, at,
-                                                "the key is missing: %s is written "
-                                                "as %s",
-                                                act_word(act.code), forms[act.code].example);
-        err = reader_key(reader, volume, forms[act.code].model, &act.key);
-    }
+    if (!json_is_string(json_array_get(json, 0)))
+        return reader_fault(reader, "an act is written as [\"read\",\"x\"]");
+    enum err err = act_code(reader, json_array_get(json, 0), &act.code);
+    const bool has_key = act.code != ACT_SYNC;
+    if (err == OK && has_key && json_array_size(json) < 2)
+        return reader_fault(reader, "the key is missing: %s is written as %s", act_word(act.code),
+                            forms[act.code].example);
+    if (err == OK && has_key)
+        err = reader_key(reader, json_array_get(json, 1), volume, forms[act.code].model, &act.key);
     if (err == OK)
-        err = act_args(reader, &act, &first);
+        err = act_args(reader, json, has_key ? 2 : 1, &act);
     if (err == OK)
-        err = check_act(reader, &act, at);
+        err = check_act(reader, &act);
     if (err == OK)
         err = check_room(reader);
     if (err == OK)
@@ -190,51 +171,33 @@ static enum err one_act(struct reader *reader, uint32_t volume)
     return err;
 }
 
-enum err reader_acts(struct reader *reader, uint32_t volume)
+enum err reader_acts(struct reader *reader, const json_t *acts, uint32_t volume)
 {
-    struct scan *scan = &reader->scan;
-    bool first = true;
-    scan_kind(scan);
-    const uint8_t *at = scan->at;
-    uint32_t before = reader->history->act_count;
-    if (!scan_open(scan, '['))
-        return reader_scan_fault(reader);
-    while (scan_more(scan, ']', &first)) {
-        enum err err = one_act(reader, volume);
-        if (err != OK)
-            return err;
-    }
-    if (scan->problem)
-        return reader_scan_fault(reader);
-    return reader->history->act_count > before
-               ? OK
-               : reader_fault(reader, at, "there is no act; one is written as [\"read\",\"x\"]");
+    enum err err = OK;
+    if (!json_array_size(acts))
+        return reader_fault(reader, "there is no act; one is written as [\"read\",\"x\"]");
+    for (size_t i = 0; i < json_array_size(acts) && err == OK; i++)
+        err = one_act(reader, json_array_get(acts, i), volume);
+    return err;
 }
 
 /* --- answers --- */
 
-static enum err answer_array(struct reader *reader)
+static enum err answer_array(struct reader *reader, const json_t *json)
 {
-    struct scan *scan = &reader->scan;
-    bool first = true;
-    reader->value_count = 0;
-    if (!scan_open(scan, '['))
-        return reader_scan_fault(reader);
-    while (scan_more(scan, ']', &first)) {
-        if (reader->value_count == reader->value_room) {
-            reader->value_room = reader->value_room ? reader->value_room * 2 : 256;
-            reader->values =
-                allocated(realloc(reader->values, reader->value_room * sizeof *reader->values));
-        }
-        enum err err = reader_value(reader, false, &reader->values[reader->value_count]);
-        if (err != OK)
-            return err;
-        reader->value_count++;
+    enum err err = OK;
+    reader->value_count = (uint32_t)json_array_size(json); /* a line is shorter than that */
+    if (reader->value_count > reader->value_room) {
+        reader->value_room = reader->value_count * 2;
+        reader->values =
+            allocated(realloc(reader->values, reader->value_room * sizeof *reader->values));
     }
-    return scan->problem ? reader_scan_fault(reader) : check_room(reader);
+    for (uint32_t i = 0; i < reader->value_count && err == OK; i++)
+        err = reader_value(reader, json_array_get(json, i), false, &reader->values[i]);
+    return err == OK ? check_room(reader) : err;
 }
 
-static bool err_of_name(struct bytes name, enum err *err)
+static bool err_of_name(const json_t *name, enum err *err)
 {
     for (unsigned i = 1; i < ERR_COUNT; i++) {
         if (reader_is_word(name, err_name((enum err)i))) {
@@ -246,35 +209,22 @@ static bool err_of_name(struct bytes name, enum err *err)
 }
 
 /* {"fault":"NOENT"} */
-static enum err answer_fault(struct reader *reader, struct history_act *act)
+static enum err answer_fault(struct reader *reader, json_t *json, struct history_act *act)
 {
-    struct scan *scan = &reader->scan;
-    struct bytes name;
+    const json_t *name = reader_field(json, "fault");
     enum err found;
-    bool first = true;
-    const uint8_t *at = scan->at;
     if (act->code != ACT_CAS &&
         (act->code == ACT_SYNC || act->code == ACT_READ || forms[act->code].model != MODEL_TREE))
-        return reader_fault(reader, at,
-                            "only acts of a tree, and cas, are answered with a fault; "
-                            "when the whole transaction took no effect, its event is "
-                            "\"failed\"");
-    if (!scan_open(scan, '{') || !scan_more(scan, '}', &first) || !scan_name(scan, &name) ||
-        !reader_is_word(name, "fault"))
-        return scan->problem ? reader_scan_fault(reader)
-                             : reader_fault(reader, at,
-                                            "a fault is written as "
-                                            "{\"fault\":\"NOENT\"}");
-    if (!scan_string(scan, &name))
-        return reader_scan_fault(reader);
+        return reader_fault(reader, "only acts of a tree, and cas, are answered with a fault; "
+                                    "when the whole transaction took no effect, its event is "
+                                    "\"failed\"");
+    if (!name || json_object_size(json) != 1)
+        return reader_fault(reader, "a fault is written as {\"fault\":\"NOENT\"}");
     if (!err_of_name(name, &found))
-        return reader_fault(reader, at,
-                            "there is no fault of that name; they are called as errno's "
-                            "without the E, such as NOENT and EXIST");
-    if (scan_more(scan, '}', &first))
-        return reader_fault(reader, at, "a fault is written as {\"fault\":\"NOENT\"}");
+        return reader_fault(reader, "there is no fault of that name; they are called as errno's "
+                                    "without the E, such as NOENT and EXIST");
     act->fault = (uint8_t)found;
-    return scan->problem ? reader_scan_fault(reader) : OK;
+    return OK;
 }
 
 static bool answered_by_value(const struct history_act *act)
@@ -284,92 +234,72 @@ static bool answered_by_value(const struct history_act *act)
 }
 
 /* A value or null, of an act that has no array for an answer. */
-static enum err answer_scalar(struct reader *reader, struct history_act *act)
+static enum err answer_scalar(struct reader *reader, const json_t *json, struct history_act *act)
 {
-    struct scan *scan = &reader->scan;
-    const uint8_t *at = scan->at;
     int64_t number;
-    if (!answered_by_value(act)) {
-        if (scan_kind(scan) != SCAN_NULL)
-            return reader_fault(
-                reader, at, "%s has no answer but null%s", act_word(act->code),
-                forms[act->code].model == MODEL_TREE || act->code == ACT_CAS ? " or a fault" : "");
-        scan_null(scan);
-        return scan->problem ? reader_scan_fault(reader) : OK;
-    }
+    if (!answered_by_value(act) && json_is_null(json))
+        return OK;
+    if (!answered_by_value(act))
+        return reader_fault(
+            reader, "%s has no answer but null%s", act_word(act->code),
+            forms[act->code].model == MODEL_TREE || act->code == ACT_CAS ? " or a fault" : "");
     bool may_be_null = act->code == ACT_READ || act->code == ACT_GET;
-    enum err err = reader_value(reader, may_be_null, &act->value);
+    enum err err = reader_value(reader, json, may_be_null, &act->value);
     if (err == OK && act->code == ACT_READ) {
-        err = reader_key_answered(reader, act->key, false, at);
+        err = reader_key_answered(reader, act->key, false);
         if (err == OK && !history_integer(reader->history, act->value, &number))
-            err = reader_not_number(reader, act->key, at);
+            err = reader_not_number(reader, act->key);
     }
     return err;
 }
 
-static enum err one_answer(struct reader *reader, uint32_t txn, uint32_t index)
+static enum err one_answer(struct reader *reader, json_t *json, uint32_t txn, uint32_t index)
 {
     struct history *history = reader->history;
     struct history_act *act = &history->acts[history->txns[txn].first + index];
-    enum scan_kind kind = scan_kind(&reader->scan);
-    const uint8_t *at = reader->scan.at;
-    enum err err;
-    if (kind == SCAN_OBJECT)
-        return answer_fault(reader, act);
-    if (kind != SCAN_ARRAY) {
-        if (act->code == ACT_LIST && kind != SCAN_NOTHING)
-            return reader_fault(reader, at,
-                                "list is answered with an array of names and inodes, "
-                                "as in [\"a\",7,\"b\",9]");
-        return answer_scalar(reader, act);
-    }
+    if (json_is_object(json))
+        return answer_fault(reader, json, act);
+    if (!json_is_array(json) && act->code == ACT_LIST)
+        return reader_fault(reader, "list is answered with an array of names and inodes, "
+                                    "as in [\"a\",7,\"b\",9]");
+    if (!json_is_array(json))
+        return answer_scalar(reader, json, act);
     if (act->code != ACT_READ && act->code != ACT_LIST)
-        return reader_fault(reader, at, "%s is not answered with an array", act_word(act->code));
-    err = answer_array(reader);
+        return reader_fault(reader, "%s is not answered with an array", act_word(act->code));
+    enum err err = answer_array(reader, json);
     if (err == OK && act->code == ACT_READ)
-        err = reader_key_answered(reader, act->key, true, at);
+        err = reader_key_answered(reader, act->key, true);
     if (err == OK && act->code == ACT_LIST && reader->value_count % 2)
-        err = reader_fault(reader, at, "the answer of a list has a name and an inode in turn");
+        err = reader_fault(reader, "the answer of a list has a name and an inode in turn");
     if (err == OK)
         history_answer_list(history, txn, index, reader->values, reader->value_count);
     return err;
 }
 
-enum err reader_answers(struct reader *reader, uint32_t txn)
-{
-    struct scan *scan = &reader->scan;
-    uint32_t count = reader->history->txns[txn].count, index = 0;
-    bool first = true;
-    scan_kind(scan);
-    const uint8_t *at = scan->at;
-    if (!scan_open(scan, '['))
-        return reader_scan_fault(reader);
-    while (scan_more(scan, ']', &first)) {
-        if (index == count)
-            return reader_fault(reader, scan->at, "more answers than acts: there were %u", count);
-        enum err err = one_answer(reader, txn, index++);
-        if (err != OK)
-            return err;
-    }
-    if (scan->problem)
-        return reader_scan_fault(reader);
-    return index == count ? OK
-                          : reader_fault(reader, at,
-                                         "%u answers to %u acts; an act without an "
-                                         "answer has null",
-                                         index, count);
-}
-
-enum err reader_no_answers(struct reader *reader, uint32_t txn, const uint8_t *at)
+static enum err no_answers(struct reader *reader, uint32_t txn)
 {
     const struct history *history = reader->history;
     for (uint32_t i = 0; i < history->txns[txn].count; i++) {
         const struct history_act *act = history_act(history, &history->txns[txn], i);
         if (answered_by_value(act) || act->code == ACT_LIST)
-            return reader_fault(reader, at,
+            return reader_fault(reader,
                                 "\"answers\" is missing, and %s has one; or was it "
                                 "\"failed\" or \"unknown\"?",
                                 act_word(act->code));
     }
     return OK;
+}
+
+enum err reader_answers(struct reader *reader, const json_t *answers, uint32_t txn)
+{
+    const uint32_t count = reader->history->txns[txn].count;
+    enum err err = OK;
+    if (!answers)
+        return no_answers(reader, txn);
+    if (json_array_size(answers) != count)
+        return reader_fault(reader, "%zu answers to %u acts; an act without an answer has null",
+                            json_array_size(answers), count);
+    for (uint32_t i = 0; i < count && err == OK; i++)
+        err = one_answer(reader, json_array_get(answers, i), txn, i);
+    return err;
 }

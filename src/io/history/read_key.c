@@ -12,7 +12,7 @@
 #include "core/base/assert.h"
 #include "io/history/reader.h"
 
-static bool model_of_word(struct bytes word, enum history_model *model)
+static bool model_of_word(const json_t *word, enum history_model *model)
 {
     for (unsigned i = MODEL_REGISTER; i <= MODEL_TREE; i++) {
         if (reader_is_word(word, model_word((enum history_model)i))) {
@@ -67,39 +67,33 @@ static void declare(struct reader *reader, uint32_t volume, uint32_t name, enum 
 }
 
 /* The members of one object: names of keys with words of models, or of volumes with objects. */
-static enum err models_of(struct reader *reader, uint32_t volume, bool inner)
+static enum err models_of(struct reader *reader, json_t *object, uint32_t volume, bool inner)
 {
-    struct scan *scan = &reader->scan;
-    struct bytes text;
+    const char *key;
+    json_t *value;
     enum history_model model;
-    bool first = true;
-    if (!scan_open(scan, '{'))
-        return reader_scan_fault(reader);
-    while (scan_more(scan, '}', &first)) {
-        if (!scan_name(scan, &text))
-            return reader_scan_fault(reader);
-        uint32_t name = history_value(reader->history, (const char *)text.data, text.len);
-        if (!inner && scan_kind(scan) == SCAN_OBJECT) {
-            enum err err = models_of(reader, name, true);
-            if (err != OK)
-                return err;
-            continue;
-        }
-        scan_kind(scan); /* over the blanks */
-        const uint8_t *at = scan->at;
-        if (!scan_string(scan, &text))
-            return reader_scan_fault(reader);
-        if (!model_of_word(text, &model))
-            return reader_fault(reader, at,
-                                "no such model; there are register, list, set, counter and tree");
-        declare(reader, volume, name, model);
+    enum err err = OK;
+    json_object_foreach(object, key, value)
+    {
+        const uint32_t name = history_value(reader->history, key, strlen(key));
+        if (!inner && json_is_object(value))
+            err = models_of(reader, value, name, true);
+        else if (model_of_word(value, &model))
+            declare(reader, volume, name, model);
+        else
+            err = reader_fault(reader,
+                               "no such model; there are register, list, set, counter and tree");
+        if (err != OK)
+            break;
     }
-    return scan->problem ? reader_scan_fault(reader) : OK;
+    return err;
 }
 
-enum err reader_models(struct reader *reader)
+enum err reader_models(struct reader *reader, json_t *models)
 {
-    enum err err = models_of(reader, reader->history->volume, false);
+    if (!json_is_object(models))
+        return reader_fault(reader, "\"models\" is an object, as in {\"x\":\"list\"}");
+    enum err err = models_of(reader, models, reader->history->volume, false);
     if (reader->declared_count)
         qsort(reader->declared, reader->declared_count, sizeof *reader->declared, compare_declared);
     return err;
@@ -135,8 +129,7 @@ static void key_init(struct reader *reader, uint32_t key, bool known)
 }
 
 /* An act says that the key is a `model`. */
-static enum err key_must_be(struct reader *reader, uint32_t key, enum history_model model,
-                            const uint8_t *at)
+static enum err key_must_be(struct reader *reader, uint32_t key, enum history_model model)
 {
     struct key_state *state = &reader->keys[key];
     struct history_key *known = &reader->history->keys[key];
@@ -144,14 +137,14 @@ static enum err key_must_be(struct reader *reader, uint32_t key, enum history_mo
     bool family = model != MODEL_TREE && is_array(model) == is_array(known->model);
     bool open = state->certainty == KEY_OPEN && model != MODEL_TREE;
     if (!same && !open && !(state->certainty == KEY_GUESSED && family))
-        return reader_fault(reader, at,
+        return reader_fault(reader,
                             "%s is a %s since line %llu, and a %s does not take that; "
                             "it takes read, %s",
                             history_key_text(reader->history, key), model_word(known->model),
                             (unsigned long long)state->line, model_word(known->model),
                             model_acts(known->model));
     if (model == MODEL_COUNTER && state->not_number)
-        return reader_fault(reader, at,
+        return reader_fault(reader,
                             "%s was read before as what is no number, so it is no "
                             "counter",
                             history_key_text(reader->history, key));
@@ -162,47 +155,34 @@ static enum err key_must_be(struct reader *reader, uint32_t key, enum history_mo
     return OK;
 }
 
-enum err reader_key(struct reader *reader, uint32_t volume, enum history_model model, uint32_t *key)
+enum err reader_key(struct reader *reader, const json_t *json, uint32_t volume,
+                    enum history_model model, uint32_t *key)
 {
-    struct scan *scan = &reader->scan;
-    bool pair = scan_kind(scan) == SCAN_ARRAY, first = true;
-    const uint8_t *at = scan->at;
+    const bool pair = json_is_array(json);
     uint32_t name;
-    enum err err;
-    if (pair) {
-        if (!scan_open(scan, '[') || !scan_more(scan, ']', &first))
-            return scan->problem ? reader_scan_fault(reader)
-                                 : reader_fault(reader, at, "a key is \"key\" or [volume, key]");
-        err = reader_value(reader, true, &volume);
-        if (err != OK)
-            return err;
-        if (!scan_more(scan, ']', &first))
-            return scan->problem ? reader_scan_fault(reader)
-                                 : reader_fault(reader, at, "a key is \"key\" or [volume, key]");
-    }
-    err = reader_value(reader, false, &name);
+    if (pair && json_array_size(json) != 2)
+        return reader_fault(reader, "a key is \"key\" or [volume, key]");
+    enum err err = pair ? reader_value(reader, json_array_get(json, 0), true, &volume) : OK;
+    if (err == OK)
+        err = reader_value(reader, pair ? json_array_get(json, 1) : json, false, &name);
     if (err != OK)
         return err;
-    if (pair && scan_more(scan, ']', &first))
-        return reader_fault(reader, at, "a key is \"key\" or [volume, key]");
-    if (scan->problem)
-        return reader_scan_fault(reader);
     uint32_t before = reader->history->key_count;
     /* CONFLICT: it is there with another model, and its number is given all the same. */
     (void)history_key(reader->history, volume, name, model ? model : MODEL_REGISTER, key);
     if (reader->history->key_count > before)
         key_init(reader, *key, model != 0);
     if (model)
-        return key_must_be(reader, *key, model, at);
+        return key_must_be(reader, *key, model);
     if (reader->history->keys[*key].model == MODEL_TREE)
-        return reader_fault(reader, at,
+        return reader_fault(reader,
                             "%s is a tree of files, which is looked at by lookup, list, "
                             "get and links",
                             history_key_text(reader->history, *key));
     return OK;
 }
 
-enum err reader_key_answered(struct reader *reader, uint32_t key, bool array, const uint8_t *at)
+enum err reader_key_answered(struct reader *reader, uint32_t key, bool array)
 {
     struct key_state *state = &reader->keys[key];
     struct history_key *known = &reader->history->keys[key];
@@ -215,7 +195,7 @@ enum err reader_key_answered(struct reader *reader, uint32_t key, bool array, co
     }
     if (is_array(known->model) == array)
         return OK;
-    return reader_fault(reader, at,
+    return reader_fault(reader,
                         array ? "%s is a %s since line %llu: a read of it is answered "
                                 "with one value, not with an array"
                               : "%s is a %s since line %llu: a read of it is answered "
@@ -224,11 +204,11 @@ enum err reader_key_answered(struct reader *reader, uint32_t key, bool array, co
                         (unsigned long long)state->line);
 }
 
-enum err reader_not_number(struct reader *reader, uint32_t key, const uint8_t *at)
+enum err reader_not_number(struct reader *reader, uint32_t key)
 {
     reader->keys[key].not_number = true;
     if (reader->history->keys[key].model != MODEL_COUNTER)
         return OK;
-    return reader_fault(reader, at, "%s is a counter: a read of it is answered with a number",
+    return reader_fault(reader, "%s is a counter: a read of it is answered with a number",
                         history_key_text(reader->history, key));
 }

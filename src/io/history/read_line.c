@@ -5,47 +5,19 @@
  * Law
  *   R1  A process has at most one transaction under way: busy, and which.
  *   R2  Times do not go back; a line without one has the last one's.
- *   R3  Fields may come in any order: a first pass finds where each begins, a second reads them.
  */
+#include <errno.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "core/base/assert.h"
+#include "core/base/saved.h"
+#include "core/base/utf8.h"
 #include "io/history/reader.h"
 
-enum field {
-    FIELD_TIME,
-    FIELD_PROCESS,
-    FIELD_EVENT,
-    FIELD_ACTS,
-    FIELD_ANSWERS,
-    FIELD_DURABLE,
-    FIELD_VOLUME,
-    FIELD_TEXT,
-    FIELD_WHY,
-    FIELD_VERSION,
-    FIELD_CONTRACT,
-    FIELD_MADE_BY,
-    FIELD_PROMISES,
-    FIELD_MODELS,
-    FIELD_ENDS,
-    FIELD_COUNT
-};
-
-static const char *const field_names[FIELD_COUNT] = {
-    "time", "process",        "event",    "acts",    "answers",  "durable", "volume", "text",
-    "why",  "pactfs-history", "contract", "made-by", "promises", "models",  "ends",
-};
-
-/* Where the value of each field begins; NULL: it is not there. */
-struct fields {
-    const uint8_t *at[FIELD_COUNT];
-    bool capitals[FIELD_COUNT]; /* its name has some: it gives way to one without */
-};
-
-enum err reader_fault(struct reader *reader, const uint8_t *at, const char *format, ...)
+enum err reader_fault(struct reader *reader, const char *format, ...)
 {
     struct history_fault *fault = reader->fault;
     va_list arguments;
@@ -53,141 +25,84 @@ enum err reader_fault(struct reader *reader, const uint8_t *at, const char *form
     vsnprintf(fault->text, sizeof fault->text, format, arguments);
     va_end(arguments);
     fault->line = reader->line;
-    fault->column = (uint64_t)(at - reader->scan.start) + 1;
     return ERR_DECODE;
 }
 
-enum err reader_scan_fault(struct reader *reader)
+void reader_word(const json_t *text, char *word, size_t size)
 {
-    return reader_fault(reader, reader->scan.problem_at, "%s", reader->scan.problem);
+    snprintf(word, size, "%s", json_is_string(text) ? json_string_value(text) : "");
+    for (; *word; word++)
+        if (*word >= 'A' && *word <= 'Z')
+            *word = (char)(*word - 'A' + 'a');
 }
 
-void reader_word(struct bytes text, char *word, size_t size)
+bool reader_is_word(const json_t *word, const char *expected)
 {
-    size_t len = text.len < size ? text.len : size - 1;
-    for (size_t i = 0; i < len; i++) {
-        char c = (char)text.data[i];
-        word[i] = c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
-    }
-    word[len] = 0;
-}
-
-bool reader_is_word(struct bytes word, const char *expected)
-{
-    return word.len == strlen(expected) &&
-           (memcmp(word.data, expected, word.len) == 0 ||
-            strncasecmp((const char *)word.data, expected, word.len) == 0);
+    return json_is_string(word) && strcasecmp(json_string_value(word), expected) == 0;
 }
 
 /* --- fields --- */
 
-/* Almost always the name is exact, and in histories of gigabytes it counts. */
-static unsigned field_of(struct bytes name, bool *capitals)
+json_t *reader_field(json_t *object, const char *name)
 {
-    unsigned i = 0;
-    *capitals = false;
-    while (i < FIELD_COUNT &&
-           (strlen(field_names[i]) != name.len || memcmp(field_names[i], name.data, name.len) != 0))
-        i++;
-    if (i < FIELD_COUNT)
-        return i;
-    *capitals = true;
-    for (i = 0; i < FIELD_COUNT && !reader_is_word(name, field_names[i]);)
-        i++;
-    return i;
+    json_t *value = json_object_get(object, name);
+    for (void *at = json_object_iter(object); at && !value; at = json_object_iter_next(object, at))
+        if (strcasecmp(json_object_iter_key(at), name) == 0)
+            value = json_object_iter_value(at);
+    return value;
 }
 
-static enum err take_field(struct reader *reader, struct fields *fields, struct bytes name,
-                           const uint8_t *at)
+/* It may be written as a string. */
+static enum err whole_number(struct reader *reader, const json_t *json, const char *name,
+                             int64_t *number)
 {
-    bool capitals;
-    unsigned i = field_of(name, &capitals);
-    if (i == FIELD_COUNT)
+    const char *text = json_string_value(json);
+    char *end = NULL;
+    errno = 0;
+    if (text)
+        *number = strtoll(text, &end, 10);
+    if (text ? end != text && !*end && !errno : reader_whole(json, number))
         return OK;
-    if (fields->at[i] && capitals == fields->capitals[i])
-        return reader_fault(reader, at, "\"%s\" is there twice", field_names[i]);
-    if (!fields->at[i] || !capitals) {
-        fields->at[i] = reader->scan.at;
-        fields->capitals[i] = capitals;
-    }
-    return OK;
+    return reader_fault(reader, "\"%s\" is not a whole number of 64 bits", name);
 }
 
-static enum err find_fields(struct reader *reader, struct fields *fields)
+static enum err optional_bool(struct reader *reader, json_t *line, const char *name, bool *value)
 {
-    struct scan *scan = &reader->scan;
-    struct bytes name;
-    bool first = true;
-    if (!scan_open(scan, '{'))
-        return reader_scan_fault(reader);
-    while (scan_more(scan, '}', &first)) {
-        scan_kind(scan);
-        const uint8_t *at = scan->at;
-        if (!scan_name(scan, &name))
-            return reader_scan_fault(reader);
-        scan_kind(scan);
-        enum err err = take_field(reader, fields, name, at);
-        if (err != OK)
-            return err;
-        if (!scan_skip(scan))
-            return reader_scan_fault(reader);
-    }
-    if (!scan->problem && !scan_ended(scan) && *scan->at != '#')
-        scan_problem(scan, scan->at, "something follows the object; one line has one object");
-    return scan->problem ? reader_scan_fault(reader) : OK;
-}
-
-/* Goes to a field; false when it is not there. */
-static bool go_to(struct reader *reader, const struct fields *fields, enum field field)
-{
-    reader->scan.at = fields->at[field];
-    return fields->at[field] != NULL;
-}
-
-static enum err optional_bool(struct reader *reader, const struct fields *fields, enum field field,
-                              bool *value)
-{
-    *value = false;
-    if (go_to(reader, fields, field) && !scan_bool(&reader->scan, value))
-        return reader_scan_fault(reader);
-    return OK;
+    const json_t *json = reader_field(line, name);
+    *value = json_is_true(json) || reader_is_word(json, "true");
+    if (!json || *value || json_is_false(json) || reader_is_word(json, "false"))
+        return OK;
+    return reader_fault(reader, "\"%s\" is neither true nor false", name);
 }
 
 /* A copy that the caller frees; NULL when it is not there. */
-static enum err optional_string(struct reader *reader, const struct fields *fields,
-                                enum field field, char **copy)
+static enum err optional_string(struct reader *reader, json_t *line, const char *name, char **copy)
 {
-    struct bytes text;
-    *copy = NULL;
-    if (!go_to(reader, fields, field))
-        return OK;
-    if (!scan_string(&reader->scan, &text))
-        return reader_scan_fault(reader);
-    *copy = allocated(strndup((const char *)text.data, text.len));
-    return OK;
+    const json_t *json = reader_field(line, name);
+    *copy = json_is_string(json) ? allocated(strdup(json_string_value(json))) : NULL;
+    return json && !*copy ? reader_fault(reader, "\"%s\" is not a string", name) : OK;
 }
 
-static enum err optional_volume(struct reader *reader, const struct fields *fields,
-                                uint32_t *volume)
+static enum err optional_volume(struct reader *reader, json_t *line, uint32_t *volume)
 {
+    const json_t *json = reader_field(line, "volume");
     *volume = reader->history->volume;
-    return go_to(reader, fields, FIELD_VOLUME) ? reader_value(reader, false, volume) : OK;
+    return json ? reader_value(reader, json, false, volume) : OK;
 }
 
-static enum err take_time(struct reader *reader, const struct fields *fields)
+static enum err take_time(struct reader *reader, json_t *line)
 {
+    const json_t *json = reader_field(line, "time");
     int64_t time;
-    if (!go_to(reader, fields, FIELD_TIME))
+    if (!json)
         return OK;
-    const uint8_t *at = reader->scan.at;
-    if (!scan_integer_or_text(&reader->scan, &time))
-        return reader_scan_fault(reader);
+    if (whole_number(reader, json, "time", &time) != OK)
+        return ERR_DECODE;
     if (time < 0)
-        return reader_fault(reader, at,
-                            "a time is a number of nanoseconds from some beginning on, "
-                            "not negative");
+        return reader_fault(reader, "a time is a number of nanoseconds from some beginning on, "
+                                    "not negative");
     if ((uint64_t)time < reader->time)
-        return reader_fault(reader, at,
+        return reader_fault(reader,
                             "the time goes back: line %llu has %llu. Events stand in "
                             "the order in which they happened",
                             (unsigned long long)reader->time_line,
@@ -197,17 +112,16 @@ static enum err take_time(struct reader *reader, const struct fields *fields)
     return OK;
 }
 
-static enum err take_process(struct reader *reader, const struct fields *fields, uint32_t *process)
+static enum err take_process(struct reader *reader, json_t *line, uint32_t *process)
 {
+    const json_t *json = reader_field(line, "process");
     int64_t number;
-    if (!go_to(reader, fields, FIELD_PROCESS))
-        return reader_fault(reader, reader->scan.start,
-                            "\"process\" is missing: whose event is it?");
-    const uint8_t *at = reader->scan.at;
-    if (!scan_integer_or_text(&reader->scan, &number))
-        return reader_scan_fault(reader);
+    if (!json)
+        return reader_fault(reader, "\"process\" is missing: whose event is it?");
+    if (whole_number(reader, json, "process", &number) != OK)
+        return ERR_DECODE;
     if (number < 0 || number > HISTORY_PROCESS_MAX)
-        return reader_fault(reader, at, "processes have numbers from 0 to %u", HISTORY_PROCESS_MAX);
+        return reader_fault(reader, "processes have numbers from 0 to %u", HISTORY_PROCESS_MAX);
     *process = (uint32_t)number;
     if (*process < reader->process_room)
         return OK;
@@ -221,46 +135,44 @@ static enum err take_process(struct reader *reader, const struct fields *fields,
 
 /* --- transactions --- */
 
-static enum err begin(struct reader *reader, const struct fields *fields)
+static enum err begin(struct reader *reader, json_t *line)
 {
     uint32_t process, volume;
-    enum err err = take_process(reader, fields, &process);
+    enum err err = take_process(reader, line, &process);
     if (err != OK)
         return err;
     struct process_state *state = &reader->processes[process];
     if (state->busy)
-        return reader_fault(reader, fields->at[FIELD_PROCESS],
+        return reader_fault(reader,
                             "process %u begins while its operation of line %llu has not ended; end "
                             "that one before, perhaps as \"unknown\"",
                             process, (unsigned long long)state->line);
-    err = optional_volume(reader, fields, &volume);
+    err = optional_volume(reader, line, &volume);
     if (err != OK)
         return err;
-    if (!go_to(reader, fields, FIELD_ACTS))
-        return reader_fault(reader, reader->scan.start,
-                            "\"acts\" is missing, as in \"acts\":[[\"read\",\"x\"]]");
+    const json_t *acts = reader_field(line, "acts");
+    if (!acts)
+        return reader_fault(reader, "\"acts\" is missing, as in \"acts\":[[\"read\",\"x\"]]");
     state->txn = history_begin(reader->history, process, reader->time);
     state->line = reader->line;
     state->busy = true;
-    return reader_acts(reader, volume);
+    return reader_acts(reader, acts, volume);
 }
 
-static enum err end(struct reader *reader, const struct fields *fields, enum outcome outcome)
+static enum err end(struct reader *reader, json_t *line, enum outcome outcome)
 {
     uint32_t process;
     bool durable;
-    enum err err = take_process(reader, fields, &process);
+    enum err err = take_process(reader, line, &process);
     if (err != OK)
         return err;
     struct process_state *state = &reader->processes[process];
     if (!state->busy)
-        return reader_fault(reader, fields->at[FIELD_PROCESS],
-                            "process %u has nothing under way that could end here", process);
-    err = optional_bool(reader, fields, FIELD_DURABLE, &durable);
+        return reader_fault(reader, "process %u has nothing under way that could end here",
+                            process);
+    err = optional_bool(reader, line, "durable", &durable);
     if (err == OK && outcome == OUTCOME_DONE)
-        err = go_to(reader, fields, FIELD_ANSWERS)
-                  ? reader_answers(reader, state->txn)
-                  : reader_no_answers(reader, state->txn, reader->scan.start);
+        err = reader_answers(reader, reader_field(line, "answers"), state->txn);
     if (err != OK)
         return err;
     reader->history->txns[state->txn].durable = durable && outcome == OUTCOME_DONE;
@@ -269,128 +181,140 @@ static enum err end(struct reader *reader, const struct fields *fields, enum out
     return OK;
 }
 
-static enum err happen(struct reader *reader, const struct fields *fields,
-                       enum history_event_kind kind)
+static enum err happen(struct reader *reader, json_t *line, enum history_event_kind kind)
 {
     char *text;
-    enum err err = optional_string(reader, fields, FIELD_TEXT, &text);
+    enum err err = optional_string(reader, line, "text", &text);
     if (err == OK)
         history_event(reader->history, kind, reader->time, text ? text : "");
     free(text);
     return err;
 }
 
-static enum err event(struct reader *reader, const struct fields *fields)
+static enum err event(struct reader *reader, json_t *line)
 {
-    struct bytes word;
-    enum err err = take_time(reader, fields);
+    const json_t *word = reader_field(line, "event");
+    enum err err = take_time(reader, line);
     if (err != OK)
         return err;
-    if (!go_to(reader, fields, FIELD_EVENT))
-        return reader_fault(reader, reader->scan.start,
-                            "\"event\" is missing, as in \"event\":\"begin\"");
-    if (!scan_string(&reader->scan, &word))
-        return reader_scan_fault(reader);
+    if (!word)
+        return reader_fault(reader, "\"event\" is missing, as in \"event\":\"begin\"");
     if (reader_is_word(word, "begin"))
-        return begin(reader, fields);
+        return begin(reader, line);
     if (reader_is_word(word, "done"))
-        return end(reader, fields, OUTCOME_DONE);
+        return end(reader, line, OUTCOME_DONE);
     if (reader_is_word(word, "failed"))
-        return end(reader, fields, OUTCOME_FAILED);
+        return end(reader, line, OUTCOME_FAILED);
     if (reader_is_word(word, "unknown"))
-        return end(reader, fields, OUTCOME_UNKNOWN);
+        return end(reader, line, OUTCOME_UNKNOWN);
     if (reader_is_word(word, "crash"))
-        return happen(reader, fields, EVENT_CRASH);
+        return happen(reader, line, EVENT_CRASH);
     if (reader_is_word(word, "healed"))
-        return happen(reader, fields, EVENT_HEALED);
+        return happen(reader, line, EVENT_HEALED);
     if (reader_is_word(word, "converged"))
-        return happen(reader, fields, EVENT_CONVERGED);
+        return happen(reader, line, EVENT_CONVERGED);
     if (reader_is_word(word, "note"))
-        return happen(reader, fields, EVENT_NOTE);
+        return happen(reader, line, EVENT_NOTE);
     if (reader_is_word(word, "end")) {
         reader->ended = true;
         return OK;
     }
-    return reader_fault(reader, fields->at[FIELD_EVENT],
+    return reader_fault(reader,
                         "there is no such event; there are begin, done, failed, unknown, crash, "
                         "healed, converged, note and end");
 }
 
 /* --- the header --- */
 
-static enum err promises(struct reader *reader)
+static enum err promises(struct reader *reader, const json_t *list)
 {
-    struct scan *scan = &reader->scan;
-    struct bytes text;
     char word[32];
     enum promise promise;
-    bool first = true;
-    if (!scan_open(scan, '['))
-        return reader_scan_fault(reader);
-    while (scan_more(scan, ']', &first)) {
-        scan_kind(scan);
-        const uint8_t *at = scan->at;
-        if (!scan_string(scan, &text))
-            return reader_scan_fault(reader);
-        reader_word(text, word, sizeof word);
+    if (!json_is_array(list))
+        return reader_fault(reader, "\"promises\" is an array, as in [\"causal\"]");
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        reader_word(json_array_get(list, i), word, sizeof word);
         if (!promise_of_word(word, &promise))
-            return reader_fault(reader, at,
-                                "there is no promise '%s'; see: pactfs check "
-                                "--promises",
+            return reader_fault(reader, "there is no promise '%s'; see: pactfs check --promises",
                                 word);
         reader->file->promised[promise] = true;
     }
     reader->file->promises = true;
-    return scan->problem ? reader_scan_fault(reader) : OK;
+    return OK;
 }
 
-static enum err header(struct reader *reader, const struct fields *fields)
+static enum err header(struct reader *reader, json_t *line)
 {
+    const json_t *json = reader_field(line, "pactfs-history");
     int64_t version;
-    if (!go_to(reader, fields, FIELD_VERSION))
-        return reader_fault(reader, reader->scan.start,
-                            "this is no history: the first line is a header, such as "
-                            "{\"pactfs-history\":1}");
-    if (!scan_integer_or_text(&reader->scan, &version))
-        return reader_scan_fault(reader);
+    if (!json)
+        return reader_fault(reader, "this is no history: the first line is a header, such as "
+                                    "{\"pactfs-history\":1}");
+    if (whole_number(reader, json, "pactfs-history", &version) != OK)
+        return ERR_DECODE;
     if (version != HISTORY_VERSION)
-        return reader_fault(reader, fields->at[FIELD_VERSION],
+        return reader_fault(reader,
                             "version %lld of the format is not known here; this PactFS reads "
                             "version 1",
                             (long long)version);
     reader->has_header = true;
-    enum err err = optional_volume(reader, fields, &reader->history->volume);
+    enum err err = optional_volume(reader, line, &reader->history->volume);
     if (err == OK)
-        err = optional_string(reader, fields, FIELD_CONTRACT, &reader->file->contract);
+        err = optional_string(reader, line, "contract", &reader->file->contract);
     if (err == OK)
-        err = optional_string(reader, fields, FIELD_MADE_BY, &reader->file->made_by);
+        err = optional_string(reader, line, "made-by", &reader->file->made_by);
     if (err == OK)
-        err = optional_bool(reader, fields, FIELD_ENDS, &reader->ends);
-    if (err == OK && go_to(reader, fields, FIELD_PROMISES))
-        err = promises(reader);
-    if (err == OK && go_to(reader, fields, FIELD_MODELS))
-        err = reader_models(reader);
+        err = optional_bool(reader, line, "ends", &reader->ends);
+    if (err == OK && reader_field(line, "promises"))
+        err = promises(reader, reader_field(line, "promises"));
+    if (err == OK && reader_field(line, "models"))
+        err = reader_models(reader, reader_field(line, "models"));
     return err;
+}
+
+/* --- a line --- */
+
+static bool is_blank_or_comment(struct bytes text, size_t from)
+{
+    while (from < text.len && (text.data[from] == ' ' || text.data[from] == '\t'))
+        from++;
+    return from == text.len || text.data[from] == '#';
+}
+
+/* jansson calls a cut within a literal, an escape or a character invalid, not premature. */
+static bool is_cut(struct bytes text, const json_error_t *error)
+{
+    return json_error_code(error) == json_error_premature_end_of_input ||
+           ((size_t)error->position + UTF8_MAX > text.len && text.data[text.len - 1] != '}');
+}
+
+static enum err refuse_syntax(struct reader *reader, struct bytes text, const json_error_t *error)
+{
+    if (memchr(text.data, 0, text.len))
+        return reader_fault(reader, "the line has a zero byte; " SAVED_ZERO_ADVICE);
+    reader->fault->column = error->column > 0 ? (uint64_t)error->column : 1;
+    return reader_fault(reader, "the line is not valid JSON: %s", error->text);
 }
 
 enum err reader_line(struct reader *reader, struct bytes line, bool last)
 {
-    struct fields fields = {0};
+    json_error_t error;
     reader->line++;
-    scan_begin(&reader->scan, line);
-    if (scan_ended(&reader->scan) || *reader->scan.at == '#')
+    if (is_blank_or_comment(line, 0))
         return OK;
-    enum err err = find_fields(reader, &fields);
-    bool cut = err != OK && last && reader->scan.problem_at == reader->scan.end;
-    if (cut && reader->has_header) {
+    json_auto_t *json = json_loadb((const char *)line.data, line.len,
+                                   JSON_REJECT_DUPLICATES | JSON_DISABLE_EOF_CHECK, &error);
+    if (!json && last && reader->has_header && is_cut(line, &error)) {
         reader->history->cut_off = true;
         return OK;
     }
-    if (err != OK)
-        return err;
+    if (!json)
+        return refuse_syntax(reader, line, &error);
+    if (!json_is_object(json) || !is_blank_or_comment(line, (size_t)error.position))
+        return reader_fault(reader, "one line has one object { }, and nothing else");
     if (!reader->has_header)
-        return header(reader, &fields);
+        return header(reader, json);
     if (reader->ended)
-        return reader_fault(reader, reader->scan.start, "nothing follows the event \"end\"");
-    return event(reader, &fields);
+        return reader_fault(reader, "nothing follows the event \"end\"");
+    return event(reader, json);
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <unistr.h>
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
@@ -20,13 +21,14 @@ static void every_code_point(void **state)
     for (uint32_t code = 0; code <= 0x10ffff; code++) {
         uint8_t bytes[UTF8_MAX];
         uint32_t decoded = 0;
-        size_t len = utf8_encode(code, bytes);
-        bool valid = code < 0xd800 || code > 0xdfff;
+        if (code >= 0xd800 && code <= 0xdfff)
+            continue;
+        size_t len = (size_t)u8_uctomb(bytes, code, UTF8_MAX);
         bool control = code < 0x20 || (code >= 0x7f && code <= 0x9f);
-        assert_int_equal(utf8_decode(bytes, len, &decoded), valid ? len : 0);
-        assert_int_equal(decoded, valid ? code : 0);
+        assert_int_equal(utf8_decode(bytes, len, &decoded), len);
+        assert_int_equal(decoded, code);
         assert_int_equal(utf8_decode(bytes, len - 1, NULL), 0);
-        assert_int_equal(utf8_printable(bytes, len), valid && !control ? len : 0);
+        assert_int_equal(utf8_printable(bytes, len), control ? 0 : len);
     }
 }
 
@@ -34,7 +36,7 @@ static void malformed(void **state)
 {
     static const char *const samples[] = {
         "\x80",     "\xc0\xaf",  "\xe0\x9f\xbf", "\xf0\x8f\xbf\xbf", "\xf4\x90\x80\x80",
-        "\xe2\x82", "\xe2(\xac", "\xff",         "\xf5\x80\x80\x80"};
+        "\xe2\x82", "\xe2(\xac", "\xff",         "\xf5\x80\x80\x80", "\xed\xa0\x80"};
     (void)state;
     for (size_t i = 0; i < sizeof samples / sizeof *samples; i++) {
         assert_int_equal(utf8_decode(samples[i], UTF8_MAX, NULL), 0);

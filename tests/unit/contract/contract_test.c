@@ -87,7 +87,6 @@ static void accepts_what_people_save(void **state)
         SAVED("preset = strong\rreplicas = 2\r"),
         SAVED("PRESET = Strong\nReplicas=2"),
         SAVED("\"preset\" = \"strong\"\n'replicas' = '2'  # two\n"),
-        SAVED("preset\xc2\xa0= \xe2\x80\x9cstrong\xe2\x80\x9d\n\treplicas\t=\t2\xc2\xa0\n"),
         SAVED("\xff\xfep\0r\0e\0s\0e\0t\0=\0s\0t\0r\0o\0n\0g\0\r\0\n\0r\0e\0p\0l\0i\0c\0a\0s\0"
               "=\0002\0"),
         SAVED("\xfe\xff\0p\0r\0e\0s\0e\0t\0=\0s\0t\0r\0o\0n\0g\0\n\0r\0e\0p\0l\0i\0c\0a\0s\0=\0"
@@ -168,7 +167,10 @@ static void refuses(void **state)
         {"= local", 1, "characters"},
         {"preset =", 1, "characters"},
         {"preset = l\001cal", 1, "printable"},
-        {"preset = l\xc3\xb6kal", 1, "after 'preset = l' comes a byte (0xc3)"},
+        {"preset = l\xc3\xb6kal", 1, "after 'preset = l' comes the character U+00F6"},
+        {"# caf\xc3\xa9\npreset\xc2\xa0= strong", 2, "after 'preset' comes the character U+00A0"},
+        {"preset = \xe2\x80\x9cstrong\xe2\x80\x9d", 1, "U+201C"},
+        {"preset = l\xf6kal", 1, "after 'preset = l' comes a byte (0xf6)"},
     };
     struct contract_fault fault;
     for (size_t i = 0; i < sizeof illegal / sizeof *illegal; i++) {

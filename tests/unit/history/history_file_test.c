@@ -214,8 +214,8 @@ static void test_capitals(void **state)
              "{\"Time\":\"5\",\"Process\":1.0,\"Event\":\"Begin\",\"Acts\":[[\"Write\",\"X\",\"A "
              "\xc2\xa0"
              "\"]]}\n"
-             "{\"time\":6,\"Time\":\"noon\",\"process\":1,\xc2\xa0\"event\":\"DONE\",\"Durable\":"
-             "True}\n");
+             "{\"time\":6,\"Time\":\"noon\",\"process\":1, \"event\":\"DONE\",\"Durable\":"
+             "true}\n");
     const struct history *h = file.history;
     assert_int_equal(h->txn_count, 1);
     assert_int_equal(h->txns[0].began_ns, 5);
@@ -257,69 +257,63 @@ static const struct {
     uint64_t line, column;
     const char *says;
 } faults[] = {
-    {"", 1, 1, "this is no history"},
-    {"{}\n", 1, 1, "this is no history"},
-    {"[1]\n", 1, 1, "an object { } is due"},
-    {"{\"pactfs-history\":2}\n", 1, 19, "version 2"},
-    {"{\"pactfs-history\":1,\"promises\":[\"fast\"]}\n", 1, 33, "no promise 'fast'"},
-    {"{\"pactfs-history\":1,\"models\":{\"x\":\"queue\"}}\n", 1, 35, "no such model"},
-    {HEAD "{\"event\":\"begin\"}\n", 2, 1, "\"process\" is missing"},
-    {HEAD "{\"process\":1}\n", 2, 1, "\"event\" is missing"},
-    {HEAD "{\"process\":1,\"event\":\"start\"}\n", 2, 22, "no such event"},
-    {HEAD "{\"process\":1,\"process\":2}\n", 2, 14, "there twice"},
-    {HEAD "{\"process\":-1,\"event\":\"begin\"}\n", 2, 12, "from 0 to"},
-    {HEAD "{\"process\":1.5,\"event\":\"begin\"}\n", 2, 12, "not whole"},
-    {HEAD "{\"process\":99999999999999999999,\"event\":\"begin\"}\n", 2, 12, "64 bits"},
-    {HEAD "{\"process\":1,\"event\":\"begin\"}\n", 2, 1, "\"acts\" is missing"},
-    {HEAD BEGIN(1, ""), 2, 37, "there is no act"},
-    {HEAD BEGIN(1, "[\"raed\",\"x\"]"), 2, 39, "no act 'raed'"},
-    {HEAD BEGIN(1, "[\"read\"]"), 2, 38, "the key is missing"},
-    {HEAD BEGIN(1, "[\"read\",\"x\",1]"), 2, 50, "too many arguments"},
-    {HEAD BEGIN(1, "[\"write\",\"x\"]"), 2, 50, "something is missing: write is written as"},
-    {HEAD BEGIN(1, "[\"write\",\"x\",null]"), 2, 51, "not null"},
-    {HEAD BEGIN(1, "[\"write\",[\"v\"],1]"), 2, 47, "[volume, key]"},
-    {HEAD BEGIN(1, "[\"increment\",\"x\",\"a\"]"), 2, 38, "by a number"},
-    {HEAD BEGIN(1, "[\"rename\",\"t\",1,\"a\",1,\"b\",\"over\"]"), 2, 38, "exchange"},
-    {HEAD BEGIN(1, "[\"read\",\"x\"]") BEGIN(1, "[\"read\",\"x\"]"), 3, 12,
+    {"", 1, 0, "this is no history"},
+    {"{}\n", 1, 0, "this is no history"},
+    {"[1]\n", 1, 0, "one object { }"},
+    {"{\"pactfs-history\":2}\n", 1, 0, "version 2"},
+    {"{\"pactfs-history\":1,\"promises\":[\"fast\"]}\n", 1, 0, "no promise 'fast'"},
+    {"{\"pactfs-history\":1,\"models\":{\"x\":\"queue\"}}\n", 1, 0, "no such model"},
+    {HEAD "{\"event\":\"begin\"}\n", 2, 0, "\"process\" is missing"},
+    {HEAD "{\"process\":1}\n", 2, 0, "\"event\" is missing"},
+    {HEAD "{\"process\":1,\"event\":\"start\"}\n", 2, 0, "no such event"},
+    {HEAD "{\"process\":1,\"process\":2}\n", 2, 22, "duplicate"},
+    {HEAD "{\"process\":-1,\"event\":\"begin\"}\n", 2, 0, "from 0 to"},
+    {HEAD "{\"process\":1.5,\"event\":\"begin\"}\n", 2, 0, "not a whole number"},
+    {HEAD "{\"process\":99999999999999999999,\"event\":\"begin\"}\n", 2, 31, "too big"},
+    {HEAD "{\"process\":1,\"event\":\"begin\"}\n", 2, 0, "\"acts\" is missing"},
+    {HEAD BEGIN(1, ""), 2, 0, "there is no act"},
+    {HEAD BEGIN(1, "[\"raed\",\"x\"]"), 2, 0, "no act 'raed'"},
+    {HEAD BEGIN(1, "[\"read\"]"), 2, 0, "the key is missing"},
+    {HEAD BEGIN(1, "[\"read\",\"x\",1]"), 2, 0, "too many arguments"},
+    {HEAD BEGIN(1, "[\"write\",\"x\"]"), 2, 0, "something is missing: write is written as"},
+    {HEAD BEGIN(1, "[\"write\",\"x\",null]"), 2, 0, "not null"},
+    {HEAD BEGIN(1, "[\"write\",[\"v\"],1]"), 2, 0, "[volume, key]"},
+    {HEAD BEGIN(1, "[\"increment\",\"x\",\"a\"]"), 2, 0, "by a number"},
+    {HEAD BEGIN(1, "[\"rename\",\"t\",1,\"a\",1,\"b\",\"over\"]"), 2, 0, "exchange"},
+    {HEAD BEGIN(1, "[\"read\",\"x\"]") BEGIN(1, "[\"read\",\"x\"]"), 3, 0,
      "process 1 begins while its operation of line 2 has not ended"},
-    {HEAD DONE(1, "null"), 2, 12, "nothing under way"},
-    {HEAD BEGIN(1, "[\"read\",\"x\"]") DONE(1, ""), 3, 39, "0 answers to 1 acts"},
-    {HEAD BEGIN(1, "[\"read\",\"x\"]") DONE(1, "1,2"), 3, 42, "more answers than acts"},
-    {HEAD BEGIN(1, "[\"read\",\"x\"]") "{\"process\":1,\"event\":\"done\"}\n", 3, 1,
+    {HEAD DONE(1, "null"), 2, 0, "nothing under way"},
+    {HEAD BEGIN(1, "[\"read\",\"x\"]") DONE(1, ""), 3, 0, "0 answers to 1 acts"},
+    {HEAD BEGIN(1, "[\"read\",\"x\"]") DONE(1, "1,2"), 3, 0, "2 answers to 1 acts"},
+    {HEAD BEGIN(1, "[\"read\",\"x\"]") "{\"process\":1,\"event\":\"done\"}\n", 3, 0,
      "\"answers\" is missing"},
-    {HEAD BEGIN(1, "[\"append\",\"x\",1],[\"write\",\"x\",1]"), 2, 64, "x is a list since line 2"},
-    {HEAD BEGIN(1, "[\"append\",\"x\",1],[\"read\",\"x\"]") DONE(1, "null,1"), 3, 45,
+    {HEAD BEGIN(1, "[\"append\",\"x\",1],[\"write\",\"x\",1]"), 2, 0, "x is a list since line 2"},
+    {HEAD BEGIN(1, "[\"append\",\"x\",1],[\"read\",\"x\"]") DONE(1, "null,1"), 3, 0,
      "answered with an array"},
-    {HEAD BEGIN(1, "[\"write\",\"x\",1],[\"read\",\"x\"]") DONE(1, "null,[1]"), 3, 45,
+    {HEAD BEGIN(1, "[\"write\",\"x\",1],[\"read\",\"x\"]") DONE(1, "null,[1]"), 3, 0,
      "answered with one value"},
-    {HEAD BEGIN(1, "[\"read\",\"x\"]") DONE(1, "[1]") BEGIN(1, "[\"write\",\"x\",1]"), 4, 47,
+    {HEAD BEGIN(1, "[\"read\",\"x\"]") DONE(1, "[1]") BEGIN(1, "[\"write\",\"x\",1]"), 4, 0,
      "x is a list since line 3"},
-    {HEAD BEGIN(1, "[\"read\",\"x\"]") DONE(1, "\"a\"") BEGIN(1, "[\"increment\",\"x\",1]"), 4, 51,
+    {HEAD BEGIN(1, "[\"read\",\"x\"]") DONE(1, "\"a\"") BEGIN(1, "[\"increment\",\"x\",1]"), 4, 0,
      "no number"},
-    {HEAD BEGIN(1, "[\"increment\",\"x\",1],[\"read\",\"x\"]") DONE(1, "null,null"), 3, 45,
+    {HEAD BEGIN(1, "[\"increment\",\"x\",1],[\"read\",\"x\"]") DONE(1, "null,null"), 3, 0,
      "is a counter"},
-    {HEAD BEGIN(1, "[\"mkdir\",\"t\",1,\"a\",2],[\"read\",\"t\"]"), 2, 68, "tree of files"},
-    {HEAD BEGIN(1, "[\"list\",\"t\",1]") DONE(1, "[\"a\"]"), 3, 40, "in turn"},
-    {HEAD BEGIN(1, "[\"list\",\"t\",1]") DONE(1, "null"), 3, 40, "names and inodes"},
-    {HEAD BEGIN(1, "[\"read\",\"x\"]") DONE(1, "{\"fault\":\"NOENT\"}"), 3, 40,
+    {HEAD BEGIN(1, "[\"mkdir\",\"t\",1,\"a\",2],[\"read\",\"t\"]"), 2, 0, "tree of files"},
+    {HEAD BEGIN(1, "[\"list\",\"t\",1]") DONE(1, "[\"a\"]"), 3, 0, "in turn"},
+    {HEAD BEGIN(1, "[\"list\",\"t\",1]") DONE(1, "null"), 3, 0, "names and inodes"},
+    {HEAD BEGIN(1, "[\"read\",\"x\"]") DONE(1, "{\"fault\":\"NOENT\"}"), 3, 0,
      "only acts of a tree"},
-    {HEAD BEGIN(1, "[\"get\",\"t\",1]") DONE(1, "{\"fault\":\"ENOENT\"}"), 3, 40,
+    {HEAD BEGIN(1, "[\"get\",\"t\",1]") DONE(1, "{\"fault\":\"ENOENT\"}"), 3, 0,
      "no fault of that"},
-    {HEAD BEGIN(1, "[\"write\",\"x\",1]") DONE(1, "1"), 3, 40, "no answer but null"},
-    {HEAD "{\"time\":5,\"event\":\"note\"}\n{\"time\":4,\"event\":\"note\"}\n", 3, 9, "goes back"},
-    {HEAD "{\"time\":-5,\"event\":\"note\"}\n", 2, 9, "not negative"},
-    {HEAD "{\"event\":\"end\"}\n{\"event\":\"note\"}\n", 3, 1, "nothing follows"},
-    {HEAD "{\"event\":\"note\"} {}\n", 2, 18, "one line has one object"},
-    {HEAD "{\"event\" \"note\"}\n", 2, 10, "a colon is due"},
-    {HEAD "{\"event\":\"note\" \"text\":\"\"}\n", 2, 17, "comma"},
-    {HEAD "{\"event\":\"no\xff\"}\n", 2, 13, "UTF-8"},
-    {HEAD "{\"event\":\"\\u0000\"}\n", 2, 13, "\\u0000"},
-    {HEAD "{\"event\":\"\\ud800x\"}\n", 2, 13, "surrogate"},
-    {HEAD "{\"event\":\"\\q\"}\n", 2, 12, "no such escape"},
-    {HEAD "{\"event\":\"a\tb\"}\n", 2, 12, "control character"},
-    {HEAD "{\"event\":nul}\n", 2, 10, "no JSON value"},
-    {HEAD "{\"event\":01}\n", 2, 10, "begin with 0"},
-    {HEAD "{\"event\":\"note\"\n" HEAD, 2, 16, "in the middle"},
+    {HEAD BEGIN(1, "[\"write\",\"x\",1]") DONE(1, "1"), 3, 0, "no answer but null"},
+    {HEAD "{\"time\":5,\"event\":\"note\"}\n{\"time\":4,\"event\":\"note\"}\n", 3, 0, "goes back"},
+    {HEAD "{\"time\":-5,\"event\":\"note\"}\n", 2, 0, "not negative"},
+    {HEAD "{\"event\":\"end\"}\n{\"event\":\"note\"}\n", 3, 0, "nothing follows"},
+    {HEAD "{\"event\":\"note\"} {}\n", 2, 0, "one line has one object"},
+    {HEAD "{\"event\" \"note\"}\n", 2, 15, "':' expected"},
+    {HEAD "{\"event\":\"no\xff\"}\n", 2, 12, "0xff"},
+    {HEAD "{\"event\":\"note\",}", 2, 17, "not valid JSON"}, /* the last line, but not cut off */
+    {HEAD "{\"event\":\"note\"\n" HEAD, 2, 15, "end of file"},
 };
 
 static void test_faults(void **state)
@@ -388,15 +382,14 @@ static void test_escapes(void **state)
     history_file_free(&file);
 }
 
-static void test_deep(void **state)
+static void test_utf16_without_a_mark(void **state)
 {
     (void)state;
-    char text[400] = HEAD "{\"x\":";
     struct history_file file;
     struct history_fault fault;
-    memset(text + strlen(text), '[', 100);
-    assert_int_equal(decode(text, &file, &fault), ERR_DECODE);
-    assert_non_null(strstr(fault.text, "64 levels"));
+    const struct bytes text = {(const uint8_t *)"{\0}\0\n\0", 6};
+    assert_int_equal(history_file_decode(text, &file, &fault), ERR_DECODE);
+    assert_non_null(strstr(fault.text, "byte-order mark"));
 }
 
 int main(void)
@@ -404,7 +397,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round),    cmocka_unit_test(test_descriptor),
         cmocka_unit_test(test_by_hand),  cmocka_unit_test(test_faults),
-        cmocka_unit_test(test_cut),      cmocka_unit_test(test_deep),
+        cmocka_unit_test(test_cut),      cmocka_unit_test(test_utf16_without_a_mark),
         cmocka_unit_test(test_cut_line), cmocka_unit_test(test_escapes),
         cmocka_unit_test(test_forms),    cmocka_unit_test(test_capitals),
     };

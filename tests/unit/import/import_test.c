@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include <cmocka.h>
+#include <unistr.h>
 
 #include "core/base/same_bytes.h"
 #include "core/base/utf8.h"
@@ -97,7 +98,8 @@ static void add_character(struct text *out, uint32_t code, enum encoding encodin
     uint8_t bytes[UTF8_MAX] = {0};
     bytes[encoding == UTF16_BIG] = (uint8_t)code;
     bytes[encoding != UTF16_BIG] = (uint8_t)(code >> 8);
-    text_add_bytes(out, bytes, encoding < UTF16_LITTLE ? utf8_encode(code, bytes) : 2);
+    text_add_bytes(out, bytes,
+                   encoding < UTF16_LITTLE ? (size_t)u8_uctomb(bytes, code, UTF8_MAX) : 2);
 }
 
 static void save(struct text *out, const struct text *plain, enum encoding encoding,

@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "core/base/base64.h"
 #include "io/etcd/json.h"
 
 static int begin(void **state)

@@ -241,7 +241,7 @@ static void a_rule_means_the_same_however_it_was_saved(void **state)
         for (const char *at = rule; *at; at++)
             for (const char *c = *at == '\n' ? line_ends[form % 3] : (char[]){*at, 0}; *c; c++)
                 text_add_bytes(&raw, (char[]){*c, 0}, form / 3 == 2 ? 2 : 1);
-        assert_true(saved_text_exact((struct bytes){(uint8_t *)raw.data, raw.len}, &plain));
+        assert_true(saved_text((struct bytes){(uint8_t *)raw.data, raw.len}, &plain));
         assert_string_equal(outcome_of(bytes_from(plain.data), end), "a\nbc\ndf");
         text_free(&raw);
         text_free(&plain);

@@ -113,9 +113,8 @@ static void test_as_people_save_it(void **state)
         "\xef\xbb\xbfsystem = volume\r\nworkload = tree\r\ncheck = durability, structure\r\n"
         "fault = kill every 2s\r\n",
         "system = volume\rworkload = tree\rcheck = durability, structure\rfault = kill every 2s",
-        "System = \"volume\"\nWORKLOAD\xc2\xa0= Tree\nCheck = \"Durability\", 'structure' # both\n"
-        "fault = kill every\xc2\xa0"
-        "2S\n",
+        "System = \"volume\"\nWORKLOAD = Tree\nCheck = \"Durability\", 'structure' # both\n"
+        "fault = kill every 2S\n",
     };
     struct scenario clean = parsed(HEAD "fault = kill every 2s\n");
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
