@@ -20,7 +20,7 @@ _HOME_ is the directory with a local volume, or with a machine's certificates an
 _$XDG_DATA_HOME/pactfs_ or _~/.local/share/pactfs_; if that does not exist, to the home of the only cell that the user has joined.
 *cell:*_NAME_ stands for this machine's home in that cell.
 
-_TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, '10m ago' (ms, s, m, h, d), or @ and a Unix time.
+_TIME_ is '2026-12-21 09:30' or 2026-12-21 (local time), 2026-12-21T09:30:00Z, 2026-12-21T10:30:00+01:00, '10m ago' (ms, s, m, h, d), or @ and a Unix time.
 
 A _SELECTOR_ matches labels: the conditions _KEY=VALUE_, _KEY!=VALUE_, _KEY_ and _!KEY_, separated by commas, must all hold.
 

@@ -19,12 +19,22 @@
 #define SILENT_MS  1000u  /* so long nothing is said of that */
 #define OUTCOME_MS 50000u /* and it takes no longer, beside the time for a cell that starts */
 
+bool refuses_local_time(const char *text)
+{
+    const char *fault = time_local_fault(text);
+    if (fault)
+        complain("'%s' %s", text, fault);
+    return fault != NULL;
+}
+
 int choose_moment(const char *text, uint64_t *at_ns)
 {
     uint64_t now = time_now();
     *at_ns = 0;
     if (!text)
         return EXIT_DONE;
+    if (refuses_local_time(text))
+        return EXIT_USAGE;
     if (!time_parse(text, now, at_ns)) {
         complain("'%s' is not a valid time; write it like '2026-12-21 09:30' (local time), "
                  "2026-12-21T09:30:00Z or '10m ago'",

@@ -85,6 +85,8 @@ bool mount_flags_notify(const char *flags);
 /* command_mount.c: unmounts words[0], whatever home it was mounted from, as its process says.
  * False: no process is known. */
 bool umount_elsewhere(const struct arguments *arguments, int *code);
+/* True after saying that the text is a local time that names no single moment. */
+bool refuses_local_time(const char *text);
 /* A moment as people write it; NULL: now, which is 0. Likewise. */
 int choose_moment(const char *text, uint64_t *at_ns);
 /* Asks the mount's process to unmount, `force`: also while programs use it; the answer is never

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "admin/hint.h"
+#include "admin/mounts.h"
 #include "admin/wait.h"
 #include "core/base/grow.h"
 #include "core/contract/nearest.h"
@@ -173,6 +174,8 @@ static int refuse_word(struct errand *errand, const char *text)
 {
     const char *volume = errand_volume(errand);
     json_t *list;
+    if (refuses_local_time(text))
+        return EXIT_USAGE;
     const char *near = snapshot_list(errand, &list) == OK ? snapshot_nearest(list, text) : NULL;
     if (near)
         complain("the volume '%s' has no snapshot '%s'; did you mean '%s'?", volume, text, near);

@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "admin/cell_client.h"
 #include "admin/hint.h"
 #include "admin/resolve.h"
 #include "cli/cli.h"
 #include "io/json.h"
+#include "node/mount/time_text.h"
 
 #define DIGITS         8  /* of a digest, to people */
 #define CONTRADICTIONS 6u /* in words, at most */
@@ -196,11 +196,8 @@ static void print_all(const json_t *answer, const char *volume)
 {
     const json_t *replicas = json_object_get(answer, "replicas");
     unsigned long long us = answer_number(json_object_get(answer, "at"), "us");
-    time_t seconds = (time_t)(us / 1000000u);
-    char at[32] = "";
-    struct tm tm;
-    if (localtime_r(&seconds, &tm))
-        strftime(at, sizeof at, "%H:%M:%S", &tm);
+    char at[TIME_TEXT_MAX];
+    time_print_seconds(us / 1000000u, at);
     print_table(answer);
     print_contradictions(answer);
     printf("\n");

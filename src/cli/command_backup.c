@@ -12,6 +12,7 @@
 
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/mounts.h"
 #include "backup/backup.h"
 #include "backup/restore.h"
 #include "cli/backup_target.h"
@@ -350,6 +351,8 @@ static int choose(const struct arguments *arguments, struct shelf *shelf, struct
     struct store_error error = {""};
     if (shelf_choose(shelf, option_value(arguments, "--volume"), &error) != OK)
         return complain("%s", error.text);
+    if (moment && refuses_local_time(moment))
+        return EXIT_USAGE;
     if (moment && !time_parse(moment, time_now(), &at)) {
         complain("'%s' is not a time; write it like '2026-12-21 09:30' or '2d ago'", moment);
         return EXIT_USAGE;

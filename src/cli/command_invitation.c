@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/labels.h"
 #include "io/json.h"
+#include "node/mount/time_text.h"
 
 /* The answer has only those that `word` names, if it is not NULL. */
 static json_t *ask_invitations(const struct cell_home *home, const char *word)
@@ -43,11 +43,8 @@ static void print_invitations(const json_t *all)
     struct text labels = {0};
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *one = json_array_get(all, i);
-        const time_t expires = (time_t)answer_number(one, "expires");
-        char until[32] = "";
-        struct tm local;
-        if (localtime_r(&expires, &local))
-            strftime(until, sizeof until, "%Y-%m-%d %H:%M", &local);
+        char until[TIME_TEXT_MAX];
+        time_print_seconds(answer_number(one, "expires"), until);
         table_cell(&table, "%s", answer_text(one, "id"));
         table_cell(&table, "%s", answer_text(one, "name")[0] ? answer_text(one, "name") : "-");
         table_cell(&table, "%s%s", json_get_true(one, "restricted") ? "restricted " : "",

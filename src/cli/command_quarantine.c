@@ -4,7 +4,6 @@
  */
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
@@ -14,6 +13,7 @@
 #include "cli/volume.h"
 #include "core/cell/expiry.h"
 #include "io/json.h"
+#include "node/mount/time_text.h"
 #include "node/quarantine.h"
 #include "node/saved_registry.h"
 
@@ -35,11 +35,8 @@ static json_t *find_entry(const struct quarantine *q, const char *id)
 
 static void add_row(struct table *table, const json_t *entry)
 {
-    char bytes[32], since[32] = "";
-    time_t time = (time_t)answer_number(entry, "since");
-    struct tm local;
-    if (localtime_r(&time, &local))
-        strftime(since, sizeof since, "%Y-%m-%d %H:%M", &local);
+    char bytes[32], since[TIME_TEXT_MAX];
+    time_print_seconds(answer_number(entry, "since"), since);
     table_cell(table, "%s", answer_text(entry, "id"));
     table_cell(table, "%s", answer_text(entry, "kind"));
     table_cell(table, "%s",

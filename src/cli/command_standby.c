@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "admin/dry_run.h"
 #include "admin/hint.h"
@@ -18,6 +17,7 @@
 #include "cli/volume_migrate.h"
 #include "io/control/refusal.h"
 #include "io/json.h"
+#include "node/mount/time_text.h"
 #include "node/report_json.h"
 
 #define REQUEST_MS 20000
@@ -90,11 +90,10 @@ static const char *role_text(const json_t *state)
 
 static void print_as_of(const char *before, const json_t *state)
 {
-    const time_t as_of = (time_t)standby_in(state).as_of.s;
-    char text[64];
-    struct tm parts;
-    if (as_of && strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S %Z", localtime_r(&as_of, &parts)))
-        printf("%s%s\n", before, text);
+    const uint64_t as_of = (uint64_t)standby_in(state).as_of.s;
+    char text[TIME_TEXT_MAX];
+    if (as_of)
+        printf("%s%s\n", before, time_print_seconds(as_of, text));
 }
 
 /* Consumes it. */

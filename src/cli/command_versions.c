@@ -333,6 +333,8 @@ static enum err find_version(const struct past_file *file, uint64_t number, uint
 static int choose_then(const struct past_file *file, const char *text, struct file_version *out)
 {
     uint64_t now = time_now(), ns;
+    if (refuses_local_time(text))
+        return EXIT_USAGE;
     if (!time_parse(text, now, &ns) || ns > now) {
         complain("'%s' is neither a version number nor a time such as '10m ago'. To list the "
                  "versions: pactfs version list %s",

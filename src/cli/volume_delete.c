@@ -6,7 +6,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "admin/dry_run.h"
@@ -14,6 +13,7 @@
 #include "admin/resolve.h"
 #include "cli/volume.h"
 #include "io/json.h"
+#include "node/mount/time_text.h"
 
 #define CHANGE_MS 60000
 
@@ -73,7 +73,7 @@ static void warn_of_clients(const struct cell_home *home, const json_t *volume)
 
 int volume_delete(const struct arguments *arguments, const struct cell_home *home)
 {
-    char until[64] = "";
+    char until[TIME_TEXT_MAX];
     json_t *volume =
         cell_ask(home, cell_request("volume-show", "volume", arguments->words[0]), CELL_ASK_MS);
     const struct volume_id id = volume_id_of(volume);
@@ -96,12 +96,9 @@ int volume_delete(const struct arguments *arguments, const struct cell_home *hom
         return dry_run_report(arguments, answer, "delete '%s', and erase it a day later", name);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
-    time_t end = (time_t)answer_number(answer, "until");
-    struct tm local;
-    if (end && localtime_r(&end, &local))
-        strftime(until, sizeof until, ", until %Y-%m-%d %H:%M", &local);
-    say_hint("volume '%s' is deleted. It can be restored%s: pactfs volume restore %s\n", name,
-             until, name);
+    const uint64_t end = answer_number(answer, "until");
+    say_hint("volume '%s' is deleted. It can be restored%s%s: pactfs volume restore %s\n", name,
+             end ? ", until " : "", end ? time_print_seconds(end, until) : "", name);
     json_decref(answer);
     return EXIT_DONE;
 }

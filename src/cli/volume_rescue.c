@@ -5,13 +5,13 @@
  */
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/volume.h"
 #include "io/control/refusal.h"
 #include "io/json.h"
+#include "node/mount/time_text.h"
 
 #define RESCUE_MS 20000
 
@@ -26,14 +26,10 @@ static const char *node_text(const json_t *row, char *buf, size_t size)
 }
 
 /* Local time of the last change that a copy has; "" when it has none. */
-static const char *last_text(const json_t *row, char *buf, size_t size)
+static const char *last_text(const json_t *row, char buf[TIME_TEXT_MAX])
 {
-    time_t last = (time_t)(answer_number(json_object_get(row, "last"), "us") / 1000000u);
-    struct tm local;
-    buf[0] = 0;
-    if (last && localtime_r(&last, &local))
-        strftime(buf, size, "%Y-%m-%d %H:%M:%S", &local);
-    return buf;
+    const uint64_t last = answer_number(json_object_get(row, "last"), "us") / 1000000u;
+    return last ? time_print_seconds(last, buf) : "";
 }
 
 static const char *state_text(const json_t *row)
@@ -56,14 +52,14 @@ static void print_copies(const json_t *rows)
 {
     static const char *const heads[] = {"REPLICA ON", "SERVED LAST", "UP TO", "STATE"};
     struct table table = {.columns = 4, .indent = "  "};
-    char name[96], last[32];
+    char name[96], last[TIME_TEXT_MAX];
     size_t i;
     json_t *row;
     json_array_foreach(rows, i, row)
     {
         table_cell(&table, "%s", node_text(row, name, sizeof name));
         table_cell(&table, "%s", json_get_true(row, "member") ? "yes" : "no");
-        table_cell(&table, "%s", last_text(row, last, sizeof last));
+        table_cell(&table, "%s", last_text(row, last));
         table_cell(&table, "%s", state_text(row));
     }
     table_print(&table, heads);
@@ -78,7 +74,7 @@ static uint64_t last_us(const json_t *row)
 static void print_witnessed(const json_t *seen)
 {
     const json_t *latest = NULL, *row;
-    char name[96], last[32];
+    char name[96], last[TIME_TEXT_MAX];
     uint64_t kept = 0;
     size_t i;
     json_array_foreach(json_object_get(seen, "replicas"), i, row)
@@ -90,13 +86,13 @@ static void print_witnessed(const json_t *seen)
     }
     if (last_us(latest) > kept)
         printf("The witness on %s knows of such changes up to %s.\n",
-               node_text(latest, name, sizeof name), last_text(latest, last, sizeof last));
+               node_text(latest, name, sizeof name), last_text(latest, last));
 }
 
 /* Says what is lost, and gives the name of the node that goes on. */
 static void print_loss(const json_t *seen, char *chosen, size_t size)
 {
-    char sentence[2048], name[96], last[32] = "";
+    char sentence[2048], name[96], last[TIME_TEXT_MAX] = "";
     size_t i, len = 0;
     json_t *row;
     sentence[0] = 0;
@@ -105,7 +101,7 @@ static void print_loss(const json_t *seen, char *chosen, size_t size)
         node_text(row, name, sizeof name);
         if (answer_number(row, "node") == answer_number(seen, "node")) {
             snprintf(chosen, size, "%s", name);
-            last_text(row, last, sizeof last);
+            last_text(row, last);
         }
         bool cloned = strcmp(answer_text(row, "state"), "fenced") == 0;
         bool old = strcmp(answer_text(row, "state"), "old-home") == 0;

@@ -4,13 +4,15 @@
  */
 #include "node/mount/time_text.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "core/contract/duration.h"
 #include "io/os/clock.h"
 
-#define NS UINT64_C(1000000000)
+#define NS  UINT64_C(1000000000)
+#define DAY 86400
 
 uint64_t time_now(void)
 {
@@ -33,24 +35,12 @@ static bool parse_ago(const char *text, uint64_t now, uint64_t *ns)
     return true;
 }
 
-/* Exactly so many digits; moves *text behind them. */
-static bool digits(const char **text, int count, int *number)
-{
-    *number = 0;
-    for (; count > 0; count--, ++*text) {
-        if (**text < '0' || **text > '9')
-            return false;
-        *number = *number * 10 + (**text - '0');
-    }
-    return true;
-}
-
-/* Nothing, or ".25" */
+/* Nothing, ".25" or ",25" */
 static bool fraction(const char **text, uint64_t *ns)
 {
     uint64_t unit = NS;
     *ns = 0;
-    if (**text != '.')
+    if (**text != '.' && **text != ',')
         return true;
     for (++*text; **text >= '0' && **text <= '9' && unit > 1; ++*text)
         *ns += (uint64_t)(**text - '0') * (unit /= 10);
@@ -72,40 +62,68 @@ static bool parse_seconds(const char *text, uint64_t *ns)
     return true;
 }
 
-/* " 09:30", "T09:30:00.5", or nothing */
-static bool parse_clock(const char **text, struct tm *tm, uint64_t *part)
+/* A date and a time of day, as written. */
+struct written {
+    time_t wall; /* in seconds since 1970, as if it were UTC */
+    uint64_t part;
+    bool has_clock, has_offset;
+    long offset;
+};
+
+/* "09:30", "09:30:00.5"; returns what follows, or NULL. */
+static const char *read_clock(const char *text, struct tm *tm, uint64_t *part)
 {
-    *part = 0;
-    if (!**text)
-        return true;
-    if (**text != ' ' && **text != 'T')
-        return false;
-    ++*text;
-    if (!digits(text, 2, &tm->tm_hour) || *(*text)++ != ':' || !digits(text, 2, &tm->tm_min))
-        return false;
-    if (**text != ':')
-        return true;
-    ++*text;
-    return digits(text, 2, &tm->tm_sec) && fraction(text, part);
+    text = strptime(text, "%H:%M", tm);
+    if (!text || *text != ':')
+        return text;
+    text = strptime(text, ":%S", tm);
+    return text && fraction(&text, part) ? text : NULL;
+}
+
+static bool read_written(const char *text, struct written *out)
+{
+    struct tm tm = {0};
+    text = strptime(text, "%Y-%m-%d", &tm);
+    *out = (struct written){.has_clock = text && (*text == ' ' || *text == 'T')};
+    if (out->has_clock)
+        text = read_clock(text + 1, &tm, &out->part);
+    out->has_offset = out->has_clock && text && *text;
+    if (out->has_offset)
+        text = strcmp(text, " UTC") == 0 ? "" : strptime(text, "%z", &tm);
+    out->offset = tm.tm_gmtoff;
+    const int day = tm.tm_mday;
+    out->wall = timegm(&tm); /* what is no day of the calendar becomes another one */
+    return text && !*text && tm.tm_mday == day && labs(out->offset) < DAY;
+}
+
+static long offset_at(time_t moment)
+{
+    struct tm tm;
+    return localtime_r(&moment, &tm) ? tm.tm_gmtoff : 0;
+}
+
+/* How often this machine's clock shows that time; *first gets the earliest such moment, or that at
+ * which the clock skipped it. mktime(3) would choose one without saying so. */
+static unsigned local_moments(time_t wall, time_t *first)
+{
+    const long before = offset_at(wall - DAY), after = offset_at(wall + DAY);
+    const bool early = offset_at(wall - before) == before;
+    const bool late = after != before && offset_at(wall - after) == after;
+    *first = wall - (late && !early ? after : before);
+    return (unsigned)early + (unsigned)late;
 }
 
 static bool parse_date(const char *text, uint64_t *ns)
 {
-    struct tm tm = {.tm_isdst = -1}, given;
-    uint64_t part;
-    if (!digits(&text, 4, &tm.tm_year) || *text++ != '-' || !digits(&text, 2, &tm.tm_mon) ||
-        *text++ != '-' || !digits(&text, 2, &tm.tm_mday) || !parse_clock(&text, &tm, &part))
+    struct written written;
+    if (!read_written(text, &written))
         return false;
-    tm.tm_year -= 1900;
-    tm.tm_mon -= 1;
-    given = tm;
-    bool utc = strcmp(text, "Z") == 0;
-    time_t seconds = utc ? timegm(&tm) : mktime(&tm);
-    /* What is no day of the calendar has become another one. */
-    if ((*text && !utc) || seconds <= 0 || tm.tm_mon != given.tm_mon ||
-        tm.tm_mday != given.tm_mday || given.tm_hour > 23 || given.tm_min > 59 || given.tm_sec > 60)
+    time_t seconds = written.wall - written.offset;
+    if (!written.has_offset && local_moments(written.wall, &seconds) != 1 && written.has_clock)
         return false;
-    *ns = (uint64_t)seconds * NS + part;
+    if (seconds <= 0 || (uint64_t)seconds >= UINT64_MAX / NS)
+        return false;
+    *ns = (uint64_t)seconds * NS + written.part;
     return true;
 }
 
@@ -114,11 +132,36 @@ bool time_parse(const char *text, uint64_t now, uint64_t *ns)
     return parse_ago(text, now, ns) || parse_seconds(text, ns) || parse_date(text, ns);
 }
 
+const char *time_local_fault(const char *text)
+{
+    static const char *const faults[] = {
+        "does not exist in this time zone, because the clocks were set forward; choose another "
+        "time, or add its offset from UTC, as in '2026-12-21 09:30+01:00'",
+        NULL,
+        "is ambiguous: it occurs twice in this time zone, because the clocks were set back; add "
+        "its offset from UTC, as in '2026-12-21 09:30+01:00'"};
+    struct written written;
+    time_t first;
+    return read_written(text, &written) && written.has_clock && !written.has_offset
+               ? faults[local_moments(written.wall, &first)]
+               : NULL;
+}
+
+const char *time_print_seconds(uint64_t seconds, char buf[TIME_TEXT_MAX])
+{
+    const time_t moment = (time_t)seconds;
+    struct tm tm;
+    const size_t len =
+        localtime_r(&moment, &tm) ? strftime(buf, TIME_TEXT_MAX - 1, "%F %T%z", &tm) : 0;
+    buf[len] = '\0';
+    if (len) { /* RFC 3339 has a colon in the offset */
+        memmove(buf + len - 1, buf + len - 2, 3);
+        buf[len - 2] = ':';
+    }
+    return buf;
+}
+
 const char *time_print(uint64_t ns, char buf[TIME_TEXT_MAX])
 {
-    time_t seconds = (time_t)((ns + NS - 1) / NS);
-    struct tm tm;
-    if (!localtime_r(&seconds, &tm) || !strftime(buf, TIME_TEXT_MAX, "%Y-%m-%d %H:%M:%S", &tm))
-        buf[0] = '\0';
-    return buf;
+    return time_print_seconds((ns + NS - 1) / NS, buf);
 }

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include <cmocka.h>
@@ -31,6 +32,11 @@ static void understands(void **state)
         {"2026-12-21", 1797807600000},
         {"2026-07-01T12:00", 1782900000000},
         {"2024-02-29 00:00Z", 1709164800000},
+        {"2026-12-21T15:00:00+05:30", 1797845400000},
+        {"2026-12-21 04:30:00 -0500", 1797845400000},
+        {"2026-12-21T11:30+02", 1797845400000},
+        {"2026-12-21T10:30:00,500000000+01:00", 1797845400500},
+        {"2026-12-21 09:30:00 UTC", 1797845400000},
         {"10m ago", 1797844800000},
         {"2d ago", 1797672600000},
         {"250ms ago", 1797845399750},
@@ -64,7 +70,6 @@ static void refuses(void **state)
         "2026-12-00",
         "21-12-2026",
         "2026-12-21 ",
-        "2026-12-21 9:30",
         "2026-12-21 24:00",
         "@",
         "@x",
@@ -75,7 +80,10 @@ static void refuses(void **state)
         "1969-12-31",
         "@1.0000000001",
         "2026-12-21 09:30:",
-        "2026-12-21T09:30:00+01:00",
+        "2026-12-21T09:30:00+01:60",
+        "2026-12-21T09:30:00+25:00",
+        "2026-12-21T09:30:00 CET",
+        "9999-01-01",
     };
     uint64_t ns;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
@@ -88,9 +96,29 @@ static void prints(void **state)
     (void)state;
     char text[TIME_TEXT_MAX];
     uint64_t ns;
-    assert_string_equal(time_print(NOW, text), "2026-12-21 10:30:00");
-    assert_string_equal(time_print(NOW + 1, text), "2026-12-21 10:30:01");
+    assert_string_equal(time_print(NOW, text), "2026-12-21 10:30:00+01:00");
+    assert_string_equal(time_print(NOW + 1, text), "2026-12-21 10:30:01+01:00");
     assert_true(time_parse(text, NOW, &ns) && ns == NOW + 1000 * MS);
+}
+
+static void clocks_change(void **state)
+{
+    (void)state;
+    const uint64_t set_back = 1792890000; /* 2026-10-25 01:00 UTC */
+    char text[TIME_TEXT_MAX];
+    uint64_t ns;
+    for (uint64_t second = set_back - 7200; second < set_back + 7200; second += 600) {
+        assert_true(time_parse(time_print_seconds(second, text), NOW, &ns));
+        assert_int_equal(ns, second * 1000 * MS);
+        text[strlen("2026-10-25 02:30:00")] = 0;
+        const bool twice = second >= set_back - 3600 && second < set_back + 3600;
+        assert_int_equal(time_parse(text, NOW, &ns), !twice);
+        assert_int_equal(ns, second * 1000 * MS);
+        assert_int_equal(time_local_fault(text) != NULL, twice);
+    }
+    assert_non_null(strstr(time_local_fault("2026-10-25 02:30"), "ambiguous"));
+    assert_false(time_parse("2026-03-29 02:30", NOW, &ns));
+    assert_non_null(strstr(time_local_fault("2026-03-29 02:30"), "does not exist"));
 }
 
 int main(void)
@@ -99,6 +127,7 @@ int main(void)
         cmocka_unit_test(understands),
         cmocka_unit_test(refuses),
         cmocka_unit_test(prints),
+        cmocka_unit_test(clocks_change),
     };
     setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
     tzset();
