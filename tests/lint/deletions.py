@@ -36,7 +36,7 @@ ALLOWED = {
         'node/cell/volumes/scrub.c': 1,
         'io/control/control.c': 2, 'node/cell/machines/clones.c': 1, 'node/cell/machines/former.c': 1, 'node/cell/migration/link.c': 1,
         'node/cell/migration/source.c': 1, 'node/cell/s3/define.c': 2, 'node/discovery/homes.c': 4, 'node/discovery/pointer.c': 1,
-        'node/discovery/ring_file.c': 1, 'node/discovery/way_cell.c': 1, 'node/mount/entry.c': 4, 'node/worker_notes.c': 1,
+        'node/discovery/ring_file.c': 1, 'node/mount/entry.c': 4, 'node/worker_notes.c': 1,
         'node/mount/unsaved.c': 1},
 }
 

@@ -37,7 +37,7 @@ bool s3_region_sound(const char *region);
 enum err s3_store_take(const json_t *object, struct s3_store *store, struct store_error *error);
 /* Those members; never the encryption key. */
 json_t *s3_store_json(const struct s3_store *store, bool with_keys);
-/* Sets `folder` to that of a cell's store with this name. Encrypted objects have their own folder. */
+/* Sets `folder` to that of a cell's store with this name. Encrypted objects have their own. */
 void s3_store_set_folder(struct s3_store *store, const uint8_t cell[16], const char *name);
 
 /* The value in the registry, with all keys; the caller frees it. */
