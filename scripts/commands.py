@@ -32,6 +32,8 @@ def describe(spelling: str, verb: Row, others: list[str]) -> list[str]:
     lines = [f"*pactfs {spelling}* {synopsis(verb['words'] or '')}".rstrip()]
     summary = verb['summary'][0].upper() + verb['summary'][1:] + '.'
     paragraphs = f"{summary} {verb['text'] or ''}".strip().split('\n') + ([verb['details']] if verb['details'] else [])
+    if verb['asks']:
+        paragraphs.append(f"It asks before it {verb['asks']}. Without a terminal it then needs --yes.")
     if others:
         paragraphs.append('Also spelled: ' + ', '.join(others) + '.')
     for paragraph in paragraphs:
@@ -52,7 +54,7 @@ def scdoc_nouns(table: Table) -> list[str]:
         for verb in noun['verbs']:
             others = [f'{name} {other}' for other in verb['names'][1:]]
             if verb['same']:
-                verb = verb | {'text': f"The same as pactfs {verb['same']}; see below.", 'details': None, 'flags': []}
+                verb = verb | {'text': f"The same as pactfs {verb['same']}; see below.", 'details': None, 'asks': None, 'flags': []}
             lines += describe(f"{name} {verb['names'][0]}", verb, others)
     return lines
 
@@ -76,9 +78,15 @@ def markdown_short(table: Table) -> list[str]:
     return [', '.join(f"`{verb['names'][0]}`" for verb in table['commands'] if verb['names'][0] in shown) + '.']
 
 
+def markdown_questions(table: Table) -> list[str]:
+    verbs = [(verb['names'][0], verb) for verb in table['commands']]
+    verbs += [(f"{noun['names'][0]} {verb['names'][0]}", verb) for noun in table['nouns'] for verb in noun['verbs'] if not verb['same']]
+    return ['', '| Command | Asks before it |', '|---|---|', *(f"| `{name}` | {verb['asks']} |" for name, verb in verbs if verb['asks']), '']
+
+
 PAGES: dict[str, dict[str, Callable[[Table], list[str]]]] = {
     'man/pactfs.1.scd': {'nouns': scdoc_nouns, 'commands': scdoc_commands},
-    'docs/reference/commands.md': {'short': markdown_short, 'topics': markdown_topics},
+    'docs/reference/commands.md': {'short': markdown_short, 'questions': markdown_questions, 'topics': markdown_topics},
 }
 
 

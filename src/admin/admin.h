@@ -47,6 +47,7 @@ struct option {
 struct arguments {
     const char *program; /* as it was called */
     const char *command;
+    bool asks; /* the table of commands declares that it may ask for confirmation */
     const char *words[WORDS_MAX]; /* what is not an option; NULL behind the last */
     unsigned word_count;
     char **rest; /* what is behind "--", ended by NULL, where the command takes that as it is */

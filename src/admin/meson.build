@@ -4,6 +4,7 @@ cli_sources += files(
   'cell_client.c',
   'chunk_state.c',
   'client.c',
+  'confirm.c',
   'dry_run.c',
   'leaving.c',
   'format.c',

@@ -10,6 +10,7 @@
 
 #include "admin/caches.h"
 #include "admin/cell_client.h"
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
@@ -205,6 +206,11 @@ static int settle_draft(const struct command_state *state, struct draft *draft)
         code =
             dry_run_report(state->arguments, NULL, "discard the only copy of the changes to '%s'",
                            draft->contents.base.name);
+    else if (!recovers && !confirmed(state->arguments,
+                                     "this discards the only copy of the changes to '%s'; pactfs "
+                                     "cache recover extracts them",
+                                     draft->contents.base.name))
+        code = EXIT_FAILED;
     if (code != EXIT_DONE || dry_run(state->arguments)) {
         draft_close(draft);
         return code;

@@ -7,11 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "admin/cell_client.h"
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
@@ -36,6 +36,7 @@
 #include "node/cell/machines/renewal.h"
 #include "node/cell/machines/setup.h"
 #include "node/discovery/homes.h"
+#include "node/mount/time_text.h"
 
 #define START_MS      60000
 #define PROGRESS_MS   120000u /* that join waits for each step */
@@ -502,12 +503,9 @@ int command_join(const struct arguments *arguments)
 
 static void print_invitation(const json_t *answer, enum node_role role)
 {
-    char until[64] = "";
-    time_t expires = (time_t)answer_number(answer, "expires");
-    struct tm local;
+    char until[TIME_TEXT_MAX];
     const bool reusable = json_get_true(answer, "reusable");
-    if (expires && localtime_r(&expires, &local))
-        strftime(until, sizeof until, reusable ? "%Y-%m-%d %H:%M" : "%H:%M", &local);
+    time_print_seconds(answer_number(answer, "expires"), until);
     printf("%s\n", answer_text(answer, "code"));
     if (!isatty(STDOUT_FILENO))
         return; /* for scripts: the code and nothing else */
@@ -849,13 +847,33 @@ static int try_leaving(const struct arguments *arguments, const struct cell_home
     return code;
 }
 
-/* A refusal of the dry run decides nothing: the request gets its own. */
+/* A refusal of the dry run may be temporary, so the request gets its own, unless it would then act
+ * without a confirmation that it needs. */
+static bool may_remove(const struct arguments *arguments, const struct cell_home *home,
+                       uint32_t number, json_t *foreseen)
+{
+    json_auto_t *nodes = cell_ask_patiently(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
+    const json_t *rows = json_object_get(nodes, "nodes");
+    struct text loss = {0};
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (answer_number(json_array_get(rows, i), "number") == number)
+            costs_add_removal(&loss, json_array_get(rows, i));
+    bool may = true;
+    if (!answer_ok(nodes))
+        may = print_answer(json_incref(nodes)) == EXIT_DONE;
+    else if (answer_ok(foreseen))
+        may = costs_confirmed(arguments, foreseen, text_string(&loss));
+    else if (loss.len && !needs_no_question(arguments))
+        may = print_answer(json_incref(foreseen)) == EXIT_DONE;
+    text_free(&loss);
+    return may;
+}
+
 static int remove_node(const struct arguments *arguments, const struct cell_home *home,
                        uint32_t number)
 {
     json_auto_t *foreseen = costs_of_leaving(home, number);
-    const char *name = arguments->words[0] ? arguments->words[0] : home->file.self;
-    if (answer_ok(foreseen) && !costs_confirmed(arguments, foreseen, "removing", name))
+    if (!may_remove(arguments, home, number, foreseen))
         return EXIT_FAILED;
     if (number == home->file.node)
         mounts_each(home->path, warn_of_mount, NULL);

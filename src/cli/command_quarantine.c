@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "admin/cell_client.h"
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
@@ -84,10 +85,8 @@ static int mount_entry(const struct quarantine *q)
 
 static int purge_entries(const struct arguments *arguments, json_t *entries, const char *size)
 {
-    char question[128];
     struct store_error error = {""};
-    snprintf(question, sizeof question, "Delete %s permanently? It may be the only copy.", size);
-    if (!volume_confirmed(arguments, arguments->words[0], "purging", question))
+    if (!confirmed(arguments, "this permanently deletes %s, which may be the only copy", size))
         return EXIT_FAILED;
     const char *id;
     json_t *entry;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/wait.h"
@@ -477,9 +478,10 @@ static int promote(const struct standby_call *call)
         return print_state(call, state);
     if (dry_run(call->arguments))
         return rehearse(call, state);
-    if (call->force && !volume_confirmed(call->arguments, call->name,
-                                         "the source's last changes may be missing, so promoting",
-                                         "The source's last changes may be missing. Promote?")) {
+    if (call->force &&
+        !confirmed(call->arguments,
+                   "the source's last changes to '%s' may be missing after the promotion",
+                   call->name)) {
         json_decref(state);
         return EXIT_FAILED;
     }
@@ -515,9 +517,7 @@ static bool warn_of_promotion(const struct standby_call *call)
 static int delete_standby(const struct standby_call *call)
 {
     const bool warned = warn_of_promotion(call);
-    if (!dry_run(call->arguments) &&
-        !volume_confirmed(call->arguments, call->name, "deleting the standby of",
-                          "Delete the standby?"))
+    if (!confirmed(call->arguments, "this deletes the standby of '%s'", call->name))
         return EXIT_FAILED;
     json_t *request = request_of(call, "standby-delete");
     json_object_set_new(request, "force", json_boolean(call->force));

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/confirm.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "admin/resolve.h"
@@ -230,6 +231,24 @@ static int take(const struct arguments *arguments, const struct subject *subject
 
 /* --- giving it up --- */
 
+static bool confirm_last_copy(const struct arguments *arguments, const struct subject *subject)
+{
+    return confirmed(
+        arguments,
+        "the volume '%s' does not answer, so this hoard may be the last copy of its files",
+        subject->volume);
+}
+
+/* A mount that works offline refuses by itself, but it may not have missed the volume yet. */
+static bool may_ask_mount(const struct arguments *arguments, const struct subject *subject)
+{
+    json_auto_t *taken = taken_ask(subject->home, &subject->entry);
+    const char *state = answer_text(taken, "state");
+    return (strcmp(state, "together") != 0 && strcmp(state, "silent") != 0) ||
+           needs_no_question(arguments) || take_lost_volume_answers(&subject->ref) ||
+           confirm_last_copy(arguments, subject);
+}
+
 static int may_remove(const struct arguments *arguments, const struct subject *subject,
                       const struct copy_home *copy)
 {
@@ -237,10 +256,12 @@ static int may_remove(const struct arguments *arguments, const struct subject *s
     char forked[COPY_FORKED_TEXT];
     if (option_given(arguments, "--force"))
         return EXIT_DONE;
-    if (take_lost_history(&subject->ref, copy) == HISTORY_LOST)
+    const enum hoard_history history = take_lost_history(&subject->ref, copy);
+    if (history == HISTORY_LOST)
         return complain("%s", copy_home_say_forked(copy, false, forked));
     if (copy_home_settled(copy))
-        return EXIT_DONE;
+        return history == HISTORY_KEPT || confirm_last_copy(arguments, subject) ? EXIT_DONE
+                                                                                : EXIT_FAILED;
     const char *obstacle = taken_obstacle(subject->home);
     if (obstacle)
         return complain("%s. To discard them: pactfs hoard delete --force %s", obstacle, name);
@@ -311,6 +332,8 @@ static int give_up(const struct arguments *arguments, const struct subject *subj
 {
     uint32_t number = number_of(subject);
     bool force = option_given(arguments, "--force");
+    if (subject->mounted && !force && !may_ask_mount(arguments, subject))
+        return EXIT_FAILED;
     json_t *answer = subject->mounted ? ask(subject, "give-up", force, GIVE_UP_MS) : NULL;
     int code = EXIT_DONE;
     if (!subject->mounted || refusal_code(answer) == ERR_NOENT)

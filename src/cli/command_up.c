@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/leaving.h"
@@ -175,6 +176,15 @@ static json_t *start_node(const struct up *up)
     return unit_or_background(up->home, words, READY_MS);
 }
 
+static bool may_rebuild_index(const struct arguments *arguments)
+{
+    return !option_given(arguments, "--rebuild-index") ||
+           confirmed(
+               arguments,
+               "rebuilding the index skips the damaged records that no other replica has, so the "
+               "changes in them are lost. To copy the files out first, see: pactfs salvage --help");
+}
+
 static int start_new(struct up *up)
 {
     struct home_state state;
@@ -184,6 +194,8 @@ static int start_new(struct up *up)
     int code = check_places(up);
     if (code != EXIT_DONE)
         return code;
+    if (!may_rebuild_index(up->arguments))
+        return EXIT_FAILED;
     home_wait_for_end(&state);
     if (state.mount[0])
         mount_clear_stale(state.mount);
@@ -281,6 +293,12 @@ static int up_cell(const struct up *up)
         return EXIT_DONE;
     }
     bool rescues = option_given(up->arguments, "--rescue-registry");
+    if (!may_rebuild_index(up->arguments) ||
+        (rescues &&
+         !confirmed(up->arguments,
+                    "rebuilding the registry from this node loses its changes that no surviving "
+                    "node has seen. Do so only if most of its members are permanently lost")))
+        return EXIT_FAILED;
     /* A unit that cannot start keeps trying, and would open the home while it is changed. */
     if ((listen || rescues) && !dry_run(up->arguments) && unit_stop(up->home) != EXIT_DONE)
         return EXIT_FAILED;
@@ -446,6 +464,9 @@ int command_serve(const struct arguments *arguments)
     if (choose_home(arguments, home, &error) != OK ||
         (where && resolve_path(where, mount, &error) != OK))
         return complain("%s", error.text);
+    /* pactfs up has asked before it starts this process, directly or through a unit. */
+    if (!ready && !option_given(arguments, "--last-mount") && !may_rebuild_index(arguments))
+        return EXIT_FAILED;
     if (option_given(arguments, "--last-mount") && !unit_take_options(home))
         return EXIT_FAILED;
     if (option_given(arguments, "--json"))

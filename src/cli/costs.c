@@ -4,8 +4,8 @@
  */
 #include "cli/costs.h"
 
+#include "admin/confirm.h"
 #include "admin/hint.h"
-#include "cli/volume.h"
 #include "io/control/schema.h"
 #include "io/json.h"
 
@@ -33,12 +33,22 @@ void costs_print(const json_t *foreseen)
         complain("warning: %s", json_get_string(foreseen, "loses"));
 }
 
-bool costs_confirmed(const struct arguments *arguments, const json_t *foreseen, const char *doing,
-                     const char *name)
+bool costs_confirmed(const struct arguments *arguments, const json_t *foreseen, const char *loss)
 {
     costs_print(foreseen);
+    if (loss[0])
+        return confirmed(arguments, "%s", loss);
     return !json_get_string(foreseen, "loses") ||
-           volume_confirmed(arguments, name, doing, "Go on without these changes?");
+           confirmed(arguments, "this gives up those changes");
+}
+
+void costs_add_removal(struct text *loss, const json_t *node)
+{
+    if (node && !json_get_true(node, "alive") && !json_get_true(node, "leaving"))
+        text_add(loss,
+                 "node %s is not running, so any data that only it has is lost to the cell, and it "
+                 "can return only as a new node",
+                 answer_text(node, "name"));
 }
 
 json_t *costs_limit(const struct arguments *arguments, const json_t *foreseen, json_t *request)

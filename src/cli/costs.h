@@ -7,6 +7,7 @@
 #define PACTFS_CLI_COSTS_H
 
 #include "admin/cell_client.h"
+#include "core/base/text.h"
 
 /* The answer to the dry run of `request`, which stays the caller's, as does the result. */
 json_t *costs_foresee(const struct cell_home *home, const json_t *request);
@@ -15,9 +16,11 @@ json_t *costs_of_leaving(const struct cell_home *home, uint32_t node);
 
 /* Prints the costs in such an answer as warnings. */
 void costs_print(const json_t *foreseen);
-/* Prints them, and asks if there is a loss. False: it has said that nothing is changed. */
-bool costs_confirmed(const struct arguments *arguments, const json_t *foreseen, const char *doing,
-                     const char *name);
+/* Prints them, and asks if there is a loss among them, or if `loss`, which is as for confirmed(), is
+ * not "". False: it has said why nothing is changed. */
+bool costs_confirmed(const struct arguments *arguments, const json_t *foreseen, const char *loss);
+/* Adds to `loss` what is lost when the node, a row of "nodes", is removed; nothing if it runs. */
+void costs_add_removal(struct text *loss, const json_t *node);
 /* After that: lets `request` cause a loss only if one was confirmed. Returns `request`. */
 json_t *costs_limit(const struct arguments *arguments, const json_t *foreseen, json_t *request);
 

@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/volume_state.h"
 #include "io/json.h"
@@ -99,18 +100,40 @@ static void confirm_under_lock(struct impact *impact, const struct cell_home *ho
     json_decref(answer);
 }
 
-static int conclude(const struct impact *impact, bool refuses)
+/* What to do if the node is needed, or may be. */
+enum caution { CAUTION_WARN, CAUTION_ASK, CAUTION_REFUSE };
+
+/* A cell can never spare its only node, so a question would have only one answer. */
+static enum caution caution_of(const struct arguments *arguments, const struct cell_home *home)
 {
-    if (refuses && impact->needs.len)
+    if (option_given(arguments, "--if-safe"))
+        return CAUTION_REFUSE;
+    return needs_no_question(arguments) || (home && home->file.node_count == 1) ? CAUTION_WARN
+                                                                                : CAUTION_ASK;
+}
+
+static int conclude(const struct arguments *arguments, const struct impact *impact,
+                    enum caution caution)
+{
+    const char *needs = text_string(&impact->needs), *doubt = text_string(&impact->doubt);
+    if (caution == CAUTION_REFUSE && needs[0])
         return complain("the node keeps running, because this would stop %s. Try again when pactfs "
                         "doctor finds nothing, or leave out --if-safe",
-                        text_string(&impact->needs));
-    if (refuses && impact->doubt.len)
+                        needs);
+    if (caution == CAUTION_REFUSE && doubt[0])
         return complain("the node keeps running, because it is not known what needs it: %s. See "
                         "pactfs doctor, or leave out --if-safe",
-                        text_string(&impact->doubt));
-    if (impact->needs.len)
-        fprintf(stderr, "pactfs: warning: this can stop %s\n", text_string(&impact->needs));
+                        doubt);
+    if (caution == CAUTION_ASK && needs[0])
+        return confirmed(arguments, "this would stop %s", needs) ? EXIT_DONE : EXIT_FAILED;
+    if (caution == CAUTION_ASK && doubt[0])
+        return confirmed(arguments,
+                         "this may stop a volume, because it is not known what needs the node: %s",
+                         doubt)
+                   ? EXIT_DONE
+                   : EXIT_FAILED;
+    if (needs[0])
+        fprintf(stderr, "pactfs: warning: this can stop %s\n", needs);
     return EXIT_DONE;
 }
 
@@ -125,16 +148,17 @@ int down_check(const struct arguments *arguments, const char *path)
                        : EXIT_DONE;
     struct cell_home *home = cell_home_at(path);
     struct impact impact = {.node = home ? home->file.node : 0};
+    const enum caution caution = caution_of(arguments, home);
     struct client own; /* a late answer must not be taken for that to the stop */
     if (impact.node && client_open(&own, path)) {
         find_impact(&impact, home, &own);
-        if (refuses && is_safe(&impact) && !dry_run(arguments))
+        if (caution != CAUTION_WARN && is_safe(&impact) && !dry_run(arguments))
             confirm_under_lock(&impact, home, &own);
         client_close(&own);
     } else {
         text_add(&impact.doubt, "its home cannot be read");
     }
-    int code = conclude(&impact, refuses);
+    int code = conclude(arguments, &impact, caution);
     text_free(&impact.needs);
     text_free(&impact.doubt);
     free(home);

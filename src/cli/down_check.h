@@ -7,9 +7,9 @@
 
 #include "admin/admin.h"
 
-/* Warns of the volumes and the registry that need the running node of the home `path`.
- * With --if-safe it refuses instead, also if it cannot find out: the result is then not EXIT_DONE.
- * --force alone skips the check. */
+/* Asks for confirmation if a volume or the registry needs the running node of the home `path`, or
+ * if it cannot find that out. With --if-safe it refuses instead; with --yes, and for a cell's only
+ * node, it warns. --force alone skips the check. EXIT_DONE: the node may stop. */
 int down_check(const struct arguments *arguments, const char *path);
 
 #endif

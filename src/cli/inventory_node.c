@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "admin/cell_client.h"
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/wait.h"
 #include "admin/waits.h"
@@ -291,11 +292,15 @@ static int take_steps(struct replacement *r)
     const char *old = answer_text(r->old, "name");
     json_auto_t *costs =
         costs_of_leaving(r->survey->home, (uint32_t)answer_number(r->old, "number"));
-    if (!dry_run(r->arguments) && json_get_string(costs, "loses") &&
-        !option_given(r->arguments, "--yes") &&
-        !costs_confirmed(r->arguments, costs, "replacing", old))
+    struct text loss = {0};
+    costs_add_removal(&loss, r->old);
+    r->accepts_loss =
+        option_given(r->arguments, "--yes") || loss.len || json_get_string(costs, "loses");
+    const bool may = !r->accepts_loss || needs_no_question(r->arguments) ||
+                     costs_confirmed(r->arguments, costs, text_string(&loss));
+    text_free(&loss);
+    if (!may)
         return EXIT_FAILED;
-    r->accepts_loss = option_given(r->arguments, "--yes") || json_get_string(costs, "loses");
     int code = each_volume(r, rename_in);
     if (code == EXIT_DONE && dry_run(r->arguments)) {
         code =

@@ -13,15 +13,26 @@
 #include "io/json.h"
 #include "node/client/errand.h"
 
-/* As a mount would: the session takes the position for its own. */
-static enum err ask_from(struct errand *errand, struct timeline_position position)
+static enum err ask_root(struct errand *errand)
 {
-    if (!remote_include(errand_remote(errand), position))
-        return ERR_FORKED;
     struct fs_op *op = &errand_request(errand)->op;
     op->code = FS_GETATTR;
     op->ino = FS_ROOT_INO;
     return errand_do(errand);
+}
+
+/* As a mount would: the session takes the position for its own. */
+static enum err ask_from(struct errand *errand, struct timeline_position position)
+{
+    return remote_include(errand_remote(errand), position) ? ask_root(errand) : ERR_FORKED;
+}
+
+bool take_lost_volume_answers(const struct volume_ref *volume)
+{
+    struct errand *errand = travellers_reach(volume);
+    const bool answers = errand && ask_root(errand) == OK;
+    (void)errand_close(errand);
+    return answers;
 }
 
 enum hoard_history take_lost_history(const struct volume_ref *volume, const struct copy_home *copy)
@@ -31,7 +42,7 @@ enum hoard_history take_lost_history(const struct volume_ref *volume, const stru
     if (copy_home_forked(copy))
         return HISTORY_LOST;
     if (!ancestry.count)
-        return HISTORY_KEPT;
+        return take_lost_volume_answers(volume) ? HISTORY_KEPT : HISTORY_UNHEARD;
     struct errand *errand = travellers_reach(volume);
     const enum err err = errand ? ask_from(errand, position) : ERR_UNREACHABLE;
     (void)errand_close(errand);

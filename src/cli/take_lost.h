@@ -17,6 +17,7 @@ enum hoard_history {
     HISTORY_UNHEARD, /* it does not answer */
 };
 
+bool take_lost_volume_answers(const struct volume_ref *volume);
 /* Of a hoard that no mount uses. It may ask the volume. */
 enum hoard_history take_lost_history(const struct volume_ref *volume, const struct copy_home *copy);
 

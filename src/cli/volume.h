@@ -52,11 +52,6 @@ json_t *volume_node_numbers(const struct cell_home *home, const char *const *wor
 void volume_print_missing(const char *indent, uint64_t missing, const struct contract *contract,
                           bool named);
 
-/* True when the one who typed it means it: --yes, or "yes" on a terminal. `doing` is what needs it,
- * as "deleting", and `name` its object. Says why not. */
-bool volume_confirmed(const struct arguments *arguments, const char *name, const char *doing,
-                      const char *question);
-
 /* --- volume_owner.c: where replicas may lie; else nothing --- */
 
 /* Into a request to make a volume of that contract: whose it is. */

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/resolve.h"
@@ -17,32 +18,14 @@
 
 #define CHANGE_MS 60000
 
-bool volume_confirmed(const struct arguments *arguments, const char *name, const char *doing,
-                      const char *question)
-{
-    char line[16] = "";
-    if (option_given(arguments, "--yes"))
-        return true;
-    if (!isatty(STDIN_FILENO)) {
-        complain("%s '%s' needs confirmation: run it on a terminal, or add --yes", doing, name);
-        return false;
-    }
-    printf("%s Type yes: ", question);
-    fflush(stdout);
-    if (fgets(line, sizeof line, stdin) && strcmp(line, "yes\n") == 0)
-        return true;
-    complain("nothing is changed");
-    return false;
-}
-
 static bool may_delete(const struct arguments *arguments, const json_t *volume)
 {
-    char question[256], bytes[32];
-    snprintf(question, sizeof question,
-             "Delete the volume '%.64s', with %s of data? Its mounts get errors from then on.",
-             answer_text(volume, "name"),
-             print_bytes(answer_number(volume, "live_bytes"), bytes, sizeof bytes));
-    return volume_confirmed(arguments, arguments->words[0], "deleting", question);
+    char bytes[32];
+    return confirmed(
+        arguments,
+        "this deletes the volume '%s', with %s of data; its mounts get errors from then on",
+        answer_text(volume, "name"),
+        print_bytes(answer_number(volume, "live_bytes"), bytes, sizeof bytes));
 }
 
 struct users {
@@ -79,11 +62,10 @@ int volume_delete(const struct arguments *arguments, const struct cell_home *hom
     const struct volume_id id = volume_id_of(volume);
     const char *name = id.name;
     int code = answer_ok(volume) ? EXIT_DONE : complain_answer(volume);
-    const bool can_confirm =
-        dry_run(arguments) || option_given(arguments, "--yes") || isatty(STDIN_FILENO);
+    const bool can_confirm = needs_no_question(arguments) || isatty(STDIN_FILENO);
     if (code == EXIT_DONE && can_confirm && !answer_number(volume, "deleted"))
         warn_of_clients(home, volume);
-    if (code == EXIT_DONE && !dry_run(arguments) && !may_delete(arguments, volume))
+    if (code == EXIT_DONE && !may_delete(arguments, volume))
         code = EXIT_FAILED;
     json_decref(volume);
     if (code != EXIT_DONE)
@@ -124,9 +106,8 @@ int volume_restore(const struct arguments *arguments, const struct cell_home *ho
 int volume_purge(const struct arguments *arguments, const struct cell_home *home)
 {
     const char *name = arguments->words[0];
-    if (!dry_run(arguments) &&
-        !volume_confirmed(arguments, arguments->words[0], "purging",
-                          "Erase the deleted volume? It cannot be restored then."))
+    if (!confirmed(arguments, "this erases the deleted volume '%s', which cannot be restored then",
+                   name))
         return EXIT_FAILED;
     json_t *request = cell_request("volume-purge", "volume", name);
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), CHANGE_MS);

@@ -11,6 +11,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/wait.h"
@@ -363,9 +364,10 @@ static int move_to_cell(struct moving *moving)
             moving->arguments, answer, "move '%s' to the cell '%s'%s", moving->name, moving->cell,
             json_get_true(moving->offer, "versions") ? ", without old versions of files" : "");
     if (!answer && json_get_true(moving->offer, "versions") &&
-        !volume_confirmed(moving->arguments, moving->arguments->words[0],
-                          "old versions of files stay behind, so moving",
-                          "The new cell gets files and snapshots, but no old versions. Move?"))
+        !confirmed(moving->arguments,
+                   "the new cell gets the files and snapshots of '%s', but old versions of files "
+                   "stay behind",
+                   moving->name))
         return EXIT_FAILED;
     answer = answer ? answer : begin(moving);
     if (!answer && !moving->json)

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/volume_state.h"
@@ -321,9 +322,10 @@ static bool may_lose_versions(const struct arguments *arguments, const json_t *v
     if (!volume_contract(volume, &contract) || contract.versions == VERSIONS_NONE ||
         contract_offers(&contract, FEATURE_MOVE, "", &why) != OK || json_object_get(volume, "move"))
         return true;
-    return volume_confirmed(
-        arguments, arguments->words[0], "the new replica may lack old versions of files, so moving",
-        "The new replica gets files and snapshots, but may lack old versions of files. Move?");
+    return confirmed(
+        arguments,
+        "the new replica of '%s' gets its files and snapshots, but may lack old versions of files",
+        answer_text(volume, "name"));
 }
 
 /* The new replica is a copy of the primary's, and the one that goes may be the last with them. */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/volume.h"
@@ -181,16 +182,14 @@ static json_t *with_source(json_t *answer, const char *source)
 static int release(const struct arguments *arguments, const struct cell_home *home)
 {
     const char *name = arguments->words[0];
-    char question[256];
     if (option_given(arguments, "--node")) {
         complain("--release follows a rescue, and chooses no replica: leave --node out");
         return EXIT_USAGE;
     }
-    snprintf(question, sizeof question,
-             "Release the chunks that the rescued '%.64s' does not use? They hold the data that "
-             "only the lost replicas knew of, and stay in quarantine for a week.",
-             name);
-    if (!dry_run(arguments) && !volume_confirmed(arguments, name, "releasing", question))
+    if (!confirmed(arguments,
+                   "this releases the chunks that the rescued '%s' does not use. They hold the "
+                   "data that only the lost replicas knew of, and stay in quarantine for a week",
+                   name))
         return EXIT_FAILED;
     json_t *request = cell_request("volume-release", "volume", name);
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), RESCUE_MS);
@@ -209,7 +208,7 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
 {
     const char *name = arguments->words[0], *node = option_value(arguments, "--node");
     bool json = option_given(arguments, "--json");
-    char question[512], chosen[96] = "", source[RECORD_NAME_MAX];
+    char chosen[96] = "", source[RECORD_NAME_MAX];
     if (option_given(arguments, "--release"))
         return release(arguments, home);
     json_t *refusal = check_standby(arguments, home, source);
@@ -233,11 +232,10 @@ int volume_rescue(const struct arguments *arguments, const struct cell_home *hom
     if (dry_run(arguments))
         return dry_run_report(arguments, seen, "let '%s' continue from the replica of node %llu",
                               name, answer_number(seen, "node"));
-    snprintf(question, sizeof question,
-             "Continue '%.64s' from that replica? Do so only if the replicas that served last are "
-             "permanently lost.",
-             name);
-    if (!volume_confirmed(arguments, name, "rescuing", question)) {
+    if (!confirmed(arguments,
+                   "'%s' would continue from that replica, without the later changes. Do so only "
+                   "if the replicas that served last are permanently lost",
+                   name)) {
         json_decref(seen);
         return EXIT_FAILED;
     }

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
@@ -140,38 +140,27 @@ static void add_costs(struct text *costs, const json_t *answer, const struct cha
                  survived);
 }
 
-static bool confirm_deletions(const struct change *c, const json_t *foreseen)
-{
-    struct text deletions = {0}, question = {0};
-    if (answer_ok(foreseen))
-        add_deletions(&deletions, foreseen, c);
-    if (deletions.len) {
-        add_costs(&question, foreseen, c);
-        text_add(&question, ". Go on?");
-        printf("This will ");
-    }
-    const bool confirmed = !deletions.len || volume_confirmed(c->arguments, c->name, "changing",
-                                                              question.data + strlen("; "));
-    text_free(&deletions);
-    text_free(&question);
-    return confirmed;
-}
-
-/* Scripts are only warned of deletions, but never give up a multi-site replica's unsent changes
- * without --yes. False: it was told why not. */
+/* False: it was told why not. */
 static bool confirm(const struct change *c, json_t *request)
 {
-    const bool asks = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) &&
-                      !option_given(c->arguments, "--yes") && !option_given(c->arguments, "--json");
-    const bool is_lazy = contract_is_lazy(&c->after);
+    const bool is_lazy = contract_is_lazy(&c->after), asks = !needs_no_question(c->arguments);
     if (dry_run(c->arguments) || (!asks && !is_lazy))
         return true;
     json_auto_t *foreseen = costs_foresee(c->home, request);
+    struct text deletions = {0}, loss = {0};
     if (is_lazy)
         costs_limit(c->arguments, foreseen, request);
-    if (asks && !json_get_string(foreseen, "loses"))
-        return confirm_deletions(c, foreseen);
-    return costs_confirmed(c->arguments, foreseen, "changing", c->name);
+    add_deletions(&deletions, foreseen, c);
+    if (deletions.len)
+        text_add(&loss, "this will %s", deletions.data + strlen("; "));
+    /* A refusal may be temporary, and the request would then delete without confirmation. */
+    const bool may =
+        asks && !answer_ok(foreseen) && (loss.len || c->after.replicas < c->before.replicas)
+            ? print_answer(json_incref(foreseen)) == EXIT_DONE
+            : costs_confirmed(c->arguments, foreseen, text_string(&loss));
+    text_free(&deletions);
+    text_free(&loss);
+    return may;
 }
 
 /* --- the answer --- */

@@ -39,7 +39,7 @@ PARTS = {
         pactfs volume create work replicas=2 --home /srv/one; mkdir /srv/work; mount -t pactfs lab/work /srv/work
         posix {SKIPS} /srv/work {TOPICS}; fsx --no-zero-range --ops 2000 /srv/work/f
         exec 3>/srv/work/open; pactfs handover --all; echo kept >&3; exec 3>&-; umount /srv/work
-        mount -t pactfs lab/work /srv/work; grep kept /srv/work/open; umount /srv/work; pactfs down /srv/two; pactfs down /srv/one''',
+        mount -t pactfs lab/work /srv/work; grep kept /srv/work/open; umount /srv/work; pactfs down /srv/two --yes; pactfs down /srv/one --yes''',
 }
 
 

@@ -88,8 +88,8 @@ class Systemd(machines.Case):
         self.install()
         alpha = self.all[0]
         in_unit = f'test "$(systemctl show --value -p MainPID {UNIT})" = "$(pactfs status --json | grep -o \'"pid": *[0-9]*\' | head -n 1 | tr -dc 0-9)"'
-        for options in ('', 'cell:lab --rebuild-index', '--listen 10.0.0.1:4800'):
-            alpha.good(f'pactfs down; test "$(systemctl is-active {UNIT})" = inactive')
+        for options in ('', 'cell:lab --rebuild-index --yes', '--listen 10.0.0.1:4800'):
+            alpha.good(f'pactfs down --yes; test "$(systemctl is-active {UNIT})" = inactive')
             alpha.good(f'pactfs up {options}')
             alpha.good(in_unit)
             line = alpha.good(f'cat /proc/$(systemctl show --value -p MainPID {UNIT})/cmdline')
@@ -97,11 +97,11 @@ class Systemd(machines.Case):
         alpha.good('test ! -e ~/.local/share/pactfs')
 
         # A unit that cannot start: up fails, and down ends its retries.
-        alpha.good('pactfs down; ip address flush dev eth0')
+        alpha.good('pactfs down --yes; ip address flush dev eth0')
         failed = alpha.run('pactfs up')
         self.assertEqual(failed.returncode, 1)
         self.assertIn('10.0.0.1', alpha.good(re.search('journalctl.*', failed.stdout)[0] + ' -n 8'))
-        alpha.good(f'pactfs down; systemctl restart lan; test "$(systemctl is-active {UNIT})" != activating; pactfs up')
+        alpha.good(f'pactfs down --yes; systemctl restart lan; test "$(systemctl is-active {UNIT})" != activating; pactfs up')
 
         before = alpha.good('cat /etc/fstab')
         self.assertIn(f'home={HOME}', before, 'a later join must not redirect the mount')

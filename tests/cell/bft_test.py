@@ -65,7 +65,7 @@ class Bft(cell.Mounting):
         self.whole(a, b, c, d)
         d.end(signal.SIGKILL)
         first = self.good(a, 'volume-show', volume='v')['uuid']
-        self.pactfs('leave', 'd', code=1, says=['--on'])
+        self.pactfs('leave', 'd', '--yes', code=1, says=['--on'])
         self.pactfs('volume', 'set', 'v', '--on', 'a,b,c,e', at=1, code=1, says=['key of its owner'])
         self.pactfs('volume', 'set', 'v', '--on', 'a,b,d,e', code=1, says=['d is unreachable'])
         self.pactfs('volume', 'set', 'v', '--on', 'a,b,c,e', says=['e replaces d'])
@@ -76,7 +76,7 @@ class Bft(cell.Mounting):
         self.bad(a, 'volume-replace', volume='v', charter=shown['charter'], amendment=forged, code='PERM')
         self.bad(a, 'volume-replace', volume='v', charter=shown['charter'])  # back to the first replicas
         self.assertEqual(os.listdir(before.where), ['file'])
-        self.pactfs('leave', 'd')
+        self.pactfs('leave', 'd', '--yes')
 
         c.end(signal.SIGKILL)  # now the successor is needed
         with open(os.path.join(before.where, 'file'), 'a', encoding='utf-8') as file:

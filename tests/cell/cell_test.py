@@ -350,7 +350,7 @@ class Three(cell.Case):
         self.last_member(a, b)
 
     def rescue(self, node, code):
-        done = subprocess.run([os.environ['PACTFS'], 'up', node.home, '--rescue-registry'], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+        done = subprocess.run([os.environ['PACTFS'], 'up', node.home, '--rescue-registry', '--yes'], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               text=True, timeout=cell.PATIENCE_S, check=False)
         self.assertEqual(done.returncode, code, done.stdout)
         return done.stdout

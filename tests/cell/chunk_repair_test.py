@@ -103,7 +103,7 @@ class Small(Repairing):
         self.wait_until_whole([node for node in self.nodes if node is not lost], 2)
         self.assertRegex(self.good(self.primary(first), 'metrics')['text'], r'pactfs_volume_chunk_copies_repaired_total{volume="v"} [1-9]')
         self.assert_reads(34)
-        self.pactfs(first, 'leave', lost.name, says=['has left the cell'])
+        self.pactfs(first, 'leave', lost.name, '--yes', says=['has left the cell'])
 
     def test_writers_go_on_while_a_node_is_down(self):
         self.cell_on_disks(3, 400)
@@ -128,7 +128,7 @@ class Small(Repairing):
         fourth = cell.Node(self.top, 'd')
         self.pactfs(fourth, 'join', self.invite(), '--listen', fourth.address, '--rack', 'y', '--no-start', code=2, says=['running node'])
         self.disk('d', 400)
-        self.addCleanup(subprocess.run, [PACTFS, 'down', fourth.home], capture_output=True, check=False)
+        self.addCleanup(subprocess.run, [PACTFS, 'down', fourth.home, '--yes'], capture_output=True, check=False)
         self.pactfs(fourth, 'join', self.invite(), '--listen', fourth.address, '--name', 'd', '--rack', 'z')
         self.assertRegex(self.pactfs(first, 'node', 'list', '--where', 'rack=z'), r' d .* rack=z\n')
         self.pactfs(first, 'volume', 'create', 'v', 'data=chunks', 'replicas=2', 'least=1', '--on', 'rack=x')
@@ -219,7 +219,7 @@ class Large(Repairing):
         self.nodes.remove(lost)
         self.wait_until_whole(self.nodes)
         print(f'{megabytes} MiB of copies were back {time.monotonic() - began:.1f} s after their node counted as lost')
-        self.pactfs(self.nodes[0], 'leave', lost.name)
+        self.pactfs(self.nodes[0], 'leave', lost.name, '--yes')
         shutil.rmtree(f'{lost.home}/chunks')
 
         self.disk('g', 1800)

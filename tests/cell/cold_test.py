@@ -85,7 +85,7 @@ class Coded(Cold):
         self.assertLessEqual(sum(self.on_disk()[first]), 1.55 * CHUNK)
         self.wait_for('it is counted', lambda: self.counted().get('coded_bytes'))
         self.pactfs('volume', 'show', 'v', says='MiB erasure coded')
-        self.pactfs('leave', 'f', code=1, says='6 fragments')
+        self.pactfs('leave', 'f', '--yes', code=1, says='6 fragments')
         if megabytes == 200:
             self.wait_for('all is coded', lambda: 1.5 <= sum(map(sum, self.on_disk().values())) / MIB / megabytes <= 1.55)
             print('chunks on disk / data:', sum(map(sum, self.on_disk().values())) / MIB / megabytes)

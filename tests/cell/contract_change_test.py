@@ -37,7 +37,7 @@ class Changing(site.Case):
     def change(self, mount, *words):
         """Returns the warnings of a change for which the mount restarts."""
         old = self.node.release_mount(mount)
-        said = self.node.run('volume', 'set', 'v', *words).stderr
+        said = self.node.run('volume', 'set', 'v', *words, '--yes').stderr
         self.node.await_successor(mount, old)
         return said
 
@@ -61,7 +61,7 @@ class Changing(site.Case):
                              ('preset=large', 'pactfs volume set v data=chunks'), ('preset=edge', 'create a volume with preset = edge')):
             self.assertIn(advice, self.refusal(word), word)
 
-    def test_deleting_asks_on_a_terminal_and_warns_elsewhere(self):
+    def test_deleting_asks_on_a_terminal_and_fails_elsewhere(self):
         self.node.create('v', 'replicas=1', 'versions=write(30d)', 'snapshots=daily*7')
         code, said = self.on_terminal(b'no\n', 'versions=none')
         self.assertEqual(code, 1)
@@ -69,14 +69,18 @@ class Changing(site.Case):
         self.assertIn('versions write(30d)', self.contract_line())
         self.assertEqual(self.on_terminal(b'', 'size=1G')[0], 0)
         self.assertEqual(self.on_terminal(b'yes\n', 'versions=write(1d)')[0], 0)
-        self.assertIn('delete scheduled snapshots', self.node.run('volume', 'set', 'v', 'snapshots=none', '--json').stderr)
-        self.assertIn('warning: this will delete all versions', self.node.run('volume', 'set', 'v', 'versions=none').stdout)
+        before = self.contract_line()
+        for words in ['versions=write(1s)'], ['snapshots=daily*1', '--json']:
+            self.assertRegex(self.refusal(*words), 'this will delete .* add --yes')
+        self.assertEqual(self.contract_line(), before)
+        self.assertIn('delete scheduled snapshots', self.node.run('volume', 'set', 'v', 'snapshots=none', '--json', '--yes').stderr)
+        self.assertIn('warning: this will delete all versions', self.node.run('volume', 'set', 'v', 'versions=none', '--yes').stdout)
 
     def test_show_has_every_changed_key(self):
         self.node.create('v', 'replicas=1')
         self.assertEqual(self.contract_line().split(), 'contract strong: 1 replica, min-replicas 1, read primary, failover 2s, replace 10m'.split())
         words = ['size=777G', 'cache=write-through+update', 'grace=17s', 'isolate=2pl', 'commit=3pc', 'page-cache=off', 'mount=auto', 'guests=read']
-        self.node.run('volume', 'set', 'v', *words)
+        self.node.run('volume', 'set', 'v', *words, '--yes')
         for word in words:
             self.assertIn(word.replace('=', ' '), self.contract_line())
 

@@ -66,7 +66,7 @@ class Grammar(site.Case):
         self.assertFalse(os.path.exists(self.path('list')))
         machine.run('mount', where)
         machine.expect_exit()
-        self.assertTrue(other.json('down', '--home', machine.home)['ok'])
+        self.assertTrue(other.json('down', '--home', machine.home, '--yes')['ok'])
         self.assertFalse(os.path.ismount(where))
 
     def test_what_a_new_user_is_told(self):
@@ -130,7 +130,7 @@ class Grammar(site.Case):
         self.machine('n4').join(first)
         self.assertNotRegex(first.run('node', 'list').stdout, r' 0\.1\s|Versions differ')
         old.expect_exit()
-        first.run('node', 'replace', 'n3', 'n4')
+        first.run('node', 'replace', 'n3', 'n4', '--yes')
 
     def test_replace_a_node(self):
         first, old, third, new = self.cell(4)
@@ -148,7 +148,7 @@ class Grammar(site.Case):
         self.assertIn("would pin 'work' to n1,n4", first.run('node', 'replace', 'n2', 'n4', '--dry-run').stdout)
         self.assertEqual([row['name'] for row in first.json('volume', 'show', 'work')['on']], ['n1', 'n2'])
         old.expect_exit()
-        self.assertTrue(first.json('node', 'replace', 'n2', 'n4')['ok'])
+        self.assertTrue(first.json('node', 'replace', 'n2', 'n4', '--yes')['ok'])
         self.assertEqual([row['name'] for row in first.json('node', 'list')['nodes']], ['n1', 'n3', 'n4'])
         first.wait_healthy('work')
         self.assertEqual(replicas(new), [('both', True), ('work', True)])

@@ -212,6 +212,7 @@ class Use(Case):
         self.assertIn('cancelled', self.jobs('wait', job, code=125).stderr)
         subprocess.run(['flock', f'{self.work}/held', 'true'], timeout=cell.PATIENCE_S, check=True)  # its processes are gone
         self.assertIn('would remove 1 job', self.jobs('delete', job, '--dry-run').stdout)
+        self.assertRegex(self.jobs('delete', code=1).stderr, r'deletes \d+ ended job.*add --yes')
         self.assertIn('has ended', self.jobs('cancel', job, code=1).stderr)
         with subprocess.Popen([self.program, 'run', self.queue, '--on', 'nowhere', '--', 'true'], stderr=subprocess.PIPE, text=True) as run:
             job = JOB_ID.search(run.stderr.readline())[0]  # it says why it waits

@@ -67,6 +67,9 @@ class Loss(Mounting):
         number, = set(self.kept().values())
         self.assertIn(f' recover {number}', self.command('status'))
         self.command('unsent', 'delete', number, '--dry-run')
+        unasked = subprocess.run([PACTFS, 'unsent', 'delete', number, '--home', self.nodes[0].home], stdin=subprocess.DEVNULL, capture_output=True,
+                                 text=True, timeout=PATIENCE_S, check=False)
+        self.assertRegex(unasked.stderr, 'only copy.*add --yes')
         self.command('unsent', 'recover', number, f'{self.top}/out')
         self.assertEqual(Path(self.top, 'out/files/changed').read_bytes(), b'new text')
         self.assertEqual([json.loads(line)['change'] for line in Path(self.top, 'out/changes').read_bytes().splitlines()], ['write', 'setattr'])

@@ -73,7 +73,7 @@ class Ring(cell.Case):
         lab.end(signal.SIGKILL)
         cells.pop().end(signal.SIGKILL)  # one that stays away
         lab.address = f'127.0.0.2:{cell.free_port()}'
-        self.addCleanup(self.pactfs, None, 'down', lab.home)
+        self.addCleanup(self.pactfs, None, 'down', lab.home, '--yes')
         began = time.monotonic()
         self.pactfs(None, 'up', lab.home, '--listen', lab.address)
         self.wait_for('the new address', lambda: self.good(lab, 'ring-show').get('replicas'))
@@ -130,7 +130,7 @@ class Ring(cell.Case):
         self.pactfs(lab.home, 'ring', 'join', self.pactfs(oslo.home, 'ring', 'invite').strip())
         self.wait_for('the mount knows the ring', lambda: os.path.exists(f'{home}/ring'))
         lab.end(signal.SIGKILL)
-        self.addCleanup(self.pactfs, None, 'down', lab.home)
+        self.addCleanup(self.pactfs, None, 'down', lab.home, '--yes')
         self.pactfs(None, 'up', lab.home, '--listen', f'127.0.0.2:{cell.free_port()}')
         subprocess.run(['mkdir', f'{mount.where}/after'], check=True, timeout=cell.PATIENCE_S)
         self.assertEqual(sorted(os.listdir(mount.where)), ['after', 'before'])

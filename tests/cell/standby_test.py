@@ -98,7 +98,7 @@ class Standby(Sites):
         for flags in '--yes', '--force --yes', '--force --dry-run':
             self.refused(cloud, f'volume rescue work {flags}', 'pactfs standby promote work')
         self.refused(cloud, 'standby delete work --yes', "in the cell 'lab'")
-        self.refused(cloud, 'standby promote work --force', "'work' needs confirmation")
+        self.refused(cloud, 'standby promote work --force', "last changes to 'work' may be missing after the promotion. That needs confirmation")
         self.refused(cloud, 'node delete cloud2 --dry-run', 'standby delete work')
         self.refused(cloud, f'mount work {self.path("never")}', 'has its standby')
         lab[0].run('volume', 'move', 'work', '--cancel', code=None)

@@ -64,7 +64,7 @@ class Mirror(cell.Mounting):
         self.pactfs('volume', 'show', 'v', says=[f'replica on {self.backup.name} lacks the latest changes', 'rescue v'])
         for words in (['status'], ['volume', 'list']):
             self.wait_for('it is not called healthy', lambda: 'CALLS WAIT' in self.pactfs(*words))
-        self.pactfs('leave', self.primary.name, code=1, says=['lacks the latest changes', 'rescue v'])
+        self.pactfs('leave', self.primary.name, '--yes', code=1, says=['lacks the latest changes', 'rescue v'])
         self.pactfs('volume', 'rescue', 'v', '--node', self.witness.name, '--yes', code=1, says=['no complete replica'])
         self.pactfs('volume', 'rescue', 'v', '--yes', says=[f'only on {self.primary.name}, will be lost', 'witness on'])
         self.assertEqual(os.listdir(mount.where), ['old'])

@@ -58,7 +58,7 @@ class Waits(Moves):
 
     def test_the_last_member_leaves(self):
         lab = self.new_cell('lab', 2)
-        self.pactfs(lab[1].home, 'leave', 'lab1', says='has left the cell')
+        self.pactfs(lab[1].home, 'leave', 'lab1', '--yes', says='has left the cell')
         lab[0].expect_exit()
         self.pactfs(lab[1].home, 'node', 'set', 'lab2', 'rack=r1')  # the registry takes changes
 

@@ -170,7 +170,7 @@ class Round:
         listed = self.cell.ask(self.submitter.machine, 'job', 'list', self.queue)['jobs']
         for job in self.jobs:
             self.judge(job, [one for one in listed if one['command'][4] == str(job.number)])
-        self.cell.command(self.submitter.machine, 'job', 'delete', self.queue)
+        self.cell.command(self.submitter.machine, 'job', 'delete', self.queue, '--yes')
 
     def require(self, job: Job, holds: object, what: str) -> None:
         if not holds:

@@ -122,7 +122,7 @@ class Bad(volume.Case):
     def test_rebuild_index(self):
         data = os.urandom(1 << 20)
         self.make_volume(data, files=3)
-        self.good('up', self.home, '--mount', self.mount, '--rebuild-index')
+        self.good('up', self.home, '--mount', self.mount, '--rebuild-index', '--yes')
         self.assertGreater(self.status()['store']['replayed_records'], 0)
         for i in range(3):
             with open(os.path.join(self.mount, f'file{i}'), 'rb') as file:
@@ -134,7 +134,7 @@ class Bad(volume.Case):
         self.bad('trash', 'list', self.mount, says=['.snapshots'])
         self.bad('restore', self.mount, '--at', 'before', says=['whole volume', '.snapshots'])
         self.good('down', self.home)
-        self.good('up', self.home, '--mount', self.mount, '--rebuild-index')
+        self.good('up', self.home, '--mount', self.mount, '--rebuild-index', '--yes')
         with open(os.path.join(self.mount, '.snapshots/before/file0'), 'rb') as file:
             self.assertEqual(file.read(), data)
         self.bad('up', self.home, '--rebuild-index', says=['is running', 'pactfs down'])

@@ -73,7 +73,7 @@ class Dashboard(unittest.TestCase):
         self.assertEqual([(step['text'].partition(',')[0], step['command']) for matter in state['matters'] for step in matter['steps']],
                          [('On b', 'pactfs up cell:home'), ('On this machine', 'pactfs doctor')])
         state = self.state(node(1, 'a'), node(2, 'b', home='/my home', certificate={'not_after': NOW // 1000}), node(3, 'c'))
-        self.assertEqual(state['matters'][0]['steps'], [{'text': 'On b:', 'command': "pactfs down '/my home'; pactfs up '/my home'"}])
+        self.assertEqual(state['matters'][0]['steps'], [{'text': 'On b:', 'command': "pactfs down '/my home' --force; pactfs up '/my home'"}])
 
     def test_two_of_three_are_dead(self):
         """The registry still lists c as alive, because it was lost with c."""

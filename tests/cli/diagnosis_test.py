@@ -91,19 +91,19 @@ FAULTS = [
     (lambda c: c.status[3].update(read_only=True), ['repair-disk', JOIN]),
     (lambda c: c.lose(2), ['start-machine', JOIN]),
     (lambda c: (c.lose(2), c.nodes[2].update(alive=True)), ['wait']),
-    (lambda c: (c.lose(1, 2), c.lose_registry()), ['start-machine', 'down /3; up /3 --rescue-registry']),
-    (Cell.lose_registry, ['wait', 'down /1; down /2; down /3; up /3 --rescue-registry']),
+    (lambda c: (c.lose(1, 2), c.lose_registry()), ['start-machine', 'down /3 --force; up /3 --rescue-registry --yes']),
+    (Cell.lose_registry, ['wait', 'down /1 --force; down /2 --force; down /3 --force; up /3 --rescue-registry --yes']),
     (Cell.strand, ['volume rescue v --node n3 --yes --home /1']),
     (lambda c: c.status[2]['registry'].update(space_alarm=True), ['wait']),
     (lambda c: [status['registry'].update(quorum=QUORUM) for status in c.status.values()], ['repair-member']),
     (lambda c: c.status[1].update(unreachable=[2]), ['repair-link']),
     (lambda c: c.volume.update(health='degraded', evidence=[{'stalls': {'count': n, 'ms': 600 * n}} for n in (0, 20, 0)]), ['inspect-disk']),
-    (lambda c: c.copy_home(2, 200), ['down /2']),
+    (lambda c: c.copy_home(2, 200), ['down /2 --force']),
     (lambda c: c.nodes[2].update(clock_ms=-60_000), ['set-clock']),
     (lambda c: c.status[2].update(clock={'state': 'outvoted', 'skew_ms': 900_000}), ['set-clock']),
     (lambda c: c.status[2].update(waits=[wait(remedy='Make room.', command=['clean', 'v'])]), ['clean v --home /1']),
     (lambda c: c.status[2].update(wire={'version': 3}), ['upgrade']),
-    (lambda c: c.status[2].update(certificate={'not_after': NOW + DAY}), ['down /2; up /2']),
+    (lambda c: c.status[2].update(certificate={'not_after': NOW + DAY}), ['down /2 --force; up /2']),
     (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'ok', 'total': 100, 'available': 1}]), ['free-space']),
     (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'unavailable'}]), ['repair-disk', 'disk delete /d --home /2']),
     (lambda c: c.disks.append({'path': '/d', 'number': 7, 'node': 9}), ['disk add /d --home /1']),
@@ -255,9 +255,9 @@ class Diagnosis(unittest.TestCase):
     def test_registry_of_one_node(self):
         (cell := Cell(1)).lose_registry()
         cell.status[1]['unregistered'] = True
-        self.check(cell, 'down /1; up /1 --rescue-registry')
+        self.check(cell, 'down /1 --force; up /1 --rescue-registry --yes')
         cell.stop(1, sole_member=True, embedded=True)
-        self.check(cell, 'up /1', 'up /1 --rescue-registry')
+        self.check(cell, 'up /1', 'up /1 --rescue-registry --yes')
 
     def test_member_that_has_not_heard_of_the_others(self):
         cell = Cell()
@@ -267,7 +267,7 @@ class Diagnosis(unittest.TestCase):
 
     def test_key_holders_are_lost(self):
         install = '-m 600 KEY /4/tls/ca.key'
-        for count, without_key, with_key in (5, 'new-cell', JOIN.replace('/1', '/4')), (6, 'leave n1 --home /4', 'leave n1 --home /4'):
+        for count, without_key, with_key in (5, 'new-cell', JOIN.replace('/1', '/4')), (6, 'leave n1 --yes --home /4', 'leave n1 --yes --home /4'):
             (cell := Cell(count)).lose(1, 2, 3)
             for status in cell.status.values():
                 status['certificate'] = {'authority_key': False}
@@ -298,7 +298,7 @@ class Diagnosis(unittest.TestCase):
 
     def test_replacing_a_node(self):
         (cell := Cell(4)).lose(3)
-        self.check(cell, 'start-machine', 'leave n3 --home /1')
+        self.check(cell, 'start-machine', 'leave n3 --yes --home /1')
         cell.volume.update(on=[{'node': number} for number in (1, 2, 3)], contract='preset = mirror\nwitness = n3')
         self.check(cell, 'start-machine', 'volume set v witness=n4 --on n1,n2,n4 --home /1')
         cell.nodes[4]['joining'] = True
@@ -312,7 +312,7 @@ class Diagnosis(unittest.TestCase):
     def test_a_successor_cannot_leave(self):
         (cell := Cell(5)).lose(4)
         cell.volume.update(on=[{'node': number} for number in (1, 2, 3, 4)], on_labels='fast')
-        self.check(cell, 'start-machine', 'leave n4 --home /1')
+        self.check(cell, 'start-machine', 'leave n4 --yes --home /1')
         cell.nodes[3]['leaving'] = True
         self.check(cell, 'start-machine', 'move-replica')
 

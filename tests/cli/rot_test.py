@@ -77,7 +77,7 @@ class Rot(volume.Case):
         with open(index, 'r+b') as file:
             file.write(os.urandom(20000))
         self.bad('scrub', self.home, code=4, says=['index', 'damaged', 'pactfs up'])
-        self.good('up', self.home, '--mount', self.mount, '--rebuild-index')
+        self.good('up', self.home, '--mount', self.mount, '--rebuild-index', '--yes')
         self.check(contents, 'rebuilt')
         self.assertIn('clean', self.good('scrub', self.home))
 

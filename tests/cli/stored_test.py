@@ -83,7 +83,7 @@ class Stored(volume.Case):
             archive.extractall(self.top)
         home = f'{self.top}/h{number}'
         self.assertEqual(read(f'{home}/volume/format')[:2], bytes([8, number]))  # its first field
-        for more in ((), ('--rebuild-index',)):  # by the index as it was stored, and from the log alone
+        for more in ((), ('--rebuild-index', '--yes')):  # by the index as it was stored, and from the log alone
             self.good('up', home, '--mount', self.mount, *more)
             self.look()
             self.assertEqual(os.getxattr(self.mount, 'system.pactfs.snapshots.mkdir'), b'anywhere')  # as they were made

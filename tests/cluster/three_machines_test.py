@@ -52,7 +52,7 @@ class ThreeMachines(unittest.TestCase):
             self.assertLess(machine.umount(where), 20)
             self.assertFalse(os.path.ismount(where))
         for machine in (self.a, self.b, self.c):
-            machine.run('down', machine.home)
+            machine.run('down', machine.home, '--yes')
             self.assertTrue(mm.wait_gone(machine.pid), 'the node did not end')
             machine.pid = 0
 

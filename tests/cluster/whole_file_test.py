@@ -274,6 +274,7 @@ class WholeFile(unittest.TestCase):
         self.assertIn('no unpublished changes', self.pactfs('cache', 'delete', '../state', code=1))
         for name, draft in saved.items():
             self.assertIn('would discard', self.pactfs('cache', 'delete', draft['id'], '--dry-run'))
+            self.assertIn('add --yes', self.pactfs('cache', 'delete', draft['id'], code=1))
             self.assertIn('would', self.pactfs('cache', 'recover', draft['id'], f'{here}/{name}', '--dry-run'))
             self.pactfs('cache', 'recover', draft['id'], f'{here}/{name}')
         self.assertTrue(read(f'{there}/new') == DATA[:3 * MIB])

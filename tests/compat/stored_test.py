@@ -96,7 +96,7 @@ class Stored(Fixture):
         self.unpack('local')
         self.assertEqual(self.formats(), self.local_formats)
         for name, tree in self.expected['local'].items():
-            for more in ((), ('--rebuild-index',)):  # by the stored index, and from the log alone
+            for more in ((), ('--rebuild-index', '--yes')):  # by the stored index, and from the log alone
                 with self.subTest(name=name, more=more):
                     machine.home = f'{self.top}/{name}'
                     machine.run('up', machine.home, '--mount', f'{self.top}/mount', *more)

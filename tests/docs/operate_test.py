@@ -207,7 +207,7 @@ class Operate(site.Case):
         spare.address = f'127.0.0.1:{free_port()}'
         self.one(spare, 'pactfs down HOME')
         spare.expect_exit()
-        alpha.run('leave', 'spare')
+        alpha.run('leave', 'spare', '--yes')
 
         gamma.kill()
         self.one(alpha, 'pactfs invite')

@@ -144,8 +144,9 @@ class Machine:
         return self.start('up', self.home, *words, **options)
 
     def down(self, *words):
+        """A node stops even if the cell needs it, unless `words` say otherwise. Release 0.6 has no --yes for that."""
         family = self.release()
-        self.run('down', self.home, *words)
+        self.run('down', self.home, *(words or ['--force'] * os.path.exists(f'{self.home}/cell.json')))
         assert all(map(wait_gone, family)), f'node {self.name} still runs'
 
     def kill(self):

@@ -308,7 +308,7 @@ class Story(unittest.TestCase):
         self.run_only(0, 3)
         cluster.wait('the advice', lambda: 'pactfs leave pactfs-0' in log_of('pactfs-0', 'join'))
         self.assertFalse(os.path.exists(f'{DISKS}/pactfs-0/home/cell.json'))
-        pactfs('leave', 'pactfs-0')
+        pactfs('leave', 'pactfs-0', '--yes')
         wait_ready('cell', 3)
         self.assertEqual(set(map(cell_of, NODES)), {self.cell})
         cluster.wait('three replicas', lambda: sorted(
@@ -319,7 +319,7 @@ class Story(unittest.TestCase):
         cluster.create(disk_for('pactfs-3'))
         cluster.kubectl('-n', 'pactfs', 'scale', 'statefulset', 'pactfs', '--replicas=4')
         wait_ready('cell', 4)
-        pactfs('leave', 'pactfs-3')
+        pactfs('leave', 'pactfs-3', '--yes')
         cluster.wait('the node to know it', lambda: os.path.exists(f'{DISKS}/pactfs-3/home/tls/revoked'))
         cluster.kubectl('-n', 'pactfs', 'delete', 'pod', 'pactfs-3')
         cluster.wait('the advice', lambda: cluster.get(f'{OURS}/pods/pactfs-3') and "delete this pod's claim" in log_of('pactfs-3', 'join'))

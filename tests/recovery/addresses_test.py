@@ -94,7 +94,7 @@ class NewAddresses(site.Case):
             until('etcd has three members', lambda: len(new[0].json('status', code=None)['registry']['members']) == 3)
             node.expect_exit()
             # A change of etcd's members can time out the next request, which then says to ask again.
-            until(f'{node} has left', lambda: new[0].succeeds('leave', node.name) or not node.is_running())
+            until(f'{node} has left', lambda: new[0].succeeds('leave', node.name, '--yes') or not node.is_running())
             until(f'{node} has stopped', lambda: not node.is_running())
         site.write(f'{where}/later', b'synced')
         self.assertEqual(site.read(f'{where}/file'), b'synced')

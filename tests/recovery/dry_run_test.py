@@ -61,6 +61,21 @@ class DryRun(site.Case):
         self.assertEqual(node.json('volume', 'set', 'other', 'least=1', '--dry-run', code=1)['code'], 'NO_VOLUME')
         self.assertEqual(state(), before)
 
+    def test_a_hoard_is_not_deleted_unasked_while_its_volume_is_silent(self):
+        node, = self.cell(1)
+        node.create('v', 'replicas=1', 'offline=yes')
+        laptop = self.machine('laptop').join(node, role='client')
+        site.write(f"{(where := laptop.mount('v'))}/file", b'last copy')
+        laptop.run('hoard', 'create', 'v')
+        until('the hoard is current', lambda: 'safe to unplug' in laptop.run('status', code=None).stdout)
+        node.run('volume', 'delete', 'v', '--yes')
+        laptop.run('hoard', 'delete', 'v', code=1)
+        laptop.release_mount(where)
+        laptop.run('umount', where, '--force', code=None)
+        self.assertRegex(laptop.run('hoard', 'delete', 'v', code=1).stderr, 'last copy.*add --yes')
+        laptop.run('hoard', 'delete', 'v', '--yes')
+        self.assertEqual(laptop.json('hoard', 'list')['taken'], [])
+
     def test_local_volume_in_use(self):
         local, where = self.machine('local'), self.path('mount')
         local.up('--mount', where)
@@ -69,6 +84,9 @@ class DryRun(site.Case):
                 self.assertIn('--force', local.run(command, local.home, '--dry-run', code=1).stderr)
                 self.assertIn(f'process {os.getpid()}', local.run(command, local.home, '--force', '--dry-run').stdout)
         self.assertEqual(os.listdir(where), ['file'])
+        local.down()
+        for command in ('up', 'serve'):
+            self.assertIn('add --yes', local.run(command, local.home, '--mount', where, '--rebuild-index', code=1).stderr)
 
 
 if __name__ == '__main__':

@@ -128,10 +128,10 @@ class Guide(site.Case):
         saved = f'{rescuer.home}/registry.saved'
         until('it has saved the registry', lambda: os.path.exists(saved) and other.address.encode() in site.read(saved))
         self.kill(*holders, rescuer, other)
-        rescuer.up('--rescue-registry')
+        rescuer.up('--rescue-registry', '--yes')
         other.up()
         for node in holders:
-            rescuer.run('leave', node.name)
+            rescuer.run('leave', node.name, '--yes')
         new = self.machine('new')
         self.assertIn('tls/ca.key', new.run('join', rescuer.invite(), new.home, '--listen', new.address, code=1).stderr)
         line = until('doctor asks for the key', lambda: re.search(r'install .*', rescuer.run('doctor', code=None).stdout))[0]

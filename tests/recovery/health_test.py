@@ -140,6 +140,7 @@ class Health(site.Case):
         third.down('--if-safe')
         self.assertEqual(second.json('volume', 'show', 'v')['tolerance']['failures'], 0)
         self.assertRegex(second.run('down', second.home, '--if-safe', code=1).stderr, 'would stop the volume v .*the registry')
+        self.assertRegex(second.run('down', second.home, code=1).stderr, 'would stop the volume v .*the registry.*add --yes')
         self.assertTrue(second.is_running())
         self.assertIn('warning: this can stop the volume v', second.run('down', second.home, '--dry-run').stderr)
 

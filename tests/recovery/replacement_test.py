@@ -40,7 +40,7 @@ class Replacement(site.Case):
             else:
                 self.add_node(new, 4)
                 n4.kill()
-            n1.run('node', 'replace', old, new)
+            n1.run('node', 'replace', old, new, '--yes')
             for volume in ('named', 'pinned'):
                 self.assert_witness(n1, volume, new)
                 self.assertIn(f'witness = {new}', n1.json('volume', 'show', volume)['contract'])
@@ -58,7 +58,7 @@ class Replacement(site.Case):
         n1.run('volume', 'set', 'named', '--on', 'any')
         nodes[3].kill()
         self.assert_witness(n1, 'any', old)
-        n1.run('leave', 'n4')
+        n1.run('leave', 'n4', '--yes')
         self.assert_witness(n1, 'named', 'n3')
         primary = nodes[n1.json('volume', 'show', 'named')['view']['primary'] - 1]
         primary.run('volume', 'set', 'named', 'witness=n3')
@@ -84,7 +84,7 @@ class Replacement(site.Case):
                 self.assertIn(cost, refusal)
                 self.assertEqual(re.findall(rf'pactfs volume set {volume} (.*)', refusal), [advice] if advice else [])
                 if advice:
-                    n1.run('volume', 'set', volume, *advice.split())
+                    n1.run('volume', 'set', volume, *advice.split(), '--yes')
                     n1.run('leave', 'n4', '--dry-run')
             n1.run('volume', 'delete', volume, '--yes')
 
@@ -141,7 +141,8 @@ class Replacement(site.Case):
         n1.run('volume', 'move', 'v', 'n2', '--dry-run')
         n3.kill()
         until('n3 is missed', lambda: not n1.json('node', 'list')['nodes'][2]['alive'])
-        for flags in ['--dry-run'], []:
+        self.assertRegex(n1.run('leave', 'n3', code=1).stderr, 'n3 is not running, so any data that only it has is lost.*add --yes')
+        for flags in ['--dry-run'], ['--yes']:
             self.assertIn('the registry survives no failure', n1.run('leave', 'n3', *flags).stderr)
         until('n3 keeps its name', lambda: 'the replica on n3 was removed' in n1.run('volume', 'show', 'v').stdout)
 
@@ -166,9 +167,9 @@ class Replacement(site.Case):
         self.assertNotIn('single point', n1.run('volume', 'create', 'v').stdout)
         for change, undo in (('replicas=2', 'replicas=3'), ('min-replicas=3', 'min-replicas=2'), ('--on n1,n2', '--on any')):
             for flags in (['--dry-run'], []):
-                self.assertIn('survives no failure', n1.run('volume', 'set', 'v', *change.split(), *flags).stdout)
+                self.assertIn('survives no failure', n1.run('volume', 'set', 'v', *change.split(), *flags, '--yes').stdout)
             self.assertNotIn('warning', n1.run('volume', 'set', 'v', *undo.split()).stdout)
-        said = n1.run('volume', 'set', 'v', 'replicas=2', 'min-replicas=1').stdout
+        said = n1.run('volume', 'set', 'v', 'replicas=2', 'min-replicas=1', '--yes').stdout
         self.assertIn('remove replicas', said)
         self.assertNotIn('tolerance', said)
 

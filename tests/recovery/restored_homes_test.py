@@ -153,7 +153,7 @@ class RestoredHomes(site.Case):
             return step
         step = until('doctor advises a rescue', rescue)
         self.assertGreater(*(node.json('status', code=None)['saved_registry']['revision'] for node in (n1, n2)))
-        self.assertEqual(step['commands'][-1]['argv'], ['pactfs', 'up', n2.home, '--rescue-registry'])
+        self.assertEqual(step['commands'][-1]['argv'], ['pactfs', 'up', n2.home, '--rescue-registry', '--yes'])
 
 
 if __name__ == '__main__':

@@ -56,7 +56,7 @@ class Stores(site.Case):
         shutil.rmtree(f'{node.home}/registry')
         for one in node, other:
             pathlib.Path(one.home, 'registry.saved').unlink(missing_ok=True)
-        node.up('--rescue-registry')
+        node.up('--rescue-registry', '--yes')
         other.up()
         until('the registry has no store', lambda: node.json('s3', 'list', code=None).get('stores') == [])
         before = self.chunks()

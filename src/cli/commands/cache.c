@@ -29,8 +29,9 @@ static const struct verb cache_verbs[] = {
     {.name = "delete discard",
      .words = "ID",
      .summary = "delete unpublished changes",
-     .flags = FLAGS(DRY_RUN),
+     .flags = FLAGS(YES, DRY_RUN),
      .examples = "pactfs cache delete 5f3a9c01",
+     .asks = "deletes the changes",
      .in_cell = command_cache_settle},
     {.name = NULL},
 };
@@ -58,8 +59,9 @@ static const struct verb unsent_verbs[] = {
     {.name = "delete discard",
      .words = "ID",
      .summary = "delete unsent changes",
-     .flags = FLAGS(DRY_RUN),
+     .flags = FLAGS(YES, DRY_RUN),
      .examples = "pactfs unsent delete 5f3a9c01",
+     .asks = "deletes the changes",
      .in_cell = command_unsent_settle},
     {.name = NULL},
 };

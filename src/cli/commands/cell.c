@@ -75,6 +75,7 @@ const struct verb cell_commands[] = {
      .flags = FLAGS(FLAG("--cancel", NULL, "keep a node whose removal has begun"), YES, DRY_RUN),
      .examples = "pactfs leave --dry-run\n"
                  "pactfs leave",
+     .asks = "gives up the data of a node that is not running",
      .run = command_leave},
     {.name = NULL},
 };

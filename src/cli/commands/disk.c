@@ -61,6 +61,7 @@ static const struct verb quarantine_verbs[] = {
      .summary = "delete quarantined data permanently",
      .flags = FLAGS(YES, DRY_RUN),
      .examples = "pactfs quarantine delete 5f0c91ab",
+     .asks = "deletes the data",
      .in_cell = command_quarantine_delete},
     {.name = NULL},
 };

@@ -32,9 +32,10 @@ static const struct verb hoard_verbs[] = {
      .summary = "remove this machine's hoard, or the contents of some paths",
      .text = "It refuses while the hoard has changes that are not reintegrated, or that the volume "
              "has lost.",
-     .flags = FLAGS(FLAG("--force", NULL, "discard those changes"),
+     .flags = FLAGS(FLAG("--force", NULL, "discard those changes"), YES,
                     FLAG("--dry-run", NULL, "list those changes")),
      .examples = "pactfs hoard delete work",
+     .asks = "deletes a hoard whose volume does not answer",
      .run = command_hoard_delete},
     {.name = "forget",
      .words = "VOLUME MACHINE",

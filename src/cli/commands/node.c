@@ -48,6 +48,7 @@ static const struct verb verbs[] = {
          "pactfs cell join CODE --listen 10.0.0.4 --name delta  # on the new machine\n"
          "pactfs node replace gamma delta\n"
          "pactfs volume show work --watch                       # until all replicas are current",
+     .asks = "gives up the data of a node that is not running",
      .run = node_replace},
     {.name = "delete",
      .words = "NODE",
@@ -58,6 +59,7 @@ static const struct verb verbs[] = {
      .flags = FLAGS(FLAG("--cancel", NULL, "keep a node whose removal has begun"), YES, DRY_RUN),
      .examples = "pactfs node delete gamma --dry-run\n"
                  "pactfs node delete gamma",
+     .asks = "gives up the data of a node that is not running",
      .run = command_leave},
     {.name = "start", .same = "up"},
     {.name = "stop", .same = "down"},

@@ -28,10 +28,11 @@ const struct verb process_commands[] = {
                ALLOW_OTHER, MOUNT_FLAGS, INDEX_CACHE, REBUILD_INDEX,
                FLAG("--listen", "ADDR[:PORT]", "give this node a new address"),
                FLAG("--rescue-registry", NULL, "rebuild the cell's lost registry from this node"),
-               FLAG("--dry-run", NULL, "with --rescue-registry: only show what it would do"),
+               FLAG("--dry-run", NULL, "with --rescue-registry: only show what it would do"), YES,
                LOG_LEVEL, LOG_SLOW),
      .examples = "pactfs up\n"
                  "pactfs up ~/vol --mount ~/files",
+     .asks = "rebuilds an index or the registry, which can lose changes",
      .run = command_up,
      .home = HOME_AS_WORD},
     {.name = "down",
@@ -39,16 +40,19 @@ const struct verb process_commands[] = {
      .summary = "stop this machine's node, or unmount and stop a local volume",
      .text =
          "If programs use a local volume, it lists them and stops nothing. It succeeds if nothing "
-         "runs. It warns if a volume or the registry needs this node.",
+         "runs. It asks first if a volume or the registry needs this node, unless that is the "
+         "cell's only one.",
      .details = "It writes a checkpoint, and ends within a minute. A signal acts like --force. "
                 "If the home's systemd unit is enabled, root stops that too; it starts again at "
                 "the next boot.",
      .flags = FLAGS(
          FLAG("--force", NULL, "stop anyway; the programs' writes are kept, and later calls fail"),
-         FLAG("--if-safe", NULL, "refuse if a volume or the registry would stop with this node"),
-         DRY_RUN),
+         FLAG("--if-safe", NULL,
+              "do not ask, but refuse, if a volume or the registry needs this node"),
+         YES, DRY_RUN),
      .examples = "pactfs down ~/vol\n"
-                 "pactfs down --if-safe",
+                 "pactfs down --yes",
+     .asks = "stops a node that a volume or the registry may need",
      .run = command_down,
      .prints_text = true,
      .home = HOME_AS_WORD},
@@ -59,9 +63,10 @@ const struct verb process_commands[] = {
              "error, and ends on SIGTERM, SIGINT or pactfs down.",
      .flags = FLAGS(FLAG("--mount", "DIR", "the mount point of a local volume"),
                     FLAG("--last-mount", NULL, "mount a local volume where it was last mounted"),
-                    ALLOW_OTHER, MOUNT_FLAGS, INDEX_CACHE, REBUILD_INDEX, LOG_LEVEL, LOG_SLOW,
+                    ALLOW_OTHER, MOUNT_FLAGS, INDEX_CACHE, REBUILD_INDEX, YES, LOG_LEVEL, LOG_SLOW,
                     READY_FD, HIDDEN("--for-backup", NULL)),
      .examples = "pactfs serve /srv/vol --mount /srv/files",
+     .asks = "rebuilds an index, which can lose changes",
      .run = command_serve,
      .home = HOME_AS_WORD},
     {.name = "sync",

@@ -36,6 +36,7 @@ static const struct verb standby_verbs[] = {
          "the cells meet, and keeps those changes in quarantine.",
      .flags = FLAGS(FLAG("--force", NULL, "also if the source is lost"), YES, DRY_RUN),
      .examples = "pactfs standby promote work\npactfs standby promote work --force",
+     .asks = "gives up the source's last changes, with --force",
      .run = command_standby_promote},
     {.name = "rejoin",
      .words = "VOLUME",
@@ -51,6 +52,7 @@ static const struct verb standby_verbs[] = {
      .flags = FLAGS(FLAG("--force", NULL, "the other cell is lost: end only this cell's part"), YES,
                     DRY_RUN),
      .examples = "pactfs standby delete work",
+     .asks = "deletes the standby",
      .run = command_standby_delete},
     {.name = NULL},
 };

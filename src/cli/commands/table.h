@@ -39,6 +39,9 @@ struct verb {
     const struct flag *flags;
     const char *examples; /* separated by \n */
     bool takes_data;      /* as in struct command */
+    /* When it needs confirmation (admin/confirm.h), to follow "It asks before it"; or NULL. Exactly
+     * these commands have the flag YES. */
+    const char *asks;
 
     /* What it does is one of these four. A function gets the arguments behind the verb. */
     int (*run)(const struct arguments *arguments);
@@ -50,8 +53,7 @@ struct verb {
     const char *same; /* another spelling of this one-word command; the row needs only a name */
 
     /* With a function. */
-    bool
-        never_path; /* on_volume: a second run must not hit the volume around a directory */
+    bool never_path; /* on_volume: a second run must not hit the volume around a directory */
     enum home_use home;
     unsigned most_words; /* 0: as `words` says */
     /* It prints text only. It does not see --json, whose document holds all of that text. */

@@ -72,6 +72,7 @@ static const struct verb verbs[] = {
                     YES, DRY_RUN),
      .examples = "pactfs volume set work replicas=5\n"
                  "pactfs volume set work --on alpha,beta,delta",
+     .asks = "deletes versions, snapshots or replicas",
      .on_volume = volume_set,
      .most_words = 1 + CONTRACT_WORDS_MAX},
     {.name = "label",
@@ -105,6 +106,7 @@ static const struct verb verbs[] = {
                     FLAG("--cancel", NULL, "stop a move"), YES, DRY_RUN),
      .examples = "pactfs volume move work delta --from alpha\n"
                  "pactfs volume move work --to VOLUME-PF04G...",
+     .asks = "leaves old versions of files behind",
      .on_volume = volume_migrate},
     {.name = "delete",
      .words = "VOLUME",
@@ -115,6 +117,7 @@ static const struct verb verbs[] = {
          FLAG("--force", NULL, "while it imports chunks: declare its old cell permanently lost"),
          DRY_RUN),
      .examples = "pactfs volume delete scratch",
+     .asks = "deletes the volume",
      .on_volume = volume_delete,
      .never_path = true},
     {.name = "restore",
@@ -130,6 +133,7 @@ static const struct verb verbs[] = {
      .text = "This cannot be undone.",
      .flags = FLAGS(YES, DRY_RUN),
      .examples = "pactfs volume purge scratch",
+     .asks = "erases the volume",
      .on_volume = volume_purge,
      .never_path = true},
     {.name = "clients",
@@ -170,6 +174,7 @@ static const struct verb verbs[] = {
                     YES, DRY_RUN),
      .examples = "pactfs volume rescue work --dry-run\n"
                  "pactfs volume rescue work --node beta",
+     .asks = "gives up the changes that only lost replicas had, or releases their chunks",
      .on_volume = volume_rescue},
     {.name = "scrub verify", .same = "scrub"},
     {.name = "clean", .same = "clean"},

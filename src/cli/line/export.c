@@ -26,10 +26,10 @@ static json_t *verb_json(const struct verb *verb)
         json_array_append_new(flags,
                               json_pack("{s:s, s:s?, s:s?, s:b}", "name", flag->name, "value",
                                         flag->value, "help", flag->help, "repeats", flag->repeats));
-    return json_pack("{s:o, s:s?, s:s?, s:s?, s:s?, s:s?, s:s?, s:o}", "names",
+    return json_pack("{s:o, s:s?, s:s?, s:s?, s:s?, s:s?, s:s?, s:s?, s:o}", "names",
                      names_json(verb->name), "same", verb->same, "words", row->words, "summary",
                      row->summary, "text", row->text, "details", row->details, "examples",
-                     row->examples, "flags", flags);
+                     row->examples, "asks", row->asks, "flags", flags);
 }
 
 static json_t *add_verbs(json_t *list, const struct verb *verbs)

@@ -157,6 +157,7 @@ int line_run(struct line *line, const char *program)
             arguments->given[kept++] = arguments->given[i];
     arguments->given_count = kept;
     arguments->program = program;
+    arguments->asks = row->asks != NULL;
     if (row->in_cell)
         return run_in_cell(row, arguments);
     return row->on_volume ? run_on_volume(row, arguments) : row->run(arguments);

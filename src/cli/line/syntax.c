@@ -84,6 +84,7 @@ void syntax_of_verb(const struct noun *noun, const struct verb *verb, struct syn
     if (strstr(words, "-- COMMAND"))
         add_option(out, &(struct flag)HIDDEN("--", "COMMAND"));
     add_common(out);
+    INVARIANT(!row->asks == !syntax_option(out, "--yes"));
     bool repeats = false;
     while (next_placeholder(&words, &word)) {
         out->command.least_words += !word.optional;

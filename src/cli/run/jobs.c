@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
@@ -224,19 +225,35 @@ static int say_removed(int code, unsigned count, const struct arguments *argumen
     return code;
 }
 
+static bool open_own_ended(const struct queue *queue, const char *id, struct job *job)
+{
+    return job_open(queue, id, job) && job->owner == geteuid() && job->state.finished;
+}
+
+/* Only those that were counted for the question. */
 static int remove_own_ended(const struct queue *queue, const struct arguments *arguments)
 {
-    struct fields ids = {0};
+    struct fields ids = {0}, ended = {0};
+    struct job job;
     unsigned count = 0;
     int code = all_ids(queue, &ids);
     for (uint32_t i = 0; i < ids.count && code == EXIT_DONE; i++) {
-        struct job job;
-        if (job_open(queue, ids.list[i].value, &job) && job.owner == geteuid() &&
-            job.state.finished && (code = remove_job(&job, arguments)) == EXIT_DONE)
+        if (open_own_ended(queue, ids.list[i].value, &job))
+            fields_add(&ended, "id", ids.list[i].value);
+        job_close(&job);
+    }
+    if (ended.count &&
+        !confirmed(arguments, "this deletes %u ended %s, with all output and result files",
+                   ended.count, ended.count == 1 ? "job" : "jobs"))
+        code = EXIT_FAILED;
+    for (uint32_t i = 0; i < ended.count && code == EXIT_DONE; i++) {
+        if (open_own_ended(queue, ended.list[i].value, &job) &&
+            (code = remove_job(&job, arguments)) == EXIT_DONE)
             count++;
         job_close(&job);
     }
     fields_free(&ids);
+    fields_free(&ended);
     return say_removed(code, count, arguments);
 }
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "cli/cli.h"
@@ -135,6 +136,12 @@ static int settle(const struct arguments *arguments, const char *home, json_t *s
     if (dry_run(arguments))
         return dry_run_report(arguments, json_incref(set),
                               "discard the only copy of the changes of %zu files", count);
+    if (!dir && !is_in_state(set, "lost") &&
+        !confirmed(arguments,
+                   "this discards the only copy of the changes of %zu files; pactfs unsent recover "
+                   "extracts them",
+                   count))
+        return EXIT_FAILED;
     int code = take_out(home, answer_text(set, "name"), dir);
     if (code != EXIT_DONE)
         return code;

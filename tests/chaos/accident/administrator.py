@@ -79,7 +79,7 @@ class Administrator:
         world.unreadable.clear()
         self.delete_snapshots(step)
         if drop_versions := re.search(r'pactfs (volume set .*)', step['text']):
-            world.any_node().run(*drop_versions[1].split())
+            world.any_node().run(*drop_versions[1].split(), '--yes')
 
     def delete_snapshots(self, _):
         for name in self.world.read_snapshots():

@@ -125,7 +125,7 @@ class AllReplaced(Accident, name='all-replaced'):
             for old in list(world.nodes):
                 new = world.new_node().join(world.nodes[-2])
                 old.expect_exit()
-                until(f'{old.name} leaves', lambda: new.succeeds('leave', old.name))
+                until(f'{old.name} leaves', lambda: new.succeeds('leave', old.name, '--yes'))
                 old.kill()
                 world.discard(old)
                 world.disks = {disk: node for disk, node in world.disks.items() if node is not old}

@@ -78,7 +78,7 @@ struct step *plan_stop_old_homes(const struct exam *exam)
         step_new(exam, "stop-old-home", "Stop the outdated homes. Their data stays in them.");
     EACH_ROW (home, facts->homes)
         if (home->running && is_unused(facts, home))
-            step_run(exam, step, home->name, ARGV("down", home->path));
+            step_run(exam, step, home->name, ARGV("down", home->path, "--force"));
     return step;
 }
 
@@ -92,7 +92,7 @@ static struct step *new_addresses(const struct exam *exam)
         if (node_condition(facts, node) != NODE_MOVED)
             continue;
         if (home->running)
-            step_run(exam, step, node->name, ARGV("down", home->path));
+            step_run(exam, step, node->name, ARGV("down", home->path, "--force"));
         step_run(exam, step, node->name, ARGV("up", home->path, "--listen", "ADDRESS"));
     }
     return step;
@@ -120,7 +120,7 @@ struct step *plan_start_nodes(const struct exam *exam)
         return step; /* a node starts even if its etcd does not */
     struct step *rescue =
         step_new(exam, "rescue-registry", "If its registry is too damaged to start, rebuild it.");
-    step_run(exam, rescue, first->name, ARGV("up", first->path, "--rescue-registry"));
+    step_run(exam, rescue, first->name, ARGV("up", first->path, "--rescue-registry", "--yes"));
     return step_or(step, step_loses(exam, rescue, REGISTRY_LOSS));
 }
 
@@ -359,7 +359,7 @@ static struct step *rescue_registry(const struct exam *exam)
                                  best->name);
     EACH_ROW (node, facts->nodes)
         if (node != best && node->status.known && (runs_member(facts, node) || node->registry.yes))
-            step_run(exam, step, node->name, ARGV("down", home_path(facts, node)));
+            step_run(exam, step, node->name, ARGV("down", home_path(facts, node), "--force"));
     return step_loses(exam, step_restart(exam, step, best, "--rescue-registry"), REGISTRY_LOSS);
 }
 

@@ -243,7 +243,7 @@ static struct step *salvage_former(const struct exam *exam, const struct volume_
                      "node, mount that replica read-only, and copy its files out. Then "
                      "unmount it, and start the node again.",
                      node->name, volume->name);
-        step_run(exam, step, node->name, ARGV("down", home));
+        step_run(exam, step, node->name, ARGV("down", home, "--force"));
         return step_run(exam, step, node->name,
                         ARGV("salvage", home, "DIR", "--volume", volume->uuid));
     }
@@ -505,16 +505,6 @@ static struct step *await_joining(const struct exam *exam, struct step *step)
     return step;
 }
 
-static bool has_multi_site_replica(const struct cell_facts *facts, const struct node_facts *node)
-{
-    struct contract contract;
-    EACH_ROW (volume, facts->volumes)
-        if (!volume->deleted.n && report_has_replica(volume, node->number) &&
-            report_contract(volume, &contract) && contract_is_lazy(&contract))
-            return true;
-    return false;
-}
-
 struct step *plan_remove_nodes(const struct exam *exam)
 {
     const struct cell_facts *facts = exam->facts;
@@ -530,9 +520,7 @@ struct step *plan_remove_nodes(const struct exam *exam)
         if (step)
             return step;
         step = step_new(exam, "remove-node", "Remove %s from the cell.", node->name);
-        step_run_in_cell(
-            exam, step,
-            ARGV("leave", node->name, has_multi_site_replica(facts, node) ? "--yes" : NULL));
+        step_run_in_cell(exam, step, ARGV("leave", node->name, "--yes"));
         step_loses(exam, step, "any data that only %s has; it can return only as a new node",
                    node->name);
     }

@@ -94,8 +94,8 @@ struct step *step_restart(const struct exam *exam, struct step *step, const stru
                           const char *flag)
 {
     const char *home = home_path(exam->facts, node);
-    step_run(exam, step, node->name, ARGV("down", home));
-    return step_run(exam, step, node->name, ARGV("up", home, flag));
+    step_run(exam, step, node->name, ARGV("down", home, "--force"));
+    return step_run(exam, step, node->name, ARGV("up", home, flag, flag ? "--yes" : NULL));
 }
 
 struct step *step_or(struct step *step, const struct step *otherwise)

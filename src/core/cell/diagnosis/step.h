@@ -27,7 +27,8 @@ struct step *step_run_in_cell(const struct exam *exam, struct step *step, const 
 /* Copies the authority's key from the file KEY into the home of a node that answers. */
 struct step *step_install_key(const struct exam *exam, struct step *step,
                               const struct node_facts *node);
-/* Stops a node that answers, and starts it with `flag`, which may be NULL. */
+/* Stops a node that answers, and starts it with `flag`, which may be NULL, and otherwise
+ * loses data. */
 struct step *step_restart(const struct exam *exam, struct step *step, const struct node_facts *node,
                           const char *flag);
 /* `otherwise` may be NULL. */
