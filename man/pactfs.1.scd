@@ -118,6 +118,8 @@ See _docs/operate/nodes.md_.
 *pactfs node replace* _NODE_ _NEW_
 	Replace a dead or retiring node by another one. The new machine must join the cell first; see the example. Volumes that are pinned to NODE are then pinned to NEW instead, and NEW becomes the witness where a contract names NODE as that. NODE is removed as by pactfs node delete, and the cell places its other replicas. A bft volume must first be changed with pactfs volume set.
 
+	It asks before it gives up the data of a node that is not running. Without a terminal it then needs *--yes*.
+
 	*--yes*
 		do not ask for confirmation
 	*--dry-run*
@@ -125,6 +127,8 @@ See _docs/operate/nodes.md_.
 
 *pactfs node delete* _NODE_
 	Remove a node from the cell. The cell moves its replicas and chunks to other nodes, and then revokes its certificates. A dead node is removed even if no other can take its place yet. To put another machine in its place, see pactfs node replace.
+
+	It asks before it gives up the data of a node that is not running. Without a terminal it then needs *--yes*.
 
 	*--cancel*
 		keep a node whose removal has begun
@@ -318,7 +322,7 @@ See _docs/operate/contracts.md_.
 		continue until all replicas are current
 
 *pactfs volume create* _NAME_ [_KEY_=_VALUE_]...
-	Create a volume in the cell. Its contract declares replication and consistency. Each KEY=VALUE overrides one key of it; pactfs contract list shows the presets and keys. Next: pactfs mount NAME DIR
+	Create a volume in the cell. Its contract declares replication and consistency. Each KEY=VALUE overrides one key of it; pactfs contract list shows the presets and keys. It succeeds if the same volume exists already. Next: pactfs mount NAME DIR
 
 	Pinned replicas stay on their nodes even after one is lost. A selector after *--on* needs = or !.
 
@@ -341,6 +345,8 @@ See _docs/operate/contracts.md_.
 
 *pactfs volume set* _VOLUME_ [_KEY_=_VALUE_]...
 	Change a volume's contract, or the nodes of its replicas. pactfs contract list shows the presets and keys. With the preset bft, *--on* replaces one replica at a time, and needs the owner's key.
+
+	It asks before it deletes versions, snapshots or replicas. Without a terminal it then needs *--yes*.
 
 	*--on* _NODES_|_SELECTOR_|*any*
 		move the replicas to these nodes; any lets the cell place them
@@ -367,6 +373,8 @@ See _docs/operate/contracts.md_.
 
 	See docs/operate/nodes.md and docs/advanced/moving-cells.md.
 
+	It asks before it leaves old versions of files behind. Without a terminal it then needs *--yes*.
+
 	*--from* _NODE_
 		move this node's replica instead of the primary's
 	*--to* _CODE_|-
@@ -383,6 +391,8 @@ See _docs/operate/contracts.md_.
 *pactfs volume delete* _VOLUME_
 	Delete a volume; it can be restored within a day. It asks first. pactfs volume restore undoes it.
 
+	It asks before it deletes the volume. Without a terminal it then needs *--yes*.
+
 	*--yes*
 		do not ask for confirmation
 	*--force*
@@ -395,6 +405,8 @@ See _docs/operate/contracts.md_.
 
 *pactfs volume purge* _VOLUME_
 	Erase a deleted volume now. This cannot be undone.
+
+	It asks before it erases the volume. Without a terminal it then needs *--yes*.
 
 	*--yes*
 		do not ask for confirmation
@@ -423,6 +435,8 @@ See _docs/operate/contracts.md_.
 	Promote a stale replica after all current ones are lost. It chooses the newest replica, shows what will be lost, and asks first. With data = chunks, the volume then deletes no chunk until *--release*.
 
 	See docs/operate/recovery.md.
+
+	It asks before it gives up the changes that only lost replicas had, or releases their chunks. Without a terminal it then needs *--yes*.
 
 	*--node* _NODE_
 		promote this node's replica
@@ -702,6 +716,8 @@ See _docs/operate/standby.md_.
 
 	With *--force* the volume may lack the source's last changes. The source stops when the cells meet, and keeps those changes in quarantine.
 
+	It asks before it gives up the source's last changes, with *--force*. Without a terminal it then needs *--yes*.
+
 	*--force*
 		also if the source is lost
 	*--yes*
@@ -717,6 +733,8 @@ See _docs/operate/standby.md_.
 
 *pactfs standby delete* _VOLUME_
 	Delete a volume's standby. Run it in the cell that serves the volume, which keeps it.
+
+	It asks before it deletes the standby. Without a terminal it then needs *--yes*.
 
 	*--force*
 		the other cell is lost: end only this cell's part
@@ -825,6 +843,8 @@ See _docs/operate/recovery.md_.
 *pactfs quarantine delete* _ID_...
 	Delete quarantined data permanently.
 
+	It asks before it deletes the data. Without a terminal it then needs *--yes*.
+
 	Also spelled: quarantine purge.
 
 	*--yes*
@@ -851,8 +871,12 @@ See _docs/advanced/offline.md_.
 *pactfs hoard delete* _VOLUME_ [_PATH_]...
 	Remove this machine's hoard, or the contents of some paths. It refuses while the hoard has changes that are not reintegrated, or that the volume has lost.
 
+	It asks before it deletes a hoard whose volume does not answer. Without a terminal it then needs *--yes*.
+
 	*--force*
 		discard those changes
+	*--yes*
+		do not ask for confirmation
 	*--dry-run*
 		list those changes
 
@@ -925,8 +949,12 @@ See _docs/advanced/sharing.md_.
 *pactfs cache delete* _ID_
 	Delete unpublished changes.
 
+	It asks before it deletes the changes. Without a terminal it then needs *--yes*.
+
 	Also spelled: cache discard.
 
+	*--yes*
+		do not ask for confirmation
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -947,8 +975,12 @@ See _docs/operate/troubleshooting.md_.
 *pactfs unsent delete* _ID_
 	Delete unsent changes.
 
+	It asks before it deletes the changes. Without a terminal it then needs *--yes*.
+
 	Also spelled: unsent discard.
 
+	*--yes*
+		do not ask for confirmation
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -1003,8 +1035,12 @@ See _docs/advanced/jobs.md_.
 		show what would happen, and change nothing
 
 *pactfs job delete* _QUEUE_ [_JOB_]
-	Delete a job that has ended, with its result. Without JOB, it deletes all of your jobs that have ended.
+	Delete a job that has ended, with its result. Without JOB, it deletes all of your jobs that have ended, and asks first.
 
+	It asks before it deletes all of your jobs that have ended. Without a terminal it then needs *--yes*.
+
+	*--yes*
+		do not ask for confirmation
 	*--dry-run*
 		show what would happen, and change nothing
 
@@ -1248,6 +1284,8 @@ See _docs/uses/kubernetes.md_.
 
 	The command returns when the process is usable, and succeeds if it already runs. If the home's systemd unit is enabled, root starts it through that unit. Without HOME and *--mount*, a machine that has joined one cell starts its node. A failed start removes what it created. The mount point is created if its parent exists. With *--rebuild-index*, a node first asks the other replicas for a damaged record, and keeps a sound index that has snapshots. *--rescue-registry* is for any node of a cell whose registry has permanently lost most of its members, or its data; the other nodes add what they know. See docs/operate/recovery.md.
 
+	It asks before it rebuilds an index or the registry, which can lose changes. Without a terminal it then needs *--yes*.
+
 	*--mount* _DIR_
 		the mount point of a local volume (default: ./mnt)
 	*--allow-other*
@@ -1264,25 +1302,33 @@ See _docs/uses/kubernetes.md_.
 		rebuild the cell's lost registry from this node
 	*--dry-run*
 		with *--rescue-registry*: only show what it would do
+	*--yes*
+		do not ask for confirmation
 	*--log* *error*|*info*|*debug*
 		the log level (default: info)
 	*--slow* _DURATION_
 		log operations that take this long, such as 500ms; or off
 
 *pactfs down* [_HOME_]
-	Stop this machine's node, or unmount and stop a local volume. If programs use a local volume, it lists them and stops nothing. It succeeds if nothing runs. It warns if a volume or the registry needs this node.
+	Stop this machine's node, or unmount and stop a local volume. If programs use a local volume, it lists them and stops nothing. It succeeds if nothing runs. It asks first if a volume or the registry needs this node, unless that is the cell's only one.
 
 	It writes a checkpoint, and ends within a minute. A signal acts like *--force*. If the home's systemd unit is enabled, root stops that too; it starts again at the next boot.
+
+	It asks before it stops a node that a volume or the registry may need. Without a terminal it then needs *--yes*.
 
 	*--force*
 		stop anyway; the programs' writes are kept, and later calls fail
 	*--if-safe*
-		refuse if a volume or the registry would stop with this node
+		do not ask, but refuse, if a volume or the registry needs this node
+	*--yes*
+		do not ask for confirmation
 	*--dry-run*
 		show what would happen, and change nothing
 
 *pactfs serve* [_HOME_]
 	Run a node or a local volume in the foreground. This is the process that pactfs up starts, for service managers. It logs to standard error, and ends on SIGTERM, SIGINT or pactfs down.
+
+	It asks before it rebuilds an index, which can lose changes. Without a terminal it then needs *--yes*.
 
 	*--mount* _DIR_
 		the mount point of a local volume
@@ -1296,6 +1342,8 @@ See _docs/uses/kubernetes.md_.
 		memory for the index (default: 64M; at least 8M)
 	*--rebuild-index*
 		rebuild a damaged index from the log; skips damaged records
+	*--yes*
+		do not ask for confirmation
 	*--log* *error*|*info*|*debug*
 		the log level (default: info)
 	*--slow* _DURATION_
@@ -1540,6 +1588,8 @@ See _docs/uses/kubernetes.md_.
 
 *pactfs leave* [_NODE_]
 	Remove this machine's node from the cell. The cell moves its replicas and chunks to other nodes, and then revokes its certificates. With NODE, this is the same as pactfs node delete.
+
+	It asks before it gives up the data of a node that is not running. Without a terminal it then needs *--yes*.
 
 	*--cancel*
 		keep a node whose removal has begun

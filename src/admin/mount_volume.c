@@ -8,6 +8,7 @@
 
 #include "admin/caches.h"
 #include "admin/mounts.h"
+#include "admin/resolve.h"
 #include "admin/wait.h"
 #include "core/base/line.h"
 #include "io/fuse/mount.h"
@@ -18,6 +19,12 @@
 #define LOOK_MS    100u   /* between two looks at a mount that begins or ends */
 #define SILENT_MS  1000u  /* so long nothing is said of that */
 #define OUTCOME_MS 50000u /* and it takes no longer, beside the time for a cell that starts */
+
+static const struct {
+    const char *option, *flag;
+} mount_flags[] = {{"--read-only", "ro"},  {"--nosuid", "nosuid"}, {"--nodev", "nodev"},
+                   {"--noexec", "noexec"}, {"--syncfs", "syncfs"}, {"--notify", "notify"}};
+#define FLAG_COUNT (sizeof mount_flags / sizeof *mount_flags)
 
 bool refuses_local_time(const char *text)
 {
@@ -44,12 +51,61 @@ int choose_moment(const char *text, uint64_t *at_ns)
     return *at_ns > now ? complain("'%s' is in the future", text) : EXIT_DONE;
 }
 
-static bool is_wanted(const struct mount_start *start, const struct mount_entry *entry)
+static bool has_flag(const char *flags, const char *flag)
 {
-    return start->source &&
-           (strcmp(start->volume, entry->volume) == 0 || strcmp(start->volume, entry->uuid) == 0) &&
+    for (size_t length; flags && *flags; flags += length + (flags[length] == ',')) {
+        length = strcspn(flags, ",");
+        if (length == strlen(flag) && strncmp(flags, flag, length) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The option of pactfs mount in which the mount differs, or NULL. A cache's size is remembered, so
+ * a start without one asks for none in particular. */
+static const char *differing_option(const struct mount_start *start,
+                                    const struct mount_entry *entry)
+{
+    char time[TIME_TEXT_MAX], flags[CACHES_OPTIONS_MAX];
+    uint64_t cache_bytes = UINT64_MAX;
+    const char *at = start->snapshot ? start->snapshot
+                     : start->at_ns  ? time_print(start->at_ns, time)
+                                     : "";
+    snprintf(flags, sizeof flags, "%s", start->flags ? start->flags : "");
+    if (strcmp(at, entry->at) != 0)
+        return "--at";
+    if (!caches_take_option(flags, &cache_bytes) ||
+        (cache_bytes != UINT64_MAX && cache_bytes != entry->options.cache_bytes))
+        return "--cache";
+    if (geteuid() != 0 && start->allow_other != entry->options.allow_other)
+        return "--allow-other";
+    for (size_t i = 0; i < FLAG_COUNT; i++)
+        if (has_flag(flags, mount_flags[i].flag) !=
+            has_flag(entry->options.flags, mount_flags[i].flag))
+            return mount_flags[i].option;
+    return NULL;
+}
+
+static bool shows_the_same(const struct mount_start *start, const struct mount_entry *entry)
+{
+    return (strcmp(start->volume, entry->volume) == 0 || strcmp(start->volume, entry->uuid) == 0) &&
            strcmp(start->subdirectory ? start->subdirectory : "", entry->subdirectory) == 0 &&
            !start->at_ns == !entry->at[0] && start->committed == entry->committed;
+}
+
+/* The mounted volume may have been deleted, and another one have its name now. */
+static bool has_lost_its_name(const struct mount_start *start, const struct mount_entry *entry)
+{
+    struct volume_id now;
+    volume_identify(start->home, start->volume, &now);
+    return now.uuid[0] && entry->uuid[0] && strcmp(now.uuid, entry->uuid) != 0;
+}
+
+/* mount(8), which has a source, takes a mount with other options for done, as with mount -a. */
+static bool is_wanted(const struct mount_start *start, const struct mount_entry *entry)
+{
+    return shows_the_same(start, entry) &&
+           (start->source || (entry->options.known && !differing_option(start, entry)));
 }
 
 /* What there is at the directory, of this home. What has been unmounted and only writes back is in
@@ -99,17 +155,23 @@ static int mounted_already(const struct mount_start *start, const struct mount_e
         return complain("the volume '%s' is mounted at %s already, and is writable. Unmount it, "
                         "then mount it again",
                         entry->volume, start->dir);
-    return is_wanted(start, entry)
-               ? EXIT_DONE
-               : complain("the volume '%s' is mounted at %s already", entry->volume, start->dir);
+    if (!start->source && shows_the_same(start, entry) && has_lost_its_name(start, entry))
+        return complain("an earlier volume '%s' is mounted at %s already. Unmount it first",
+                        entry->volume, start->dir);
+    if (is_wanted(start, entry))
+        return EXIT_DONE;
+    if (shows_the_same(start, entry) && entry->options.known)
+        return complain("the volume '%s' is mounted at %s already, and differs in %s. Unmount it, "
+                        "then mount it again",
+                        entry->volume, start->dir, differing_option(start, entry));
+    return complain("the volume '%s' is mounted at %s already", entry->volume, start->dir);
 }
 
 /* Two began at the same time, and the other was faster. */
 static bool was_overtaken(const struct mount_start *start)
 {
     struct mount_entry entry;
-    return start->source && await_outcome(start, &entry) == MOUNT_MOUNTED &&
-           is_wanted(start, &entry);
+    return await_outcome(start, &entry) == MOUNT_MOUNTED && is_wanted(start, &entry);
 }
 
 static void print_mounted(const struct mount_start *start)
@@ -186,8 +248,12 @@ int mount_volume(struct mount_start *start, const char *where, bool quiet)
     start->dir = dir;
     start->apart = start->source != NULL; /* services of their own end what they have begun */
     enum mount_state state = await_outcome(start, &entry);
-    if (state != MOUNT_DEAD)
-        return mounted_already(start, &entry, state);
+    if (state != MOUNT_DEAD) {
+        const int code = mounted_already(start, &entry, state);
+        if (code == EXIT_DONE && !quiet && !start->source)
+            printf("volume '%s' is mounted at %s already\n", entry.volume, dir);
+        return code;
+    }
     if (path_inside(start->home, dir))
         return complain("the home %s lies inside %s and would be hidden by it", start->home, dir);
     int code = start->source ? EXIT_DONE : make_mount_point(dir, &made);
@@ -200,25 +266,16 @@ int mount_volume(struct mount_start *start, const char *where, bool quiet)
 
 void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS_MAX])
 {
-    static const char *const options[] = {"--nosuid", "--nodev", "--noexec", "--syncfs",
-                                          "--notify"};
     struct line line = {.buf = flags, .size = MOUNT_FLAGS_MAX};
     flags[0] = 0;
-    if (option_given(arguments, "--read-only"))
-        line_add(&line, "ro");
-    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-        if (option_given(arguments, options[i]))
-            line_add(&line, "%s%s", line.len ? "," : "", options[i] + 2);
+    for (size_t i = 0; i < FLAG_COUNT; i++)
+        if (option_given(arguments, mount_flags[i].option))
+            line_add(&line, "%s%s", line.len ? "," : "", mount_flags[i].flag);
 }
 
 bool mount_flags_read_only(const char *flags)
 {
-    for (size_t length; flags && *flags; flags += length + (flags[length] == ',')) {
-        length = strcspn(flags, ",");
-        if (length == 2 && strncmp(flags, "ro", length) == 0)
-            return true;
-    }
-    return false;
+    return has_flag(flags, "ro");
 }
 
 bool mount_flags_notify(const char *flags)

@@ -72,6 +72,11 @@ static bool load(const char *home, const char *id, struct mount_entry *out)
                  answer_text(json, "subdirectory"));
         out->committed = json_get_true(json, "committed");
         out->notifies = json_get_true(json, "notify");
+        out->options.known = json_object_get(json, "flags") != NULL;
+        snprintf(out->options.flags, sizeof out->options.flags, "%s", answer_text(json, "flags"));
+        out->options.allow_other = json_get_true(json, "allow_other");
+        out->options.cache_bytes =
+            json_object_get(json, "cache_bytes") ? answer_number(json, "cache_bytes") : UINT64_MAX;
         snprintf(out->uuid, sizeof out->uuid, "%s", answer_text(json, "uuid"));
         snprintf(out->cell_home, sizeof out->cell_home, "%s", answer_text(json, "cell_home"));
         out->device = answer_number(json, "device");

@@ -7,6 +7,7 @@
 #define PACTFS_CLI_MOUNTS_H
 
 #include "admin/admin.h"
+#include "admin/caches.h"
 #include "node/client/volume_id.h"
 #include "node/mount/subdirectory.h"
 
@@ -16,6 +17,12 @@ struct mount_entry {
     char subdirectory[SUBDIRECTORY_MAX]; /* at `dir`, by its path when mounted; empty: the root */
     bool committed;                      /* it shows only that */
     bool notifies;                       /* it raises inotify events for other machines' changes */
+    struct {
+        bool known; /* not while its process is of release 0.6 */
+        char flags[CACHES_OPTIONS_MAX];
+        bool allow_other;
+        uint64_t cache_bytes; /* as from caches_take_option */
+    } options;                /* as they were asked for */
     long pid;
     bool runs;    /* its process is asked and answers */
     bool is_deaf; /* it runs, but its backlog is full: mounts_open would block */

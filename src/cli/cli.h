@@ -26,10 +26,14 @@ int command_record(const struct arguments *arguments);
 int command_record_client(const struct arguments *arguments);
 int command_txn(const struct arguments *arguments);
 int mount_local(const struct arguments *arguments);
+/* Do the options ask for nosuid, nodev or noexec, and the local mount has not got it? */
+bool lacks_mount_flags(const struct arguments *arguments, const char *mount);
 /* Has the node of a home with one volume mount that at `dir`; its answer, or NULL. */
 json_t *ask_mount(const struct arguments *arguments, struct client *client, const char *dir);
 /* `home`: as its user names it, or NULL. */
 int umount_local(const struct arguments *arguments, const char *home);
+/* Does a process serve this home? */
+bool node_runs(const char *home);
 int command_init(const struct arguments *arguments);
 int command_join(const struct arguments *arguments);
 int command_invite(const struct arguments *arguments);

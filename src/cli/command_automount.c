@@ -118,13 +118,15 @@ static struct space *space_new(const struct arguments *arguments)
 
 /* --- pactfs mount --all --- */
 
-/* Apart: whoever restarts the service that ran this command must not end all volumes with it. */
-static int start(const struct arguments *arguments, const struct space *space)
+#define NAMES_WORDS (2 * SPACE_CELLS_MAX + 8)
+
+/* The command line of the process that serves it, ended by NULL. */
+static void process_words(const struct arguments *arguments, const struct space *space,
+                          const char *words[NAMES_WORDS])
 {
-    const char *words[2 * SPACE_CELLS_MAX + 8] = {"names"};
     static const char *const passed_on[] = {"--allow-other", "--nosuid", "--nodev", "--noexec"};
-    struct background process = {.words = words, .timeout_ms = START_MS, .apart = true};
-    unsigned count = 1;
+    unsigned count = 0;
+    words[count++] = "names";
     for (uint32_t i = 0; i < space->cell_count && option_given(arguments, "--home"); i++) {
         words[count++] = "--home";
         words[count++] = space->cells[i].home;
@@ -134,6 +136,35 @@ static int start(const struct arguments *arguments, const struct space *space)
             words[count++] = passed_on[i];
     words[count++] = "--";
     words[count++] = space->dir;
+    words[count] = NULL;
+}
+
+static bool is_served_by(const char *dir, const char *const *words);
+
+/* A cell that was joined after the process had started may be missing. */
+static bool is_mounted_as_asked(const struct space *space, const char *const *words)
+{
+    char path[HOME_PATH_MAX + sizeof space->cells[0].name];
+    bool same = is_served_by(space->dir, words);
+    for (uint32_t i = 0; i < space->cell_count && same; i++) {
+        snprintf(path, sizeof path, "%s/%s", space->dir, space->cells[i].name);
+        same = access(path, F_OK) == 0;
+    }
+    return same;
+}
+
+/* Apart: whoever restarts the service that ran this command must not end all volumes with it. */
+static int start(const struct arguments *arguments, const struct space *space)
+{
+    const char *words[NAMES_WORDS];
+    struct background process = {.words = words, .timeout_ms = START_MS, .apart = true};
+    process_words(arguments, space, words);
+    if (mount_is_point(space->dir))
+        return is_mounted_as_asked(space, words)
+                   ? EXIT_DONE
+                   : complain(
+                         "something is mounted at %s already; unmount it with: pactfs umount %s",
+                         space->dir, shell_word(space->dir));
     json_t *answer = start_process(&process);
     int code =
         answer_ok(answer) ? EXIT_DONE
@@ -158,9 +189,6 @@ static int prepare(const struct arguments *arguments, struct space *space, bool 
                             space->cells[i].home, space->dir);
     if (code == EXIT_DONE)
         code = make_mount_point(space->dir, made);
-    if (code == EXIT_DONE && mount_is_point(space->dir))
-        code = complain("something is mounted at %s already; unmount it with: pactfs umount %s",
-                        space->dir, shell_word(space->dir));
     return code;
 }
 
@@ -327,6 +355,27 @@ static bool serves(const struct point *point)
     bool names = words && first < length && strcmp(words + first, "names") == 0;
     free(words);
     return names && its[0] && strcmp(ours, its) == 0;
+}
+
+/* Does a process of ours serve `dir`, which start() has given these words? */
+static bool is_served_by(const char *dir, const char *const *words)
+{
+    char path[64];
+    struct point *points;
+    size_t length = 0;
+    const bool ours = points_below(dir, &points) && strcmp(points[0].dir, dir) == 0 &&
+                      points[0].pid && serves(&points[0]);
+    snprintf(path, sizeof path, "/proc/%d/cmdline", ours ? points[0].pid : 0);
+    char *line = ours ? whole_file_read(path, &length) : NULL;
+    bool same = line != NULL;
+    for (size_t at = line ? strlen(line) + 1 : 0; same && at < length; at += strlen(line + at) + 1)
+        if (strcmp(line + at, "--ready-fd") == 0)
+            at += strlen(line + at) + 1; /* and its value */
+        else
+            same = *words && strcmp(line + at, *words++) == 0;
+    free(line);
+    free(points);
+    return same && !*words;
 }
 
 static int end_process(const struct point *point)

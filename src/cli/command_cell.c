@@ -116,17 +116,23 @@ static int new_home(const struct arguments *arguments, const char *word, char ho
 /* Consumes `codes`, which may be NULL. */
 static int made_json(const char *home, const struct setup_made *made, json_t *codes)
 {
-    print_json(json_pack("{s:b, s:o, s:s, s:s, s:I, s:s, s:s, s:o*}", "ok", 1, "home",
-                         json_name(home), "cell", made->cell, "role", cell_role_name(made->role),
-                         "node", (json_int_t)made->node, "name", made->name, "address",
-                         made->listen, "invitations", codes));
+    print_json(json_pack("{s:b, s:b, s:o, s:s, s:s, s:I, s:s, s:s, s:o*}", "ok", 1, "existed",
+                         made->existed, "home", json_name(home), "cell", made->cell, "role",
+                         cell_role_name(made->role), "node", (json_int_t)made->node, "name",
+                         made->name, "address", made->listen, "invitations", codes));
     return EXIT_DONE;
 }
 
 /* The node of a new home, as --service and --no-start say. */
 static int start_new_node(const struct arguments *arguments, const char *home)
 {
-    const bool json = option_given(arguments, "--json");
+    const bool json = option_given(arguments, "--json"), runs = node_runs(home);
+    if (runs && option_given(arguments, "--service") && !unit_is_enabled(home))
+        return complain("the node is running already, but not as a service. Stop it with pactfs "
+                        "down %s, and repeat this command",
+                        shell_word(home));
+    if (runs)
+        return EXIT_DONE;
     if (option_given(arguments, "--service")) {
         if (unit_enable(home) != EXIT_DONE)
             return EXIT_FAILED;
@@ -217,12 +223,15 @@ int command_init(const struct arguments *arguments)
         complain("--etcd-tls needs --etcd URL");
         return EXIT_USAGE;
     }
-    enum err err = setup_init(&init, &made, &error);
+    const bool existed = cell_file_there(home);
+    enum err err = (existed ? setup_init_matches : setup_init)(&init, &made, &error);
+    made.existed = existed;
     if (err != OK)
         return complain_error(&error, err);
     if (!json)
-        printf("Created the cell '%s'. This machine is node %u, '%s'; its home is %s.\n", made.cell,
-               made.node, made.name, home);
+        printf("%s '%s'. This machine is node %u, '%s'; its home is %s.\n",
+               existed ? "There is already the cell" : "Created the cell", made.cell, made.node,
+               made.name, home);
     if (!json)
         warn_of_name(home);
     code = start_new_node(arguments, home);
@@ -444,14 +453,16 @@ static int joined(const struct arguments *arguments, const char *home,
     return EXIT_DONE;
 }
 
-/* Is it the home of a client whose certificate the cell refuses, or that the cell has deleted? */
+/* Is it the home of a machine that is no node, and whose certificate the cell refuses, or that the
+ * cell has deleted? */
 static bool is_excluded(const char *path)
 {
     struct cell_home *home = cell_home_at(path);
     bool excluded = false;
-    if (home && home->file.role == ROLE_CLIENT) {
+    if (home && home->file.role != ROLE_NODE) {
         json_t *status = cell_ask(home, cell_request("status", NULL, NULL), CELL_ASK_MS);
-        json_t *own = answer_ok(status) ? own_grants(path, NULL) : NULL;
+        json_t *own =
+            answer_ok(status) && home->file.role == ROLE_CLIENT ? own_grants(path, NULL) : NULL;
         excluded = strcmp(answer_text(status, "code"), err_name(ERR_CERTIFICATE)) == 0 ||
                    json_get_true(own, "machine_deleted");
         json_decref(own);
@@ -491,8 +502,11 @@ int command_join(const struct arguments *arguments)
                                   .timeout_ms = JOIN_MS,
                                   .patience_ms = PROGRESS_MS,
                                   .waits = say_join_waits};
-        enum err err =
-            again ? setup_rejoin(&join, &made, &error) : setup_join(&join, &made, &error);
+        const bool existed = !again && cell_file_there(home);
+        enum err err = (again     ? setup_rejoin
+                        : existed ? setup_join_matches
+                                  : setup_join)(&join, &made, &error);
+        made.existed = existed;
         code = err == OK ? joined(arguments, home, &made) : complain_error(&error, err);
     }
     free(invitation);

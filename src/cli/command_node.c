@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "admin/hint.h"
@@ -18,6 +19,7 @@
 #include "cli/down_check.h"
 #include "cli/unmount_preview.h"
 #include "io/fuse/mount.h"
+#include "io/fuse/mounted.h"
 #include "io/json.h"
 #include "node/local/node.h"
 
@@ -127,6 +129,28 @@ json_t *ask_mount(const struct arguments *arguments, struct client *client, cons
     return client_send(client, question) ? client_read(client, ANSWER_MS) : NULL;
 }
 
+bool lacks_mount_flags(const struct arguments *arguments, const char *mount)
+{
+    struct statvfs st;
+    unsigned long wanted = (option_given(arguments, "--nosuid") ? ST_NOSUID : 0) |
+                           (option_given(arguments, "--nodev") ? ST_NODEV : 0) |
+                           (option_given(arguments, "--noexec") ? ST_NOEXEC : 0);
+    return wanted && (statvfs(mount, &st) != 0 || (st.f_flag & wanted) != wanted);
+}
+
+static bool is_mounted_as_asked(const struct arguments *arguments, struct client *client,
+                                const char *dir)
+{
+    json_auto_t *status = client_ask(client, "status", ANSWER_MS);
+    struct mounted mounted;
+    return strcmp(answer_text(status, "mount"), dir) == 0 && !leaving_unmounts(status) &&
+           mounted_look(dir, &mounted) &&
+           mounted.read_only == option_given(arguments, "--read-only") &&
+           (!option_given(arguments, "--allow-other") || json_get_true(status, "allow_other")) &&
+           !option_given(arguments, "--syncfs") && !option_given(arguments, "--notify") &&
+           !lacks_mount_flags(arguments, dir);
+}
+
 int mount_local(const struct arguments *arguments)
 {
     char home[HOME_PATH_MAX], dir[HOME_PATH_MAX];
@@ -144,7 +168,9 @@ int mount_local(const struct arguments *arguments)
         code = complain("the home %s lies inside %s and would be hidden by it", home, dir);
     else
         code = make_mount_point(dir, &made);
-    if (code == EXIT_DONE) {
+    if (code == EXIT_DONE && is_mounted_as_asked(arguments, &client, dir)) {
+        printf("mounted at %s already\n", dir);
+    } else if (code == EXIT_DONE) {
         json_t *answer = ask_mount(arguments, &client, dir);
         if (answer_ok(answer))
             printf("mounted at %s\n", dir);

@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "admin/cell_client.h"
@@ -105,15 +104,6 @@ static void print_up(const struct up *up, const char *what, long pid)
     print_next(up);
 }
 
-static bool lacks_flags(const struct arguments *arguments, const char *mount)
-{
-    struct statvfs st;
-    unsigned long wanted = (option_given(arguments, "--nosuid") ? ST_NOSUID : 0) |
-                           (option_given(arguments, "--nodev") ? ST_NODEV : 0) |
-                           (option_given(arguments, "--noexec") ? ST_NOEXEC : 0);
-    return wanted && (statvfs(mount, &st) != 0 || (st.f_flag & wanted) != wanted);
-}
-
 /* A node runs there: mounted as wanted, or it can be. */
 static int join_running(struct up *up, struct client *client)
 {
@@ -136,7 +126,7 @@ static int join_running(struct up *up, struct client *client)
         code = complain("the volume is mounted at %s already, for one user only. To open it to "
                         "others: pactfs umount %s, then pactfs mount --allow-other %s %s",
                         mount, shell_word(up->home), shell_word(mount), shell_word(up->home));
-    } else if (mount && lacks_flags(up->arguments, mount)) {
+    } else if (mount && lacks_mount_flags(up->arguments, mount)) {
         code = complain("the volume is mounted at %s already, without these flags. Unmount it "
                         "first: pactfs umount %s",
                         mount, shell_word(up->home));
@@ -260,7 +250,7 @@ int await_registry(const char *path)
 }
 
 /* A process that was killed still accepts connections until its last thread has ended. */
-static bool node_runs(const char *home)
+bool node_runs(const char *home)
 {
     struct client client;
     if (!client_open(&client, home))

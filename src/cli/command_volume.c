@@ -312,6 +312,89 @@ static json_t *ask_create(const struct cell_home *home, const struct volume_wish
     return answer;
 }
 
+/* --- a volume of that name exists --- */
+
+static void add_key(void *ctx, const char *key, const char *value)
+{
+    text_add(ctx, "; %s = %s", key, value);
+}
+
+static bool is_among(const json_t *on, const char *word)
+{
+    char number[24];
+    for (size_t i = 0; i < json_array_size(on); i++) {
+        snprintf(number, sizeof number, "%llu", answer_number(json_array_get(on, i), "node"));
+        if (strcmp(word, number) == 0 ||
+            strcmp(word, answer_text(json_array_get(on, i), "name")) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A charter pins the replicas that the cell has chosen, too. */
+static bool is_placed_as_wished(const json_t *volume, const struct volume_wish *wish)
+{
+    const json_t *on = json_object_get(volume, "on");
+    const char *selector = answer_text(volume, "on_labels");
+    size_t count = 0;
+    if (wish->selector || selector[0])
+        return wish->selector && strcmp(wish->selector, selector) == 0;
+    if (!wish->nodes)
+        return !json_array_size(on) || json_object_get(volume, "charter");
+    for (; wish->nodes[count]; count++)
+        if (!is_among(on, wish->nodes[count]))
+            return false;
+    return count == json_array_size(on);
+}
+
+/* Adds what the volume has, and was not asked for, each behind "; ". */
+static void add_differences(struct text *out, const json_t *volume, const struct volume_wish *wish,
+                            const char *text)
+{
+    struct contract wished, found;
+    struct contract_fault fault;
+    const char *role = answer_text(json_object_get(volume, "standby"), "role");
+    if (contract_parse(bytes_from(text), &wished, &fault) != OK || !volume_contract(volume, &found))
+        text_add(out, "; a contract of a newer version");
+    else if (found.preset != wished.preset)
+        add_key(out, "preset", contract_preset_name(found.preset));
+    else
+        contract_each_change(&wished, &found, add_key, out);
+    if (!is_placed_as_wished(volume, wish))
+        text_add(out, "; a placement that differs from --on");
+    if (json_get_true(volume, "elsewhere") || strcmp(role, "standby") == 0)
+        text_add(out, "; another cell that serves it");
+}
+
+static int accept_existing(const struct cell_home *home, const struct volume_wish *wish,
+                           const char *text)
+{
+    struct text differences = {0};
+    json_auto_t *volume =
+        cell_ask_patiently(home, cell_request("volume-show", "volume", wish->name), CELL_ASK_MS);
+    if (!answer_ok(volume))
+        return print_answer(json_incref(volume));
+    add_differences(&differences, volume, wish, text);
+    int code = EXIT_DONE;
+    if (differences.len) {
+        output_code(err_name(ERR_EXIST));
+        code = complain("There is a volume '%s' already, with %s. Choose another name, or change "
+                        "it with: pactfs volume set %s",
+                        wish->name, differences.data + strlen("; "), wish->name);
+    }
+    text_free(&differences);
+    if (code == EXIT_DONE && wish->owner)
+        code = volume_check_root_owner(home->path, wish->name, wish->owner);
+    if (code == EXIT_DONE)
+        code = volume_check_owner(home->path, wish->name, text, volume);
+    json_object_set_new(volume, "existed", json_true());
+    if (code == EXIT_DONE && wish->json)
+        print_json(json_incref(volume));
+    else if (code == EXIT_DONE)
+        printf("volume '%s' exists already, with this contract\n", wish->name);
+    return code;
+}
+
 static int create(const struct cell_home *home, const struct volume_wish *wish)
 {
     char text[CONTRACT_PRINT_MAX];
@@ -323,6 +406,12 @@ static int create(const struct cell_home *home, const struct volume_wish *wish)
     json_t *answer = ask_create(home, wish, text);
     if (!answer)
         return EXIT_FAILED;
+    if (refusal_code(answer) == ERR_EXIST) {
+        json_decref(answer);
+        return accept_existing(home, wish, text);
+    }
+    if (answer_ok(answer))
+        json_object_set_new(answer, "existed", json_false());
     if (wish->json || !answer_ok(answer))
         return print_answer(answer);
     print_created(answer, wish, text);

@@ -336,12 +336,34 @@ int labels_check_rack(const struct arguments *arguments, bool is_node)
     return code;
 }
 
+/* A repeated init or join does not move the node. True after saying so. */
+static bool has_other_rack(const struct cell_home *home, const char *rack)
+{
+    json_auto_t *answer = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
+    const json_t *nodes = json_object_get(answer, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        const char *has = answer_text(json_object_get(node, "labels"), "rack");
+        if (answer_number(node, "number") != home->file.node || !has[0] || strcmp(has, rack) == 0)
+            continue;
+        complain(
+            "this node is in the rack '%s' already. To change that: pactfs node set %s rack=%s",
+            has, home->file.self, shell_word(rack));
+        return true;
+    }
+    return false;
+}
+
 int labels_set_rack(const struct arguments *arguments, const char *path)
 {
     const char *rack = option_value(arguments, "--rack");
     struct cell_home *home = rack ? cell_home_find(arguments, path) : NULL;
     if (!home)
         return rack ? EXIT_FAILED : EXIT_DONE;
+    if (has_other_rack(home, rack)) {
+        free(home);
+        return EXIT_FAILED;
+    }
     json_t *answer = cell_ask(home,
                               json_pack("{s:s, s:s, s:[s+]}", "request", "label", "node",
                                         home->file.self, "changes", "rack=", rack),

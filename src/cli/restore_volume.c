@@ -13,6 +13,8 @@
 #include <unistd.h>
 
 #include "admin/dry_run.h"
+#include "admin/resolve.h"
+#include "admin/wait.h"
 #include "backup/settings.h"
 #include "cli/cli.h"
 #include "core/contract/contract.h"
@@ -84,6 +86,22 @@ static int check_create(const char *name, const json_t *settings, const char *di
     return name ? check_mount_point(dir) : EXIT_DONE;
 }
 
+/* volume create would accept it, and the restore would mix its files with those that are there. */
+static int check_name_is_free(const struct arguments *arguments, const char *name)
+{
+    struct cell_home *home = cell_home_find(arguments, NULL);
+    if (!home)
+        return EXIT_FAILED;
+    json_auto_t *volume =
+        cell_ask_patiently(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);
+    free(home);
+    if (!answer_ok(volume))
+        return volume_is_absent(refusal_code(volume)) ? EXIT_DONE : complain_answer(volume);
+    return answer_number(volume, "deleted")
+               ? EXIT_DONE
+               : complain("There is a volume '%s' already. Choose another name for --create", name);
+}
+
 static int create(const struct arguments *arguments, const char *name, const char *contract)
 {
     char file[48];
@@ -107,6 +125,8 @@ int restore_volume_create(const struct arguments *arguments, struct restore *r)
         return EXIT_DONE;
     json_t *settings = fitted_settings(r, cell_home_look(arguments), true);
     int code = check_create(name, settings, r->dir);
+    if (code == EXIT_DONE)
+        code = check_name_is_free(arguments, name);
     if (code == EXIT_DONE &&
         (create(arguments, name, json_get_string(settings, "contract")) != EXIT_DONE ||
          run_command(arguments, option_value(arguments, "--home"),

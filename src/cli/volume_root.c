@@ -12,6 +12,7 @@
 
 #include "core/base/assert.h"
 #include "core/wire/features.h"
+#include "node/client/errand.h"
 #include "node/report_json.h"
 
 struct owner {
@@ -74,4 +75,29 @@ int volume_add_root_owner(const char *owner, json_t *request)
     json_object_set_new(request, "root_uid", json_integer(ids.uid));
     json_object_set_new(request, "root_gid", json_integer(ids.gid));
     return EXIT_DONE;
+}
+
+int volume_check_root_owner(const char *home, const char *volume, const char *owner)
+{
+    struct owner ids;
+    struct store_error error = {""};
+    if (parse_owner(owner, &ids) != EXIT_DONE)
+        return EXIT_FAILED;
+    struct errand *errand = errand_open(home, volume, &error);
+    if (!errand)
+        return complain("%s", error.text);
+    struct fs_op *op = &errand_request(errand)->op;
+    op->code = FS_GETATTR;
+    op->ino = FS_ROOT_INO;
+    const enum err err = errand_do(errand);
+    const struct fs_attr root = errand_result(errand)->attr;
+    (void)errand_close(errand);
+    if (err != OK)
+        return complain("There is a volume '%s' already, whose owner cannot be read: %s", volume,
+                        err_text(err));
+    return root.uid == ids.uid && root.gid == ids.gid
+               ? EXIT_DONE
+               : complain("There is a volume '%s' already, with the owner %u:%u. To change that, "
+                          "use chown",
+                          volume, root.uid, root.gid);
 }

@@ -251,7 +251,7 @@ class Demo(Shown):
         self.assertEqual([(m['dir'], m['running']) for m in state['mounts']], [(mount, True)])
         self.assertNotIn('pid', state)  # it would be another machine's
         self.assertNotIn('running   process', self.good('status', home))
-        self.bad('mount', 'demo', mount, '--home', home, says=['already'])
+        self.bad('mount', 'demo', mount, '--noexec', '--home', home, says=['already', '--noexec'])
         self.good('umount', mount, '--home', home)
         self.bad('umount', mount, '--home', home, code=3)
 

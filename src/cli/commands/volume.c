@@ -34,7 +34,8 @@ static const struct verb verbs[] = {
      .words = "NAME [KEY=VALUE]...",
      .summary = "create a volume in the cell",
      .text = "Its contract declares replication and consistency. Each KEY=VALUE overrides one key "
-             "of it; " KEYS_TEXT " Next: pactfs mount NAME DIR",
+             "of it; " KEYS_TEXT
+             " It succeeds if the same volume exists already. Next: pactfs mount NAME DIR",
      .details = "Pinned replicas stay on their nodes even after one is lost. A selector after --on "
                 "needs = or !.",
      .flags =

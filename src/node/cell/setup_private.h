@@ -22,6 +22,13 @@ enum err setup_begin(struct setup *setup, const char *home, const char *words,
                      struct store_error *error);
 /* Writes cell.json, takes `making` away: the home is whole. */
 enum err setup_end(struct setup *setup, const struct cell_file *file, struct store_error *error);
+/* Does the whole home have the role and address of `wanted`, and its name unless that is ""? *found
+ * gets the home's file. EXIST says what differs. */
+enum err setup_compare(const char *home, const struct cell_file *wanted, struct cell_file *found,
+                       struct store_error *error);
+/* EXIST, with a sentence that has the difference, as in "with another address". */
+enum err setup_differs(const char *home, struct store_error *error, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 /* What came of it, but for the fingerprint. */
 void setup_tell(const struct cell_file *file, struct setup_made *made);
 /* Gives the lock back. What failed before anything of worth was made leaves nothing behind. */

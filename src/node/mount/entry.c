@@ -91,6 +91,15 @@ static void add_identity(const struct mounting *mounting, json_t *json)
     json_object_set_new(json, "uuid", json_string(uuid));
 }
 
+/* As they were asked for, so that a second pactfs mount can tell whether it asks for the same. */
+static void add_options(const struct mounting_options *options, json_t *json)
+{
+    json_object_set_new(json, "flags", json_string(options->flags ? options->flags : ""));
+    json_object_set_new(json, "allow_other", json_boolean(options->allow_other));
+    if (options->cache_bytes || options->uncached)
+        json_object_set_new(json, "cache_bytes", json_integer((json_int_t)options->cache_bytes));
+}
+
 enum err entry_write(const struct mounting *mounting)
 {
     const struct entry *entry = &mounting->entry;
@@ -108,6 +117,7 @@ enum err entry_write(const struct mounting *mounting)
         json_object_set_new(json, "committed", json_true());
     if (notifying_is_asked(mounting))
         json_object_set_new(json, "notify", json_true());
+    add_options(mounting->options, json);
     add_identity(mounting, json);
     char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
     int fd =

@@ -10,6 +10,7 @@
  * off for months.
  */
 #include <errno.h>
+#include <openssl/sha.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,11 +31,12 @@
 #include "node/cell/registry/external.h"
 #include "node/cell/setup_private.h"
 
-#define TIMEOUT_MS 10000u
-#define REFRESH_MS 5000u
-#define TURNS      10u
-#define TURN_MS    1000
-#define CODE_NAME  "guest.code" /* in tls/ */
+#define TIMEOUT_MS  10000u
+#define REFRESH_MS  5000u
+#define TURNS       10u
+#define TURN_MS     1000
+#define CODE_NAME   "guest.code"  /* in tls/ */
+#define DIGEST_NAME "code.sha256" /* likewise: by which code a client or guest has joined */
 
 struct joining {
     struct setup setup;
@@ -234,6 +236,35 @@ static enum err keep_code(const struct joining *joining, const char *code,
     return whole_file_write(code_path(joining, path), bytes_from(code), 0600, error);
 }
 
+/* A digest, because a reusable code is a secret. */
+static enum err keep_digest(const struct joining *joining, struct store_error *error)
+{
+    char path[HOME_PATH_MAX + 32];
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+    SHA256(joining->invitation.secret, sizeof joining->invitation.secret, digest);
+    snprintf(path, sizeof path, "%s/tls/" DIGEST_NAME, joining->setup.home.path);
+    return whole_file_write(path, (struct bytes){digest, sizeof digest}, 0600, error);
+}
+
+static bool has_digest(const struct joining *joining, const char *home)
+{
+    char path[HOME_PATH_MAX + 32];
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+    size_t len = 0;
+    SHA256(joining->invitation.secret, sizeof joining->invitation.secret, digest);
+    snprintf(path, sizeof path, "%s/tls/" DIGEST_NAME, home);
+    char *kept = whole_file_read(path, &len);
+    const bool same = kept && len == sizeof digest && memcmp(kept, digest, len) == 0;
+    free(kept);
+    return same;
+}
+
+/* A client's code can restrict the machine, and a guest's be revoked; neither shows in the code. */
+static bool rights_depend_on_code(const struct joining *joining)
+{
+    return joining->invitation.role == ROLE_CLIENT || joining->invitation.role == ROLE_GUEST;
+}
+
 /* The cell's nodes may have moved since the code was made. */
 static void know_places(struct joining *joining)
 {
@@ -372,6 +403,8 @@ static enum err run(const struct setup_join *options, struct joining *joining,
         err = keep_certificates(joining, answer, error);
     if (err == OK)
         err = keep_code(joining, options->code, error);
+    if (err == OK && rights_depend_on_code(joining))
+        err = keep_digest(joining, error);
     if (err == OK)
         err = take_answer(joining, answer, error);
     if (err == OK)
@@ -434,6 +467,8 @@ static enum err replace_identity(const struct setup_join *options, struct joinin
     if (err == OK)
         err = replace_file(setup, "client.crt", error);
     if (err == OK)
+        err = keep_digest(joining, error);
+    if (err == OK)
         home_remove_tree(setup->tls);
     json_decref(answer);
     return err;
@@ -457,6 +492,25 @@ static enum err run_again(const struct setup_join *options, struct joining *join
         return err;
     err = replace_identity(options, joining, error);
     home_close(&joining->setup.home);
+    return err;
+}
+
+static enum err compare(const struct setup_join *options, struct joining *joining,
+                        struct store_error *error)
+{
+    const char *home = options->home;
+    struct cell_file *found = zalloc(sizeof *found);
+    if (joining->any_name)
+        joining->file->self[0] = '\0';
+    enum err err = is_own_cell(joining, home)
+                       ? setup_compare(home, joining->file, found, error)
+                       : setup_differs(home, error, "which is not that of the code");
+    if (err == OK && rights_depend_on_code(joining) && !has_digest(joining, home))
+        err = setup_differs(home, error,
+                            "which it joined with another code. A client can join again in its own "
+                            "home once the cell has revoked or deleted it");
+    *joining->file = *found;
+    free(found);
     return err;
 }
 
@@ -501,6 +555,12 @@ enum err setup_join(const struct setup_join *options, struct setup_made *made,
                     struct store_error *error)
 {
     return join_by(run, options, made, error);
+}
+
+enum err setup_join_matches(const struct setup_join *options, struct setup_made *made,
+                            struct store_error *error)
+{
+    return join_by(compare, options, made, error);
 }
 
 enum err setup_rejoin(const struct setup_join *options, struct setup_made *made,

@@ -6,6 +6,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +24,7 @@
 #include "io/tls/identity.h"
 #include "io/whole_file.h"
 #include "node/cell/machines/address.h"
+#include "node/cell/machines/departed.h"
 #include "node/cell/registry/external.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/setup_private.h"
@@ -101,6 +103,39 @@ static enum err refuse_whole(const char *home, struct store_error *error)
                    "--home DIR. A client can join again in its own home, with a client's code of "
                    "the same cell, once that cell has revoked or deleted it.",
                    home);
+}
+
+enum err setup_differs(const char *home, struct store_error *error, const char *format, ...)
+{
+    char difference[240];
+    va_list values;
+    va_start(values, format);
+    (void)vsnprintf(difference, sizeof difference, format, values);
+    va_end(values);
+    return err_say(error, ERR_EXIST,
+                   "%.160s is the home of a machine in a cell already, %s. For a new machine, name "
+                   "another home.",
+                   home, difference);
+}
+
+enum err setup_compare(const char *home, const struct cell_file *wanted, struct cell_file *found,
+                       struct store_error *error)
+{
+    const enum err err = cell_file_load(home, found, error);
+    if (err != OK)
+        return err;
+    if (departed_home(home))
+        return setup_differs(home, error, "which has removed this node");
+    if (found->role != wanted->role)
+        return setup_differs(home, error, "with the role %s, not %s", cell_role_name(found->role),
+                             cell_role_name(wanted->role));
+    if (strcmp(found->listen, wanted->listen) != 0)
+        return setup_differs(home, error, "with the address %s, which pactfs up --listen changes",
+                             found->listen);
+    if (wanted->self[0] && strcmp(found->self, wanted->self) != 0)
+        return setup_differs(home, error, "with the name '%s', not '%s'", found->self,
+                             wanted->self);
+    return OK;
 }
 
 enum err setup_begin(struct setup *setup, const char *home, const char *words,
@@ -397,5 +432,39 @@ enum err setup_init(const struct setup_init *options, struct setup_made *made,
         error->text[0] = '\0';
     setup_tell(making.file, made);
     free(making.file);
+    return err;
+}
+
+static bool has_same_registry(const struct cell_file *wanted, const struct cell_file *found)
+{
+    const bool external = wanted->registry == CELL_REGISTRY_EXTERNAL;
+    bool same = external == (found->registry == CELL_REGISTRY_EXTERNAL) &&
+                (!external || wanted->url_count == found->url_count);
+    for (uint32_t i = 0; same && i < wanted->url_count; i++)
+        same = strcmp(wanted->urls[i], found->urls[i]) == 0;
+    return same;
+}
+
+enum err setup_init_matches(const struct setup_init *options, struct setup_made *made,
+                            struct store_error *error)
+{
+    struct cell_file *wanted = zalloc(sizeof *wanted), *found = zalloc(sizeof *found);
+    const char *home = options->home;
+    memset(made, 0, sizeof *made);
+    enum err err = describe(options, wanted, error);
+    if (err == OK)
+        err = setup_compare(home, wanted, found, error);
+    if (err == OK && strcmp(found->name, wanted->name) != 0)
+        err =
+            setup_differs(home, error, "which is called '%s', not '%s'", found->name, wanted->name);
+    if (err == OK && found->node != wanted->node)
+        err = setup_differs(home, error, "which it has joined, not created");
+    if (err == OK && !has_same_registry(wanted, found))
+        err = setup_differs(home, error, "with another registry than --etcd says");
+    if (err == OK && options->etcd_tls && !external_is_copy(home, options->etcd_tls))
+        err = setup_differs(home, error, "with other files than those of --etcd-tls");
+    setup_tell(found, made);
+    free(wanted);
+    free(found);
     return err;
 }

@@ -39,6 +39,7 @@ struct setup_join {
 /* What came of it, for people. */
 struct setup_made {
     enum node_role role;
+    bool existed;  /* for the caller to set: the home was whole before */
     uint32_t node; /* its number; 0: not a node */
     char cell[RECORD_NAME_MAX], name[RECORD_NAME_MAX], listen[RECORD_ADDR_MAX];
     uint8_t fingerprint[32]; /* of the cell's authority */
@@ -55,6 +56,12 @@ enum err setup_init(const struct setup_init *options, struct setup_made *made,
                     struct store_error *error);
 enum err setup_join(const struct setup_join *options, struct setup_made *made,
                     struct store_error *error);
+/* For a home that is whole: OK if that call would have made this home, which *made then describes.
+ * EXIST says what differs. Nothing is changed, and the cell is not asked. */
+enum err setup_init_matches(const struct setup_init *options, struct setup_made *made,
+                            struct store_error *error);
+enum err setup_join_matches(const struct setup_join *options, struct setup_made *made,
+                            struct store_error *error);
 /* Gives a client's home another key, certificate and name; all else stays. No mount of it may run.
  * Fails as setup_join does for a whole home, unless the code is for a client of the same cell. */
 enum err setup_rejoin(const struct setup_join *options, struct setup_made *made,

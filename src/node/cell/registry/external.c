@@ -57,6 +57,22 @@ enum err external_copy(const char *home, const char *from, struct store_error *e
     return err;
 }
 
+bool external_is_copy(const char *home, const char *from)
+{
+    char path[HOME_PATH_MAX + 64];
+    bool same = true;
+    for (unsigned i = 0; i < FILES && same; i++) {
+        snprintf(path, sizeof path, "%s/%s", from, given[i]);
+        char *original = whole_file_read(path, NULL);
+        snprintf(path, sizeof path, "%s/registry/tls/%s", home, kept[i]);
+        char *copy = whole_file_read(path, NULL);
+        same = original && copy && strcmp(original, copy) == 0;
+        forget(original);
+        forget(copy);
+    }
+    return same;
+}
+
 json_t *external_json(const char *home)
 {
     char path[HOME_PATH_MAX + 64];

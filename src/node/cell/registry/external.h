@@ -15,6 +15,8 @@
 /* Copies ca.crt, client.crt and client.key of the directory `from`. NOENT, ACCES, IO, NOSPC with a
  * sentence. */
 enum err external_copy(const char *home, const char *from, struct store_error *error);
+/* Has the home the same three files as that directory? */
+bool external_is_copy(const char *home, const char *from);
 /* What a joining node gets; a new reference, null: this cell's etcd wants no certificate. */
 json_t *external_json(const char *home);
 /* Keeps it there; JSON null, or nothing: there is none to keep. DECODE, IO, NOSPC. */
