@@ -70,7 +70,9 @@ static void say_witness(struct speaker *s, const struct contract *c)
         say(s, "%u of the replicas %s (witness = %u).", c->witnesses,
             plural(c->witnesses, "is a witness", "are witnesses"), c->witnesses);
     say(s, "A witness votes, and records which version is the latest, but stores no data: it needs "
-           "little space, and cannot restore data.");
+           "little space, and cannot restore data. Its vote replaces only that of a replica which "
+           "does not answer, whose disk has stalled or is full, or which is catching up after an "
+           "outage. Changes wait for a replica that is merely slow.");
 }
 
 static void say_disks(struct speaker *s, const struct quorum_counts *n)
@@ -83,7 +85,8 @@ static void say_disks(struct speaker *s, const struct quorum_counts *n)
     if (n->disks > 1 && n->disks > n->spared)
         return;
     say(s,
-        "While another replica is down or lags, the data of a change may be on %u %s only. If %s "
+        "While another replica is down or catching up, the data of a change may be on %u %s only. "
+        "If %s "
         "before another has caught up, calls wait until it is back; if the data is lost, so are "
         "the changes acknowledged meanwhile, and no stale data is served in their place.",
         n->disks, plural(n->disks, "disk", "disks"),
@@ -96,7 +99,14 @@ static void say_loss(struct speaker *s, const struct contract *c, const struct q
     s->topic = EXPLAIN_LOSS;
     say(s, "There are %u replicas with data.", n->copies);
     say_witness(s, c);
-    if (n->spared)
+    if (n->spared && c->witnesses)
+        say(s,
+            "Any %u of the %u replicas may fail, freeze or be partitioned: the others outvote %s. "
+            "Calls wait until the others have noticed that, or have elected another primary: for "
+            "%s at most, and four times as long for a disk that has stalled.",
+            n->spared, c->replicas, plural(n->spared, "it", "them"),
+            rounded(c->failover_ns, failover));
+    else if (n->spared)
         say(s,
             "Any %u of the %u replicas may fail, freeze, be slow or be partitioned: the others "
             "outvote %s, and calls continue without a noticeable pause. Only when the primary is "

@@ -674,24 +674,27 @@ static void witness_is_spared_until_the_backup_is_silent(void **state)
     make_files(m, 0, 40, &told);
     assert_in_range(told, 1, 10);
     m->alive[2] = false;
-    assert_in_range(make_files(m, 40, 42, &told), 0, 2 * tick + 10 * MS);
+    assert_in_range(make_files(m, 40, 42, &told), FAILOVER / 10, FAILOVER / 4);
     assert_in_range(make_files(m, 42, 60, &told), 0, tick - 1);
     assert_int_equal(told, 18);
 }
 
-/* VW5: a record that is lost with the primary must not bar the backup. */
-static void witness_does_not_overtake_a_backup_that_keeps_up(void **state)
+/* VW5: a change is not answered from one disk while the backup answers and its disk may work. */
+static void witness_does_not_overtake_a_backup_that_answers(void **state)
 {
     struct manager *m = *state;
     manager_pass(m, FAILOVER);
     struct stamp both_have = last_of(m);
     m->takes[2] = false;
     manager_forget(m);
-    manager_ask(m, &(struct asked){.serial = 1, .op = make});
-    manager_pass(m, FAILOVER / 80 - MS);
+    const struct asked change = {.serial = 1, .op = make};
+    struct message reply;
+    manager_ask(m, &change);
+    manager_pass(m, 3 * FAILOVER);
     assert_true(stamp_less(both_have, last_of(m)));
     assert_null(manager_got(m, 3, MESSAGE_WITNESS));
-    manager_pass(m, FAILOVER / 20);
+    assert_false(manager_reply(m, &change, &reply));
+    manager_pass(m, 2 * FAILOVER);
     assert_non_null(manager_got(m, 3, MESSAGE_WITNESS));
 }
 
@@ -839,7 +842,7 @@ int voting_run(void)
         LEASING(deposed_primary_ends_no_session),
         LEASING(renewals_keep_the_primary_awake),
         WITNESS(witness_is_spared_until_the_backup_is_silent),
-        WITNESS(witness_does_not_overtake_a_backup_that_keeps_up),
+        WITNESS(witness_does_not_overtake_a_backup_that_answers),
         WITNESS(witness_waits_for_the_former_primary),
         AS_WITNESS(witness_keeps_the_proof_of_a_loss),
         AS_WITNESS(failover_proves_no_loss),

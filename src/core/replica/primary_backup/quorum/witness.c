@@ -13,14 +13,15 @@
  *
  *   VW4  It is told of nothing that no copy has on its disk: its vote would be for something that
  *        is nowhere.
- *   VW5  While the replicas with data have enough votes and keep up, it is told only what they have
- *        committed. A witness that is ahead of the backup keeps it from succeeding the primary.
+ *   VW5  While the replicas with data have enough votes and answer, however slowly, it is told only
+ *        what they have committed. So its vote never stands in for a disk that works, and it is not
+ *        ahead of the backup, which would keep that from succeeding the primary.
  *   VW6  It also keeps the latest position that it knows to be committed. No election loses that,
  *        so a primary on another branch proves a loss. Unless a rescue has accepted the loss, the
  *        witness follows that primary only when its guard has preserved the proof.
  *
  * It is told only the latest place, one at a time: what is before that is the primary's, too. While
- * the replicas with data have enough votes and keep up, it is told once in a heartbeat's time.
+ * the replicas with data have enough votes and answer, it is told once in a heartbeat's time.
  *
  * Source: Pâris, "Voting with witnesses: a consistency scheme for replicated files" (1986).
  */
@@ -31,6 +32,7 @@
 #include "core/replica/ancestry.h"
 
 #define SEEN_BYTES (8u + 8 + 4)
+#define STALL_MOST 4u /* times timing.failover: a disk that syncs nothing for so long has failed */
 
 static const struct object_key seen_key = {
     .kind = OBJECT_SESSION, .ino = 0, .sub = UINT64_C(0xfffffffc)};
@@ -168,17 +170,41 @@ static bool is_awaited(const struct primary *p, const struct peer *peer)
            (!peer || (!peer->disconnected && peer->node != p->votes->replaced));
 }
 
-/* Everything, if it has data, and no record has waited for its disk for longer than a tick. */
+/* Its answers may queue behind records, so data that moves on its link counts too. */
+static bool answers(const struct primary *p, const struct peer *peer, uint64_t asked_at)
+{
+    const uint64_t alive = peer_alive_at(p, peer, peer->heard);
+    return !peer->disconnected && !peer->resigned && !peer->full &&
+           silence_since(p, alive > asked_at ? alive : asked_at) < votes_patience(p);
+}
+
+/* Is a backup that follows the log worth waiting for? */
+static bool keeps_working(const struct primary *p, const struct peer *peer)
+{
+    const struct stream *stream = peer->stream;
+    if (!stream->unacked)
+        return true;
+    const uint64_t asked_at = stream->unacked->at;
+    return answers(p, peer, asked_at) &&
+           silence_since(p, stream->progressed > asked_at ? stream->progressed : asked_at) <
+               STALL_MOST * p->timing.failover;
+}
+
+/* VW5. Everything, if it has data, and will sync the records that wait for it. */
 static struct stamp will_hold(const struct primary *p, const struct seat *seat)
 {
     const struct peer *peer = seat_peer(p, seat);
+    bool will;
     if (seat->witness)
-        return STAMP_ZERO;
-    if (stamp_equal(votes_holds(p, seat), STAMP_ZERO) ||
-        (peer && peer->stream->mode != STREAM_WINDOW))
-        return is_awaited(p, peer) ? STAMP_MAX : STAMP_ZERO;
-    const struct record *oldest = peer ? peer->stream->unacked : p->own_unacked;
-    return !oldest || now_ns(p) - oldest->at < p->timing.heartbeat / 4 ? STAMP_MAX : STAMP_ZERO;
+        will = false;
+    else if (seat->node == p->self)
+        will = !p->own_unacked ||
+               silence_since(p, p->own_unacked->at) < STALL_MOST * p->timing.failover;
+    else if (!peer || peer->life != seat->life || peer->stream->mode != STREAM_WINDOW)
+        will = is_awaited(p, peer);
+    else
+        will = keeps_working(p, peer);
+    return will ? STAMP_MAX : STAMP_ZERO;
 }
 
 static struct stamp data_held(const struct primary *p, const struct seat *seat)
