@@ -4,8 +4,8 @@
  */
 #include "dashboard/doors.h"
 
-#include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "core/base/hex.h"
 
@@ -88,18 +88,10 @@ void doors_close(struct doors *doors)
     explicit_bzero(doors, sizeof *doors);
 }
 
-void doors_cookie(const char *header, const char *name, char *out, size_t size)
+const char *doors_bearer(const char *header)
 {
-    size_t len = strlen(name);
-    out[0] = 0;
-    while (header && *header) {
-        header += strspn(header, " ;");
-        size_t end = strcspn(header, ";");
-        if (end > len && header[len] == '=' && strncmp(header, name, len) == 0 &&
-            end - len - 1 < size) {
-            snprintf(out, size, "%.*s", (int)(end - len - 1), header + len + 1);
-            return;
-        }
-        header += end;
-    }
+    static const char scheme[] = "Bearer ";
+    return header && strncasecmp(header, scheme, sizeof scheme - 1) == 0
+               ? header + sizeof scheme - 1
+               : "";
 }

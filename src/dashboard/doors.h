@@ -45,8 +45,7 @@ bool doors_awaited(const struct doors *doors, uint64_t now_s);
 /* All links and sessions end. */
 void doors_close(struct doors *doors);
 
-/* The value of a cookie in the header (NULL: there is none); "" when it is not there, or longer
- * than `size` allows. */
-void doors_cookie(const char *header, const char *name, char *out, size_t size);
+/* The bearer token in an Authorization header, which may be NULL; "" if it has none. */
+const char *doors_bearer(const char *header);
 
 #endif

@@ -7,4 +7,4 @@ cli_sources += files(
   'state.c',
 )
 cli_sources += custom_target('dashboard', output: 'dashboard.c', command: [find_program('python3'), '@INPUT@', '@OUTPUT@'],
-  input: ['page/embed.py', 'page/dashboard.html', 'page/dashboard.css', 'page/dashboard.js'])
+  input: ['page/embed.py', 'page/dashboard.html', 'page/dashboard.css', 'page/dashboard.js', 'page/enter.js'])

@@ -9,10 +9,12 @@
  *     /metrics  /metrics/NODE        figures for Prometheus, which finds the nodes by /targets
  *
  * Law
- *   WB1  Whoever has neither a session nor the token gets one sentence, and nothing of the cell.
+ *   WB1  Whoever has neither a session nor the token gets the empty page, and nothing of the cell.
  *   WB2  Nobody changes anything through it.
  *   WB3  It ends when nobody can come any more: the last link and the last session are over, and
  *        there is no token; or when its home has gone.
+ *   WB4  A session is never a cookie, which browsers send to every port of a host. The page keeps
+ *        it in the storage of its origin, and sends it as a bearer token.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -55,8 +57,6 @@ struct web {
     struct httpd_server *http;
     struct asker *asker;
     char *token;
-    /* What the session's is called: browsers mix up the cookies of all ports. */
-    char cookie[sizeof "pactfs" + SECRET_TEXT];
     int lock_fd;
     bool ending;
     pthread_mutex_t lock;
@@ -77,11 +77,10 @@ static void make_secret(char out[SECRET_TEXT])
 
 /* --- browsers --- */
 
-static void answer_text_page(struct httpd_request *request, unsigned status, const char *body,
-                             const char *cookie)
+static void answer_text_page(struct httpd_request *request, unsigned status, const char *body)
 {
     struct httpd_answer answer = {
-        .status = status, .type = HTML, .body = body, .len = strlen(body), .cookie = cookie};
+        .status = status, .type = HTML, .body = body, .len = strlen(body)};
     httpd_answer(request, &answer);
 }
 
@@ -95,19 +94,19 @@ static const char no_link[] =
          "<code>pactfs web</code>. It works once, within 10 minutes.";
 static const char no_page[] =
     HEAD "<h1>There is no such page</h1><p><a href='/'>To the dashboard</a>";
-static const char welcome[] =
-    HEAD "<meta http-equiv=refresh content='0;url=/'><p><a href='/'>To the dashboard</a>";
+#define WELCOME                                                                          \
+    HEAD "<script src=/enter.js data-session=%s></script><noscript>The dashboard needs " \
+         "JavaScript."
 
 static void refuse(struct httpd_request *request)
 {
-    answer_text_page(request, 401, no_link, NULL);
+    answer_text_page(request, 401, no_link);
 }
 
-/* The browser goes on by itself, from this page: it would not show a strict cookie to an answer
- * that sent it on from another's link. */
+/* WB4 */
 static void enter(struct web *web, struct httpd_request *request, const char *link)
 {
-    char session[SECRET_TEXT], cookie[200];
+    char session[SECRET_TEXT], welcome[sizeof WELCOME + SECRET_TEXT];
     bool good = false;
     if (!httpd_is_glance(request)) {
         make_secret(session);
@@ -119,26 +118,20 @@ static void enter(struct web *web, struct httpd_request *request, const char *li
         refuse(request);
         return;
     }
-    snprintf(cookie, sizeof cookie, "%s=%s; Path=/; Max-Age=%u; HttpOnly; SameSite=Strict%s",
-             web->cookie, session, DOORS_SESSION_S,
-             strcmp(httpd_scheme(web->http), "https") == 0 ? "; Secure" : "");
-    answer_text_page(request, 200, welcome, cookie);
+    snprintf(welcome, sizeof welcome, WELCOME, session);
+    answer_text_page(request, 200, welcome);
     explicit_bzero(session, sizeof session);
-    explicit_bzero(cookie, sizeof cookie);
+    explicit_bzero(welcome, sizeof welcome);
 }
 
 static bool may_look(struct web *web, struct httpd_request *request)
 {
-    static const char scheme[] = "Bearer ";
-    char session[SECRET_TEXT];
-    const char *shown = httpd_header(request, "Authorization");
-    if (web->token && shown && strncasecmp(shown, scheme, sizeof scheme - 1) == 0)
-        return secret_is(web->token, shown + sizeof scheme - 1);
-    doors_cookie(httpd_header(request, "Cookie"), web->cookie, session, sizeof session);
+    const char *shown = doors_bearer(httpd_header(request, "Authorization"));
+    if (web->token && secret_is(web->token, shown))
+        return true;
     pthread_mutex_lock(&web->lock);
-    bool known = doors_know(&web->doors, now_s(), session);
+    bool known = doors_know(&web->doors, now_s(), shown);
     pthread_mutex_unlock(&web->lock);
-    explicit_bzero(session, sizeof session);
     return known;
 }
 
@@ -176,6 +169,8 @@ static void on_request(void *ctx, struct httpd_request *request)
     static const char usage[] = "/usage/";
     struct web *web = ctx;
     const char *path = httpd_path(request);
+    if (answer_page(request, path))
+        return;
     if (strncmp(path, door, sizeof door - 1) == 0)
         enter(web, request, path + sizeof door - 1);
     else if (!may_look(web, request)) /* WB1 */
@@ -197,8 +192,8 @@ static void on_request(void *ctx, struct httpd_request *request)
         asker_take(web->asker, request, ABOUT_FIGURES, path + sizeof figures - 1);
     else if (strcmp(path, "/targets") == 0)
         take_targets(web, request);
-    else if (!answer_page(request, path))
-        answer_text_page(request, 404, no_page, NULL);
+    else
+        answer_text_page(request, 404, no_page);
 }
 
 /* --- the end --- */
@@ -370,10 +365,8 @@ int web_serve(const struct web_options *options)
 {
     struct web *web = zalloc(sizeof *web);
     struct store_error error = {""};
-    char link[SECRET_TEXT], name[SECRET_TEXT];
+    char link[SECRET_TEXT];
     web->options = *options;
-    make_secret(name);
-    snprintf(web->cookie, sizeof web->cookie, "pactfs%.8s", name);
     pthread_mutex_init(&web->lock, NULL);
     enum err err = start(web, &error);
     if (err != OK) {

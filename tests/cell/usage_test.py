@@ -7,9 +7,8 @@ import json
 import os
 import signal
 import subprocess
-import urllib.request
 
-from harness import case, cell
+from harness import case, cell, dashboard
 from harness.processes import PACTFS, PATIENCE_S, run
 
 HOLDER = '''
@@ -125,11 +124,8 @@ class Usage(cell.Mounting):
             self.assertGreater(answer['omitted_locks'], 0)
             self.assertEqual(len(answer['locks']) + answer['omitted_locks'], 600)
 
-            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
-            link = self.pactfs('web').split()[0]
-            opener.open(link).close()
-            with opener.open(f'{link.split("/enter/")[0]}/usage/{self.good(self.nodes[0], "volume-show", volume="v")["uuid"]}') as page:
-                shown = json.load(page)
+            fetch = dashboard.enter(self.pactfs('web').split()[0])
+            shown = fetch(f'/usage/{self.good(self.nodes[0], "volume-show", volume="v")["uuid"]}')
             self.assertEqual(([row['machine'] for row in shown['clients']], shown['locks'][0]['path']), (['a', 'web'], f'/{deep}/many'))
 
         self.nodes[1].end(signal.SIGKILL)

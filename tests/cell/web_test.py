@@ -80,12 +80,13 @@ class Dashboard(cell.Case):
 
     def strangers(self, link):
         """Nothing of the cell for those who have no link; who only glances at one does not use it up."""
-        for path in ('/', '/state', '/history', '/inventory', '/dashboard.js', '/volume/' + '0' * 32, '/enter/', '/enter/' + '0' * 40, '/../state', '/metrics', '/targets'):
+        for path in ('/state', '/history', '/inventory', '/volume/' + '0' * 32, '/enter/', '/enter/' + '0' * 40, '/../state', '/metrics', '/targets'):
             status, text = self.get(path)
             self.assertEqual(status, 401, path)
             for word in ('ledger', 'photos', self.b.address):
                 self.assertNotIn(word, text)
-        self.assertEqual(self.get('/state', Cookie='pactfs=; =; pactfs=' + '0' * 40)[0], 401)
+        self.assertNotIn('ledger', self.get('/')[1])
+        self.assertEqual(self.get('/state', Authorization='Bearer ' + '0' * 40)[0], 401)
         self.assertEqual(self.get('/state', Authorization='Bearer ')[0], 401)
         self.assertEqual(self.get('/', 'POST')[0], 405)
         self.assertEqual(self.get(link, 'HEAD')[0], 401)
@@ -115,7 +116,8 @@ class Dashboard(cell.Case):
         for words in ('ledger', 'photos', 'While all 3 replicas are up, any 2 may be lost', 'registry member', 'survives 1 more node failure'):
             self.assertIn(words, text)
         self.assertIn('b primary', page.run('document.querySelector(".volume").innerText.replace(/\\s+/g, " ")'))
-        self.assertEqual(page.run('document.cookie'), '')
+        self.assertEqual(page.run('fetch("state").then(answer => answer.status)'), 401)  # what a browser sends by itself opens nothing
+        self.assertIn('401', page.complaints.pop() if page.complaints else '401')
         facts = 'document.querySelector(".volume .facts").textContent'
         self.assertIn('no backup recorded', page.run(facts))
         subprocess.run([os.environ['PACTFS'], 'backup', 'create', 'ledger', f'{self.top}/backups', '--home', self.a.home], check=True)

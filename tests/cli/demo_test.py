@@ -12,9 +12,8 @@ import signal
 import subprocess
 import time
 import unittest.mock
-import urllib.request
 
-from harness import supervisor, volume
+from harness import dashboard, supervisor, volume
 
 ADVICE = {'strong': 'the primary loses', 'config': 'the sequencer loses',
           'bft': 'a Byzantine fault; reads stay correct'}
@@ -89,12 +88,10 @@ class Demo(Shown):
         advice = re.search('pactfs demo .*', self.run_pactfs('doctor', home).stdout)[0]
         self.assertEqual(shlex.split(advice, comments=True), ['pactfs', 'demo', 'heal', '--dir', self.dir])
         link = json.loads(self.good('web', '--home', home, '--listen', '127.0.0.1:0', '--json'))['url']
-        browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
-        browser.open(link).close()
+        fetch = dashboard.enter(link)
 
         def steps():
-            with browser.open(link.split('/enter')[0] + '/state') as state:
-                return [matter['steps'][0] for matter in json.load(state).get('matters', []) if 'as requested' in matter['title']]
+            return [matter['steps'][0] for matter in fetch('/state').get('matters', []) if 'as requested' in matter['title']]
         self.good(*shlex.split(self.wait_for('the dashboard shows the partition', steps)[0]['command'])[1:])
         self.assertEqual(self.states(), ['running'] * 3)
 

@@ -16,11 +16,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct hour history;
     static const struct doors doors = {.sessions = {{"0123456789abcdef", UINT64_MAX}}};
-    char value[SECRET_TEXT], *text = allocated(malloc(size + 1));
+    char *text = allocated(malloc(size + 1));
     memcpy(text, data, size);
     text[size] = 0;
-    doors_cookie(text, "pactfs4780", value, sizeof value);
-    INVARIANT(strlen(value) < sizeof value && !strchr(value, ';'));
+    const char *value = doors_bearer(text);
     INVARIANT(!doors_know(&doors, 1, value) || strcmp(value, "0123456789abcdef") == 0);
     json_t *json = json_loads(text, 0, NULL);
     memset(&history, 0, sizeof history);
@@ -37,8 +36,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 size_t fuzz_seed(unsigned number, uint8_t *out)
 {
     static const char *const texts[] = {
-        "pactfs4780=0123456789abcdef; b=2",
-        "a=1;pactfs4780=;pactfs4780=0123456789abcdef",
+        "Bearer 0123456789abcdef",
+        "bearer ",
         "{\"slot_s\":10,\"first\":1000400,\"rows\":{\"calls\":[1,null,3],\"bytes\":[1],"
         "\"behind\":[9223372036854775807],\"took_us\":[-5,7]}}",
     };

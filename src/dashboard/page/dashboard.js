@@ -214,7 +214,7 @@ async function showUsage(place, uuid) {
 async function showPromise(place, uuid) {
   let promise;
   try {
-    promise = await (await fetch(`volume/${uuid}`)).json();
+    promise = await ask(`volume/${uuid}`) ?? {error: 'This session has ended.'};
   } catch {
     promise = {error: 'The request failed. Close and open this to try again.'};
   }
@@ -449,7 +449,8 @@ function doubt(headline, reason) {
 }
 
 async function ask(path, timeoutMs = 15000) {
-  const answer = await fetch(path, {signal: AbortSignal.timeout && AbortSignal.timeout(timeoutMs)});
+  const headers = {Authorization: `Bearer ${localStorage.getItem('session')}`};
+  const answer = await fetch(path, {headers, signal: AbortSignal.timeout && AbortSignal.timeout(timeoutMs)});
   if (answer.status === 401) return null;
   return answer.json();
 }
@@ -468,7 +469,7 @@ async function lookAtInventory() {
 async function look() {
   const now = await ask('state');
   if (!now) {
-    doubt('This session has ended', 'It has expired after twelve hours, or was revoked. For a new link: pactfs web');
+    doubt('This page needs a new link', 'A session ends after twelve hours, or when it is revoked. For a link: pactfs web');
     return false;
   }
   if (!now.ok) {

@@ -90,8 +90,6 @@ static struct MHD_Response *response_of(const struct httpd_answer *answer)
     for (size_t i = 0; i < sizeof always / sizeof *always; i++)
         MHD_add_response_header(response, always[i][0], always[i][1]);
     MHD_add_response_header(response, "Content-Type", answer->type);
-    if (answer->cookie)
-        MHD_add_response_header(response, "Set-Cookie", answer->cookie);
     return response;
 }
 

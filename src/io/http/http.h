@@ -65,7 +65,6 @@ struct httpd_answer {
     const char *type; /* "text/html; charset=utf-8" */
     const void *body; /* copied */
     size_t len;
-    const char *cookie; /* of Set-Cookie; or NULL */
 };
 void httpd_answer(struct httpd_request *request, const struct httpd_answer *answer);
 

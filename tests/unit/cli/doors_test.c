@@ -77,24 +77,14 @@ static void test_oldest_goes(void **state)
         assert_true(doors_enter(&doors, NOW + DOORS_MOST, secret(i), secret(900)));
 }
 
-static void check_cookie(const char *header, const char *value)
-{
-    char out[8];
-    doors_cookie(header, "a", out, sizeof out);
-    assert_string_equal(out, value);
-}
-
-static void test_cookie(void **state)
+static void test_bearer(void **state)
 {
     (void)state;
-    check_cookie(NULL, "");
-    check_cookie("", "");
-    check_cookie("a=1", "1");
-    check_cookie("b=2; a=1;c=3", "1");
-    check_cookie("aa=2; ba=3; a", "");
-    check_cookie("a=1234567", "1234567");
-    check_cookie("a=12345678", "");
-    check_cookie("a=; a=2", "");
+    assert_string_equal(doors_bearer(NULL), "");
+    assert_string_equal(doors_bearer("Bearer"), "");
+    assert_string_equal(doors_bearer("Basic 12"), "");
+    assert_string_equal(doors_bearer("Bearer 12"), "12");
+    assert_string_equal(doors_bearer("bearer 12"), "12");
 }
 
 int main(void)
@@ -102,7 +92,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_once),   cmocka_unit_test(test_in_time),
         cmocka_unit_test(test_close),  cmocka_unit_test(test_oldest_goes),
-        cmocka_unit_test(test_cookie),
+        cmocka_unit_test(test_bearer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

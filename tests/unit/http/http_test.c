@@ -38,7 +38,7 @@ struct test {
 static void say(struct httpd_request *request, const char *text)
 {
     struct httpd_answer answer = {
-        .status = 200, .type = "text/plain", .body = text, .len = strlen(text), .cookie = "b=2"};
+        .status = 200, .type = "text/plain", .body = text, .len = strlen(text)};
     httpd_answer(request, &answer);
 }
 
@@ -151,7 +151,7 @@ static void test_headers(void **state)
     tell(fd, GET("/"));
     assert_true(hears(fd, "frame-ancestors 'none'"));
     tell(fd, GET("/"));
-    assert_true(hears(fd, "Set-Cookie: b=2"));
+    assert_true(hears(fd, "Content-Type: text/plain"));
     close(fd);
 }
 
