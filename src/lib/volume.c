@@ -277,7 +277,8 @@ static void take_user(struct pactfs *volume)
                                     .groups = volume->groups,
                                     .group_count = count > 0 ? (uint32_t)count : 0,
                                     .checked = root,
-                                    .cap_fsetid = root};
+                                    .cap_fsetid = root,
+                                    .restricted = volume->connection.restricted};
 }
 
 static struct pactfs *make(const char *home, const char *name)

@@ -93,6 +93,21 @@ class TwoNodes(Case):
         self.work = self.projects('work', 'replicas=2', 'versions=close(1h)')
         self.web = self.restricted('web', '--label', 'team=web')
 
+    def test_a_grant_confers_no_privilege(self):
+        self.admin.run('grant', 'create', 'work/projects/a', '--machine', 'web')
+        mine, theirs = pathlib.Path(self.web.mount('work/projects/a')), self.work / 'projects/a'
+        capability = bytes.fromhex('01000002' '80000000') + bytes(12)
+        for action, *words in ((os.chmod, mine / 'file', 0o4755), (os.chmod, mine / 'file', 0o2755),
+                               (os.open, mine / 'new', os.O_CREAT, 0o4755), (os.open, mine, os.O_TMPFILE | os.O_WRONLY, 0o4755),
+                               (os.mknod, mine / 'null', 0o20666, os.makedev(1, 3)),
+                               (os.setxattr, mine / 'file', 'security.capability', capability)):
+            self.assertEqual(error_of(action, *words), 'EPERM', words)
+        os.mkdir(mine / 'shared')
+        os.chmod(mine / 'shared', 0o2775)
+        os.chmod(theirs / 'file', 0o6755)
+        save(mine / 'file', 'changed')
+        self.assertEqual(os.stat(theirs / 'file').st_mode & 0o7777, 0o755)
+
     def test_ways_in(self):
         admin, web, work = self.admin, self.web, self.work
         self.projects('other', 'replicas=2')

@@ -145,7 +145,8 @@ enum err fs_mknod(struct fs_call *call)
     }
     struct inode inode = new_inode(call, place.dir, type | (op->mode & FS_PERM));
     inode.rdev = type == FS_CHR || type == FS_BLK ? op->rdev : 0;
-    return add_new(call, &place, &inode);
+    err = perm_confer(call, &inode);
+    return err == OK ? add_new(call, &place, &inode) : err;
 }
 
 enum err fs_mkdir(struct fs_call *call)
@@ -192,6 +193,9 @@ enum err fs_tmpfile(struct fs_call *call)
     if (err != OK)
         return err;
     struct inode inode = new_inode(call, &dir, FS_REG | (op->mode & FS_PERM));
+    err = perm_confer(call, &inode);
+    if (err != OK)
+        return err;
     inode.nlink = 0;
     inode.flags = INODE_LINKABLE;
     inode_make_orphan(call, &inode);

@@ -53,6 +53,7 @@ struct fs_cred {
     bool cap_fsetid; /* may keep set-id bits; a mount gives it to uid 0 */
     bool walks; /* uses only what it finds by names, and says under which: ino2, name2. reach.c */
     bool bound; /* of a client that is bound to this user: replica/clients/paths.c */
+    bool restricted; /* of a client that has only grants, and so confers no privilege: perm.h */
 };
 
 enum fs_code {

@@ -122,7 +122,7 @@ enum err fs_read(struct fs_call *call)
 static enum err written(struct fs_call *call, struct inode *inode)
 {
     if (call->op->flags & FS_WRITE_CACHED)
-        return OK;
+        return call->op->cred.restricted ? perm_data_changed(call, inode) : OK;
     enum err err = perm_data_changed(call, inode);
     inode_touch(call, inode);
     return err;

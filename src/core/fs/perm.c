@@ -63,6 +63,15 @@ enum err perm_remove(const struct fs_call *call, const struct inode *dir,
     return cred->uid == dir->uid || cred->uid == victim->uid ? OK : ERR_PERM;
 }
 
+enum err perm_confer(const struct fs_call *call, const struct inode *inode)
+{
+    const uint32_t type = inode->mode & FS_TYPE, set_group = FS_SGID | 0010;
+    const bool is_device = type == FS_BLK || (type == FS_CHR && inode->rdev != 0);
+    const bool sets_id =
+        type == FS_REG && ((inode->mode & FS_SUID) || (inode->mode & set_group) == set_group);
+    return call->op->cred.restricted && (is_device || sets_id) ? ERR_PERM : OK;
+}
+
 static void drop_bits(struct inode *inode)
 {
     inode->mode &= ~FS_SUID;
@@ -80,7 +89,7 @@ enum err perm_drop_privileges(struct fs_call *call, struct inode *inode)
 
 enum err perm_data_changed(struct fs_call *call, struct inode *inode)
 {
-    if (!call->op->cred.cap_fsetid)
+    if (!call->op->cred.cap_fsetid || call->op->cred.restricted)
         drop_bits(inode);
     return inode->flags & INODE_CAPABILITY ? xattr_drop_capability(call, inode) : OK;
 }

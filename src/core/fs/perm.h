@@ -26,11 +26,17 @@ enum err perm_owner(const struct fs_call *call, const struct inode *inode);
 enum err perm_remove(const struct fs_call *call, const struct inode *dir,
                      const struct inode *victim);
 
+/* For an inode whose mode, owner or ACL the operation has just set. PERM if the caller is
+ * restricted, and the inode is a set-ID program or a device: other machines' mounts would honour
+ * it. A whiteout is no device. */
+enum err perm_confer(const struct fs_call *call, const struct inode *inode);
+
 /* Takes the set-id bits and security.capability away, as a change of data or owner does: S_ISUID
  * always, S_ISGID when it is a set-id bit (with S_IXGRP). True when something changed besides the
  * capability, which is removed from the workspace here and may need reading first: NEED. */
 enum err perm_drop_privileges(struct fs_call *call, struct inode *inode);
-/* The same for data changes: a caller with cap_fsetid keeps the bits (never the capability). */
+/* The same for data changes: a caller with cap_fsetid keeps the bits (never the capability),
+ * unless it is restricted. */
 enum err perm_data_changed(struct fs_call *call, struct inode *inode);
 
 #endif

@@ -167,6 +167,8 @@ enum err fs_setattr(struct fs_call *call)
             change_mode(call, &inode);
         if (op->set & (FS_SET_UID | FS_SET_GID))
             err = change_owner(call, &inode);
+        if (err == OK && (op->set & (FS_SET_MODE | FS_SET_UID | FS_SET_GID)))
+            err = perm_confer(call, &inode);
         if (err != OK)
             return err;
         if (op->set & FS_SET_SEALED)

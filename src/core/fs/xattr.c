@@ -152,6 +152,8 @@ static enum err store_acl(struct fs_call *call, struct inode *inode, bool is_def
         err = set_default_acl(inode, value);
     else
         set_access_acl(call, inode, value);
+    if (err == OK)
+        err = perm_confer(call, inode);
     if (err != OK)
         return err;
     inode_changed(call, inode);
@@ -197,6 +199,8 @@ enum err fs_setxattr(struct fs_call *call)
         return fs_snapshots_set_setting(call);
     if (quota_is_attribute(op->name))
         return quota_set(call);
+    if (op->cred.restricted && xattr_is_capability(op->name))
+        return ERR_PERM;
     enum err err = begin(call, true, &inode, &space);
     if (err != OK)
         return err;

@@ -76,6 +76,7 @@ static void pack_cred(const struct fs_cred *cred, Pactfs__Wire__Op *out)
     out->checked = cred->checked;
     out->cap_fsetid = cred->cap_fsetid;
     out->bound = cred->bound;
+    out->restricted = cred->restricted;
     out->n_groups = cred->group_count;
     out->groups = (uint32_t *)(uintptr_t)cred->groups;
 }
@@ -261,6 +262,7 @@ bool wire_unpack_op(const Pactfs__Wire__Op *op, struct bytes payload, struct fs_
         .checked = op->checked != 0,
         .cap_fsetid = op->cap_fsetid != 0,
         .bound = op->bound != 0,
+        .restricted = op->restricted != 0,
     };
     out->now = op->now;
     out->ino = op->ino;

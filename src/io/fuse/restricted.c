@@ -81,6 +81,7 @@ void restricted_name_caller(struct call *call)
     struct fs_op *op = &call->request.op;
     const bool for_kernel = (op->code == FS_WRITE && call->kernel.writes_page) ||
                             (op->code == FS_SETATTR && op->set == FS_SET_CLOSED);
+    op->cred.restricted = call->mount->options.rights != NULL; /* write-back must agree */
     if (rights_of(call->mount) != RIGHTS_SQUASHED || for_kernel)
         return;
     if (op->cred.uid == 0)

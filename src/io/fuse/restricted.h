@@ -18,8 +18,8 @@ bool restricted_opens_directory(fuse_req_t req, fuse_ino_t ino, const struct fus
 /* The call is made through this open file. If they have permitted that, it keeps its rights whoever
  * uses it (CF8 of confinement.c). */
 void restricted_through(struct call *call, uint64_t file);
-/* Before a call runs under root squash: adds the caller's groups, and makes root nobody. So user 0
- * remains only in requests that no program has made. */
+/* Before a call runs: marks it as restricted. Under root squash it adds the caller's groups, and
+ * makes root nobody. So user 0 remains only in requests that no program has made. */
 void restricted_name_caller(struct call *call);
 
 #endif

@@ -181,7 +181,10 @@ static enum gate_verdict gate_restricted(const struct gate_peer *peer, struct me
         return GATE_USER;
     if (!scopes_unlimited(peer->scopes))
         message->scopes = peer->scopes;
-    return gate_operation(peer, message);
+    const enum gate_verdict verdict = gate_operation(peer, message);
+    if (message->kind == MESSAGE_REQUEST)
+        message->request.op.cred.restricted = true;
+    return verdict;
 }
 
 enum gate_verdict gate_message(const struct gate_peer *peer, struct message *message)

@@ -27,6 +27,7 @@
  *   A8  A restricted client sends only the kinds that gate.c lists for it, and only to a volume on
  *       which it has a grant. Unless that is unlimited, its messages carry their scopes, which
  *       the replica enforces (core/replica/clients/confinement.h). Only a node sends scopes.
+ *       Whatever its grant, it confers no privilege (core/fs/perm.h).
  *
  * A message that is sent again, or played back by somebody, has no effect a second time: sessions,
  * slots and serial numbers make requests idempotent (core/client/session/remote.h), and TLS keeps
