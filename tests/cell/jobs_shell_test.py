@@ -113,10 +113,12 @@ class Shell(jobs_test.Case):
     def check_variables(self):
         self.serve()
         write(f'{self.directory(f"{self.data}/lib")}/module', 'found')
-        variables = {'MINE': 'a b', 'TZ': 'XYZ-3', 'PYTHONPATH': f'{self.data}/lib', 'TMPDIR': '/nowhere', 'API_TOKEN': 'hush', 'DB': 'pg://u:hush@h'}
+        variables = {'MINE': 'a b', 'TZ': 'XYZ-3', 'PYTHONPATH': f'{self.data}/lib', 'TMPDIR': '/nowhere', 'API_TOKEN': 'hush', 'DB': 'pg://u:hush@h',
+                     'HOOK': 'https://chat.example/hush', 'MIN': 'hush', 'OMP_NUM_THREADS': '3'}
         done = self.with_variables(variables, '--', 'sh', '-c', 'echo $MINE $(date +%Z) $(cat $PYTHONPATH/module) $TMPDIR $API_TOKEN')
         self.assertEqual(done.stdout, 'a b XYZ found\n')
         self.assertIn('--env API_TOKEN', done.stderr)
+        self.assertIn('OMP_NUM_THREADS=3', self.with_variables(variables, '--', 'env').stdout)
         self.assertNotIn('hush', ''.join(path.read_text() for path in pathlib.Path(self.queue).glob('done/*/job')))
         self.assertEqual(self.with_variables(variables, '--clean-env', '--env', 'API_TOKEN', '--', 'sh', '-c', 'echo $MINE $API_TOKEN').stdout, 'hush\n')
         self.assertIn(f'cannot see {self.top}, which is in PYTHONPATH', self.with_variables({'PYTHONPATH': self.top}, '--', 'true').stderr)

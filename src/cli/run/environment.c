@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT
  *
  * environment.c: the submitter's variables that a job inherits. The queue stores them, and so do
- * its snapshots and backups, so a secret is passed on only by name.
+ * its snapshots and backups, and no rule can tell every secret. So a job gets only the variables
+ * that its command or --env names, and those that are known to be harmless.
  */
+#include <ctype.h>
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <glob.h>
@@ -22,6 +24,27 @@ static const char *const local_names[] = {
     "_",         "DISPLAY",  "WAYLAND_*",     "XAUTHORITY", "XDG_*",     "DBUS_*",
     "SSH_*",     "SUDO_*",   "TMUX*",         "STY",        "MAKEFLAGS", "MFLAGS",
     "MAKELEVEL", "LISTEN_*", "NOTIFY_SOCKET", "PACTFS_*",   NULL};
+static const char *const harmless_names[] = {"LANG",
+                                             "LANGUAGE",
+                                             "LC_*",
+                                             "TZ",
+                                             "TERM",
+                                             "COLORTERM",
+                                             "NO_COLOR",
+                                             "COLUMNS",
+                                             "LINES",
+                                             "CC",
+                                             "CXX",
+                                             "CFLAGS",
+                                             "CXXFLAGS",
+                                             "CPPFLAGS",
+                                             "LDFLAGS",
+                                             "PKG_CONFIG_PATH",
+                                             "SOURCE_DATE_EPOCH",
+                                             "*_NUM_THREADS",
+                                             "PYTHONUNBUFFERED",
+                                             "PYTHONHASHSEED",
+                                             NULL};
 static const char *const secret_names[] = {
     "*SECRET*",  "*TOKEN", "*TOKEN_*", "*PASSW*",      "*PASSPHRASE*", "*PASS",    "*_PWD",
     "*KEY",      "*KEYS",  "*_KEY_*",  "*CREDENTIAL*", "*_AUTH",       "*_AUTH_*", "*COOKIE*",
@@ -57,16 +80,22 @@ const char *job_variable(const struct fields *job, const char *name)
     return value;
 }
 
-static void warn_if_used(const struct fields *job, const char *name)
+static bool is_in_name(char c)
 {
+    return c == '_' || isalnum((unsigned char)c);
+}
+
+/* As a whole word, and not as the target of an assignment. */
+static bool command_names(const struct fields *job, const char *name)
+{
+    const size_t len = strlen(name);
     const char *word;
     for (uint32_t at = 0; (word = fields_next(job, "arg", &at));)
-        if (strstr(word, name)) {
-            complain("warning: %s looks like a secret, so the job does not get it. To store it in "
-                     "the queue, pass --env %s",
-                     name, name);
-            return;
-        }
+        for (const char *found = word; (found = strstr(found, name)); found++)
+            if ((found == word || !is_in_name(found[-1])) && !is_in_name(found[len]) &&
+                found[len] != '=')
+                return true;
+    return false;
 }
 
 /* A library that is missing altogether makes its program fail. */
@@ -111,12 +140,17 @@ static void inherit(struct fields *job, const char *variable, struct fields *oth
     char *name = allocated(strndup(variable, strcspn(variable, "=")));
     const char *value = variable + strlen(name);
     if (name[0] && *value++ && !job_variable(job, name) && !is_among(name, local_names, 0)) {
-        if (is_secret(name, value))
-            warn_if_used(job, name);
-        else
-            fields_add(is_among(name, code_names, 0) || is_among(name, prefix_names, 0) ? job
-                                                                                        : others,
-                       "env", variable);
+        const bool named = command_names(job, name);
+        if (is_secret(name, value)) {
+            if (named)
+                complain("warning: %s looks like a secret, so the job does not get it. To store it "
+                         "in the queue, pass --env %s",
+                         name, name);
+        } else if (is_among(name, code_names, 0) || is_among(name, prefix_names, 0)) {
+            fields_add(job, "env", variable);
+        } else if (named || is_among(name, harmless_names, 0)) {
+            fields_add(others, "env", variable);
+        }
         if (is_among(name, code_names, 0))
             warn_of_unseen(name, value);
     }
