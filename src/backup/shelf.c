@@ -281,6 +281,26 @@ enum err shelf_read(const char *path, struct seal_secret *secret, struct shelf *
     return finish_reading(out, err, path, error);
 }
 
+/* The index is written last, so an upload that has it lacks only its commit object. That may have
+ * been lost after the backup reported success. Without a claim or a base it is being deleted. */
+static void count_if_complete(struct shelf *shelf, struct stored *upload,
+                              struct seal_secret *secret)
+{
+    struct archive *archive = NULL;
+    const uint64_t extent = stored_extent(upload);
+    if (!extent || !stored_is_claimed(&shelf->stored, upload) ||
+        (upload->base && !stored_base(&shelf->stored, upload)))
+        return;
+    if (offsite_read(shelf->offsite, upload, extent, secret, &archive) == OK &&
+        archive_index(archive) == OK) {
+        upload->size = extent;
+        upload->of_snapshot = archive_begin(archive)->snapshot != 0;
+    } else if (offsite_fault(shelf->offsite) > OFFSITE_OUTAGE) {
+        offsite_forgive(shelf->offsite); /* archived, so it is old; shelf_warn names it */
+    }
+    archive_free(archive);
+}
+
 static void read_stored(struct shelf *shelf, const struct stored *stored,
                         struct seal_secret *secret)
 {
@@ -322,9 +342,12 @@ enum err shelf_read_offsite(const struct offsite_address *address, struct seal_s
     for (uint32_t i = 0; i < list->count;) {
         const uint8_t *volume = list->items[i].volume;
         const uint32_t readable = out->count, first = out->unreadable_count;
-        for (; i < list->count && memcmp(list->items[i].volume, volume, 16) == 0; i++)
+        for (; i < list->count && memcmp(list->items[i].volume, volume, 16) == 0; i++) {
+            if (!list->items[i].size)
+                count_if_complete(out, &list->items[i], secret);
             if (list->items[i].size)
                 read_stored(out, &list->items[i], secret);
+        }
         if (!secret || out->count == readable)
             mark_locked(out, first);
     }
@@ -462,7 +485,6 @@ static bool is_unfinished(const struct stored_list *list, const struct stored *u
     return !upload->size;
 }
 
-/* A backup that has lost its commit object looks the same. */
 static void warn_of_unfinished(const struct shelf *shelf)
 {
     char url[OFFSITE_URL_MAX], size[32];

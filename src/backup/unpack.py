@@ -161,12 +161,21 @@ def parts_in(path: str) -> List[Tuple[int, str]]:
     return list(objects_in(path, None).items()) or old
 
 
+def complete_size(path: str) -> int:
+    """The size of an upload that lacks only its entry size-BYTES, or 0."""
+    parts = parts_in(path)
+    if not parts or not any(name.startswith('claim') for name in os.listdir(path)):
+        return 0
+    size = parts[-1][0] + os.path.getsize(parts[-1][1])
+    return size if read_parts(path, max(size - 24, 0), size).startswith(TRAILER) else 0
+
+
 def committed_size(path: str) -> int:
-    """A backup from S3 is a folder of parts, and its entry size-BYTES says that all were uploaded. 0: it has none."""
+    """A backup from S3 is a folder of parts, and its entry size-BYTES says that all were uploaded. 0: it is unfinished."""
     commits = (re.fullmatch(r'(?:size|snapshot)-([0-9]+)(?:\.[0-9]+)?', name) for name in os.listdir(path))
     sizes = sorted(int(commit[1]) for commit in commits if commit)
     ends = {offset + os.path.getsize(part) for offset, part in parts_in(path)} if len(sizes) > 1 else set()
-    return max(ends.intersection(sizes) or sizes, default=0)
+    return max(ends.intersection(sizes) or sizes, default=0) or complete_size(path)
 
 
 def is_parted(path: str) -> bool:

@@ -199,7 +199,7 @@ class Faults(Bucket):
                 if not self.kill_at(number, *words):
                     break
                 committed = any(re.search('/000004-.*/size-', key) for key in self.objects())
-                self.assertTrue(self.restored() == (self.data if committed else old), number)
+                self.assertTrue(self.restored() in ([self.data] if committed else [old, self.data]), number)
                 self.backup('verify')
                 self.create('--keep', '1')
                 self.assertTrue(self.restored() == self.data, number)
@@ -209,11 +209,11 @@ class Faults(Bucket):
 
     def test_leftovers_and_keys_that_cannot_delete(self):
         self.create()
-        old, whole = self.data, self.objects()
+        whole = self.objects()
         self.change()
         self.proxy.before = lambda request: '/size-' in request and DENIED
         self.assertIn('AccessDenied', self.create(code=1).stderr)
-        self.assertTrue(site.read(f'{self.unpack()}/file') == old)
+        self.assertTrue(site.read(f'{self.unpack()}/file') == self.data)
         young = self.objects().keys() - whole.keys()
         stale = {re.sub(r'-\d{10}-.{8}-', '-1000000000-00000001-', key): b'part' for key in young}
         foreign = {f'{min(stale)}.bak': b'mine'}
@@ -225,7 +225,15 @@ class Faults(Bucket):
         self.heal()
         before = self.objects()
         self.create()
-        self.assertEqual((before.keys() - self.objects().keys(), self.listed()), (set(stale), [1, 2, 3]))
+        self.assertEqual((before.keys() - self.objects().keys(), self.listed()), (set(stale), [1, 2, 2, 3]))
+
+    def test_a_backup_outlives_its_commit_object(self):
+        self.create()
+        self.change()
+        self.create()
+        self.start_from({key: data for key, data in self.objects().items() if not re.search('/000002-.*/size-', key)})
+        self.backup('verify')
+        self.assertTrue(self.restored() == site.read(f'{self.unpack()}/file') == self.data)
 
     def test_two_at_once(self):
         self.create()
