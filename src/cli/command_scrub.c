@@ -185,6 +185,8 @@ static void complain_undone(const json_t *undone, const json_t *chunks)
         complain("the unreadable chunks may be intact in S3, so keep their files until the store "
                  "works: %s",
                  answer_text(chunks, "s3_failure"));
+    else if (answer_number(chunks, "s3_bytes"))
+        complain("the primary's release does not read objects in S3; upgrade its node");
     else if (answer_number(chunks, "origin_bytes"))
         complain("chunks that are still in the volume's old cell were not verified");
     else if (json_is_false(json_object_get(chunks, "complete")))
@@ -210,7 +212,8 @@ static void print_chunks(const json_t *chunks)
         printf("; %llu were missing or damaged, and are replaced",
                answer_number(chunks, "damaged"));
     if (answer_number(chunks, "skipped"))
-        printf("; %llu are on disks that do not answer", answer_number(chunks, "skipped"));
+        printf("; %llu are on disks or in stores that do not answer",
+               answer_number(chunks, "skipped"));
     if (answer_number(chunks, "s3_bytes"))
         printf("; %s in S3 were not read",
                print_bytes(answer_number(chunks, "s3_bytes"), bytes, sizeof bytes));

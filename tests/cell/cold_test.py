@@ -162,6 +162,21 @@ class InS3(Cold):
         self.assertEqual(self.server.objects, {})
         self.assert_no_key(node.log())
 
+    def test_a_scrub_reads_the_objects(self):
+        self.cell_on_disks(3, 600)
+        self.define(self.server.endpoint)
+        self.create('cold = s3(archive)\ncold-after = 0s\n')
+        write(self.uncached(), 0, 2)
+        self.wait_for('a chunk has moved', lambda: self.chunks() and not self.copies())
+        self.pactfs('scrub', 'v', says='replicas were verified')
+        self.server.secret = 'rotated'
+        self.pactfs('scrub', 'v', code=1, says='stores that do not answer')
+        self.server.secret = s3_server.SECRET
+        key = max(self.chunks(), key=lambda key: len(self.server.objects[key]))
+        whole = self.server.objects[key]
+        self.server.objects[key] = whole[:-9000] + bytes([whole[-9000] ^ 1]) + whole[-8999:]
+        self.pactfs('scrub', 'v', code=4, says='file')
+
     def test_a_scrub_does_not_conclude_while_the_store_fails(self):
         self.cell_on_disks(3, 600)
         self.define(self.server.endpoint)
@@ -215,7 +230,7 @@ class InS3(Cold):
         self.pactfs('volume', 'show', 'v', says='FAILING s3(archive): ')
         self.pactfs('s3', 'set', 'archive', '--keys', '-', keys=KEYS.replace(s3_server.SECRET, 'rotated'))
         self.wait_for('the store works again', lambda: 's3_failure' not in self.counted())
-        self.pactfs('scrub', 'v', says='in S3 were not read')
+        self.pactfs('scrub', 'v', says='replicas were verified')
         self.strays_go_only_after_a_whole_listing()
         self.assert_holds(self.uncached(), 40)
         self.pactfs('s3', 'delete', 'archive', '--force', code=1, says="volume 'v'")

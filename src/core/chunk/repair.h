@@ -123,7 +123,15 @@ struct audit {
     LIST_HEAD(, audit_call) calls;
 };
 
+struct scrub_object {
+    struct chunk_record record; /* id 0: the slot verifies a copy */
+    struct cold_read *read;
+    uint8_t *pages;
+    enum err failure;
+};
+
 struct scrub_slot {
+    struct scrub_object object;
     struct chunk_call call;
     struct chunk_keeper *keeper;
     struct damage about; /* chunk 0: the slot is free */

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT
  *
- * scrubber.c: has the servers verify every page of their copies; see repair.h.
+ * scrubber.c: has the servers verify every page of their copies; see repair.h. A requested scrub
+ * also downloads the objects in S3. The periodic one does not, because providers charge for that.
  *
  * The periodic scrub needs no stored position. A hash of its id puts each chunk into one slice, and
  * the wall clock says whose turn it is, so a new primary goes on where the last one was.
  */
+#include <stdlib.h>
 #include <string.h>
 
+#include "core/chunk/cold/read.h"
 #include "core/chunk/private.h"
 
 #define VERIFY_TRIES 3u
@@ -64,14 +67,84 @@ static void verify(struct scrub_slot *slot)
     chunk_call(&k->client, &slot->call, &request);
 }
 
+/* --- one object --- */
+
+static void verify_object(struct scrub_slot *slot);
+
+static void object_failed(void *ctx, const struct chunk_copy *copy, enum err err, const char *why)
+{
+    struct scrub_slot *slot = ctx;
+    (void)copy;
+    slot->object.failure = err;
+    if (err != ERR_NOENT && err != ERR_CORRUPT)
+        cold_store_failed(slot->keeper->cold, slot->object.record.store, why);
+}
+
+static void end_object(struct scrub_slot *slot)
+{
+    cold_read_cancel(slot->object.read);
+    free(slot->object.pages);
+    slot->object = (struct scrub_object){0};
+    slot->about.chunk = 0;
+}
+
+/* The census counts a lost object, so it adds nothing to `damaged`. */
+static void object_verified(void *ctx, enum err err, const struct chunk_record *record)
+{
+    struct scrub_slot *slot = ctx;
+    struct chunk_keeper *k = slot->keeper;
+    struct chunk_scrub *status = &k->repair.scrubber.status;
+    slot->object.read = NULL;
+    if (err == OK) {
+        status->bytes += (uint64_t)next_pages(slot) * PAGE_BYTES;
+        slot->done += next_pages(slot);
+    }
+    if (err == OK && slot->done < slot->pages) {
+        verify_object(slot);
+        return;
+    }
+    if (err == OK)
+        status->copies++;
+    else if (slot->object.failure == ERR_NOENT || slot->object.failure == ERR_CORRUPT)
+        cold_object_lost(k->cold, (struct chunk_name){record->id, record->object});
+    else
+        status->skipped++;
+    end_object(slot);
+    fill_slots(k);
+}
+
+static void verify_object(struct scrub_slot *slot)
+{
+    struct chunk_keeper *k = slot->keeper;
+    struct scrub_object *object = &slot->object;
+    if (!object->pages)
+        object->pages = allocated(malloc((size_t)next_pages(slot) * PAGE_BYTES));
+    const struct cold_request request = {.client = &k->client,
+                                         .buckets = k->options.site.buckets,
+                                         .offset = slot->done * PAGE_BYTES,
+                                         .length = next_pages(slot) * PAGE_BYTES,
+                                         .into = object->pages,
+                                         .failed = object_failed,
+                                         .done = object_verified,
+                                         .ctx = slot};
+    object->read = cold_read_begin(&request, &object->record);
+}
+
 /* --- the pass --- */
+
+/* The copies that a record lists, or its object. */
+static uint32_t places_of(const struct chunk_record *record)
+{
+    return record->encoding == CHUNK_IN_S3 ? 1 : record->copy_count;
+}
 
 static bool take_record(struct chunk_keeper *k, const struct chunk_record *record, void *ctx)
 {
     struct scrubber *s = ctx;
     uint32_t slices = k->options.site.limits.scrub_slices;
     uint64_t hash = record->id * UINT64_C(0x9e3779b97f4a7c15) >> 32;
-    if (!health_judges(record) || (!s->all && hash % slices != s->slice % slices))
+    const bool has_object = s->all && record->encoding == CHUNK_IN_S3 && !record->object_lost;
+    if ((!health_judges(record) && !has_object) || (!s->all && hash % slices != s->slice % slices))
         return true;
     s->record = *record;
     s->next = 0;
@@ -83,11 +156,22 @@ static bool next_copy(struct chunk_keeper *k, struct scrub_slot *slot)
 {
     struct scrubber *s = &k->repair.scrubber;
     for (uint32_t steps = 0; steps < SCAN_STEP; steps++) {
-        if (s->next == s->record.copy_count && s->scan.runs)
+        if (s->next == places_of(&s->record) && s->scan.runs)
             record_scan_step(k, &s->scan, take_record, s);
-        if (s->next == s->record.copy_count)
+        if (s->next == places_of(&s->record))
             return false;
         const struct chunk_copy *copy = &s->record.copies[s->next++];
+        if (s->record.encoding == CHUNK_IN_S3 && s->status.skipped && cold_store_failure(k->cold)) {
+            s->status.skipped++; /* each would wait for the store's timeout */
+            continue;
+        }
+        if (s->record.encoding == CHUNK_IN_S3) {
+            *slot = (struct scrub_slot){.keeper = k,
+                                        .about.chunk = s->record.id,
+                                        .pages = chunk_copy_pages(&s->record),
+                                        .object.record = s->record};
+            return true;
+        }
         bool up = keeper_disk(k, copy)->reach == DISK_UP;
         if (up && !copy->pending && !copy->damaged) {
             *slot = (struct scrub_slot){.keeper = k,
@@ -111,13 +195,16 @@ static void fill_slots(struct chunk_keeper *k)
             continue;
         if (!next_copy(k, &s->slots[i]))
             return;
-        verify(&s->slots[i]);
+        if (s->slots[i].object.record.id)
+            verify_object(&s->slots[i]);
+        else
+            verify(&s->slots[i]);
     }
 }
 
 static bool reads(const struct scrubber *s)
 {
-    bool busy = s->scan.runs || s->next < s->record.copy_count;
+    bool busy = s->scan.runs || s->next < places_of(&s->record);
     for (uint32_t i = 0; i < SCRUB_SLOTS; i++)
         busy |= s->slots[i].about.chunk != 0;
     return busy;
@@ -167,8 +254,10 @@ void scrubber_tick(struct chunk_keeper *k)
 
 void scrubber_end(struct chunk_keeper *k)
 {
-    for (uint32_t i = 0; i < SCRUB_SLOTS; i++)
+    for (uint32_t i = 0; i < SCRUB_SLOTS; i++) {
         chunk_call_cancel(&k->client, &k->repair.scrubber.slots[i].call);
+        end_object(&k->repair.scrubber.slots[i]);
+    }
     memset(&k->repair.scrubber, 0, sizeof k->repair.scrubber);
 }
 

@@ -59,8 +59,9 @@ void chunks_scrub_finish(struct chunks_scrub *scrub, json_t *answer)
     json_int_t skipped = json_get_integer(state, "skipped");
     json_int_t unimported = json_get_integer(state, "origin_bytes");
     const char *s3_failure = json_get_string(state, "s3_failure");
-    bool complete =
-        state && !json_get_true(state, "running") && !skipped && !unimported && !s3_failure;
+    const json_int_t unread = json_get_integer(state, "s3_bytes"); /* by a primary of 0.6 */
+    bool complete = state && !json_get_true(state, "running") && !skipped && !unimported &&
+                    !unread && !s3_failure;
     json_object_set_new(
         answer, "chunks",
         json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:s*}", "copies",
@@ -68,8 +69,7 @@ void chunks_scrub_finish(struct chunks_scrub *scrub, json_t *answer)
                   "damaged", json_get_integer(state, "damaged") + scrub->earlier, "left",
                   json_get_integer(state, "left"), "unreadable",
                   json_get_integer(state, "unreadable"), "skipped", skipped, "complete", complete,
-                  "s3_bytes", json_get_integer(state, "s3_bytes"), "origin_bytes", unimported,
-                  "s3_failure", s3_failure));
+                  "s3_bytes", unread, "origin_bytes", unimported, "s3_failure", s3_failure));
     if (!complete)
         json_object_set_new(answer, "complete", json_false());
     json_decref(scrub->state);
@@ -91,17 +91,16 @@ void request_chunks_scrub(struct ask *ask)
         return;
     }
     struct chunk_scrub s = chunk_keeper_scrubbed(keeper);
-    const bool unsearched = overview.counts.unreadable && overview.s3_failure;
+    const bool unsearched = (overview.counts.unreadable || s.skipped) && overview.s3_failure;
     ask_finish(ask,
-               json_pack("{s:b, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "ok",
-                         1, "id", json_number(s.id >> 1), "running", s.running, "copies",
+               json_pack("{s:b, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "ok", 1,
+                         "id", json_number(s.id >> 1), "running", s.running, "copies",
                          json_number(s.copies), "bytes_done", json_number(s.bytes), "bytes_total",
                          json_number(overview.counts.bytes * volume->contract.replicas), "damaged",
                          json_number(s.damaged + overview.counts.lost_objects), "skipped",
                          json_number(s.skipped), "left",
                          json_number(overview.counts.damaged + overview.counts.lost_objects),
-                         "unreadable", json_number(overview.counts.unreadable), "s3_bytes",
-                         json_number(overview.counts.s3_bytes), "origin_bytes",
+                         "unreadable", json_number(overview.counts.unreadable), "origin_bytes",
                          json_number(overview.counts.origin_bytes), "s3_failure",
                          unsearched ? json_string(overview.s3_failure) : NULL));
 }
