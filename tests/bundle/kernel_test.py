@@ -17,7 +17,6 @@ import guest  # noqa: E402
 
 TOPICS = 'open/ dirs/ links/ special/ perms/ times/ xattr/ acl/ sparse/ io/ rename/ locks/ mmap/ limits/'
 SKIPS = "--may-skip 'times/birth time' --may-skip 'open/O_TMPFILE and linkat' --may-skip 'open/O_TMPFILE with O_EXCL'"  # as in tests/posix
-SKIPS += " --may-skip 'sparse/zero range'"  # this kernel's FUSE refuses it without asking the file system
 KERNEL = '''apt-get install -y -q --no-install-recommends initramfs-tools
     printf 'MODULES=list\\nCOMPRESS=gzip\\nRESUME=none\\n' >/etc/initramfs-tools/conf.d/guest
     printf 'virtio_pci\\nvirtio_blk\\next4\\n' >>/etc/initramfs-tools/modules
@@ -33,11 +32,11 @@ EMULATED = ['-accel', 'tcg', '-icount', 'shift=0,sleep=off']
 PARTS = {
     'kernel': r'uname -r | grep "^5\.10\."',
     'local': f'''pactfs up /srv/vol --mount /srv/files; posix {SKIPS} /srv/files {TOPICS}
-        fsx --no-zero-range --ops 2000 /srv/files/f; pactfs down /srv/vol''',
+        fsx --ops 2000 /srv/files/f; pactfs down /srv/vol''',
     'cell': f'''pactfs init /srv/one --cell lab --name one --listen 127.0.0.1:4700
         pactfs join $(pactfs invite --home /srv/one) /srv/two --name two --listen 127.0.0.1:4710
         pactfs volume create work replicas=2 --home /srv/one; mkdir /srv/work; mount -t pactfs lab/work /srv/work
-        posix {SKIPS} /srv/work {TOPICS}; fsx --no-zero-range --ops 2000 /srv/work/f
+        posix {SKIPS} /srv/work {TOPICS}; fsx --ops 2000 /srv/work/f
         exec 3>/srv/work/open; pactfs handover --all; echo kept >&3; exec 3>&-; umount /srv/work
         mount -t pactfs lab/work /srv/work; grep kept /srv/work/open; umount /srv/work; pactfs down /srv/two --yes; pactfs down /srv/one --yes''',
 }

@@ -304,23 +304,18 @@ class Calls(site.Case):
 
     def test_fallocate(self):
         here = self.volume()
-        os.mkdir(f'{here}/small')
-        for where, account in (('small', ''), ('', '.user.7'), ('', '.group.8')):
-            os.setxattr(f'{here}/{where}', f'system.pactfs.limit{account}', b'bytes=3000000')
-        for name, owner, size, error in (('small/file', (0, 0), 4 << 20, errno.EDQUOT), ('user', (7, 0), 4 << 20, errno.EDQUOT),
-                                         ('group', (0, 8), 4 << 20, errno.EDQUOT), ('huge', (0, 0), 1 << 49, errno.ENOSPC)):
-            with self.subTest(name), open(f'{here}/{name}', 'wb', 0) as file:
-                os.fchown(file.fileno(), *owner)
-                file.write(b'x' * 2000000)
-                os.posix_fallocate(file.fileno(), 0, 2500000)  # what it has counts only once
-                with self.assertRaisesRegex(OSError, os.strerror(error)):
-                    os.posix_fallocate(file.fileno(), 0, size)
-                self.assertEqual(os.fstat(file.fileno()).st_size, 2500000)
+        with open(f'{here}/group', 'wb', 0) as file:
+            os.fchown(file.fileno(), 0, 8)
+            for mode in (), ('--keep-size',), ('--zero-range',):
+                self.assertIn('supported', subprocess.run(['fallocate', *mode, '-l', '1M', file.name], capture_output=True, text=True, check=False).stderr)
+            self.assertEqual(os.fstat(file.fileno()).st_size, 0)
+            os.posix_fallocate(file.fileno(), 0, 40960)  # the C library writes the blocks, so they are charged
+            self.assertEqual(os.fstat(file.fileno()).st_blocks * 512, 40960)
         for before, groups, after in ((0o6666, '1000', 0o666), (0o6666, '8', 0o2666), (0o2676, '8', 0o676)):
             os.chmod(f'{here}/group', before)
-            run('fallocate', '-l', '1', f'{here}/group')
+            run('fallocate', '-p', '-l', '1', f'{here}/group')
             self.assertEqual(mode_of(f'{here}/group'), before)
-            as_user('fallocate', '-l', '1', f'{here}/group', groups=groups).check_returncode()
+            as_user('fallocate', '-p', '-l', '1', f'{here}/group', groups=groups).check_returncode()
             self.assertEqual(mode_of(f'{here}/group'), after)
 
 

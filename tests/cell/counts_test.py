@@ -149,7 +149,7 @@ def fill_holes(directory):
 
 def fill_preallocated(directory):
     with opened('file', os.O_WRONLY, directory) as fd:
-        os.posix_fallocate(fd, 0, 8 * MIB)
+        os.ftruncate(fd, 8 * MIB)
     write_pages(directory, 'file', range(1024, 1024 + 2 * FILES, 2))
 
 

@@ -35,7 +35,7 @@ CHANGES = (('sync', os.O_SYNC, lambda file: os.write(file, b'ab'), b'ab' + BEFOR
            ('dsync', os.O_DSYNC | os.O_APPEND, lambda file: os.write(file, b'ab'), BEFORE + b'ab'),
            ('once', 0, lambda file: os.pwritev(file, [b'ab'], 4096, os.RWF_DSYNC), BEFORE + b'ab'),
            ('cut', os.O_SYNC, lambda file: os.ftruncate(file, 2), b'12'),
-           ('longer', os.O_SYNC, lambda file: os.posix_fallocate(file, 0, 4098), BEFORE + bytes(2)),
+           ('longer', os.O_SYNC, lambda file: os.ftruncate(file, 4098), BEFORE + bytes(2)),
            ('copied', os.O_SYNC, copy_two, BEFORE + b'12'))
 
 

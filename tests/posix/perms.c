@@ -164,7 +164,7 @@ static void rewrite_programs(void)
         OK(chmod("direct", 0777));
     SAME(mode_alone("direct"), 0777);
     fd = OPEN("allocated", O_WRONLY);
-    if (fallocate(fd, 0, 0, 100000) == 0)
+    if (fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, 100000) == 0)
         SAME(mode_alone("allocated"), 0777);
     fd = OPEN("copied", O_WRONLY);
     if (copy_file_range(from, NULL, fd, NULL, 1, 0) == 1)

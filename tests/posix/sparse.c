@@ -114,8 +114,11 @@ static void zero_range(void)
     int fd = file_of(MIB, 'x');
 
     const int zeroed = fallocate(fd, FALLOC_FL_ZERO_RANGE, 4000, 200000);
-    if (zeroed < 0 && errno == EOPNOTSUPP)
-        skip_case("no FALLOC_FL_ZERO_RANGE here");
+    if (zeroed < 0 && errno == EOPNOTSUPP) {
+        check_bytes(fd, 0, MIB, 'x');
+        close(fd);
+        return;
+    }
     OK(zeroed);
     check_bytes(fd, 0, 4000, 'x');
     check_bytes(fd, 4000, 200000, 0);
@@ -132,10 +135,15 @@ static void allocate(void)
 {
     int fd = OPEN("f", O_CREAT | O_RDWR);
 
-    OK(fallocate(fd, 0, 0, 10000));
+    if (fallocate(fd, 0, 0, 10000) < 0) { /* it reserves, or refuses */
+        SAME(errno, EOPNOTSUPP);
+        SAME(stat_of("f").st_size, 0);
+        SAME(posix_fallocate(fd, 0, 10000), 0);
+    }
     SAME(stat_of("f").st_size, 10000);
     check_bytes(fd, 0, 10000, 0);
-    OK(fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, 100000));
+    if (fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, 100000) < 0)
+        SAME(errno, EOPNOTSUPP);
     SAME(stat_of("f").st_size, 10000);
     OK(posix_fallocate(fd, 0, 20000));
     SAME(stat_of("f").st_size, 20000);

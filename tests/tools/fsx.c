@@ -3,7 +3,7 @@
  * fsx: random operations on files, each compared with an image in memory.
  *
  *     fsx [--ops N] [--seed S] [--size MAX] [--files N] [--large] [--seek-synced] [--quiet]
- *         [--no-zero-range] FILE
+ *         FILE
  *
  * An operation covers up to 64 KiB; with --large, every fourth one up to 1 MiB.
  *
@@ -57,8 +57,7 @@ struct fsx {
     uint64_t ops, seed, max, number;
     uint64_t random;
     bool quiet, large;
-    bool seek_synced;   /* SEEK_DATA and SEEK_HOLE only after fsync */
-    bool no_zero_range; /* punches holes instead, for kernels whose FUSE refuses it */
+    bool seek_synced; /* SEEK_DATA and SEEK_HOLE only after fsync */
     uint8_t *buffer;
     struct entry log[LOG_ENTRIES];
 };
@@ -370,10 +369,14 @@ static void op_map_write(struct fsx *x, struct file *f)
     unmap(at, s);
 }
 
-static void allocate(struct fsx *x, struct file *f, struct span s, int mode)
+/* False: the file system refuses a mode that would reserve space, and must have changed nothing. */
+static bool allocate(struct fsx *x, struct file *f, struct span s, int mode)
 {
-    if (s.length > 0 && fallocate(f->fd, mode, (off_t)s.offset, (off_t)s.length) != 0)
+    if (s.length == 0 || fallocate(f->fd, mode, (off_t)s.offset, (off_t)s.length) == 0)
+        return true;
+    if (errno != EOPNOTSUPP || (mode & FALLOC_FL_PUNCH_HOLE))
         fail_call(x, f, "fallocate");
+    return false;
 }
 
 static void op_punch(struct fsx *x, struct file *f)
@@ -389,16 +392,13 @@ static void op_punch(struct fsx *x, struct file *f)
 
 static void op_zero(struct fsx *x, struct file *f)
 {
-    if (x->no_zero_range) {
-        op_punch(x, f);
-        return;
-    }
     struct span s = choose(x, x->max);
     bool keep = below(x, 2) == 0;
     uint64_t end = s.offset + s.length;
 
     note(x, f, keep ? "zero-keep" : "zero", s, f->size);
-    allocate(x, f, s, FALLOC_FL_ZERO_RANGE | (keep ? FALLOC_FL_KEEP_SIZE : 0));
+    if (!allocate(x, f, s, FALLOC_FL_ZERO_RANGE | (keep ? FALLOC_FL_KEEP_SIZE : 0)))
+        return;
     if (!keep)
         grow(f, end);
     if (end > f->size)
@@ -413,8 +413,7 @@ static void op_allocate(struct fsx *x, struct file *f)
     bool keep = below(x, 2) == 0;
 
     note(x, f, keep ? "alloc-keep" : "alloc", s, f->size);
-    allocate(x, f, s, keep ? FALLOC_FL_KEEP_SIZE : 0);
-    if (!keep)
+    if (allocate(x, f, s, keep ? FALLOC_FL_KEEP_SIZE : 0) && !keep)
         grow(f, s.offset + s.length);
 }
 
@@ -629,15 +628,10 @@ static uint64_t number_or_exit(const char *text, uint64_t most)
 static const char *parse(struct fsx *x, int argc, char **argv)
 {
     static const struct option options[] = {
-        {"ops", required_argument, NULL, 'o'},
-        {"seed", required_argument, NULL, 's'},
-        {"size", required_argument, NULL, 'm'},
-        {"files", required_argument, NULL, 'f'},
-        {"large", no_argument, NULL, 'l'},
-        {"quiet", no_argument, NULL, 'q'},
-        {"seek-synced", no_argument, NULL, 'n'},
-        {"no-zero-range", no_argument, NULL, 'z'},
-        {NULL, 0, NULL, 0},
+        {"ops", required_argument, NULL, 'o'},   {"seed", required_argument, NULL, 's'},
+        {"size", required_argument, NULL, 'm'},  {"files", required_argument, NULL, 'f'},
+        {"large", no_argument, NULL, 'l'},       {"quiet", no_argument, NULL, 'q'},
+        {"seek-synced", no_argument, NULL, 'n'}, {NULL, 0, NULL, 0},
     };
     int c;
 
@@ -656,14 +650,12 @@ static const char *parse(struct fsx *x, int argc, char **argv)
             x->quiet = true;
         else if (c == 'n')
             x->seek_synced = true;
-        else if (c == 'z')
-            x->no_zero_range = true;
         else
             exit(2);
     }
     if (optind != argc - 1 || x->max < 2 * PAGE || x->file_count == 0) {
         fprintf(stderr, "usage: fsx [--ops N] [--seed S] [--size MAX>=8192] [--files N] "
-                        "[--large] [--seek-synced] [--quiet] [--no-zero-range] FILE\n");
+                        "[--large] [--seek-synced] [--quiet] FILE\n");
         exit(2);
     }
     return argv[optind];
