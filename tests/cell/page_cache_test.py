@@ -223,6 +223,19 @@ class PageCache(Mounting):
                 self.addCleanup(races[-1].kill)
         self.assertEqual([race.args for race in races if race.wait() != 0], [])
 
+    def test_a_read_beside_a_rewrite_has_no_zeros(self):
+        rewrite = ('import os, random, sys\n'
+                   'for _ in range(150):\n'
+                   '    with open(sys.argv[1], "wb", 0) as file:\n'
+                   '        file.write(b"a" * random.randrange(1000, 300000))')
+        fd = self.open()
+        for path in self.read, self.written:
+            with self.subTest(path), subprocess.Popen([sys.executable, '-c', rewrite, path]) as writer:
+                zeros = 0
+                while writer.poll() is None:
+                    zeros += os.pread(fd, 1 << 20, 0).count(0)
+                self.assertEqual((writer.returncode, zeros), (0, 0))
+
     def test_read_only_without_locks(self):
         self.reader = self.mount(self.nodes[0], flags='ro,nolock')
         os.mkdir(f'{self.writer.where}/rests')

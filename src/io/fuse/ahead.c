@@ -327,6 +327,9 @@ static bool answer(struct ahead *ahead, struct call *call)
     const struct edition *edition = call->request.edition;
     if (!known || (edition && !edition_shows(edition, known->version)))
         return false;
+    if (call->kernel.fills_pages && op->offset + op->length > known->size &&
+        !kernel_may_fill_short(&ahead->mount->cache, op->ino, known->version))
+        return false;
     if (op->offset >= known->size) {
         if (!suits(call, known->token))
             return false;

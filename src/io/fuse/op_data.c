@@ -36,6 +36,7 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct f
         op->flags = accessed_flag(call, (uint32_t)fi->flags);
     const struct fuse_read_in *in = wire_arguments(call->mount);
     const bool fills = !(in->read_flags & FUSE_READ_LOCKOWNER); /* which every direct read has */
+    call->kernel.fills_pages = fills;
     if (fills)
         kernel_fills_pages(&call->mount->cache, call->node);
     call->request.into = call->buffer->data + BUFFER_HEADER;

@@ -87,6 +87,7 @@ struct kernel_call {
     uint32_t uid;         /* its user, or KERNEL_NO_UID */
     bool cached;          /* GETATTR, READDIR: through a descriptor that uses the pages */
     bool writes_page;     /* WRITE: of a dirty page */
+    bool fills_pages;     /* READ: into the page cache */
     /* For the owner to read */
     uint32_t began; /* by the cache's clock */
     /* Private */
@@ -122,6 +123,10 @@ void kernel_told_as_set(struct kernel_call *call, const struct fs_attr *attr);
 uint64_t kernel_attributes(struct kernel_call *call, const struct fs_attr *attr);
 /* The reply carries this name in the call's directory; NULL: it is missing. Returns its timeout. */
 uint64_t kernel_name(struct kernel_call *call, struct bytes name, const struct fs_attr *attr);
+/* For a mount that does not call kernel_name: only records the name. */
+void kernel_record_name(struct kernel_call *call, struct bytes name, uint64_t ino);
+/* A name that the kernel was told for the inode, until the next call. False: there is none. */
+bool kernel_name_of(const struct kernel_cache *cache, uint64_t ino, struct kernel_dentry *out);
 /* May a listing carry these attributes? */
 bool kernel_may_list(const struct kernel_cache *cache, const struct fs_attr *attr);
 /* The reply to the request of a KERNEL_LOOK, whose inode this counts. NULL: the reply is ENOENT. */
@@ -168,6 +173,8 @@ void kernel_watch(struct kernel_cache *cache, uint64_t ino, uint64_t handle, boo
 void kernel_unwatch(struct kernel_cache *cache, uint64_t handle);
 /* A READ fills pages of the file. */
 void kernel_fills_pages(struct kernel_cache *cache, uint64_t ino);
+/* May one that ends early be answered from this version without kernel_hold? */
+bool kernel_may_fill_short(const struct kernel_cache *cache, uint64_t ino, int64_t version);
 /* Has the file a descriptor? Never where the kernel sends no OPEN. */
 bool kernel_is_open(const struct kernel_cache *cache, uint64_t ino);
 /* May a mapping have stored data that the kernel has not sent? */

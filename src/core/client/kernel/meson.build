@@ -3,6 +3,7 @@ kernel_cache_sources = files(
   'brief.c',
   'dentries.c',
   'events.c',
+  'fills.c',
   'listings.c',
   'owners.c',
   'pages.c',

@@ -54,7 +54,7 @@ static struct cached_file *file_at(const struct kernel_cache *cache, uint32_t in
 static void free_if_unused(struct cached_file *file)
 {
     struct kernel_cache *cache = file->cache;
-    if (file->opens || file->phase != ROUND_NONE)
+    if (file->opens || file->phase != ROUND_NONE || file->fills.work)
         return;
     INVARIANT(!file->readers.waiting && !file->others.waiting);
     struct ref_note *note = agent_note(cache->agent, file->ino);
@@ -83,6 +83,7 @@ static struct cached_file *find_or_add(struct kernel_cache *cache, uint64_t ino,
     struct entry *entry = hash_add(&cache->cached.files, shape, &ino, NULL);
     if (entry->file)
         return entry->file;
+    INVARIANT(note != NULL);
     entry->file = zalloc(sizeof *entry->file);
     entry->file->cache = cache;
     entry->file->ino = ino;
@@ -218,17 +219,43 @@ static const struct fs_attr *carried_by(const struct kernel_call *call)
 }
 
 /* PG5. The note of a file that may have older pages than these attributes, or NULL. */
+static const struct ref_note *outdated_by(const struct kernel_cache *cache, uint64_t ino,
+                                          int64_t version)
+{
+    const struct ref_note *note = cache->all_open ? agent_note(cache->agent, ino) : NULL;
+    const bool told = note && note->version != NO_VERSION;
+    return note && (note->mixed || (told && note->version != version)) ? note : NULL;
+}
+
 static const struct ref_note *outdated(const struct kernel_cache *cache, const struct fs_attr *attr)
 {
-    const struct ref_note *note =
-        cache->all_open && S_ISREG(attr->mode) ? agent_note(cache->agent, attr->ino) : NULL;
-    const bool told = note && note->version != NO_VERSION;
-    return note && (note->mixed || (told && note->version != fs_version_tag(attr))) ? note : NULL;
+    return S_ISREG(attr->mode) ? outdated_by(cache, attr->ino, fs_version_tag(attr)) : NULL;
+}
+
+bool kernel_may_fill_short(const struct kernel_cache *cache, uint64_t ino, int64_t version)
+{
+    if (!cache->options.direct || cache->severed || cache->broken)
+        return true;
+    const struct cached_file *file = find(cache, ino);
+    return file ? round_covers(file, version, true) : !outdated_by(cache, ino, version);
+}
+
+static bool hold_fill(struct kernel_call *call)
+{
+    const struct request *request = call->request;
+    const struct fs_attr *attr = &request->result.attr;
+    if (request->err != OK || request->result.length == request->op.length || !attr->ino ||
+        kernel_may_fill_short(call->cache, attr->ino, fs_version_tag(attr)))
+        return false;
+    fills_hold(find_or_add(call->cache, attr->ino, outdated(call->cache, attr)), call);
+    return true;
 }
 
 bool pages_hold(struct kernel_call *call)
 {
     struct kernel_cache *cache = call->cache;
+    if (call->fills_pages)
+        return hold_fill(call);
     const bool any = cache->cached.files.count > 0 || cache->all_open;
     const struct fs_attr *attr = any && !cache->severed ? carried_by(call) : NULL;
     const struct ref_note *note = attr ? outdated(cache, attr) : NULL;

@@ -113,6 +113,21 @@ struct known_name *known_name_set(struct kernel_cache *cache, uint64_t dir, stru
     return name;
 }
 
+void kernel_record_name(struct kernel_call *call, struct bytes name, uint64_t ino)
+{
+    known_sweep(call->cache);
+    known_name_set(call->cache, call->nodeid, name, ino);
+}
+
+bool kernel_name_of(const struct kernel_cache *cache, uint64_t ino, struct kernel_dentry *out)
+{
+    const struct known_inode *inode = known_inode(cache, ino);
+    const struct known_name *name = inode ? inode->names : NULL;
+    if (name)
+        *out = (struct kernel_dentry){name->dir, ino, {name->text, name->length}, name->saved};
+    return name != NULL;
+}
+
 void kernel_inherit_name(struct kernel_cache *cache, const struct kernel_dentry *dentry)
 {
     if (agent_knows(cache->agent, dentry->ino))

@@ -67,7 +67,7 @@ static struct kernel_call *take_all(struct kernel_call **list)
     return calls;
 }
 
-static void note_waiting(struct held *held)
+void held_note(struct held *held)
 {
     for (struct kernel_call *call; (call = held->waiting);) {
         held->waiting = call->next;
@@ -96,8 +96,31 @@ static void release_others(struct cached_file *file)
 {
     struct env *env = file->cache->env;
     env->ops->timer_stop(env, &file->bound);
-    note_waiting(&file->others);
+    held_note(&file->others);
     release(take_all(&file->others.noted), NULL, OK);
+}
+
+static void take_truncations(struct kernel_call **list, uint64_t size, struct kernel_call **taken)
+{
+    for (struct kernel_call *call; (call = *list);) {
+        const struct request *request = call->request;
+        if (request->op.code != FS_SETATTR || !(request->op.set & FS_SET_SIZE) ||
+            request->result.attr.size >= size) {
+            list = &call->next;
+            continue;
+        }
+        *list = call->next;
+        call->next = *taken;
+        *taken = call;
+    }
+}
+
+void round_release_truncations(struct cached_file *file, uint64_t size)
+{
+    struct kernel_call *taken = NULL;
+    take_truncations(&file->others.waiting, size, &taken);
+    take_truncations(&file->others.noted, size, &taken);
+    release(taken, NULL, OK);
 }
 
 static void bound_passed(struct env_timer *timer)
@@ -247,8 +270,8 @@ static void fetched(struct request *request)
 
 static void fetch(struct cached_file *file)
 {
-    note_waiting(&file->readers); /* RO1 */
-    note_waiting(&file->others);
+    held_note(&file->readers); /* RO1 */
+    held_note(&file->others);
     file->phase = ROUND_FETCHING;
     if (file->cache->severed) {
         finish(file, ERR_STALE);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * rounds.h: revalidating the kernel's pages and size of one file. Private to pages.c and rounds.c.
+ * rounds.h: revalidating the kernel's pages and size of one file. Private to pages.c, rounds.c
+ * and fills.c.
  */
 #ifndef PACTFS_CLIENT_KERNEL_ROUNDS_H
 #define PACTFS_CLIENT_KERNEL_ROUNDS_H
@@ -15,6 +16,18 @@ struct held {
     struct kernel_call *noted;   /* the present round began after the agent had answered them */
 };
 
+/* fills.c */
+struct short_fills {
+    struct held held;     /* `noted`: the present peek began after them */
+    uint64_t until_ns;    /* they are held so long at most; 0: there are none */
+    uint64_t kernel_size; /* by the last peek that counted */
+    struct kernel_job peek, shrink;
+    bool peek_counts;
+    struct env_timer pause;
+    uint32_t doubled; /* the pause, so many times */
+    uint32_t work;    /* peeking, and a shrink: meanwhile the file stays */
+};
+
 /* A file with cached descriptors, or with a round. */
 struct cached_file {
     struct kernel_cache *cache;
@@ -25,6 +38,7 @@ struct cached_file {
     struct held readers; /* GETATTRs for a read, and OPENs: they need pages and size */
     struct held others;  /* other replies that carry the size: they need the pages only */
     struct env_timer bound;
+    struct short_fills fills;
     /* The round */
     enum round_phase phase;
     uint32_t tries;
@@ -41,5 +55,11 @@ bool round_covers(const struct cached_file *file, int64_t version, bool reader);
 void round_hold(struct cached_file *file, struct kernel_call *call);
 /* Begins a round unless one runs. It may end, and `idle` run, before this returns. */
 void round_begin(struct cached_file *file);
+/* Stops holding the replies to truncations that have left less than `size`. */
+void round_release_truncations(struct cached_file *file, uint64_t size);
+/* Moves the waiting calls to the noted ones. */
+void held_note(struct held *held);
+/* Holds a short fill until the kernel's size is no larger; it may be answered at once. */
+void fills_hold(struct cached_file *file, struct kernel_call *call);
 
 #endif
