@@ -23,6 +23,7 @@
 #include "cli/cli.h"
 #include "cli/run/run.h"
 #include "cli/txn/namespaces.h"
+#include "cli/txn/originals.h"
 #include "cli/txn/places.h"
 #include "cli/txn/proxy.h"
 #include "cli/txn/supervisor.h"
@@ -41,6 +42,7 @@ struct attempt {
     struct txn_command command;
     struct txn_places places;
     struct txn_proxy proxy;
+    struct txn_originals originals;
     uint32_t number; /* from 0 */
 };
 
@@ -48,6 +50,7 @@ struct attempt {
 struct shared_state {
     struct mounting_end end;
     struct txn_input input;
+    struct txn_returned returned;
 };
 
 static struct shared_state *shared;
@@ -88,7 +91,7 @@ static void be_silent(void)
         dup2(null, STDERR_FILENO);
 }
 
-_Noreturn static void carry_out(struct attempt *attempt)
+static int transact(struct attempt *attempt)
 {
     struct mounting_transaction *transaction = &attempt->transaction;
     struct store_error *error = &transaction->end->error;
@@ -96,14 +99,39 @@ _Noreturn static void carry_out(struct attempt *attempt)
     if (attempt->proxy.count) {
         setenv(TRANSACTION_VARIABLE, attempt->proxy.mounts[0].point, 1);
         txn_proxy_run(&attempt->proxy, &attempt->command, transaction);
-        _exit(EXIT_DONE);
+        return EXIT_DONE;
     }
     setenv(TRANSACTION_VARIABLE, attempt->options.dir, 1);
     if (txn_namespaces_create(error) != OK ||
         txn_supervisor_start(&attempt->command, transaction, error) != OK)
-        _exit(EXIT_FAILED);
+        return EXIT_FAILED;
     be_silent();
-    _exit(mounting_run(&attempt->options));
+    return mounting_run(&attempt->options);
+}
+
+/* No signal and no deadline may cut the copying short. */
+static void return_originals(void *originals)
+{
+    sigset_t all;
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, NULL);
+    alarm(0);
+    if (shared->end.outcome != TRANSACTION_COMMITTED)
+        txn_originals_restore(originals, &shared->returned);
+}
+
+_Noreturn static void carry_out(struct attempt *attempt)
+{
+    for (uint32_t i = 0; i < attempt->proxy.count; i++)
+        txn_originals_add_view(&attempt->originals, attempt->proxy.mounts[i].point);
+    for (uint32_t i = 0; i < attempt->places.count; i++)
+        txn_originals_add_view(&attempt->originals, attempt->places.items[i].dir);
+    attempt->transaction.creating = txn_originals_hold;
+    attempt->transaction.ctx = &attempt->originals;
+    attempt->transaction.abandoned = return_originals;
+    const int code = transact(attempt);
+    return_originals(&attempt->originals);
+    _exit(code);
 }
 
 /* Both processes of the attempt hold the pipe's other end. */
@@ -123,6 +151,7 @@ static void try(struct attempt *attempt)
     end->outcome = TRANSACTION_NOT_BEGUN;
     end->status = 0;
     end->error.text[0] = 0;
+    shared->returned = (struct txn_returned){0};
     fflush(NULL);
     const pid_t pid = running = pipe2(lifeline, O_CLOEXEC) == 0 ? process_fork_tied(SIGTERM) : -1;
     if (pid == 0)
@@ -191,6 +220,21 @@ static int report(const struct mounting_end *end, uint32_t tries)
                     end->error.text[0] ? end->error.text : "the transaction's process has ended");
 }
 
+static void report_originals(const struct txn_returned *returned)
+{
+    if (returned->failed)
+        complain("files that the command had moved into the transaction are LOST: %u could not be "
+                 "put back, such as %s: %s",
+                 returned->failed, returned->first, strerror(returned->failure));
+    else if (returned->restored)
+        complain(
+            "files that the command had moved into the transaction were put back: %u, such as %s",
+            returned->restored, returned->first);
+    if (returned->directories)
+        complain("their directories were made again: private, and without symbolic links or empty "
+                 "directories. Check them before you run the command again");
+}
+
 static bool may_succeed_again(enum mounting_outcome outcome)
 {
     return outcome == TRANSACTION_OVERTAKEN || outcome == TRANSACTION_GONE;
@@ -203,7 +247,8 @@ static int run(struct attempt *attempt, uint64_t retry)
     if (retry)
         txn_input_open(&shared->input);
     try(attempt);
-    while (may_succeed_again(end->outcome) && attempt->number < retry && !end->signal) {
+    while (may_succeed_again(end->outcome) && attempt->number < retry && !end->signal &&
+           !shared->returned.failed && !shared->returned.directories) {
         int failure = txn_input_rewind(&shared->input);
         if (failure) {
             complain("the command is not run again, because its standard input could not be saved "
@@ -218,6 +263,7 @@ static int run(struct attempt *attempt, uint64_t retry)
     if (end->signal && (may_succeed_again(end->outcome) || end->outcome == TRANSACTION_NOT_BEGUN))
         end->outcome = TRANSACTION_TERMINATED;
     txn_inherited_finish(&attempt->command.inherited, end->outcome == TRANSACTION_COMMITTED);
+    report_originals(&shared->returned);
     const int code = report(end, attempt->number + 1);
     if (end->outcome == TRANSACTION_ROLLED_BACK &&
         txn_inherited_was_reopened(&attempt->command.inherited, STDERR_FILENO))

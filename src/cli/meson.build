@@ -39,6 +39,7 @@ cli_sources += files(
   'txn/inherited.c',
   'txn/input.c',
   'txn/namespaces.c',
+  'txn/originals.c',
   'txn/places.c',
   'txn/proxy.c',
   'txn/service.c',

@@ -72,6 +72,29 @@ class Scripts(site.Case):
         subprocess.run(['mount', '--bind', *options, source, target], check=True)
         self.addCleanup(subprocess.run, ['umount', target], check=True)
 
+    def test_a_rollback_puts_back_what_was_moved_in(self):
+        os.makedirs(self.path('tree/deep'))
+        for name in 'one', 'log', 'copied', 'tree/deep/two':
+            site.write(self.path(name), name.encode())
+        os.chmod(self.path('one'), 0o640)
+        before = os.stat(self.path('one'))
+        said = self.txn('mv $T/one $T/log $T/tree $A; cp $T/copied $A; echo next > $T/log; echo made > $T/new; mv $T/new $A;'
+                        'echo 1 > $T/scratch; cp $T/scratch $A; rm $T/scratch; exit 9', code=9)
+        self.assertIn('put back: 4', said)
+        self.assertEqual([site.read(self.path(name)) for name in ('one', 'log', 'log.~1~', 'tree/deep/two', 'new')],
+                         [b'one', b'next\n', b'log', b'tree/deep/two', b'made\n'])
+        after = os.stat(self.path('one'))
+        self.assertEqual((after.st_mode, after.st_mtime_ns), (before.st_mode, before.st_mtime_ns))
+        self.assertEqual(sorted(os.listdir(self.a)), ['dir', 'file'])
+
+    def test_a_retry_moves_the_file_again(self):
+        site.write(self.path('one'), b'one')
+        txn = self.begin(f'cat $A/file > $A/seen; mv $T/one $A; test -e $T/again || {{ touch $T/again; {PAUSE}; }}', '--retry', '1')
+        with self.paused(txn):
+            site.write(f'{self.a}/file', b'new\n')
+        self.end(txn)
+        self.assertEqual((site.read(f'{self.a}/seen'), site.read(f'{self.a}/one'), os.path.exists(self.path('one'))), (b'new\n', b'one', False))
+
     def test_processes(self):
         daemon = 'setsid bash -c \'trap "" TERM; echo $$; while :; do rm -f "$A/file"; sleep 0.05; done\' &'
         with self.subTest('a rollback ends a daemon that ignores SIGTERM'):

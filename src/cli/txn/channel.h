@@ -5,10 +5,13 @@
  *
  *   user                          root
  *   BEGIN, with descriptors  ->
- *                            <-   ENTER, with the user and the mount namespace
+ *                            <-   ENTER, with the user and the mount namespace, and a socket
  *                            <-   STOP, if the transaction cannot commit any more
  *   ENDED                    ->
  *                            <-   OUTCOME, also in place of ENTER
+ *
+ * On that socket root sends the ID of each thread that creates a file, and waits for the ID and the
+ * result of mounting_transaction.creating: a struct txn_creation each way.
  */
 #ifndef PACTFS_CLI_TXN_CHANNEL_H
 #define PACTFS_CLI_TXN_CHANNEL_H
@@ -29,6 +32,10 @@ struct txn_message {
     uint32_t outcome, err, parted; /* OUTCOME: likewise */
     char volumes[(MOUNTING_OTHERS + 1) * VOLUME_UUID_TEXT]; /* ENTER: TRANSACTION_VOLUMES */
     char text[1024];                                        /* OUTCOME: an error; ENTER: warnings */
+};
+
+struct txn_creation {
+    uint32_t thread, may;
 };
 
 /* Those of BEGIN are the user's root directory, and then each named mount. */

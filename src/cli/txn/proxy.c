@@ -118,9 +118,22 @@ static enum err refuse_live_mounts(const char *volumes, struct store_error *erro
     return err;
 }
 
-/* The parent's SIGTERM, and root's STOP or end, become a SIGTERM for the supervisor. */
-static bool await_supervisor(pid_t supervisor, int channel, struct mounting_end *end)
+/* False: root's half is gone. */
+static bool answer_creation(int creations, const struct mounting_transaction *transaction)
 {
+    struct txn_creation creation;
+    if (recv(creations, &creation, sizeof creation, 0) != sizeof creation)
+        return false;
+    creation.may = transaction->creating(transaction->ctx, creation.thread);
+    return send(creations, &creation, sizeof creation, MSG_NOSIGNAL) > 0;
+}
+
+/* The parent's SIGTERM, and root's STOP or end, become a SIGTERM for the supervisor. */
+static bool await_supervisor(const struct mounting_transaction *transaction, int channel,
+                             int creations)
+{
+    const pid_t supervisor = transaction->supervisor;
+    struct mounting_end *end = transaction->end;
     struct signalfd_siginfo info;
     sigset_t watched;
     int status = 0;
@@ -129,14 +142,17 @@ static bool await_supervisor(pid_t supervisor, int channel, struct mounting_end 
     sigaddset(&watched, SIGCHLD);
     sigprocmask(SIG_BLOCK, &watched, NULL);
     struct pollfd events[] = {{.fd = signalfd(-1, &watched, SFD_NONBLOCK), .events = POLLIN},
+                              {.fd = creations, .events = POLLIN},
                               {.fd = channel, .events = POLLIN}};
     INVARIANT(events[0].fd >= 0);
     for (bool stopped = false; waitpid(supervisor, &status, WNOHANG) == 0;) {
-        if (!stopped && (end->signal || events[1].revents)) {
+        if (!stopped && (end->signal || events[2].revents)) {
             stopped = true;
             kill(supervisor, SIGTERM);
         }
-        (void)poll(events, stopped ? 1 : 2, -1);
+        (void)poll(events, stopped ? 2 : 3, -1);
+        if (events[1].revents && !answer_creation(creations, transaction))
+            events[1].fd = -1;
         while (read(events[0].fd, &info, sizeof info) == sizeof info)
             if (info.ssi_signo == SIGTERM && !end->signal)
                 end->signal = SIGTERM;
@@ -147,8 +163,8 @@ static bool await_supervisor(pid_t supervisor, int channel, struct mounting_end 
 }
 
 /* True: the command has finished its work. */
-static bool run_command(int channel, const struct txn_message *enter, struct txn_command *command,
-                        struct mounting_transaction *transaction)
+static bool run_command(int channel, int creations, const struct txn_message *enter,
+                        struct txn_command *command, struct mounting_transaction *transaction)
 {
     struct mounting_end *end = transaction->end;
     setenv(TRANSACTION_VOLUMES, enter->volumes, 1);
@@ -158,7 +174,7 @@ static bool run_command(int channel, const struct txn_message *enter, struct txn
         return false;
     (void)signal(SIGPIPE, SIG_IGN);
     const bool started = write(transaction->start_fd, "", 1) == 1;
-    return await_supervisor(transaction->supervisor, channel, end) && started;
+    return await_supervisor(transaction, channel, creations) && started;
 }
 
 /* --- the attempt --- */
@@ -205,10 +221,12 @@ void txn_proxy_run(const struct txn_proxy *proxy, struct txn_command *command,
     if (!await_message(channel, end))
         return;
     enum err err = txn_receive(channel, &message, &namespaces);
-    if (err == OK && message.kind == TXN_ENTER && namespaces.count == 2) {
+    if (err == OK && message.kind == TXN_ENTER && namespaces.count >= 2) {
+        const int creations = namespaces.count == 3 ? namespaces.fds[--namespaces.count] : -1;
         err = txn_namespaces_enter(namespaces.fds[0], namespaces.fds[1], &end->error);
         txn_files_close(&namespaces);
-        ended.finished = err == OK && run_command(channel, &message, command, transaction);
+        ended.finished =
+            err == OK && run_command(channel, creations, &message, command, transaction);
         ended.status = end->error.text[0] ? 0 : end->status;
         ended.signal = end->signal;
         end->outcome = ended.finished ? TRANSACTION_UNKNOWN : TRANSACTION_INTERRUPTED;

@@ -38,6 +38,7 @@ struct service {
     struct txn_message begin;
     struct txn_places places;
     struct txn_covers covers;
+    int creations[2];         /* the ends of that socket: root's, and the user's */
     struct mounting_end *end; /* shared with the child */
 };
 
@@ -126,14 +127,14 @@ static enum err check_paths(const struct service *s)
 _Noreturn static void hand_over(struct service *s)
 {
     struct txn_message enter = {.kind = TXN_ENTER};
-    struct txn_files files = {.count = 2};
+    struct txn_files files = {.fds[2] = s->creations[1], .count = 3};
     struct text volumes = {0};
     const uid_t uid = s->user.uid;
     const gid_t gid = s->user.gid;
     txn_places_volumes(&s->places, &volumes);
     (void)snprintf(enter.volumes, sizeof enter.volumes, "%s", text_string(&volumes));
     (void)snprintf(enter.text, sizeof enter.text, "%s", text_string(&s->covers.warnings));
-    process_keep_only((const int[]){s->channel}, 1);
+    process_keep_only((const int[]){s->channel, s->creations[1]}, 2);
     if (setgroups(0, NULL) != 0 || setresgid(gid, gid, gid) != 0 || setresuid(uid, uid, uid) != 0 ||
         prctl(PR_SET_DUMPABLE, 0) != 0 || unshare(CLONE_NEWUSER | CLONE_NEWNS) != 0 ||
         (files.fds[0] = open("/proc/self/ns/user", O_RDONLY | O_CLOEXEC)) < 0 ||
@@ -184,6 +185,24 @@ static int stand_in(struct service *s, int start_fd)
 
 /* --- this process --- */
 
+static bool creating(void *ctx, uint32_t thread)
+{
+    const struct service *s = ctx;
+    struct pollfd answer = {.fd = s->creations[0], .events = POLLIN};
+    struct txn_creation creation = {.thread = thread};
+    if (send(answer.fd, &creation, sizeof creation, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
+        return false;
+    for (int ready; (ready = poll(&answer, 1, WAIT_MS)) != 0;) {
+        if (ready < 0)
+            continue;
+        if (recv(answer.fd, &creation, sizeof creation, MSG_DONTWAIT) != sizeof creation)
+            return false;
+        if (creation.thread == thread)
+            return creation.may != 0;
+    }
+    return false;
+}
+
 static void serve(struct service *s)
 {
     int start[2];
@@ -192,13 +211,17 @@ static void serve(struct service *s)
                                                .alone = s->begin.alone != 0,
                                                .others = s->places.items + 1,
                                                .other_count = s->places.count - 1,
-                                               .end = s->end};
+                                               .end = s->end,
+                                               .creating = creating,
+                                               .ctx = s};
     const struct mounting_options options = {.home = s->places.home,
                                              .volume = s->places.items[0].volume,
                                              .dir = s->places.items[0].dir,
                                              .transaction = &transaction,
                                              .ready_fd = -1};
-    transaction.supervisor = pipe2(start, O_CLOEXEC) == 0 ? process_fork_tied(SIGTERM) : -1;
+    const bool connected = pipe2(start, O_CLOEXEC) == 0 &&
+                           socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, s->creations) == 0;
+    transaction.supervisor = connected ? process_fork_tied(SIGTERM) : -1;
     if (transaction.supervisor < 0) {
         err_say(&s->end->error, ERR_IO, "cannot start a process: %s.", strerror(errno));
         return;
@@ -206,6 +229,7 @@ static void serve(struct service *s)
     close(start[transaction.supervisor == 0]);
     if (transaction.supervisor == 0)
         _exit(stand_in(s, start[0]));
+    close(s->creations[1]);
     transaction.start_fd = start[1];
     txn_covers_free(&s->covers);
     (void)mounting_run(&options);

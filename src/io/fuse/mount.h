@@ -22,6 +22,7 @@
 struct activity;
 struct mount;
 struct editions;
+struct executor;
 struct file_cache;
 struct mount_keeping;
 struct remote;
@@ -80,6 +81,7 @@ struct mount_options {
     uint32_t spin_us;      /* after a request, look for the next one this long before sleeping;
                               UINT32_MAX: never      sleep less, 0: the default */
     struct remote *feed;   /* whose changes become inotify events (replay/replay.h); or NULL */
+    struct executor *present; /* of a mount that shows an earlier state: earlier.h; else NULL */
     const struct mount_keeping *keeping; /* resume.h; NULL: it ends with its process */
     /* Somebody else unmounted it, or the connection broke. Runs once, on the loop, unless
      * mount_close was called before; the mount is no longer usable and must be closed. */
@@ -111,6 +113,9 @@ struct mount_options {
     /* The kernel has the answer to the call with this request.token. May be NULL. */
     void (*replied)(void *ctx, uint64_t token);
     void *ctx;
+    /* Not shared: the thread is about to create a file. False: it gets EMFILE. May be NULL. */
+    bool (*creating)(void *ctx, uint32_t thread);
+    void *creating_ctx;
 };
 
 /* Mounts. `env` is one of src/io/uv, from which the loop is taken. Blocking, for milliseconds. The

@@ -21,6 +21,12 @@ static struct call *making(fuse_req_t req, enum fs_code code, fuse_ino_t parent,
 
 void op_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev)
 {
+    const struct mount_options *options = &((struct mount *)fuse_req_userdata(req))->options;
+    if (S_ISREG(mode) && options->creating &&
+        !options->creating(options->creating_ctx, (uint32_t)fuse_req_ctx(req)->pid)) {
+        fuse_reply_err(req, EMFILE);
+        return;
+    }
     struct call *call = making(req, FS_MKNOD, parent, name);
     call->request.op.mode = mode;
     call->request.op.rdev = rdev;

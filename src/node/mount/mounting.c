@@ -295,6 +295,9 @@ static void too_late(uv_timer_t *timer)
     entry_remove(&mounting->entry);
     if (!mounting->mount && !mounting->ended)
         report_unsent(mounting);
+    const struct mounting_transaction *transaction = mounting->options->transaction;
+    if (transaction && transaction->abandoned)
+        transaction->abandoned(transaction->ctx);
     _exit(1);
 }
 
@@ -559,7 +562,10 @@ static enum err open_mount(struct mounting *mounting)
     options.no_writeback = options.judged; /* such a kernel may not set times: gate.h, A3 */
     options.read_only = mounting->as_of || mounting->connection.guest ||
                         mounting->options->committed || is_nolock(mounting);
-    options.transacts = mounting->transacting != NULL;
+    if (mounting->transacting)
+        transacting_options(mounting, &options);
+    if (mounting->as_of)
+        options.present = remote_executor(mounting->connection.stack.remote);
     if (!is_settled(mounting) && !mounting->options->committed)
         options.uuid = mounting->connection.uuid;
     options.editions = mounting->connection.stack.editions;

@@ -74,6 +74,9 @@ struct mounting_transaction {
         *others; /* more volumes of the same cell, at most MOUNTING_OTHERS */
     uint32_t other_count;
     struct mounting_end *end;
+    bool (*creating)(void *ctx, uint32_t thread); /* as in mount_options */
+    void (*abandoned)(void *ctx); /* the process ends without returning; may be NULL */
+    void *ctx;
 };
 
 struct keeper;

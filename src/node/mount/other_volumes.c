@@ -123,7 +123,7 @@ static bool mount_one(struct other_volume *other)
     struct connection *connection = &other->connection;
     struct mount_options options = connection_mount_options(connection);
     options.dir = other->dir;
-    options.transacts = true;
+    transacting_options(other->mounting, &options);
     options.on_unmounted = on_unmounted;
     struct agent_limits limits = agent_limits_default();
     enum err err = agent_new(connection->env, transacting_view(other->mounting, other->part),

@@ -132,6 +132,13 @@ struct executor *transacting_view(struct mounting *mounting, const struct joint_
     return &t->views[part - t->joint.parts].snapshots.executor;
 }
 
+void transacting_options(const struct mounting *mounting, struct mount_options *options)
+{
+    options->transacts = true;
+    options->creating = mounting->options->transaction->creating;
+    options->creating_ctx = mounting->options->transaction->ctx;
+}
+
 struct executor *transacting_executor(struct mounting *mounting)
 {
     return mounting->transacting ? transacting_view(mounting, mounting->transacting->joint.parts)

@@ -15,6 +15,7 @@
 #include "node/mount/mounting.h"
 
 struct joint_part;
+struct mount_options;
 struct mounting;
 struct transacting;
 
@@ -33,5 +34,7 @@ void transacting_end(struct mounting *mounting, void (*next)(void *mounting));
 /* With the loop's other handles / when the loop has ended. */
 void transacting_close(struct mounting *mounting);
 void transacting_free(struct mounting *mounting);
+/* Makes them those of a view's mount. */
+void transacting_options(const struct mounting *mounting, struct mount_options *options);
 
 #endif

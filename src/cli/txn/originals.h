@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * originals.h: the files outside a transaction that its command may be moving in. mv(1) copies such
+ * a file and deletes it at once, so a rollback would discard the only copy.
+ *
+ * Invariants
+ *   TO1  Before a program creates a file in the transaction, each outside file that it has open for
+ *        reading is held by a descriptor, which keeps its data if it is deleted.
+ *   TO2  A file that was made during the attempt is held only for mv. Others take it as temporary.
+ *   TO3  Putting a file back replaces nothing, follows no symbolic link, and has only the rights of
+ *        the command's user.
+ */
+#ifndef PACTFS_CLI_TXN_ORIGINALS_H
+#define PACTFS_CLI_TXN_ORIGINALS_H
+
+#include <time.h>
+
+#include "core/base/hash_table.h"
+#include "node/mount/mounting.h"
+
+/* Zero it to begin. */
+struct txn_originals {
+    const char *points[MOUNTING_OTHERS + 1]; /* where the views are mounted */
+    dev_t views[MOUNTING_OTHERS + 1];
+    uint32_t count;
+    bool knows_views;
+    struct timespec began;
+    struct hash_table files;
+};
+
+/* What became of the originals, for the user. */
+struct txn_returned {
+    uint32_t restored, failed;
+    uint32_t directories; /* that were made again, with nothing but the restored files */
+    char first[1024];     /* the path of the first that failed, or else that was restored */
+    int failure;          /* its errno */
+};
+
+/* When an attempt begins. `point` must outlive it. */
+void txn_originals_add_view(struct txn_originals *originals, const char *point);
+/* TO1, for mounting_transaction.creating; `ctx` is the originals. It asks no view anything.
+ * False: the thread is moving a file that cannot be held, and must not go on. */
+bool txn_originals_hold(void *ctx, uint32_t thread);
+/* After an attempt that has not committed: puts back those that were deleted, and adds to `out`. */
+void txn_originals_restore(const struct txn_originals *originals, struct txn_returned *out);
+
+#endif
