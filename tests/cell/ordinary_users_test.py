@@ -144,6 +144,43 @@ class RootsMount(Users):
         run('umount', f'{self.top}/frozen')
         self.assertEqual(self.sh(BOB, 'cat m/bob/team'), 'newer\n')
 
+    def close_after_a_snapshot(self, volume, views):
+        """`views` gives a command's prefix and a directory for each way into the snapshot."""
+        self.sh(BOB, 'cd m/bob; chmod 755 .; umask 022; mkdir dir; for f in open gone closed saved dir/f; do echo secret > $f; done; sync .')
+        run(PACTFS, 'snapshot', 'create', *volume, 'monday')
+        views = views()
+        for prefix, top in views:
+            self.sh(ANN, f'{prefix} sh -ec "cd {top}; cat open gone closed saved dir/f"')
+        self.sh(BOB, 'cd m/bob; rm gone; chmod 0 closed; chmod 700 dir; umask 077; echo new > new; mv new saved')
+        for prefix, top in views:
+            with self.subTest(prefix=prefix, top=top):
+                self.assertEqual(self.sh(BOB, f'{prefix} cat {top}/closed {top}/saved {top}/dir/f'), 3 * 'secret\n')
+                self.assertEqual(self.sh(ANN, f'{prefix} cat {top}/open {top}/gone'), 2 * 'secret\n')
+                for command in f'cat {top}/closed', f'cat {top}/saved', f'cat {top}/dir/f', f'ls {top}/dir':
+                    self.assertIn('Permission denied', self.sh(ANN, f'! {prefix} {command}'))
+                self.assertEqual(os.stat(f'{self.top}/{top}/closed').st_mode & 0o777, 0o644)
+
+    def test_snapshots_follow_a_later_chmod(self):
+        def views():
+            self.pactfs('mount', '--at', 'monday', 'homes', f'{self.top}/then')
+            self.mount(self.nodes[0], 'homes', 'ro', flags='ro,nolock')
+            return (('', 'm/.snapshots/monday/bob'), ('', 'm/bob/.snapshots/monday'), ('', 'then/bob'), ('', 'ro/.snapshots/monday/bob'),
+                    ('pactfs txn m --', 'm/.snapshots/monday/bob'))
+        self.cell_of(2)
+        self.homes([])
+        self.close_after_a_snapshot(('homes', '--home', self.nodes[0].home), views)
+
+    def test_local_snapshots_follow_a_later_chmod(self):
+        run(PACTFS, 'up', f'{self.top}/local', '--mount', f'{self.top}/m')
+        users.home_of(BOB, f'{self.top}/m/bob')
+        self.close_after_a_snapshot((f'{self.top}/m',), lambda: [('', 'm/.snapshots/monday/bob')])
+
+    def test_a_rollback_puts_back_a_file_of_the_user(self):
+        self.cell_of(2)
+        self.homes([])
+        self.sh(ANN, 'echo only > ~/file; pactfs txn m -- sh -c "mv ~/file m/ann; exit 9"', code=9)
+        self.assertEqual(self.sh(ANN, 'test -O ~/file; ls m/ann; cat ~/file'), 'only\n')
+
     def test_a_mount_of_one_directory_shows_no_more(self):
         self.cell_of(2)
         self.homes(['versions=close']).end()

@@ -16,7 +16,7 @@
 #include "core/fs/inode.h"
 
 #define LIST  SNAPSHOTS_SLOTS
-#define FIRST 512u /* V5: above the excess after 31 rescues, or two million sessions */
+#define FIRST SNAPSHOTS_FIRST
 
 /* A question about a `.snapshots`, which takes several steps. */
 struct asked {
@@ -40,7 +40,7 @@ static uint64_t slot_of(const struct snapshots_view *view, uint64_t ino)
 
 static uint64_t below(uint64_t ino)
 {
-    return ino & ((UINT64_C(1) << SNAPSHOTS_SHIFT) - 1);
+    return snapshots_present(ino);
 }
 
 static uint64_t shown(uint64_t slot, uint64_t ino)

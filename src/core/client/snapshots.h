@@ -32,6 +32,19 @@
 #define SNAPSHOTS_NAME  ".snapshots"
 #define SNAPSHOTS_SHIFT 44u /* numbers of inodes are below */
 #define SNAPSHOTS_SLOTS 4095u
+#define SNAPSHOTS_FIRST 512u /* V5: above the excess after 31 rescues, or two million sessions */
+
+/* Is this the number of something in a snapshot? */
+static inline bool snapshots_shows(uint64_t ino)
+{
+    return ino >> SNAPSHOTS_SHIFT >= SNAPSHOTS_FIRST && ino >> SNAPSHOTS_SHIFT < SNAPSHOTS_SLOTS;
+}
+
+/* Its number in the volume, without any excess (V5). */
+static inline uint64_t snapshots_present(uint64_t ino)
+{
+    return ino & ((UINT64_C(1) << SNAPSHOTS_SHIFT) - 1);
+}
 
 struct snapshots_view {
     struct executor executor;           /* comes first */

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/fuse/earlier.h"
 #include "io/fuse/notifier.h"
 #include "io/fuse/private.h"
 #include "io/fuse/saved_names.h"
@@ -276,8 +277,10 @@ double caches_name(struct call *call, struct bytes name, const struct fs_attr *a
         replay_shown(call->mount, call->kernel.ino, name, attr, true);
     else
         replay_missing(call->mount, call->kernel.ino, name);
-    return call->mount->options.shared ? (double)kernel_name(&call->kernel, name, attr) / 1e9
-                                       : FOREVER_S;
+    const double seconds = call->mount->options.shared
+                               ? (double)kernel_name(&call->kernel, name, attr) / 1e9
+                               : FOREVER_S;
+    return earlier_name(call, name, attr) ? seconds : 0;
 }
 
 /* --- the mount --- */

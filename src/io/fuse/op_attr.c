@@ -6,6 +6,7 @@
 
 #include "core/fs/quota.h"
 #include "core/replica/lax_reads.h"
+#include "io/fuse/earlier.h"
 #include "io/fuse/handles.h"
 #include "io/fuse/private.h"
 
@@ -54,7 +55,7 @@ static void looked_up(struct call *call)
     struct request *request = &call->request;
     const uint64_t pinned = request->err == ERR_NOENT ? kernel_pinned(&call->kernel) : 0;
     if (!pinned) {
-        reply_lookup(call);
+        earlier_looked_up(call, reply_lookup);
         return;
     }
     request_again(request);

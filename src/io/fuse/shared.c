@@ -38,6 +38,7 @@
 #include <unistd.h>
 
 #include "io/fuse/closing.h"
+#include "io/fuse/earlier.h"
 #include "io/fuse/fetching.h"
 #include "io/fuse/private.h"
 #include "io/fuse/restricted.h"
@@ -123,7 +124,7 @@ void shared_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
             caches_release(mount, ino, fi->fh);
         if (mount->ahead && fi->direct_io && (fi->flags & O_ACCMODE) == O_RDONLY)
             siblings_opened(mount, ino);
-    } else if (mount->options.transacts) {
+    } else if (mount->options.transacts || mount->options.present) {
         shared_opened(mount, fi);
         fuse_reply_open(req, fi);
     } else {
@@ -131,20 +132,34 @@ void shared_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
     }
 }
 
-void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     if (!restricted_opens(req, ino, fi))
         shared_open(req, ino, fi);
 }
 
+void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+    earlier_open(req, ino, fi, open_file);
+}
+
 /* As shared_open. */
-void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+static void open_directory(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     const struct mount *mount = fuse_req_userdata(req);
-    if (!mount->options.shared)
+    if (mount->options.transacts || mount->options.present) {
+        fi->keep_cache = fi->cache_readdir = 1;
+        fuse_reply_open(req, fi);
+    } else if (!mount->options.shared) {
         fuse_reply_err(req, ENOSYS);
-    else if (!restricted_opens_directory(req, ino, fi))
+    } else if (!restricted_opens_directory(req, ino, fi)) {
         caches_opendir(req, ino, fi, false);
+    }
+}
+
+void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+    earlier_open(req, ino, fi, open_directory);
 }
 
 void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)

@@ -22,6 +22,7 @@
  *        time. Other requests are served between the steps.
  *   PA7  The same holds for a confined request, but its user counts for nothing: it has no exempt
  *        open file, and needs the last known name of an inode that has none.
+ *   PA8  A bound user reads a snapshot or an old version only if the inode admits that user now.
  */
 #include "core/fs/dir.h"
 #include "core/fs/perm.h"
@@ -294,12 +295,32 @@ static enum err admit_in_snapshot(const struct check *then)
     return err == ERR_AGAIN ? search(then) : err;
 }
 
+/* PA8 */
+static bool is_closed_since(const struct check *now)
+{
+    const struct fs_op *op = &now->call->request.op;
+    const bool reads = op->code == FS_READ || op->code == FS_OPEN || op->code == FS_READDIR;
+    struct inode inode;
+    struct stamp at;
+    bool whole;
+    if (!checks_user(now->call) || !op->txn || !snapshot_read_state(now->call, &at, &whole) ||
+        read_inode(now, now->ino, &inode) != OK || inode.uid == op->cred.uid)
+        return false;
+    if (reads && perm_evaluate(&op->cred, &inode, PERM_R) != OK)
+        return true;
+    const struct name_hint *hint = name_hints_find(&now->c->paths.hints, now->ino);
+    const uint64_t dir = inode_is_dir(&inode) ? inode.parent : hint ? hint->dir : 0;
+    return dir && user_passes(now, dir) == ERR_ACCES;
+}
+
 /* PA1. NOENT: it exists in neither state; AGAIN: a search is under way. */
 static enum err admit(struct call *call, uint64_t ino, struct scope_use *use)
 {
     struct check now = {call, call->clients, ino, STAMP_MAX, use}, then = now;
     if (ino == FS_ROOT_INO && !use)
         return OK;
+    if (is_closed_since(&now))
+        return ERR_ACCES;
     if (use && !lists_versions(&call->request.op) && reads_snapshot(call, &then.at))
         return admit_in_snapshot(&then);
     bool whole = false, earlier = earlier_state(call, &then.at, &whole);
