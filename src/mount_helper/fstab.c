@@ -5,10 +5,15 @@
 #include "mount_helper/fstab.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
 #include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#undef BLOCK_SIZE /* ours is meant */
 #include <unistd.h>
 
 #include "admin/hint.h"
@@ -179,6 +184,27 @@ static int mount_now(const struct fstab_line *line)
     return code;
 }
 
+/* Until the cell answers at boot, programs would write into the directory below the mount, where
+ * nobody finds their files. A clone of the parent's mount shows that directory. 0 or an errno. */
+static int make_immutable(const char *dir)
+{
+    char parent[HOME_PATH_MAX];
+    const char *name = strrchr(dir, '/') + 1;
+    int flags = 0;
+    snprintf(parent, sizeof parent, "%.*s", (int)(name - dir), dir);
+    const int tree = open_tree(AT_FDCWD, parent, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    const int fd =
+        tree < 0 ? -1 : openat(tree, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    const bool set = fd >= 0 && ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0 &&
+                     ioctl(fd, FS_IOC_SETFLAGS, &(int){flags | FS_IMMUTABLE_FL}) == 0;
+    const int failure = set ? 0 : errno;
+    if (fd >= 0)
+        close(fd);
+    if (tree >= 0)
+        close(tree);
+    return failure;
+}
+
 int fstab_mount(const struct cell_home *home, const struct mount_start *start, const char *where)
 {
     struct fstab_line line = {.dir = ""};
@@ -187,6 +213,12 @@ int fstab_mount(const struct cell_home *home, const struct mount_start *start, c
         code = mount_now(&line);
     if (code == EXIT_DONE && find_line(&line) == LINE_ABSENT)
         code = append(&line);
+    const int failure = code == EXIT_DONE ? make_immutable(line.dir) : 0;
+    if (failure)
+        (void)complain(
+            "warning: the directory below the mount cannot be made immutable (%s), so programs can "
+            "write into it at boot. Give their services RequiresMountsFor=%s",
+            strerror(failure), line.dir);
     if (code == EXIT_DONE && unit_manager_runs() &&
         !run((const char *const[]){"systemctl", "daemon-reload", NULL}))
         code = complain("systemd has not read the new line; run: systemctl daemon-reload");

@@ -12,7 +12,8 @@
 
 /* May this user add a line for `where`? Changes nothing. */
 int fstab_check(const struct cell_home *home, const struct mount_start *start, const char *where);
-/* Mounts the volume as mount(8) will at boot, and then adds the line unless it is there. */
+/* Mounts the volume as mount(8) will at boot, and then adds the line unless it is there. The
+ * directory below the mount becomes immutable. */
 int fstab_mount(const struct cell_home *home, const struct mount_start *start, const char *where);
 
 #endif

@@ -103,6 +103,19 @@ class Boot(cell.Case):
         self.assertEqual(len(self.agents()), 1)
         return took
 
+    def test_fstab_protects_the_mount_point(self):
+        self.cell_of(1)
+        self.volume('v', replicas=1)
+        script = """mount -t tmpfs none m; cd m
+            for dir in etc sbin; do mkdir $dir $dir.work; mount -t overlay -o lowerdir=/$dir/,upperdir=$dir,workdir=$dir.work none /$dir/; done
+            ln -sf "$0" /sbin/mount.pactfs
+            "$0" mount v work --fstab; "$0" umount work
+            if touch work/early; then exit 1; fi
+            mount "$PWD/work"; touch work/late; "$0" umount work"""
+        done = subprocess.run(['unshare', '--mount', 'sh', '-ec', script, os.path.abspath(PACTFS)], cwd=self.top, env=self.environment(),
+                              capture_output=True, text=True, timeout=cell.PATIENCE_S, check=False)
+        self.assertEqual((done.returncode, 'not permitted' in done.stderr), (0, True), done.stderr)
+
     def test_power(self):
         self.cell_of(3)
         self.volume('v')
