@@ -167,6 +167,36 @@ static void preallocate(struct env *env, struct env_file *file, const struct chu
         (void)env->ops->file_reserve(file, end);
 }
 
+/* PERM: the file has another intact frame in the place of one of the request's. */
+static enum err check_unchanged(const struct copy_files *files, struct env_file *file,
+                                const struct chunk_packet *request, uint64_t size)
+{
+    uint8_t stored[CHUNK_FRAME];
+    for (uint32_t i = 0; i < request->pages && copy_offset(request->page + i) < size; i++) {
+        const struct chunk_place place = {files->volume, request->name.chunk, request->page + i};
+        size_t got = 0;
+        if (files->env->ops->file_read(file, copy_offset(place.page), stored, sizeof stored,
+                                       &got) == OK &&
+            got == sizeof stored &&
+            memcmp(stored, request->payload.data + (size_t)i * CHUNK_FRAME, got) != 0 &&
+            chunk_frames_verify(&place, (struct bytes){stored, got}))
+            return ERR_PERM;
+    }
+    return OK;
+}
+
+/* S8 of server.h. An append behind the file's end reads nothing. */
+static enum err check_appends(const struct copy_files *files, struct env_file *file,
+                              const struct chunk_packet *requests, uint32_t count)
+{
+    uint64_t size = 0;
+    enum err err = files->env->ops->file_size(file, &size);
+    for (uint32_t i = 0; i < count && err == OK; i++)
+        if (requests[i].op == CHUNK_APPEND)
+            err = check_unchanged(files, file, &requests[i], size);
+    return err;
+}
+
 /* Only the first append makes the file, so a late one does not bring a deleted copy back. */
 static enum err write_frames(const struct copy_files *files, const struct chunk_packet *requests,
                              uint32_t count)
@@ -184,6 +214,11 @@ static enum err write_frames(const struct copy_files *files, const struct chunk_
     enum err err = ops->file_open(files->env, path, first ? ENV_CREATE_OR_OPEN : ENV_WRITE, &file);
     if (err != OK)
         return err;
+    err = check_appends(files, file, requests, count);
+    if (err != OK) {
+        ops->file_close(file);
+        return err;
+    }
     make_header(files, requests, header);
     preallocate(files->env, file, requests, &requests[count - 1]);
     err = first ? ops->file_write(file, 0, iov, 1 + (int)count)

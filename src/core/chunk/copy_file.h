@@ -44,7 +44,7 @@ struct env_space copy_space_within(struct env_space disk);
 bool copy_continues(const struct chunk_packet *before, const struct chunk_packet *request);
 /* Each request continues the one before; they share one sync. OK: their frames are durable, and so
  * is the file's name if they are the first. CORRUPT: a frame does not verify, and nothing was
- * written. NOSPC, IO. */
+ * written. PERM: likewise, a CHUNK_APPEND would change an intact frame. NOSPC, IO. */
 enum err copy_append(const struct copy_files *files, const struct chunk_packet *requests,
                      uint32_t count);
 /* Reads and verifies the request's frames. NOENT, CORRUPT, IO. */

@@ -15,6 +15,7 @@
  *   S6  A client, which is no node, may only read and append. Which clients reach a server at all
  *       is for the gate to say (node/cell/gate.h).
  *   S7  A disk that is ahead of its home deletes nothing: the copy goes into quarantine.
+ *   S8  No append changes an intact frame, so no client can overwrite what a file or snapshot has.
  */
 #ifndef PACTFS_CHUNK_SERVER_H
 #define PACTFS_CHUNK_SERVER_H

@@ -197,6 +197,19 @@ static void only_large_appends_ask_for_preallocation(void **state)
     assert_int_equal(s.reserved, COPY_HEADER + sizeof frames);
 }
 
+static void an_append_changes_no_stored_page(void **state)
+{
+    static uint8_t other[CHUNK_FRAME] = {1};
+    struct chunk_packet request = {
+        .op = CHUNK_APPEND, .name = name, .page = 1, .pages = 1, .payload = {other, sizeof other}};
+    (void)state;
+    chunk_frames_make(&(struct chunk_place){s.files.volume, name.chunk, 1}, other, 1);
+    assert_int_equal(copy_append(&s.files, &request, 1), ERR_PERM);
+    assert_int_equal(read_pages(0, 2), OK);
+    request.payload.data = frames + CHUNK_FRAME; /* a request that is sent again */
+    assert_int_equal(copy_append(&s.files, &request, 1), OK);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -205,6 +218,7 @@ int main(void)
         TEST(small_reads_of_a_copy_in_use_need_no_worker),
         TEST(a_damaged_short_or_missing_copy_is_reported),
         TEST(a_stalled_disk_holds_at_most_64_files_open),
+        TEST(an_append_changes_no_stored_page),
         TEST(only_large_appends_ask_for_preallocation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
