@@ -133,6 +133,7 @@ struct remote {
     uint64_t near_trees_hash;    /* 0: they are unknown */
     struct stamp seen;
     struct position position;
+    uint64_t favoured_txn;   /* others' changes wait for it, so it has a slot of its own; or 0 */
     uint64_t transaction_ns; /* when an operation of one was asked for last; 0: never */
     struct holds holds;
     struct agent_locks locks;

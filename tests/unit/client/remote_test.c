@@ -535,6 +535,35 @@ static void more_than_slots_wait(void **state)
     managers_free(all);
 }
 
+static void a_favoured_transaction_keeps_a_slot(void **state)
+{
+    (void)state;
+    struct managers *all = managers_new(12, 3);
+    struct ask own = {0}, others[7] = {0};
+    managers_view(all, 1, 1);
+    managers_agent(all, (struct remote_options){.slots = 4});
+    assert_int_equal(begin(all, SECOND), OK);
+    struct executor *executor = remote_executor(all->remote);
+    ask_op(all, &own, &(struct fs_op){.code = FS_BEGIN, .txn = 7, .flags = FS_BEGIN_ALONE});
+    ask_wait(all, &own);
+    ask_end(&own);
+    all->nodes[1].mute = true;
+    for (uint32_t i = 0; i < 6; i++)
+        ask(all, &others[i], FS_SETATTR, i);
+    assert_true(executor->ops->has_room(executor));
+    ask(all, &others[6], FS_SETATTR, 6);
+    assert_false(executor->ops->has_room(executor)); /* four wait, so one slot is free */
+    ask_op(all, &own, &(struct fs_op){.code = FS_ROLLBACK, .txn = 7});
+    all->nodes[1].mute = false;
+    ask_wait(all, &own);
+    ask_end(&own);
+    for (uint32_t i = 0; i < 7; i++) {
+        ask_wait(all, &others[i]);
+        ask_end(&others[i]);
+    }
+    managers_free(all);
+}
+
 static void giving_up_ends_everything(void **state)
 {
     (void)state;
@@ -885,6 +914,7 @@ int main(void)
         cmocka_unit_test(beginning_has_an_end),
         cmocka_unit_test(sync_waits_for_changes_before_it),
         cmocka_unit_test(more_than_slots_wait),
+        cmocka_unit_test(a_favoured_transaction_keeps_a_slot),
         cmocka_unit_test(giving_up_ends_everything),
         cmocka_unit_test(says_what_the_kernel_knows),
         cmocka_unit_test(reads_go_to_the_replica_nearby),

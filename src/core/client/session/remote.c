@@ -475,7 +475,9 @@ void remote_check(const struct remote *remote)
     }
     INVARIANT(busy == remote->busy && on_way == remote->on_way);
     INVARIANT(remote->waiting_count == 0 || remote_is_recovering(remote) ||
-              busy + remote->journal.reserved + slots_reserve(remote) >= remote->slot_count);
+              busy + remote->journal.reserved + slots_reserve(remote) +
+                      (remote->favoured_txn != 0) >=
+                  remote->slot_count);
     INVARIANT(busy == 0 || remote->timer_at != UINT64_MAX);
     INVARIANT(remote->route.view.number == 0 || view_sound(&remote->route.view));
     cache_check(&remote->leases.cache);

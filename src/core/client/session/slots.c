@@ -201,13 +201,36 @@ static bool may_use_reserve(const struct remote *remote, const struct asked *ask
     return asked->sequence || unstable_is_own(remote, asked->request);
 }
 
+static bool is_favoured(const struct remote *remote, const struct asked *asked)
+{
+    return remote->favoured_txn && asked->request->op.txn == remote->favoured_txn;
+}
+
+/* Changes that wait for the favoured transaction could else take all slots. */
+static uint32_t slots_denied(const struct remote *remote, const struct asked *asked)
+{
+    const uint32_t reserve = slots_reserve(remote);
+    return reserve + (remote->favoured_txn && !is_favoured(remote, asked) &&
+                      remote->slot_count > reserve + 1);
+}
+
+static void note_favoured(struct remote *remote, const struct asked *asked)
+{
+    const struct fs_op *op = &asked->request->op;
+    if (op->code == FS_BEGIN && (op->flags & FS_BEGIN_ALONE) && asked->request->err == OK)
+        remote->favoured_txn = op->txn;
+    else if (is_favoured(remote, asked) &&
+             (op->code == FS_COMMIT || op->code == FS_ROLLBACK || op->code == FS_DECIDE))
+        remote->favoured_txn = 0;
+}
+
 /* The lowest free one: the primary remembers an answer for each that was ever used. One that is
  * astray comes first, so that it is not for long. */
 static struct slot *free_slot(struct remote *remote, const struct asked *asked)
 {
     uint32_t left = remote->slot_count - remote->busy - remote->journal.reserved;
     if (!may_use_reserve(remote, asked) &&
-        (left <= slots_reserve(remote) || remote_is_recovering(remote)))
+        (left <= slots_denied(remote, asked) || remote_is_recovering(remote)))
         return NULL;
     for (uint32_t i = 0; i < remote->slot_count && remote->leases.stray_count; i++)
         if (remote->slots[i].astray && !remote->slots[i].asked.request)
@@ -333,7 +356,7 @@ void slots_ask(struct remote *remote, struct request *request, uint64_t sequence
         return;
     }
     enqueue(remote, &asked);
-    if (may_use_reserve(remote, &asked))
+    if (may_use_reserve(remote, &asked) || is_favoured(remote, &asked))
         serve_waiting(remote);
 }
 
@@ -532,6 +555,8 @@ static void finish(struct remote *remote, struct slot *slot)
     INVARIANT(request != NULL && remote->busy > 0); /* R1 of remote.h */
     if (took > remote->status.longest_ns)
         remote->status.longest_ns = took;
+    const uint64_t favoured = remote->favoured_txn;
+    note_favoured(remote, &slot->asked);
     recording_ended(remote, slot);
     waited_end(&request->waited, now);
     slots_take_back(remote, slot);
@@ -542,6 +567,8 @@ static void finish(struct remote *remote, struct slot *slot)
     remote->free_slots[i / 64] |= UINT64_C(1) << i % 64;
     remote->busy--;
     serve_waiting(remote);
+    if (favoured && !remote->favoured_txn) /* its slot is free too */
+        serve_waiting(remote);
     request->done(request);
     if (settles)
         session_settle(remote);
