@@ -9,7 +9,6 @@
 
 #include "admin/cell_client.h"
 #include "admin/volume_state.h"
-#include "core/cell/purge.h"
 #include "io/json.h"
 
 #define ASK_MS    60000 /* creating a volume waits for its replicas */
@@ -183,13 +182,10 @@ static bool delete_volume(struct rpc *call, const struct claim *claim)
            rpc_forgive(call, GRPC_NOT_FOUND);
 }
 
-/* A volume whose labels are at their limit is deleted all the same, and kept for the whole day. */
 bool claim_delete(struct rpc *call, struct claim *claim)
 {
-    if (!claim_label(call, claim, (const char *[]){PURGE_LABEL, NULL}) && /* CL5 */
-        !(call->refusal == ERR_LIMIT && rpc_forgive(call, call->status)))
-        return false;
-    return delete_volume(call, claim);
+    return claim_label(call, claim, (const char *[]){NULL}) && /* CL4 */
+           delete_volume(call, claim);
 }
 
 bool claim_discard(struct rpc *call, const struct claim *claim)

@@ -8,7 +8,7 @@
  *   CL3  A volume with snapshots of the driver is not deleted. It is released instead, and deleted
  *        with the last of them.
  *   CL4  Deletion names the volume by UUID, and follows labels that the registry has confirmed.
- *   CL5  A deleted claim's volume is expendable (core/cell/purge.h): the cell decides when it goes.
+ *   CL5  A deleted claim's volume is expendable (core/cell/purge.h) only if its class says so.
  */
 #ifndef PACTFS_CSI_CLAIM_H
 #define PACTFS_CSI_CLAIM_H
@@ -55,7 +55,7 @@ const char *claim_lack_of_space(struct rpc *call, int timeout_ms);
 bool claim_label(struct rpc *call, struct claim *claim, const char *const *words);
 bool claim_set_state(struct rpc *call, struct claim *claim, enum claim_state state);
 
-/* It can be restored for a day, unless a disk needs its space (CL5). */
+/* It can be restored for a day, unless it is expendable (CL5). */
 bool claim_delete(struct rpc *call, struct claim *claim);
 /* Deletes and purges an unfinished copy. */
 bool claim_discard(struct rpc *call, const struct claim *claim);

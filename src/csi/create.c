@@ -3,6 +3,7 @@
  * create.c: see create.h.
  */
 #include "csi/create.h"
+#include "core/cell/purge.h"
 
 #include <string.h>
 
@@ -20,6 +21,7 @@ struct wish {
     char name[RECORD_NAME_MAX];
     struct contract contract;
     struct fs_op root;
+    bool expendable;
     const char *namespace, *claim; /* "": not known */
     enum origin_kind origin_kind;
     const char *origin;          /* its ID, or "" */
@@ -61,6 +63,8 @@ static bool read_wish(struct rpc *call, struct wish *wish)
     return parameters_contract(call, request->parameters, request->n_parameters, &wish->contract) &&
            capacity_choose(call, request->capacity, &wish->contract.size_bytes) &&
            parameters_root(call, request->parameters, request->n_parameters, &wish->root) &&
+           parameters_expendable(call, request->parameters, request->n_parameters,
+                                 &wish->expendable) &&
            parameters_metadata(call, request, "pvc/namespace", &wish->namespace) &&
            parameters_metadata(call, request, "pvc/name", &wish->claim) &&
            read_origin(call, request->origin, wish);
@@ -126,6 +130,7 @@ static bool label_as(struct rpc *call, const struct wish *wish, const char *stat
         label_word(call, LABEL_REQUESTED, least ? rpc_text(call, "%lld", least) : ""),
         label_word(call, LABEL_ROOT, root_label(call, &wish->root)),
         label_word(call, LABEL_WRITABLE, mixed ? "yes" : ""),
+        wish->expendable ? PURGE_LABEL : PURGE_LABEL_KEY "-",
         NULL};
     return claim_label(call, claim, words);
 }

@@ -9,6 +9,7 @@
  *     csi.pactfs.org/root        the class's uid, gid and mode, if it has any
  *     csi.pactfs.org/writable    yes: the claim has access modes for readers and for writers
  *     csi.pactfs.org/snapshots   present once the driver may have taken a snapshot of it
+ *     pactfs.org/purge           the class's parameter purge, if it has that
  */
 #ifndef PACTFS_CSI_LABELS_H
 #define PACTFS_CSI_LABELS_H

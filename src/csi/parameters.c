@@ -94,6 +94,25 @@ static bool names_preset(const char *word)
     return strncasecmp(word + strspn(word, " \t"), "preset", strlen("preset")) == 0;
 }
 
+static bool is_purge(const Csi__Pair *parameter)
+{
+    return strcmp(parameter->key, "purge") == 0;
+}
+
+bool parameters_expendable(struct rpc *call, Csi__Pair *const *parameters, size_t count, bool *out)
+{
+    *out = false;
+    for (size_t i = 0; i < count; i++) {
+        if (is_purge(parameters[i]) && strcmp(parameters[i]->value, "when-full") != 0)
+            return rpc_fail(
+                call, GRPC_INVALID_ARGUMENT,
+                "the StorageClass's parameter 'purge' must be when-full, and not '%.80s'",
+                parameters[i]->value);
+        *out |= is_purge(parameters[i]);
+    }
+    return true;
+}
+
 /* The parameters have no order, and a contract's preset comes first. */
 static bool collect(struct rpc *call, Csi__Pair *const *parameters, size_t count,
                     const char **words)
@@ -101,7 +120,7 @@ static bool collect(struct rpc *call, Csi__Pair *const *parameters, size_t count
     size_t used = 0;
     for (size_t i = 0; i < count; i++) {
         const Csi__Pair *one = parameters[i];
-        if (parameter_is_ignored(one) || root_key_of(one))
+        if (parameter_is_ignored(one) || root_key_of(one) || is_purge(one))
             continue;
         if (strchr(one->key, '=') || strlen(one->key) + strlen(one->value) > CONTRACT_PRINT_MAX)
             return rpc_fail(call, GRPC_INVALID_ARGUMENT,

@@ -21,6 +21,8 @@ bool parameters_contract(struct rpc *call, Csi__Pair *const *parameters, size_t 
  * INVALID_ARGUMENT, with the cause. */
 bool parameters_root(struct rpc *call, Csi__Pair *const *parameters, size_t count,
                      struct fs_op *out);
+/* The parameter purge. INVALID_ARGUMENT: it is not when-full. */
+bool parameters_expendable(struct rpc *call, Csi__Pair *const *parameters, size_t count, bool *out);
 /* The value of one that Kubernetes adds, such as "pvc/name"; "" without it. INVALID_ARGUMENT: no
  * label can hold it. */
 bool parameters_metadata(struct rpc *call, const Csi__CreateVolume *request, const char *key,

@@ -152,7 +152,7 @@ class Controller(driver.Case):
 
         self.controller.delete(volume)
         labels = self.volumes()[name_of(volume)]['labels']
-        self.assertEqual((labels['csi.pactfs.org/namespace'], labels['csi.pactfs.org/claim'], labels['pactfs.org/purge']), ('shop', 'data', 'when-full'))
+        self.assertEqual((labels['csi.pactfs.org/namespace'], labels['csi.pactfs.org/claim'], labels.get('pactfs.org/purge')), ('shop', 'data', None))
         self.assertNotIn(volume, self.listed('ListVolumes')[0])
         with self.refused('NOT_FOUND'):
             self.controller.call('ControllerGetVolume', {1: volume})
@@ -392,15 +392,15 @@ class FullDisk(driver.Case):
 
     def test_only_deleted_claims_give_way(self):
         one = {'replicas': '2', 'min-replicas': '1'}
-        by_hand, restored, old, newer, kept = (self.controller.create(name, parameters=one) for name in ('hand', 'restored', 'old', 'newer', 'kept'))
+        ordinary = self.controller.create('ordinary', parameters=one)
+        restored, old, newer, kept = (self.controller.create(name, parameters={**one, 'purge': 'when-full'}) for name in ('restored', 'old', 'newer', 'kept'))
         site.write(self.mount(old, 'old') + '/data', os.urandom(MIB) * 260)
         self.node.unpublish(old, self.path('old'))
         self.node.unstage(old, self.path('old-staging'))
         self.controller.delete(restored)
         self.admin.run('volume', 'restore', name_of(restored))
-        for volume in (by_hand, restored):
-            self.admin.run('volume', 'delete', name_of(volume), '--yes')
-        for volume in (old, newer):
+        self.admin.run('volume', 'delete', name_of(restored), '--yes')
+        for volume in (ordinary, old, newer):
             self.controller.delete(volume)
         site.write(self.mount(kept) + '/data', b'there is room')
         self.assertEqual(len(self.volumes()), 5)
@@ -409,7 +409,7 @@ class FullDisk(driver.Case):
         processes.run('fallocate', '-l', str(room.f_bavail * room.f_frsize - 40 * MIB), f'{home}/other data')
         until('the older claim is purged', lambda: name_of(old) not in self.volumes())
         until('its space is free', lambda: os.statvfs(home).f_bavail * room.f_frsize > 260 * MIB)
-        self.assertEqual(self.volumes().keys(), set(map(name_of, (by_hand, restored, newer, kept))))
+        self.assertEqual(self.volumes().keys(), set(map(name_of, (ordinary, restored, newer, kept))))
 
 
 if __name__ == '__main__':
