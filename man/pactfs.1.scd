@@ -622,7 +622,9 @@ See _docs/operate/backup.md_.
 	*--full*
 		make a full backup instead of an increment
 	*--snapshots*
-		include the volume's snapshots
+		fail if the volume's snapshots cannot be included
+	*--no-snapshots*
+		leave out the volume's snapshots
 	*--limit-upload* _KIB_
 		write at most so many KiB per second
 	*--at* _SNAPSHOT_|_TIME_

@@ -144,7 +144,7 @@ static int say_why(const struct making *m, enum err err, const struct store_erro
     case ERR_CONFLICT:
         return complain("the volume's snapshots cannot be ordered before its present state, so the "
                         "backup was not made; "
-                        "upgrade all nodes, or leave out --snapshots");
+                        "try again, or give --no-snapshots");
     case ERR_UNREACHABLE:
     case ERR_TIMEOUT:
     case ERR_SESSION:
@@ -301,7 +301,7 @@ static enum err follow_last(struct making *m, struct store_error *error)
     if (m->last.snapshot && m->source.state &&
         !m->begin.snapshot) /* BB2 would miss the newest backup */
         return err_say(error, ERR_USAGE,
-                       "a backup with --snapshots is unfinished there. Finish it, or name another "
+                       "a backup with snapshots is unfinished there. Finish it, or name another "
                        "target for --at");
     const enum backup_choice choice =
         backup_choose(&m->last, &m->begin, source_reading(&m->source));
@@ -515,7 +515,7 @@ static enum err write_snapshots(struct making *m, struct store_error *error)
         if (snapshot_state(next) == gone)
             err = err_say(
                 error, ERR_USAGE,
-                "the snapshot '%s' cannot be read. Try again, delete it, or leave out --snapshots",
+                "the snapshot '%s' cannot be read. Try again, delete it, or give --no-snapshots",
                 snapshot_name(next));
         else if ((err = write_snapshot(m, next, error)) == ERR_SNAPSHOT_GONE) {
             gone = snapshot_state(next);
@@ -695,8 +695,7 @@ static void take_saved_snapshots(struct making *m)
     m->snapshots = snapshots_saved(
         (struct bytes){(const uint8_t *)m->last_settings.data, m->last_settings.len});
     if (!m->with_snapshots && json_array_size(m->snapshots))
-        fprintf(stderr, "pactfs: warning: the last backup has snapshots, and this one has none; to "
-                        "include them, give --snapshots\n");
+        fprintf(stderr, "pactfs: warning: the last backup has snapshots, and this one has none\n");
     if (!m->with_snapshots || !m->goes_on)
         json_array_clear(m->snapshots);
 }
@@ -725,13 +724,15 @@ static bool lacks_grant(const struct place *place)
     return place->of_cell && own_grants_refuse(place->home, place->volume, NEED_WHOLE_VOLUME);
 }
 
-static bool refuses_snapshots(const struct making *m)
+/* Without --snapshots, they are left out where they are not possible. */
+static bool refuses_snapshots(struct making *m)
 {
     const char *why = !source_has_common_stamps(&m->source)
                           ? "the replicas of a multi-site volume cannot say what has changed "
                             "between two snapshots"
                       : source_is_bound(&m->source) ? "this machine may not read all of the volume"
                                                     : NULL;
+    m->with_snapshots &= !why || option_given(m->arguments, "--snapshots");
     if (m->with_snapshots && why)
         complain("--snapshots is not possible: %s. Back up each snapshot with --at NAME, to a "
                  "target of its own",
@@ -807,9 +808,11 @@ static int check_words(struct making *m)
                        &m->pace.rate))
         return EXIT_USAGE;
     m->pace.rate *= 1024;
-    m->with_snapshots = option_given(m->arguments, "--snapshots");
-    if (m->with_snapshots && (m->pipe || option_given(m->arguments, "--at"))) {
-        complain("--snapshots needs a directory or S3 as the target, and does not go with --at");
+    m->with_snapshots = !m->pipe && !option_given(m->arguments, "--at") &&
+                        !option_given(m->arguments, "--no-snapshots");
+    if (!m->with_snapshots && option_given(m->arguments, "--snapshots")) {
+        complain("--snapshots needs a directory or S3 as the target, and does not go with --at or "
+                 "--no-snapshots");
         return EXIT_USAGE;
     }
     if (m->state && !m->pipe) {

@@ -362,9 +362,8 @@ static int choose(const struct arguments *arguments, struct shelf *shelf, struct
                      (uint64_t)shelf->list[i - 1].begin.made > at))
         i--;
     if (i == 0 && !moment)
-        return complain(
-            "the first backup was interrupted, and has saved only snapshots; finish it "
-            "with pactfs backup create --snapshots, or restore one with --snapshot NAME");
+        return complain("the first backup was interrupted, and has saved only snapshots; finish it "
+                        "with pactfs backup create, or restore one with --snapshot NAME");
     if (i == 0)
         return complain("there is no backup of that time; the earliest is from %s",
                         time_print((uint64_t)shelf->list[0].begin.made, when));

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Backups with --snapshots, and the guide's recipes. SEED repeats the random changes."""
+"""Backups with snapshots, and the guide's recipes. SEED repeats the random changes."""
 import glob
 import os
 import pathlib
@@ -77,7 +77,7 @@ class Local(Backups):
             (self.mount / '.snapshots' / snapshot).mkdir()
 
     def create(self, *words):
-        return self.local.run('backup', 'create', self.mount, 'target', '--snapshots', *words).stdout
+        return self.local.run('backup', 'create', self.mount, 'target', *words).stdout
 
     def new_volume(self):
         number = next(self.numbers)
@@ -93,7 +93,7 @@ class Local(Backups):
     def test_nights(self):
         self.work('before', 80)
         self.work()
-        self.local.run('backup', 'create', self.mount, 'target')
+        self.create('--no-snapshots')
         self.assertIn("snapshot 'before' in backup 2, everything", self.create())
         self.assertIn('nothing has changed', self.create())
         for night in range(6):
