@@ -107,6 +107,12 @@ void edit_put_volume(struct edit *edit, const struct record_volume *record)
             claim_node(edit, record->replicas[i]);
 }
 
+void edit_order(struct edit *edit, const char *author)
+{
+    edit_read(edit, COMMAND_KEY);
+    edit_put_text(edit, COMMAND_KEY, author);
+}
+
 void edit_lease(struct edit *edit, const char *key, struct bytes value)
 {
     INVARIANT(value.data != NULL); /* a deletion has no lease */

@@ -90,6 +90,8 @@ void edit_put_text(struct edit *edit, const char *key, const char *text); /* cop
 void edit_put_node(struct edit *edit, const struct record_node *record, uint64_t revision);
 /* Of volume/UUID, as the catalog has it. ED5 holds for the replicas that are new in it. */
 void edit_put_volume(struct edit *edit, const struct record_volume *record);
+/* ED3, for an edit that is no command but changes what commands depend on. */
+void edit_order(struct edit *edit, const char *author);
 void edit_lease(struct edit *edit, const char *key, struct bytes value);
 void edit_delete(struct edit *edit, const char *key);
 

@@ -197,6 +197,8 @@ static enum err upkeep_make(struct edit *edit)
         follow(edit, v);
     if (edit->write_count == 0)
         delete_orphans(edit);
+    else
+        edit_order(edit, "selection"); /* SE3 */
     return OK;
 }
 

@@ -8,6 +8,7 @@
  *   SE1  A selector counts only while on/UUID is what was written with it. So naming nodes through
  *        an older node ends it, too.
  *   SE2  A change of labels never lowers a volume's number of replicas (placement.h, P8).
+ *   SE3  A change of on/UUID is ordered with the commands, which judge by it who may leave.
  */
 #ifndef PACTFS_CORE_CELL_SELECTION_H
 #define PACTFS_CORE_CELL_SELECTION_H
