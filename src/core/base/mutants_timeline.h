@@ -26,7 +26,7 @@ enum mutant_timeline {
 #define X(name, text) MUTANT_##name,
     MUTANT_TABLE_TIMELINE(X)
 #undef X
-        MUTANT_ALL
+        MUTANT_TIMELINE_END
 };
 
 #endif

@@ -139,6 +139,7 @@ static void conclude(struct guard *guard)
     struct guard_facts facts = guard_recall(guard);
     if (facts.state == REPLICA_OPEN)
         lineage_read_ancestry(guard->options.lineage, facts.store);
+    guard->succession->fenced = guard->face.fenced != FENCE_NONE || guard->face.standing.outdated;
     enum succession_verdict verdict = judge(guard, &facts);
     bool registered = guard->succession->view.number == facts.view->number; /* GU3 */
     bool due = now_ns(guard) - guard->wanted_ns > guard->options.keep_ns;
@@ -146,7 +147,8 @@ static void conclude(struct guard *guard)
     guard->succession = NULL;
     guard_pause(guard, guard->concern == CONCERN_REMOVAL ? SLOWLY_NS : GUARD_AGAIN_NS);
     if (verdict == SUCCESSION_NEW_VIEW && registered)
-        guard_correct(guard, &facts);
+        guard_correct(guard, &facts,
+                      guard->concern == CONCERN_AHEAD ? CORRECTION_LOST_VIEW : CORRECTION_TAKEOVER);
     else if (guard->concern == CONCERN_OVERWRITE && verdict == SUCCESSION_PRESERVE)
         preserve(guard, &facts);
     else if (guard->concern == CONCERN_OVERWRITE)
@@ -207,6 +209,7 @@ static void ask_replicas(struct env_timer *timer)
     if (guard->concern == CONCERN_OVERWRITE && facts.state == REPLICA_OPEN)
         rm_status(facts.manager, &status);
     guard->view_revision = facts.view_revision;
+    s->unsynced = !stamp_equal(status.durable, status.last);
     s->self = facts.self;
     s->own = guard->options.lineage;
     s->view = status.view;
@@ -307,7 +310,7 @@ static bool watch_view(struct guard *guard, const struct guard_facts *facts)
     } else if (votes && status.writes && status.view.lapse >= facts->view->lapse) {
         guard->next = status.view; /* an election needs no judge */
         guard->view_revision = facts->view_revision;
-        guard_correct(guard, facts);
+        guard_correct(guard, facts, CORRECTION_LOST_VIEW);
     } else if (!votes && guard->ahead_ticks % RESTART_TICKS == 0) {
         /* It forgets the view, of which it was no member. */
         guard->options.ops->restart(guard->options.ctx);

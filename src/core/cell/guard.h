@@ -17,7 +17,8 @@
  *   GU2  A replica is erased only if it is redundant, or its volume was purged. Any other that the
  *        cell does not want goes into quarantine.
  *   GU3  The registry is corrected by compare-and-swap on the view that was judged, so a watch that
- *        merely lags changes nothing.
+ *        merely lags changes nothing. A takeover also depends on the node's incarnation, because
+ *        the replica may hear of its fence only afterwards.
  *   GU4  A witness forgets committed changes that the volume has lost only after it was preserved.
  */
 #ifndef PACTFS_CELL_GUARD_H

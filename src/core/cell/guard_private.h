@@ -88,7 +88,8 @@ void guard_pause(struct guard *guard, uint64_t ns);
 bool guard_may_overwrite(struct guard *guard, enum concern concern);
 
 /* guard_registry.c. The registry shall have guard->next, if it is still at guard->view_revision. */
-void guard_correct(struct guard *guard, const struct guard_facts *facts);
+enum correction { CORRECTION_LOST_VIEW, CORRECTION_TAKEOVER };
+void guard_correct(struct guard *guard, const struct guard_facts *facts, enum correction cause);
 /* The registry does not know the volume. May set guard->fate later. */
 void guard_look_up(struct guard *guard, const struct guard_facts *facts);
 

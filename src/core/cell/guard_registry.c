@@ -45,27 +45,32 @@ static void corrected(struct registry_change *change)
     guard->options.ops->say(guard->options.ctx, line);
 }
 
-void guard_correct(struct guard *guard, const struct guard_facts *facts)
+void guard_correct(struct guard *guard, const struct guard_facts *facts, enum correction cause)
 {
+    const bool takes_over = cause == CORRECTION_TAKEOVER;
+    char incarnation[REGISTRY_KEY_MAX + 1];
     struct record_volume record = *facts->record;
     const struct keys keys = keys_of(&record);
     struct arena arena;
     INVARIANT(guard->state == GUARD_IDLE && view_sound(&guard->next));
     if (!facts->revision || record.deleted || facts->view_revision != guard->view_revision ||
-        facts->view->number >= guard->next.number)
+        facts->view->number >= guard->next.number || (takes_over && !guard->face.standing.compared))
         return;
     for (uint32_t i = 0; i < guard->next.count && record.replica_count < GROUP_MAX; i++)
         if (!replica_is_assigned(facts, guard->next.members[i]))
             record.replicas[record.replica_count++] = guard->next.members[i];
     arena_init(&arena);
-    const struct registry_condition conditions[] = {{keys.view, guard->view_revision}, /* GU3 */
-                                                    {keys.volume, facts->revision}};
+    const struct registry_condition conditions[] = {
+        {keys.view, guard->view_revision}, /* GU3 */
+        {keys.volume, facts->revision},
+        {record_key_number(incarnation, "incarnation", facts->self),
+         guard->face.standing.revision}};
     const struct registry_write writes[] = {
         {keys.view, record_encode_view(&guard->next, &arena), false},
         {keys.volume, record_encode_volume(&record, &arena), false}};
     bool adds = record.replica_count != facts->record->replica_count;
     send(guard, (struct registry_change){.conditions = conditions,
-                                         .condition_count = 2,
+                                         .condition_count = takes_over ? 3 : 2,
                                          .writes = writes,
                                          .write_count = adds ? 2 : 1,
                                          .done = corrected});

@@ -175,11 +175,13 @@ static bool tell_users(struct incarnation *i)
     struct rm_standing was = i->standing;
     bool all = true;
     judge_registry(i);
+    i->standing.outdated = is_outdated(i);
     if (i->known && (i->claimed || i->unwritable || is_outdated(i))) { /* IC2 */
         i->standing.compared = true;
         i->standing.revision = i->revision;
     }
     bool news = was.compared != i->standing.compared || was.revision != i->standing.revision ||
+                was.outdated != i->standing.outdated ||
                 was.doubts_views != i->standing.doubts_views ||
                 was.unverified != i->standing.unverified || was.displaced != i->standing.displaced;
     for (struct incarnation_user *user = i->users; user; user = user->next) {

@@ -18,6 +18,7 @@ enum fence_cause { FENCE_NONE, FENCE_OLD_HOME, FENCE_CLONE };
 struct rm_standing {
     bool compared;     /* with the registry; if it is outdated, the replica has been fenced */
     uint64_t revision; /* of incarnation/N, then */
+    bool outdated; /* it has taken no incarnation since, so a restart fences the replica again */
     bool doubts_views; /* the registry may have gone back */
     bool unverified;   /* it is too early to tell that */
     bool displaced;    /* the node has given up the registry that it has used, for a newer one */

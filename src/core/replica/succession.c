@@ -5,6 +5,8 @@
 #include "core/replica/succession.h"
 
 #include "core/base/assert.h"
+#include "core/base/mark.h"
+#include "core/base/mutants_strong.h"
 #include "core/replica/group.h"
 
 static const struct lineage *primary_lineage(const struct succession *s)
@@ -55,12 +57,17 @@ enum succession_verdict succession_superseded(const struct succession *s, struct
         return SUCCESSION_WAIT;
     if (is_covered(s))
         return SUCCESSION_REDUNDANT;
+    if (s->fenced && !lineage_lacks(primary, s->own, s->own->committed) &&
+        !MUTANT(fenced_takes_over_alone))
+        return SUCCESSION_PRESERVE; /* SU5. It must not wait: a peer may be waiting for it. */
     bool may = may_take_over(s, s->own, primary);
     for (const struct succession_peer *peer = s->peers; peer < s->peers + s->count; peer++)
         if (may_take_over(s, &peer->lineage, primary) && (!may || is_later(&peer->lineage, s->own)))
             return SUCCESSION_WAIT;
     if (!may)
         return SUCCESSION_PRESERVE; /* SU4 */
+    if (s->unsynced)
+        return SUCCESSION_WAIT; /* SU6 */
     uint64_t number = 1 + (s->own->view.number > s->view.number ? s->own->view : s->view).number;
     *next = (struct view){.number = number,
                           .lapse = s->writable ? number : s->view.lapse,

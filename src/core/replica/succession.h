@@ -9,6 +9,9 @@
  *        those of sessions. So crashes alone never lose a record that a client has seen.
  *   SU3  It never replaces a view with a later lapse: an administrator may have chosen that.
  *   SU4  Of two histories that both have changes of their own, the loser is preserved.
+ *   SU5  A fenced replica can form no further view alone. So it replaces a view only to save a
+ *        committed record, and the volume then waits for an administrator.
+ *   SU6  A replica replaces a view only with all its records on its disk. It is the only member then.
  */
 #ifndef PACTFS_REPLICA_SUCCESSION_H
 #define PACTFS_REPLICA_SUCCESSION_H
@@ -25,6 +28,8 @@ struct succession {
     const struct lineage *own;
     struct view view;
     bool writable; /* `view` may accept changes */
+    bool unsynced; /* this replica has records that are not on its disk yet */
+    bool fenced;   /* this replica is, or would be after a restart */
     uint32_t count;
     struct succession_peer peers[2 * GROUP_MAX]; /* the whole replicas that answered */
 };

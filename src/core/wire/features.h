@@ -31,8 +31,9 @@ enum wire_scope {
 };
 
 /* X(name, version, scope, refusal). The refusal continues "an older version, which". */
-#define WIRE_FEATURES(X)                           \
-    X(BASE, WIRE_OLDEST, PEER, "is not supported") \
+#define WIRE_FEATURES(X)                                                             \
+    X(BASE, WIRE_OLDEST, PEER, "is not supported")                                   \
+    X(INHERITED_LEASES, 7, PEER, "does not report the leases that it has inherited") \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

@@ -158,5 +158,6 @@ int starvation_run(void);
 int fence_run(void);
 int outbid_run(void);
 int holdings_run(void);
+int view_change_run(void);
 
 #endif

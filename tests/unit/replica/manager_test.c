@@ -170,8 +170,10 @@ static void request_under_way_between_reigns(void **state)
     manager_forget(m);
     manager_ask(m, &second);
     reign_anew(m);
-    struct message handed = {
-        .kind = MESSAGE_TAKE_OVER, .take_over.view = m->view, .take_over.leases_ended = true};
+    struct message handed = {.kind = MESSAGE_TAKE_OVER,
+                             .version = WIRE_CURRENT,
+                             .take_over.view = m->view,
+                             .take_over.leases_ended = true};
     manager_give(m, 2, &handed); /* in order: nothing is owed, and changes are made at once */
     sim_advance(m->sim, 0);
     for (int i = 0; i < 20; i++) {
@@ -640,11 +642,11 @@ static void change_waits_for_a_lease(void **state)
     assert_int_equal(reply.err, OK);
 }
 
-/* HL1: the primary's resignation does not shorten the wait either. */
+/* HL1. The resignation of a primary of release 0.6 does not shorten the wait. */
 static void successor_owes_a_long_lease(void **state)
 {
     struct manager *m = *state;
-    struct message reply, resign = {.kind = MESSAGE_RESIGN};
+    struct message reply, resign = {.kind = MESSAGE_RESIGN, .version = 6};
     uint64_t ino = make_file(m, "f");
     struct asked change = ask_for(0, 1, FS_UNLINK, FS_ROOT_INO, "f");
     m->contract.lease_ns = 4 * FAILOVER;
@@ -694,7 +696,8 @@ static void successor_owes_what_was_promised(void **state)
     struct message reply;
     uint64_t ino = make_file(m, "f");
     struct asked change = ask_for(0, 1, FS_UNLINK, FS_ROOT_INO, "f");
-    struct message resign = {.kind = MESSAGE_RESIGN, .resign.leases_ns = 300 * MS};
+    struct message resign = {
+        .kind = MESSAGE_RESIGN, .version = WIRE_CURRENT, .resign.leases_ns = 300 * MS};
     follow(m);
     manager_pass(m, HEARTBEAT);
     manager_give(m, 2, &resign);
@@ -801,5 +804,5 @@ int main(int argc, char **argv)
            memory_run() + pasts_run() + stateless_run() + removing_run() + stopping_run() +
            voting_run() + reader_run() + guests_run() + keeping_run() + hosted_run() +
            closed_run() + turns_run() + told_run() + sick_member_run() + starvation_run() +
-           fence_run() + outbid_run() + holdings_run();
+           fence_run() + outbid_run() + holdings_run() + view_change_run();
 }

@@ -127,6 +127,32 @@ static void image_of_the_same_view_erases_nothing(void **state)
     assert_int_equal(superseded(t), SUCCESSION_PRESERVE);
 }
 
+/* SU6 */
+static void takeover_waits_for_the_disk(void **state)
+{
+    struct scene *t = *state;
+    append(&t->own, 11);
+    restart(t->other);
+    lineage_follow(t->other, &only_2);
+    t->s.writable = false;
+    t->s.unsynced = true;
+    assert_int_equal(superseded(t), SUCCESSION_WAIT);
+}
+
+/* SU5 */
+static void fenced_replica_takes_over_only_for_a_committed_record(void **state)
+{
+    struct scene *t = *state;
+    append(&t->own, 11);
+    restart(t->other);
+    lineage_follow(t->other, &only_2);
+    t->s.writable = false;
+    t->s.fenced = true;
+    assert_int_equal(superseded(t), SUCCESSION_PRESERVE);
+    lineage_confirm(&t->own, t->own.last);
+    assert_int_equal(superseded(t), SUCCESSION_NEW_VIEW);
+}
+
 static void backup_that_restarted_later_is_not_waited_for(void **state)
 {
     struct scene *t = *state;
@@ -310,6 +336,8 @@ int main(void)
         TEST(failover_drops_an_unacknowledged_tail),
         TEST(lagging_replica_is_redundant_after_a_power_cut),
         TEST(image_of_the_same_view_erases_nothing),
+        TEST(fenced_replica_takes_over_only_for_a_committed_record),
+        TEST(takeover_waits_for_the_disk),
         TEST(backup_that_restarted_later_is_not_waited_for),
         TEST(equal_views_of_two_histories_prove_nothing),
         TEST(forgotten_history_proves_nothing),

@@ -25,15 +25,17 @@
  *   H5  Nobody gets a lease on an inode that a parked change writes.
  *   H6  What is supplied was the newest when the lease on it was given: both in one turn of the
  *       loop, that of the commit.
+ *   H7  A replica answers for what it has inherited as for its own promises. A successor waits
+ *       less than the longest lease only on its direct predecessor's clients_leased_until, so no
+ *       chain of restarts, hand-overs and resignations shortens a promise.
  *   HE1 An answer that waited while its session's epoch ended supplies nothing. The leases that
  *       would cover it are gone.
  *   HF1 A full table is paid for by the sessions that hold more than an equal share of it, and by
  *       those whose promise has ended. The others keep their leases, and get new ones.
  *   HL1 With the contract's key `lease`, a promise outlasts the primary's own lease by a fixed time
- *       (primary_backup/lease.c), and every member inherits that much more. A primary owes what it
- *       has inherited like its own promises, so no chain of handovers shortens it.
+ *       (primary_backup/lease.c), and every member inherits that much more.
  *   HL2 Such a promise also outlasts timing.silence. A session that its client has not closed
- *       keeps its locks until the promise has ended; if it ends sooner, the promise is inherited.
+ *       keeps its locks until the promise has ended; if it ends sooner, changes wait for it.
  *
  * Of its own changes a session is not told: the answer supplies what they made. Until it has that
  * answer it uses nothing that they may have changed (core/client/cache/leases.c).
@@ -43,6 +45,7 @@
  */
 #include <string.h>
 
+#include "core/base/mutants_strong.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/clients/private.h"
 #include "core/replica/lax_reads.h"
@@ -481,8 +484,7 @@ bool client_leases_gather_all(struct clients *c)
 /* H3. What was answered under exclusive leases nobody else can have been promised. */
 static bool is_inherited(const struct call *call)
 {
-    return !call_is_written_back(call) &&
-           now_ns(call->clients) < call->clients->leases.inherited_until;
+    return !call_is_written_back(call) && clients_owe_leases(call->clients);
 }
 
 /* H1 and H4, for an object of a change that is about to be committed. */
@@ -592,36 +594,54 @@ void clients_inherit_leases(struct clients *c)
     c->leases.inherited_until = now_ns(c) + longest;
 }
 
-/* A session is committed before it gets a promise: a volume without sessions owes nothing. */
+/* A session is committed before it gets a promise, and outlasts a long one (HL2). So such a volume
+ * owes nothing if it has no sessions. */
 void client_leases_reign(struct clients *c)
 {
-    if (!c->contract.lease_ns)
-        return;
-    if (c->session_count == 0)
+    if (c->contract.lease_ns && c->session_count == 0)
         c->leases.inherited_until = 0;
-    if (c->leases.until < c->leases.inherited_until)
-        c->leases.until = c->leases.inherited_until; /* HL1 */
 }
 
 bool client_leases_protect(const struct clients *c, const struct session *session)
 {
     uint64_t now = now_ns(c);
     return c->contract.lease_ns && !MUTANT(long_lease_ends_with_session) &&
-           (now < session->promised_until || now < c->leases.inherited_until); /* HL2 */
+           (now < session->promised_until || now < client_leases_owed_until(&c->leases)); /* HL2 */
 }
 
 void client_leases_outlive(struct clients *c, const struct session *session)
 {
-    if (client_leases_protect(c, session) && c->leases.inherited_until < session->promised_until)
-        c->leases.inherited_until = session->promised_until; /* HL2 */
+    if (client_leases_protect(c, session) && c->leases.held_until < session->promised_until)
+        c->leases.held_until = session->promised_until; /* HL2 */
 }
 
+uint64_t clients_granted_until(const struct clients *c)
+{
+    return c->leases.until;
+}
+
+/* H7 */
+uint64_t clients_leased_until(const struct clients *c)
+{
+    const bool forgets =
+        leads(c) ? MUTANT(hand_over_drops_inherited) : MUTANT(resignation_drops_inherited);
+    return c->leases.inherited_until > c->leases.until && !forgets ? c->leases.inherited_until
+                                                                   : c->leases.until;
+}
+
+bool clients_owe_leases(const struct clients *c)
+{
+    return now_ns(c) < client_leases_owed_until(&c->leases);
+}
+
+/* H7. The predecessor's clock may be faster by a quarter. */
 void clients_inherit_leases_for(struct clients *c, uint64_t left_ns)
 {
     uint64_t until = now_ns(c) + left_ns + left_ns / 4;
-    /* HL1: a primary that has restarted resigns without knowing what it had promised. */
-    if (until < c->leases.inherited_until && !c->contract.lease_ns)
+    if (until < c->leases.inherited_until)
         c->leases.inherited_until = until;
+    if (leads(c))
+        calls_go_on(c);
 }
 
 void clients_inherit_leases_until(struct clients *c, uint64_t until_ns)

@@ -34,6 +34,7 @@ struct client_leases {
     uint64_t recalls;         /* the number of the last recall */
     uint64_t until;           /* when the last promise of this node ends */
     uint64_t inherited_until; /* when those of earlier reigns have: H3 */
+    uint64_t held_until;      /* changes also wait so long: HL2, and planned_move.h, PM4 */
     struct session *due;      /* to be sent a recall */
     bool crowded;             /* the table was full */
     uint64_t recalled, made;  /* since start: inodes asked back; leases given */
@@ -43,6 +44,13 @@ struct client_leases {
     } resting[RESTING];
     struct shared_directory shared[SHARED_DIRECTORIES]; /* by inode number */
 };
+
+/* H3: no change is committed before this time. */
+static inline uint64_t client_leases_owed_until(const struct client_leases *leases)
+{
+    return leases->inherited_until > leases->held_until ? leases->inherited_until
+                                                        : leases->held_until;
+}
 
 /* Before the commit of a call's write set: true when others may yet answer from what it changes.
  * Of a change: they have been asked to stop; the commit is to be refused, and the call parked. */
@@ -85,7 +93,7 @@ void client_leases_tick(struct clients *c);
 
 /* The session ends: its leases with it, and what it was to be asked for. */
 void client_leases_forget(struct clients *c, struct session *session);
-/* With the key `lease` (HL1, HL2). A reign begins, and its sessions are loaded. */
+/* A reign begins, and its sessions are loaded. */
 void client_leases_reign(struct clients *c);
 /* May the session's client still rely on a promise, though it has been silent for long? */
 bool client_leases_protect(const struct clients *c, const struct session *session);

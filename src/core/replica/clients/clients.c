@@ -242,20 +242,6 @@ void clients_deliver(struct clients *c, uint32_t from, const struct message *m)
         c->ignored++;
 }
 
-/* --- leases of clients --- */
-
-uint64_t clients_leased_until(const struct clients *c)
-{
-    return c->leases.until;
-}
-
-void clients_inherit_no_leases(struct clients *c)
-{
-    c->leases.inherited_until = 0;
-    if (c->group->ops->leads(c->group))
-        calls_go_on(c);
-}
-
 /* --- looking at it --- */
 
 uint64_t clients_requests(const struct clients *c)

@@ -72,12 +72,16 @@ void clients_break_locks(struct clients *c, uint64_t session);
 
 /* --- leases of clients (client_leases.c) --- */
 
-/* When the last that this replica has given ends; it hands over behind that. */
+/* When the last lease ends that this process has granted. */
+uint64_t clients_granted_until(const struct clients *c);
+/* The same, also of those that it has inherited (H7). It hands over after that. */
 uint64_t clients_leased_until(const struct clients *c);
-/* Another may have led until now, and given leases (H3) / that end within `left_ns` / none. */
+/* Do changes wait for leases that this replica cannot recall? */
+bool clients_owe_leases(const struct clients *c);
+/* Another may have led until now, and given leases (H3). */
 void clients_inherit_leases(struct clients *c);
+/* The direct predecessor says that all leases end within `left_ns` (H7). */
 void clients_inherit_leases_for(struct clients *c, uint64_t left_ns);
-void clients_inherit_no_leases(struct clients *c);
 /* Those of all earlier primaries end exactly then, on the monotonic clock. */
 void clients_inherit_leases_until(struct clients *c, uint64_t until_ns);
 /* How often leases were extended before they had expired, since start: clients are at work. */

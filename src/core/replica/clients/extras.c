@@ -42,8 +42,7 @@ bool extras_prepare_exclusive(struct extras *extras)
     struct clients *c = call->clients;
     INVARIANT(!c->lessees.soft && !call->sequence);
     if (!call->able || !has_least(c) || c->group->yields || c->group->stopping || c->away_count ||
-        now_ns(c) < c->leases.inherited_until || transactions_gather(c) ||
-        !write_back_record(c, extras->session))
+        clients_owe_leases(c) || transactions_gather(c) || !write_back_record(c, extras->session))
         return false;
     rest_on(call, store_last_stamp(c->store));
     return true;

@@ -178,7 +178,7 @@ void holdings_note_reply(const struct call *call, const struct message *reply)
 /* Not while the client may still open a file under a lease of an earlier primary. */
 static void ask(struct clients *c, struct session *session, uint64_t now)
 {
-    if (now < session->holdings.ask_at || now < c->leases.inherited_until || is_absent(c, session))
+    if (now < session->holdings.ask_at || clients_owe_leases(c) || is_absent(c, session))
         return;
     struct message m = message_new(c->group, MESSAGE_HOLDS);
     m.session = session->id;

@@ -137,8 +137,8 @@ bool planned_move_await_files(struct clients *c)
     uint64_t until = now_ns(c) + c->timing.failover + REOPEN_NS;
     bool awaits = has_session_semantics(c) && c->session_count > 0;
     INVARIANT(leads(c));
-    if (awaits && c->leases.inherited_until < until)
-        c->leases.inherited_until = until;
+    if (awaits && c->leases.held_until < until)
+        c->leases.held_until = until;
     return awaits;
 }
 

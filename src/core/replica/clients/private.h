@@ -181,7 +181,7 @@ static inline bool clients_may_record(const struct clients *c)
 /* Another replica is to lead, and what was promised has ended: nothing new is begun. */
 static inline bool is_draining(const struct clients *c)
 {
-    return c->group->yields && now_ns(c) >= c->leases.until &&
+    return c->group->yields && now_ns(c) >= clients_leased_until(c) &&
            (c->planned.phase != PLANNED_WINDING_DOWN || c->group->stopping);
 }
 

@@ -396,7 +396,7 @@ void write_back_tick(struct clients *c)
         return;
     if (!c->away_until)
         c->away_until = now + c->timing.failover / 4;
-    if (now < c->away_until + grace(c) || now < c->leases.inherited_until)
+    if (now < c->away_until + grace(c) || now < client_leases_owed_until(&c->leases))
         return;
     RB_FOREACH(session, sessions, &c->sessions)
     {

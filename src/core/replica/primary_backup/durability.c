@@ -17,7 +17,7 @@
  *   M2  What a replica says that it holds counts for the life in which it said so. The primary goes
  *       by the life that answered its latest heartbeat, and listens to no other.
  *   M3  Who starts has forgotten, until a primary that knows its life has told it how far the
- *       records go, and it holds all of them.
+ *       records go, and its own log ends with the same record.
  *   M4  A view is proposed by who has not forgotten, or has all records of a member that has not.
  *       If there is none: by who has all records of all members, or has waited for the others for
  *       timing.lapse. Such a view is a lapse.
@@ -142,7 +142,9 @@ void durability_told(struct primary *p, const struct message *m)
         return;
     if (m->heartbeat.life != p->durability.life && !MUTANT(told_in_earlier_life))
         return;
-    if (stamp_less(store_last_stamp(p->store), m->heartbeat.last))
+    if (MUTANT(later_stamp_ends_fence)
+            ? stamp_less(store_last_stamp(p->store), m->heartbeat.last)
+            : !stamp_equal(store_last_stamp(p->store), m->heartbeat.last))
         return;
     MARK(memory_is_back);
     durability_recovered(p);

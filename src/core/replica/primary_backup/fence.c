@@ -51,6 +51,13 @@ struct registry_condition fence_condition(const struct primary *p)
     return (struct registry_condition){p->fence.key, p->fence.standing.revision};
 }
 
+bool fence_lets_propose(const struct primary *p, const struct view *view)
+{
+    const bool restarts_fenced = p->fence.kept || p->fence.standing.outdated;
+    return p->fence.standing.compared &&
+           (view->count > 1 || !restarts_fenced || MUTANT(outdated_home_stays_alone));
+}
+
 bool fence_defers(const struct primary *p, const struct view *next)
 {
     INVARIANT(p->part == PART_CANDIDATE && p->registry_fresh);
@@ -83,6 +90,12 @@ bool fence_has_forked(const struct primary *p, const struct message_flush *flush
         return false;
     const uint64_t own = timeline_at(p, theirs->offset);
     return own && own != theirs->timeline;
+}
+
+bool fence_withholds(const struct primary *p, const struct message_flush *flush)
+{
+    return p->durability.fenced && !flush->forgot &&
+           stamp_less(flush->last, store_last_stamp(p->store)) && !MUTANT(fenced_supplies_records);
 }
 
 bool fence_admits_primary(const struct primary *p, uint64_t view)

@@ -20,6 +20,10 @@
  *        nothing: a node that was restored from the time when it was alone has its own registry.
  *   FC7  A fenced replica whose log has forked from an unfenced member's takes no part in the next
  *        view. Its clone earned its place, so a later stamp does not mean that it has more.
+ *   FC8  A replica that a restart would find fenced proposes no view of itself alone. After that
+ *        restart no member could form the next view.
+ *   FC9  A fenced replica's records beyond an unfenced member's are never committed. They may be
+ *        of an earlier term, and later terms have granted leases without them.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H
@@ -53,6 +57,10 @@ void fence_stands(struct primary *p, enum fence_cause cause);
 void fence_keep(struct primary *p);
 /* FC3, for a view that the replica has not proposed. */
 bool fence_admits_primary(const struct primary *p, uint64_t view);
+/* FC9: would this FLUSH get records from here that it must not have? */
+bool fence_withholds(const struct primary *p, const struct message_flush *flush);
+/* FC1, FC8 */
+bool fence_lets_propose(const struct primary *p, const struct view *view);
 /* FC5. True: the candidate must not propose `next` yet. */
 bool fence_defers(const struct primary *p, const struct view *next);
 /* FC7: the position of the last record here, and whether a FLUSH or FLUSHED shows a fork. */

@@ -46,7 +46,7 @@ static void committed_up_to(struct primary *p, struct stamp stamp, struct stamp 
     bool ours = has_primarys_log(p, known) || MUTANT(committed_by_diverged);
     if (ours && stamp_less(p->group.committed, stamp))
         p->group.committed = stamp;
-    generation_confirm(p, stamp);
+    generation_confirm(p, ours ? stamp : STAMP_ZERO);
 }
 
 void follow_ack(struct primary *p)

@@ -61,7 +61,8 @@ void join_asked(struct primary *p, uint32_t from, const struct message *m)
         (peer->stream->mode == STREAM_WINDOW || peer->stream->mode == STREAM_LOG)) {
         stream_told(p, peer, m);
     } else if (m->position.whole && stream_start(p, peer, m->position.last)) {
-        peer->durable = m->position.durable;
+        peer->durable = peer->last = STAMP_ZERO;
+        stream_match(p, peer, &m->position);
         repair_withdraw(p->repair, from);
     } else {
         if (m->position.whole && p->group.exports)

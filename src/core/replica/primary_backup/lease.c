@@ -6,6 +6,15 @@
 #include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/shutdown.h"
 
+/* L10 */
+static uint64_t registry_lease_left(const struct primary *p)
+{
+    if (p->votes || !view_is_replaceable(p))
+        return p->timing.lease;
+    const uint64_t now = now_ns(p), end = p->proposal.confirmed_at + p->timing.lease;
+    return p->proposal.confirmed_at && now < end ? end - now : 0;
+}
+
 bool lease_held(const struct primary *p)
 {
     uint64_t now = now_ns(p);
@@ -16,7 +25,7 @@ bool lease_held(const struct primary *p)
         if (peer->member && (peer->lease == 0 || now >= peer->lease + p->timing.lease))
             return false;
     }
-    return true;
+    return registry_lease_left(p) > 0;
 }
 
 bool lease_serves(const struct primary *p)
@@ -226,7 +235,7 @@ static void take_in(struct primary *p, uint64_t now)
 
 uint64_t lease_left(const struct primary *p)
 {
-    uint64_t now = now_ns(p), left = p->timing.lease;
+    uint64_t now = now_ns(p), left = registry_lease_left(p);
     if (lag(p->own_unacked, now) > p->timing.heartbeat)
         return 0;
     for (uint32_t i = 0; i < p->peer_count; i++) {
@@ -267,6 +276,7 @@ void lease_tick(struct primary *p)
         return;
     if (!p->proposal.active && !p->group.yields && p->settled)
         take_in(p, now);
+    view_confirm(p);
     for (uint32_t i = 0; i < p->peer_count; i++)
         join_tick(p, &p->peers[i]);
 }

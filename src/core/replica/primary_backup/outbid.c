@@ -4,7 +4,6 @@
  */
 #include "core/replica/primary_backup/outbid.h"
 
-#include "core/base/mutants_timeline.h"
 #include "core/membership/unseen.h"
 #include "core/replica/primary_backup/private.h"
 

@@ -38,6 +38,9 @@
  *       client leases have ended. Its log may have records that their holders have not seen.
  *       Until then it takes in no member, which could succeed it and show them. It waits again if
  *       it restarts in a view that can be of this kind.
+ *   L10 A view that accepts no changes can be replaced in that way, or by a clone of its only
+ *       member, and no member is asked. So its primary also needs a lease from the registry: it
+ *       answers only for timing.lease after it has read or written the view there.
  *
  * Transitions
  *   looking --registry--> backup | joining | candidate (it was the primary: L6)
@@ -307,6 +310,13 @@ static void tick(struct env_timer *timer)
 
 /* --- what arrives --- */
 
+/* clients/client_leases.c, H7. Release 0.6 leaves out the leases that it has inherited. */
+static void shorten_leases(struct primary *p, const struct message *m, uint64_t left_ns)
+{
+    if (wire_has(m->version, WIRE_FEATURE_INHERITED_LEASES))
+        clients_inherit_leases_for(p->clients, left_ns);
+}
+
 static void moved(struct primary *p, uint32_t from, const struct message *m)
 {
     (void)from;
@@ -318,7 +328,7 @@ static void moved(struct primary *p, uint32_t from, const struct message *m)
     /* Nothing is owed by whoever handed it over. */
     if (m->kind == MESSAGE_TAKE_OVER && m->take_over.leases_ended && p->part == PART_PRIMARY &&
         p->group.reign_from == m->take_over.view.number && !planned_move_await_files(p->clients))
-        clients_inherit_no_leases(p->clients);
+        shorten_leases(p, m, 0);
 }
 
 static void resigned(struct primary *p, uint32_t from, const struct message *m)
@@ -328,7 +338,7 @@ static void resigned(struct primary *p, uint32_t from, const struct message *m)
     if (from == p->group.view.primary && p->part == PART_BACKUP) {
         MARK(primary_resigned);
         p->primary_resigned = true;
-        clients_inherit_leases_for(p->clients, m->resign.leases_ns);
+        shorten_leases(p, m, m->resign.leases_ns);
         p->heard = now_ns(p);
         if (m->resign.successor && m->resign.successor != p->self) /* that one first */
             p->stands_back_until = p->heard + 2 * p->timing.heartbeat;

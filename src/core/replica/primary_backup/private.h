@@ -7,6 +7,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/base/mutants_strong.h"
 #include "core/registry/records.h"
 #include "core/replica/clients/clients.h"
 #include "core/replica/primary_backup/chunks.h"
@@ -195,7 +196,9 @@ static inline uint64_t silence_since(const struct primary *p, uint64_t then)
 /* The time since `began`, or since what was promised has ended. */
 static inline uint64_t since_promises(const struct primary *p, uint64_t began)
 {
-    uint64_t now = now_ns(p), until = clients_leased_until(p->clients);
+    uint64_t now = now_ns(p);
+    uint64_t until = p->part == PART_PRIMARY ? clients_leased_until(p->clients)
+                                             : clients_granted_until(p->clients);
     uint64_t from = began > until ? began : until;
     return now > from ? now - from : 0;
 }

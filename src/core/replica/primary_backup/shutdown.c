@@ -23,8 +23,7 @@ void shutdown_hear(const struct primary *p, struct peer *peer, const struct mess
     bool is_recent = m->number + 1 >= p->group.view.number && m->number <= p->group.view.number + 1;
     bool stops = m->kind == MESSAGE_RESIGN && is_recent && view_has(&p->group.view, peer->node) &&
                  p->part != PART_JOINING;
-    /* Of two members' logs, the shorter one is a prefix of the other. */
-    bool is_prefix = stops && !stamp_less(store_last_stamp(p->store), m->resign.stops_with);
+    bool is_prefix = stops && stream_is_in_log(p, peer, m->resign.stops_with);
     peer->stopped_with = is_prefix ? m->resign.stops_with : STAMP_ZERO;
     peer->stopped_in = m->number;
 }

@@ -22,6 +22,9 @@
  *   S8  For the same reason, such a hoard's records fit a congestion window.
  *   S9  The records that a joining replica has missed count against `repair-rate`. Later ones do
  *       not, so it catches up however fast clients write.
+ *   S10 A replica's position counts only if its last record is known to be in the log here. A later
+ *       timestamp proves nothing: it may be of a deposed primary whose clock was ahead. So a member
+ *       that has diverged holds back all commits until it has left the view.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -86,6 +89,7 @@ void stream_stop(struct peer *peer)
     struct stream *stream = peer->stream;
     drop_tail(stream);
     stream->mode = STREAM_NONE;
+    stream->read_last = STAMP_ZERO;
     forget_unacked(stream, NULL);
 }
 
@@ -134,7 +138,7 @@ bool stream_start(struct primary *p, struct peer *peer, struct stamp last)
     drop_tail(stream);
     stream->rewound = now_ns(p);
     stream->whole = store_last_stamp(p->store);
-    peer->last = last;
+    stream->reported = last;
     if (window_find(p, last, &next)) {
         begin_window(stream, next);
         stream_pump(p, peer);
@@ -190,7 +194,7 @@ static void read_each(struct store_tail_read *read, const struct store_record *r
               &p->group.arena);
     stream->unacked_bytes += peer && is_paced(peer) ? bytes : 0;
     p->status.records_sent++;
-    stream->read_end = record->stamp;
+    stream->read_end = stream->read_last = record->stamp;
     stream->newest = transfer_begin(p->group.net, stream->node);
     if (peer) {
         rate_spend(rate_for(p, peer, record->before), bytes, now_ns(p));
@@ -239,7 +243,7 @@ static void read_more(struct primary *p, struct peer *peer)
 {
     struct stream *stream = peer->stream;
     struct record *next;
-    const bool has_all = stamp_equal(peer->last, stream->read_end);
+    const bool has_all = stamp_equal(stream->reported, stream->read_end);
     if (stream->reading || (!has_all && !may_read_ahead(peer)) ||
         !rate_admits(rate_for(p, peer, stream->read_end), now_ns(p)))
         return;
@@ -292,7 +296,8 @@ static void watch_oldest(struct primary *p, struct peer *peer)
         stream->watched = stream->unacked->stamp;
         stream->oldest = stream->newest;
     }
-    if (stamp_less(peer->last, stream->watched) && transfer_advanced(&stream->oldest, p->group.net))
+    if (stamp_less(stream->reported, stream->watched) &&
+        transfer_advanced(&stream->oldest, p->group.net))
         stream->progressed = now_ns(p);
 }
 
@@ -380,6 +385,23 @@ void stream_record_dropped(struct primary *p, const struct record *record)
 
 /* --- what it says it has --- */
 
+bool stream_is_in_log(const struct primary *p, const struct peer *peer, struct stamp stamp)
+{
+    return stamp_equal(stamp, peer->last) || stamp_equal(stamp, peer->stream->read_last) ||
+           window_has(p, stamp);
+}
+
+void stream_match(struct primary *p, struct peer *peer, const struct message_position *position)
+{
+    if (!stream_is_in_log(p, peer, position->last) && !MUTANT(later_stamp_acknowledges))
+        return;
+    peer->last = position->last;
+    if (stamp_less(peer->durable, position->durable))
+        peer->durable = position->durable;
+    if (MUTANT(received_is_durable) && stamp_less(peer->durable, position->last))
+        peer->durable = position->last;
+}
+
 static void acknowledged(struct primary *p, struct peer *peer)
 {
     struct stream *stream = peer->stream;
@@ -423,7 +445,7 @@ void stream_told(struct primary *p, struct peer *peer, const struct message *m)
 {
     struct stream *stream = peer->stream;
     uint64_t now = now_ns(p);
-    bool progress = stamp_less(peer->last, m->position.last);
+    bool progress = stamp_less(stream->reported, m->position.last);
     if (!peer->member && !peer->joining)
         return;
     room_heard(p, peer, m);
@@ -442,13 +464,11 @@ void stream_told(struct primary *p, struct peer *peer, const struct message *m)
         return;
     }
     watch_oldest(p, peer);
-    peer->last = m->position.last;
-    if (stamp_less(peer->durable, m->position.durable)) {
-        peer->durable = m->position.durable;
+    stream->reported = m->position.last;
+    const struct stamp was_durable = peer->durable;
+    stream_match(p, peer, &m->position);
+    if (stamp_less(was_durable, peer->durable))
         stream->progressed = now;
-    }
-    if (MUTANT(received_is_durable) && stamp_less(peer->durable, m->position.last))
-        peer->durable = m->position.last;
     if (stream->mode == STREAM_NONE) {
         if (!stream_start(p, peer, m->position.last))
             diverged(p, peer);

@@ -43,7 +43,9 @@ struct stream {
     struct store_tail *tail;
     struct store_tail_read read;
     bool reading, ended;    /* a read is under way; and is to be forgotten */
-    struct stamp read_end;  /* LOG: the last record that was sent */
+    struct stamp read_end;  /* LOG: the last record that was sent, or `reported` at first */
+    struct stamp read_last; /* the last record that was read from the log; or ZERO */
+    struct stamp reported;  /* its last record, as it said; the log here may lack it (S10) */
     struct transfer newest; /* of the last record that was sent */
     struct transfer oldest; /* of `unacked`, when it was first sent; `watched` is its stamp */
     struct stamp watched;
@@ -81,7 +83,7 @@ struct peer {
      * its reader's lease may last; whether it is to leave the view. */
     uint64_t clock, clock_at, reads_until;
     bool leaves;
-    struct stamp durable, last;
+    struct stamp durable, last; /* S10: records of the log here, or ZERO */
     uint64_t life,
         life_at; /* durability.c; life_at: when the heartbeat was sent that it answered last */
     bool forgot, fenced;       /* as it said to a candidate */
@@ -111,6 +113,10 @@ void stream_stop(struct peer *peer);
 bool stream_start(struct primary *p, struct peer *peer, struct stamp last);
 void stream_pump(struct primary *p, struct peer *peer);
 void stream_pump_all(struct primary *p);
+/* S10. False also for a record that only reading the log would find. */
+bool stream_is_in_log(const struct primary *p, const struct peer *peer, struct stamp stamp);
+/* S10: the only way in which the position of a replica with data advances. */
+void stream_match(struct primary *p, struct peer *peer, const struct message_position *position);
 void stream_told(struct primary *p, struct peer *peer, const struct message *message);
 /* S7: does the node get this record without its payload? Then the head in `m` is replaced by one
  * in the group's arena. */

@@ -137,6 +137,15 @@ static bool may_be_takeover(const struct primary *p, const struct view *view)
            (p->contract.least > 1 || view->lapse == view->number);
 }
 
+/* Only for a view that this node has proposed: its word on leases covers no later primary's. */
+static void appoint_successor(struct primary *p, uint64_t leased_until)
+{
+    struct message m = message_new(&p->group, MESSAGE_TAKE_OVER);
+    m.take_over.view = p->group.view;
+    m.take_over.leases_ended = now_ns(p) >= leased_until;
+    send_message(&p->group, p->group.view.primary, &m);
+}
+
 void view_learn(struct primary *p, const struct view *view, uint64_t revision)
 {
     char text[256];
@@ -153,6 +162,8 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     bool own = p->proposal.active && view_equal(view, &p->proposal.view);
     if (own || founds)
         p->fence.proposed = view->number;
+    if (own)
+        p->proposal.confirmed_at = p->proposal.proposed_at;
     if (own && (reigns || p->part == PART_CANDIDATE))
         durability_recovered(p);
     if (view->primary == p->self && !own && !looking && !fence_admits_primary(p, view->number)) {
@@ -161,8 +172,8 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     }
     bool rescues = view->lapse == view->number && !own && p->lineage->view.number < view->number;
     p->rescued = view->primary == p->self && (p->rescued || rescues);
-    if (view->primary == p->self && !founds &&
-        (looking ? may_be_takeover(p, view) : !view_has(&p->group.view, p->self)))
+    if (view->primary == p->self && !founds && !looking && p->part != PART_PRIMARY &&
+        (!view_has(&p->group.view, p->self) || may_be_takeover(p, &p->group.view)))
         outwait_leases(p);
     p->group.view = *view;
     p->revision = revision;
@@ -171,8 +182,10 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
     export_reset(p);
     tell(&p->group, "%s",
          view_is_away(view) ? "it is in another cell" : view_print(view, text, sizeof text));
+    if (own && view->primary != p->self)
+        appoint_successor(p, clients_leased_until(p->clients));
     if (founds)
-        clients_inherit_no_leases(p->clients);
+        clients_inherit_leases_for(p->clients, 0);
     if (reigns && view->primary == p->self)
         go_on(p);
     else if (view->primary == p->self && p->group.whole &&
@@ -264,6 +277,10 @@ static void read_view_done(struct registry_read *read)
         p->view_read = p->registry_fresh = true;
         p->proposal.answered = now_ns(p);
         view_seen(p, &view, read->items[0].revision);
+        if (view.number == p->group.view.number)
+            p->proposal.confirmed_at = p->proposal.read_at;
+        if (p->part == PART_PRIMARY && view_is_replaceable(p))
+            clients_release(p->clients);
     }
     proposal_settled(p);
     if (read->err == OK && p->part == PART_PRIMARY)
@@ -275,6 +292,7 @@ static void read_view(struct primary *p)
     if (p->proposal.reading)
         return;
     p->proposal.reading = true;
+    p->proposal.read_at = now_ns(p);
     p->proposal.read = (struct registry_read){.key = p->view_key, .done = read_view_done, .ctx = p};
     p->registry->ops->read(p->registry, &p->proposal.read);
 }
@@ -341,6 +359,20 @@ bool view_registry_answers(struct primary *p)
     return answers || MUTANT(deaf_primary_proposes);
 }
 
+bool view_is_replaceable(const struct primary *p)
+{
+    return p->group.view.count < p->contract.least && !MUTANT(replaced_primary_reads_on);
+}
+
+/* A proposal without a result reads the view anyway. */
+void view_confirm(struct primary *p)
+{
+    const struct proposal *proposal = &p->proposal;
+    if (view_is_replaceable(p) && !proposal->active &&
+        now_ns(p) - proposal->read_at >= p->timing.heartbeat)
+        read_view(p);
+}
+
 void view_propose(struct primary *p, const struct view *view)
 {
     INVARIANT(view_sound(view) && view->number > p->group.view.number); /* L1 */
@@ -349,11 +381,12 @@ void view_propose(struct primary *p, const struct view *view)
             read_view(p);
         return;
     }
-    if (p->proposal.sending || p->proposal.reading || !p->fence.standing.compared)
+    if (p->proposal.sending || p->proposal.reading || !fence_lets_propose(p, view))
         return;
     p->proposal.active = true;
     p->proposal.unsure = false;
     p->proposal.view = *view;
+    p->proposal.proposed_at = now_ns(p);
     /* Whoever may be a member from now on has to have everything, and may wait out our lease only
      * from now on (L2). */
     uint64_t now = now_ns(p);
@@ -513,11 +546,10 @@ static void send_behind(struct primary *p, uint32_t to, struct stamp last, bool 
 void candidate_flush(struct primary *p, uint32_t from, const struct message *m)
 {
     uint64_t now = now_ns(p);
-    struct record *record;
     if (m->number != p->group.view.number || !view_has(&p->group.view, from))
         return;
     /* durability.c, M8. Release 0.5 ignores the refusal, as it is not gapless. */
-    if (!p->group.whole || fence_has_forked(p, &m->flush)) {
+    if (!p->group.whole || fence_has_forked(p, &m->flush) || fence_withholds(p, &m->flush)) {
         struct message refusal = message_new(&p->group, MESSAGE_FLUSHED);
         refusal.err = p->group.whole ? ERR_FORKED : ERR_NOENT;
         send_message(&p->group, from, &refusal);
@@ -534,7 +566,7 @@ void candidate_flush(struct primary *p, uint32_t from, const struct message *m)
         return;
     }
     /* Who has forgotten what this node cannot give it any more shall not be waited for. */
-    if (m->flush.forgot && !p->durability.forgot && !window_find(p, m->flush.last, &record))
+    if (m->flush.forgot && !p->durability.forgot && !window_has(p, m->flush.last))
         return;
     p->frozen_until = now + p->timing.suspect;
     struct message answer = message_new(&p->group, MESSAGE_FLUSHED);
@@ -560,7 +592,10 @@ void candidate_flushed(struct primary *p, uint32_t from, const struct message *m
         return;
     }
     bool lacks = stamp_less(store_last_stamp(p->store), m->flush.last);
-    if (!m->flush.gapless && lacks && generation_defers(p))
+    /* L5: the records of the view's primary are refused, also if they answer this flush. */
+    bool supplies =
+        m->flush.gapless && (from != p->group.view.primary || MUTANT(candidate_holds_primary));
+    if (lacks && !supplies && generation_defers(p))
         stand_back(p, "another member has more records");
     if (!m->flush.gapless || (lacks && !MUTANT(candidate_takes_less)))
         return; /* records were lost on the way: the next FLUSH asks again */
@@ -640,11 +675,9 @@ void hand_over_tick(struct primary *p)
     if (!p->group.yields || p->export.stage != EXPORT_SERVING)
         return;
     if (p->part != PART_PRIMARY && p->group.view.primary != p->self) {
-        struct message m = message_new(&p->group, MESSAGE_TAKE_OVER);
-        m.take_over.view = p->group.view;
-        m.take_over.leases_ended = now_ns(p) >= clients_leased_until(p->clients);
-        send_message(&p->group, p->group.view.primary, &m);
-        handed(p, OK);
+        if (MUTANT(late_take_over_ends_leases))
+            appoint_successor(p, clients_granted_until(p->clients));
+        handed(p, !p->handing.to || p->handing.to == p->group.view.primary ? OK : ERR_TIMEOUT);
         return;
     }
     if (p->group.stopping && p->handing.to && !p->group.yielded && !p->proposal.active &&

@@ -22,11 +22,17 @@ struct proposal {
     struct registry_change change;
     struct registry_read read;
     uint64_t next_try;
-    uint64_t answered; /* when the registry last said which view stands; 0: never */
+    uint64_t answered;             /* when the registry last said which view stands; 0: never */
+    uint64_t proposed_at, read_at; /* when these were sent */
+    uint64_t confirmed_at;         /* L10: the later one that has shown the view to stand */
 };
 
 /* view_change.c */
 void view_learn(struct primary *p, const struct view *view, uint64_t revision);
+/* L10: may the view be replaced although its members still grant the lease? */
+bool view_is_replaceable(const struct primary *p);
+/* L10: asks the registry in time whether it has. */
+void view_confirm(struct primary *p);
 void view_watch(struct primary *p);
 void view_unwatch(struct primary *p);
 /* Tries to make `view` the next one; again and again, until some later view stands (L2). */

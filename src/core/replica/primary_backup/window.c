@@ -183,6 +183,12 @@ bool window_find(const struct primary *p, struct stamp stamp, struct record **ou
     return false;
 }
 
+bool window_has(const struct primary *p, struct stamp stamp)
+{
+    struct record *behind;
+    return window_find(p, stamp, &behind);
+}
+
 /* W3. What is sent again it may have no more. */
 static bool has_payload(struct primary *p, uint32_t node, const struct record *record)
 {

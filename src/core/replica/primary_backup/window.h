@@ -45,6 +45,8 @@ void window_free(struct window *window); /* at the end: no stream is told */
 /* The record behind `stamp`: true, and NULL when there is none yet; false: the window does not
  * reach back to it, or there is no record with that stamp. Takes logarithmic time. */
 bool window_find(const struct primary *p, struct stamp stamp, struct record **out);
+/* Is the record with this stamp known to be in the log here? */
+bool window_has(const struct primary *p, struct stamp stamp);
 /* Returns the bytes for which the receiver's flow control is charged. */
 uint32_t record_send(struct primary *p, uint32_t to, const struct record *record, uint64_t view);
 

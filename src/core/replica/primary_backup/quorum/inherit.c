@@ -58,7 +58,7 @@ static uint64_t with_drift(uint64_t ns)
 
 static uint64_t horizon(const struct primary *p)
 {
-    uint64_t granted = clients_leased_until(p->clients), known = p->votes->inherit.horizon;
+    uint64_t granted = clients_granted_until(p->clients), known = p->votes->inherit.horizon;
     return granted > known ? granted : known;
 }
 

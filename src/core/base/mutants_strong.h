@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * mutants_strong.h: deliberate bugs in the path of the preset `strong`, by which the search for
+ * faults is measured (tests/sim/planted.txt). Their numbers follow those of mutants_timeline.h.
+ */
+#ifndef PACTFS_BASE_MUTANTS_STRONG_H
+#define PACTFS_BASE_MUTANTS_STRONG_H
+
+#include "core/base/mutants_timeline.h"
+
+#define MUTANT_TABLE_STRONG(X)                                                                     \
+    X(later_stamp_acknowledges,                                                                    \
+      "a diverged member's later timestamp counts as an acknowledgement")                          \
+    X(hand_over_drops_inherited, "a primary hands over while inherited leases last")               \
+    X(late_take_over_ends_leases, "a deposed primary ends the leases of a later view")             \
+    X(resignation_drops_inherited, "a primary that has restarted resigns without any leases")      \
+    X(fenced_takes_over_alone, "a fenced replica replaces a view by one of itself alone")          \
+    X(candidate_holds_primary, "a candidate keeps a former primary with more records frozen")      \
+    X(later_stamp_ends_fence, "a diverged replica's later timestamp ends its fence")               \
+    X(fenced_supplies_records, "a fenced member's records of an earlier term are committed")       \
+    X(replaced_primary_reads_on, "a primary without members does not ask whether it was replaced") \
+    X(outdated_home_stays_alone, "a replica whose home is outdated proposes a view of itself "     \
+                                 "alone")
+
+enum mutant_strong {
+    MUTANT_STRONG = MUTANT_TIMELINE_END - 1,
+#define X(name, text) MUTANT_##name,
+    MUTANT_TABLE_STRONG(X)
+#undef X
+        MUTANT_ALL
+};
+
+#endif

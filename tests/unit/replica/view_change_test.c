@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * view_change_test.c: what a change of the primary must not lose: acknowledged records, the leases
+ * of earlier terms, and the ability to form the next view.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "manager.h"
+
+#define BOTH      (1u << SELF | 1u << 2)
+#define HEARTBEAT (FAILOVER / 10)
+
+/* The replica is the primary, and node 2 its backup. */
+static int set_up(void **state)
+{
+    static struct manager m;
+    manager_new(&m);
+    m.alive[2] = m.takes[2] = true;
+    m.has[2] = store_last_stamp(m.store);
+    manager_view(&m, m.view.number + 1, SELF, BOTH);
+    manager_pass(&m, FAILOVER);
+    manager_forget(&m);
+    *state = &m;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    manager_free(*state);
+    return 0;
+}
+
+static struct asked make_directory(void)
+{
+    return (struct asked){
+        .serial = 1,
+        .op = {.code = FS_MKDIR, .ino = FS_ROOT_INO, .name = bytes_from("d"), .mode = 0755}};
+}
+
+/* A record of another primary, so many nanoseconds after the last one here. */
+static struct stamp foreign_stamp(const struct manager *m, int64_t ns)
+{
+    return (struct stamp){store_last_stamp(m->store).time + (uint64_t)ns, 3};
+}
+
+static void note_result(void *ctx, enum err err)
+{
+    *(enum err *)ctx = err;
+}
+
+static void note_stopped(void *ctx)
+{
+    *(bool *)ctx = true;
+}
+
+/* --- records --- */
+
+/* S10 of stream.c */
+static void diverged_member_acknowledges_nothing(void **state)
+{
+    struct manager *m = *state;
+    const struct asked change = make_directory();
+    struct message reply;
+    m->away = true;
+    manager_pass(m, 2 * HEARTBEAT);
+    m->has[2] = foreign_stamp(m, 60 * (int64_t)FAILOVER);
+    manager_pass(m, HEARTBEAT);
+    manager_ask(m, &change);
+    manager_pass(m, FAILOVER);
+    assert_false(manager_reply(m, &change, &reply));
+    m->away = false;
+    manager_pass(m, FAILOVER);
+    assert_false(view_has(&m->view, 2));
+    assert_int_equal(manager_do(m, &change, NULL), OK);
+}
+
+static uint64_t hear_primary(struct manager *m, uint64_t life, struct stamp last)
+{
+    manager_give(m, 2,
+                 &(struct message){
+                     .kind = MESSAGE_HEARTBEAT,
+                     .heartbeat = {.sent_ns = 1, .view = m->view, .life = life, .last = last}});
+    manager_pass(m, HEARTBEAT);
+    return manager_got(m, 2, MESSAGE_HEARD)->position.life;
+}
+
+static void become_fenced_backup(struct manager *m)
+{
+    m->alive[2] = false;
+    manager_view(m, m->view.number + 1, 2, BOTH);
+    manager_incarnation(m, FENCE_CLONE);
+}
+
+/* M3 of durability.c */
+static void later_timestamp_ends_no_fence(void **state)
+{
+    struct manager *m = *state;
+    become_fenced_backup(m);
+    const uint64_t life = hear_primary(m, 0, STAMP_ZERO);
+    hear_primary(m, life, foreign_stamp(m, -1));
+    assert_int_equal(m->guard.face.fenced, FENCE_CLONE);
+    hear_primary(m, life, store_last_stamp(m->store));
+    assert_int_equal(m->guard.face.fenced, FENCE_NONE);
+}
+
+/* FC9 */
+static void fenced_member_gives_no_records_of_an_earlier_term(void **state)
+{
+    struct manager *m = *state;
+    const struct asked change = make_directory();
+    const struct stamp before = store_last_stamp(m->store);
+    assert_int_equal(manager_do(m, &change, NULL), OK);
+    become_fenced_backup(m);
+    hear_primary(m, hear_primary(m, 0, before), before);
+    manager_forget(m);
+    manager_give(m, 2, &(struct message){.kind = MESSAGE_FLUSH, .flush.last = before});
+    assert_null(manager_got(m, 2, MESSAGE_RECORD));
+    assert_int_equal(manager_got(m, 2, MESSAGE_FLUSHED)->err, ERR_FORKED);
+}
+
+static bool answers_a_read(struct manager *m, uint64_t serial)
+{
+    const struct asked read = {.serial = serial, .op = {.code = FS_GETATTR, .ino = FS_ROOT_INO}};
+    struct message reply;
+    manager_pass(m, FAILOVER / 2);
+    manager_ask(m, &read);
+    manager_pass(m, HEARTBEAT);
+    return manager_reply(m, &read, &reply) && reply.err == OK;
+}
+
+/* L10 of primary.c */
+static void primary_of_too_few_reads_only_with_the_registry(void **state)
+{
+    struct manager *m = *state;
+    m->contract.least = 2;
+    rm_follow(m->manager, &m->contract);
+    manager_view(m, m->view.number + 1, SELF, 1u << SELF);
+    assert_true(answers_a_read(m, 1));
+    m->away = true;
+    assert_false(answers_a_read(m, 2));
+    m->away = false;
+    assert_true(answers_a_read(m, 2));
+}
+
+/* --- leases: H7 of clients/client_leases.c --- */
+
+static void hand_over_waits_for_inherited_leases(void **state)
+{
+    struct manager *m = *state;
+    enum err result = ERR_AGAIN;
+    manager_view(m, m->view.number + 1, 2, BOTH);
+    manager_view(m, m->view.number + 1, SELF, BOTH);
+    rm_hand_over(m->manager, 2, note_result, &result);
+    manager_pass(m, FAILOVER * 2 / 5);
+    assert_int_equal(m->view.primary, SELF);
+    manager_pass(m, FAILOVER / 2);
+    assert_int_equal(m->view.primary, 2);
+    assert_int_equal(result, OK);
+    assert_true(manager_got(m, 2, MESSAGE_TAKE_OVER)->take_over.leases_ended);
+}
+
+static void overtaken_hand_over_ends_no_leases(void **state)
+{
+    struct manager *m = *state;
+    enum err result = ERR_AGAIN;
+    m->holds = true;
+    rm_hand_over(m->manager, 2, note_result, &result);
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(m->proposed.primary, 2);
+    manager_view(m, m->view.number + 2, 3, BOTH | 1u << 3);
+    manager_pass(m, HEARTBEAT);
+    assert_null(manager_got(m, 3, MESSAGE_TAKE_OVER));
+    assert_int_equal(result, ERR_TIMEOUT);
+}
+
+static void restarted_primary_resigns_with_its_earlier_leases(void **state)
+{
+    struct manager *m = *state;
+    bool stopped = false;
+    manager_restart(m);
+    const uint64_t restarted = sim_now(m->sim);
+    while (primary_part(m->manager) != PART_CANDIDATE)
+        manager_pass(m, MS);
+    rm_stop(m->manager, note_stopped, &stopped);
+    while (!stopped)
+        manager_pass(m, MS);
+    const struct message *resignation = manager_got(m, 2, MESSAGE_RESIGN);
+    assert_non_null(resignation);
+    assert_true(sim_now(m->sim) + resignation->resign.leases_ns >= restarted + FAILOVER * 2 / 5);
+}
+
+static bool changes_at_once_after_take_over(struct manager *m, uint32_t version)
+{
+    const struct asked change = make_directory();
+    struct message reply;
+    manager_view(m, m->view.number + 1, 2, BOTH);
+    manager_view(m, m->view.number + 1, SELF, BOTH);
+    manager_give(m, 2,
+                 &(struct message){.kind = MESSAGE_TAKE_OVER,
+                                   .version = version,
+                                   .take_over = {.view = m->view, .leases_ended = true}});
+    manager_pass(m, HEARTBEAT / 2);
+    manager_ask(m, &change);
+    manager_pass(m, HEARTBEAT / 2);
+    return manager_reply(m, &change, &reply);
+}
+
+static void successor_believes_that_the_leases_have_ended(void **state)
+{
+    assert_true(changes_at_once_after_take_over(*state, WIRE_CURRENT));
+}
+
+static void successor_does_not_believe_that_of_release_0_6(void **state)
+{
+    assert_false(changes_at_once_after_take_over(*state, 6));
+}
+
+/* --- the next view --- */
+
+/* L5 of primary.c: it cannot take the records of the view's primary. */
+static void fenced_candidate_yields_to_a_former_primary_with_more(void **state)
+{
+    struct manager *m = *state;
+    become_fenced_backup(m);
+    manager_pass(m, FAILOVER);
+    assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+    manager_give(m, 2,
+                 &(struct message){.kind = MESSAGE_FLUSHED,
+                                   .flush = {.gapless = true, .last = foreign_stamp(m, 1)}});
+    assert_int_equal(primary_part(m->manager), PART_BACKUP);
+}
+
+/* FC8 */
+static void outdated_home_keeps_its_last_member(void **state)
+{
+    struct manager *m = *state;
+    m->guard.face.standing.outdated = true;
+    manager_incarnation(m, FENCE_CLONE);
+    manager_give(m, 2, &(struct message){.kind = MESSAGE_RESIGN});
+    manager_pass(m, FAILOVER / 2);
+    assert_int_equal(m->view.count, 2);
+    m->guard.face.standing.outdated = false;
+    manager_incarnation(m, FENCE_NONE);
+    manager_pass(m, FAILOVER / 2);
+    assert_int_equal(m->view.count, 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int view_change_run(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(diverged_member_acknowledges_nothing),
+        TEST(later_timestamp_ends_no_fence),
+        TEST(fenced_member_gives_no_records_of_an_earlier_term),
+        TEST(primary_of_too_few_reads_only_with_the_registry),
+        TEST(hand_over_waits_for_inherited_leases),
+        TEST(overtaken_hand_over_ends_no_leases),
+        TEST(restarted_primary_resigns_with_its_earlier_leases),
+        TEST(successor_believes_that_the_leases_have_ended),
+        TEST(successor_does_not_believe_that_of_release_0_6),
+        TEST(fenced_candidate_yields_to_a_former_primary_with_more),
+        TEST(outdated_home_keeps_its_last_member),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
